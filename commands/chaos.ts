@@ -32,6 +32,7 @@ export default class Chaos extends BaseCommand {
     '<%= config.bin %> chaos --minutes 3 --faults kill,pause,partition --every 5s --seed 42',
     {description: 'Queues alone:', command: '<%= config.bin %> chaos --minutes 1 --work queue'},
     {description: 'With non-cluster clients:', command: '<%= config.bin %> chaos --standalone --minutes 20'},
+    {description: 'Through kv proxy:', command: '<%= config.bin %> chaos --proxy --minutes 20'},
     {description: 'Simulated clusters:', command: '<%= config.bin %> chaos --driver sim --seeds 500'},
     {description: 'Test Redis instead:', command: '<%= config.bin %> chaos --driver redis --minutes 10 --nodes 6'},
     {
@@ -55,6 +56,10 @@ export default class Chaos extends BaseCommand {
     standalone: Flags.boolean({
       default: false,
       description: 'Use non-cluster clients, on three databases through the standalone ports of random nodes.',
+    }),
+    proxy: Flags.boolean({
+      default: false,
+      description: 'As --standalone, but through two kv proxy processes. A client error is then a violation.',
     }),
     fsync: Flags.option({
       options: ['always', 'everysec', 'no'] as const,

@@ -6,6 +6,7 @@ import type {Address} from '../../base/address.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Prng} from '../../base/prng.ts'
 import type {Access} from '../../client/connection/access.ts'
+import type {Moment} from './service.ts'
 
 /** What is done to a cluster on purpose. What each does exactly: `FAULTS` in faults.ts. */
 export type FaultKind =
@@ -80,6 +81,9 @@ export interface Driver {
   /** Which faults it can do, in this shape (a log node's only where there is one). */
   readonly faultKinds: readonly FaultKind[]
   readonly places: readonly Place[]
+  /** The `kv proxy` processes that the clients use, and the last 30 s of what the tester did; absent or empty without proxies. */
+  readonly proxies?: readonly Place[]
+  readonly moments?: readonly Moment[]
   /** All faults so far, in order; those under way have no end yet. */
   readonly faults: readonly FaultRecord[]
   /** Processes that ended though nobody ended them, one sentence each; absent where the processes are not ours. */
@@ -120,6 +124,8 @@ export interface DriverOptions {
   readonly hasLogNode: boolean
   /** Data nodes open a standalone port, and faults aim at the masters of the databases. */
   readonly isStandalone?: boolean
+  /** `kv proxy` processes stand before these ports. */
+  readonly hasProxies?: boolean
   /** When a change is safe on the nodes' disks; their default if not given. */
   readonly fsync?: FsyncMode | undefined
   readonly faults: readonly FaultKind[]
@@ -133,8 +139,9 @@ export interface DriverOptions {
   event(text: string): void
 }
 
-/** Where the clients of the workload may connect now: standalone ports, if the nodes have them. */
+/** Where the clients of the workload may connect now: proxies or standalone ports, if there are any. */
 export function workAddresses(driver: Driver): Address[] {
+  if (driver.proxies?.length) return driver.proxies.map(({address}) => address)
   const ports = driver.places.flatMap(({state, standalone}) => (standalone && state === 'up' ? [standalone] : []))
   return ports.length > 0 ? ports : driver.addresses()
 }

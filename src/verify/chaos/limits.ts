@@ -4,6 +4,8 @@
 export const CHAOS_CONNECT_TIMEOUT_MS = 1_000
 /** ... and a request; after that nobody knows what became of it. Longer than a failover. */
 export const CHAOS_REPLY_TIMEOUT_MS = 2_000
+/** Both, for clients of a proxy. Longer than the 10 s that a cluster waits for a busy master, and the failover after that. */
+export const CHAOS_PROXY_TIMEOUT_MS = 15_000
 /** A key that gave no good answer for so long was unavailable. */
 export const CHAOS_OUTAGE_MS = 200
 /** After the last fault the cluster must be healthy within this, or the run fails. */

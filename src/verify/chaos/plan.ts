@@ -27,6 +27,7 @@ export interface ChaosFlags extends AccessFlags {
   readonly replicas: number
   readonly 'log-node': boolean
   readonly standalone?: boolean
+  readonly proxy?: boolean
   readonly fsync?: FsyncMode | undefined
   readonly keys: string
   readonly work?: string | undefined
@@ -90,6 +91,7 @@ export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => nu
     replicas: flags.replicas,
     hasLogNode: flags['log-node'],
     ...(flags.standalone && {isStandalone: true}),
+    ...(flags.proxy && {isStandalone: true, hasProxies: true}),
     fsync: flags.fsync,
     keys: positive('keys', amountOf('count', 'keys', flags.keys)),
     ...(flags.work !== undefined && {work: parseWork(flags.work)}),
@@ -123,10 +125,10 @@ function tlsFilesOf(flags: ChaosFlags): TlsFiles {
 
 function targetOf(flags: ChaosFlags): Target {
   const {driver, attach, 'on-fault': onFault, 'password-file': passwordFile, server, seeds} = flags
-  if (flags.standalone && (driver !== 'kv' || attach !== undefined))
+  if ((flags.standalone || flags.proxy) && (driver !== 'kv' || attach !== undefined))
     throw new KvError(
       'E_USAGE',
-      '--standalone is for kv processes that the tester starts.',
+      `--${flags.proxy ? 'proxy' : 'standalone'} is for kv processes that the tester starts.`,
       'Leave out --driver and --attach.',
     )
   if (attach !== undefined) {
@@ -144,6 +146,12 @@ function targetOf(flags: ChaosFlags): Target {
   }
   if (onFault !== undefined) throw new KvError('E_USAGE', '--on-fault is for --attach.')
   if (passwordFile !== undefined) throw new KvError('E_USAGE', '--password-file is for --attach.')
+  if (flags.proxy && wantsTls(flags))
+    throw new KvError(
+      'E_USAGE',
+      'The tester starts its proxies without TLS.',
+      'Leave out --proxy, or the flags of TLS.',
+    )
   if (wantsTls(flags)) return {kind: 'kv', tls: tlsFilesOf(flags)}
   if (server !== undefined && driver !== 'redis') throw new KvError('E_USAGE', '--server is for --driver redis.')
   if (seeds !== undefined && driver !== 'sim')
@@ -216,6 +224,7 @@ const REPEATED: readonly (keyof ChaosFlags)[] = [
     'replicas',
     'log-node',
     'standalone',
+    'proxy',
     'fsync',
     'keys',
     'work',

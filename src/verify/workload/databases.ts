@@ -8,7 +8,7 @@ import {TRANSFER, transferScript} from './scripts.ts'
 import type {Request} from './types.ts'
 
 /** The default one, and tags of both lengths. */
-const DATABASES = [0, 1, 15]
+export const DATABASES: readonly number[] = [0, 1, 15]
 const UNTAGGED_TRANSFER = transferScript('(', ')')
 
 export const DATABASE_BUCKETS: readonly number[] = DATABASES.map(tagBucket)

@@ -27,7 +27,7 @@ test.each<[string, Trouble['kind'], string, FaultRecord[], boolean]>([
   ['a timeout', 'late', '', [fault('move')], false],
 ])('is it a violation: %s', (_, kind, text, faults, isWrong) => {
   const watch = new StandaloneWatch({faults, places}, () => 2_000)
-  watch.troubled({kind, text, address})
+  watch.troubled({kind, text, address, database: 0, waitedMs: 0})
   expect(watch.checks().some(({result}) => result === 'wrong')).toBe(isWrong)
 })
 

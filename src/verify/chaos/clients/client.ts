@@ -20,7 +20,7 @@ import {bucketOf} from '../../../client/routing/key-bucket.ts'
 import {isError, isList, replyText} from '../../../client/protocol/reply.ts'
 import {parseMoved} from '../../../client/routing/slot-map.ts'
 import {databaseOf, withoutTags} from '../../workload/databases.ts'
-import {CHAOS_CONNECT_TIMEOUT_MS, CHAOS_REPLY_TIMEOUT_MS} from '../limits.ts'
+import {CHAOS_CONNECT_TIMEOUT_MS, CHAOS_PROXY_TIMEOUT_MS, CHAOS_REPLY_TIMEOUT_MS} from '../limits.ts'
 import type {StandaloneWatch, Trouble} from './standalone-watch.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {Reply as WireReply} from '../../../client/protocol/reply.ts'
@@ -67,6 +67,8 @@ export interface ChaosClientOptions {
   readonly isStubborn?: boolean
   /** The addresses are standalone ports; this is told of every request that fails. */
   readonly standalone?: Pick<StandaloneWatch, 'troubled'> | undefined
+  /** The addresses are proxies, so it also reports connections that fail or end between requests, and outwaits every fault. */
+  readonly isProxied?: boolean | undefined
 }
 
 interface Answer {
@@ -98,6 +100,10 @@ export class ChaosClient implements WorkClient {
   /** Of a request that it may leave alone. */
   #waiting: Connection | undefined
   readonly #selected = new WeakMap<Connection, number>()
+  /** Connections that it has closed itself, or whose end it has reported. */
+  readonly #cut = new WeakSet<Connection>()
+  /** The bucket or database of the operation in flight. */
+  #place = 0
   #isClosed = false
 
   constructor(options: ChaosClientOptions) {
@@ -133,7 +139,7 @@ export class ChaosClient implements WorkClient {
   }
 
   async #waitAndLeave(key: string, request: Request, waitMs: number): Promise<Left> {
-    const bucket = this.#placeOf(key)
+    const bucket = (this.#place = this.#placeOf(key))
     const address = this.#routeOf(bucket)
     const waiting = address && (await this.#connect(address))
     if (!waiting) return FAILED
@@ -176,7 +182,7 @@ export class ChaosClient implements WorkClient {
 
   /** One round, at the master if it can be found. */
   async #exchange(key: string, requests: readonly Request[]): Promise<Answer> {
-    const bucket = this.#placeOf(key)
+    const bucket = (this.#place = this.#placeOf(key))
     let address = this.#options.first ?? this.#routeOf(bucket)
     let isAsking = false
     for (let tries = 0; tries <= CHAOS_REDIRECTS_MAX; tries++) {
@@ -208,9 +214,14 @@ export class ChaosClient implements WorkClient {
     return ['SELECT', String(database)]
   }
 
-  #tell(kind: Trouble['kind'], text: string, {address}: Connection, requests: readonly Request[]): void {
-    const names = requests.map(([name]) => name).join(' ')
-    if (!this.#isClosed) this.#options.standalone?.troubled({kind, text: `${names}: ${text}`, address})
+  #tell(kind: Trouble['kind'], text: string, address: Address, names: readonly unknown[], beganMs: number): void {
+    const trouble = {kind, text: `${names.join(' ')}: ${text}`, address, database: this.#place}
+    if (!this.#isClosed) this.#options.standalone?.troubled({...trouble, waitedMs: performance.now() - beganMs})
+  }
+
+  #cutOff(connection: Connection): void {
+    this.#cut.add(connection)
+    connection.close()
   }
 
   #forget(bucket: number, address: Address, outcome: Outcome): void {
@@ -240,6 +251,8 @@ export class ChaosClient implements WorkClient {
     const name = formatAddress(address)
     const known = this.#connections.get(name)
     if (known?.isOpen) return known
+    if (known && this.#options.isProxied && !this.#cut.has(known))
+      this.#tell('closed', 'the connection was closed', address, ['idle'], performance.now())
     const made = await this.#connect(address)
     if (made) this.#connections.set(name, made)
     else this.#connections.delete(name)
@@ -247,9 +260,15 @@ export class ChaosClient implements WorkClient {
   }
 
   async #connect(address: Address): Promise<Connection | undefined> {
-    const {access, connectTimeoutMs = CHAOS_CONNECT_TIMEOUT_MS, replyTimeoutMs = CHAOS_REPLY_TIMEOUT_MS} = this.#options
+    const patienceMs = this.#options.isProxied ? CHAOS_PROXY_TIMEOUT_MS : undefined
+    const {access, connectTimeoutMs = patienceMs ?? CHAOS_CONNECT_TIMEOUT_MS} = this.#options
+    const {replyTimeoutMs = patienceMs ?? CHAOS_REPLY_TIMEOUT_MS} = this.#options
+    const beganMs = performance.now()
     const made = await Connection.connect(address, {connectTimeoutMs, replyTimeoutMs, resp: 2, ...access}).catch(
-      () => undefined,
+      (error: unknown) => {
+        if (this.#options.isProxied) this.#tell('closed', (error as Error).message, address, ['connect'], beganMs)
+        return undefined
+      },
     )
     if (this.#isClosed) made?.close()
     return made
@@ -259,21 +278,29 @@ export class ChaosClient implements WorkClient {
   async #ask(connection: Connection, requests: readonly Request[], ahead?: Request): Promise<Answer | Elsewhere> {
     const named = this.#options.standalone ? requests.map(withoutTags) : requests
     const sent = ahead ? [ahead, ...named] : named
+    const beganMs = performance.now()
+    const tell = (kind: Trouble['kind'], text: string): void =>
+      this.#tell(
+        kind,
+        text,
+        connection.address,
+        sent.map(([name]) => name),
+        beganMs,
+      )
     let replies: readonly WireReply[]
     try {
       replies = await Promise.all(sent.map((request) => connection.send(request)))
     } catch (error) {
       // What comes later on this connection belongs to nobody.
-      connection.close()
-      if (error instanceof ClientError)
-        this.#tell(error.code === 'E_TIMEOUT' ? 'late' : 'closed', error.message, connection, sent)
+      this.#cutOff(connection)
+      if (error instanceof ClientError) tell(error.code === 'E_TIMEOUT' ? 'late' : 'closed', error.message)
       return error instanceof ClientError && error.outcome === 'none' ? ELSEWHERE : UNKNOWN
     }
     const own = ahead ? replies.slice(1) : replies
     // Those inside the reply of EXEC, too: what else the transaction did is done.
     const errors = replies.flatMap((reply) => (isList(reply) ? reply : [reply])).filter(isError)
     const texts = errors.map(({text}) => text)
-    if (errors.length > 0) this.#tell('error', texts[0]!, connection, sent)
+    if (errors.length > 0) tell('error', texts[0]!)
     if (errors.length > 0) return this.#judge(connection, own.at(-1)!, texts, sent.length > 1)
     return {outcome: 'ok', replies: own.map(plain), connection}
   }
@@ -285,7 +312,7 @@ export class ChaosClient implements WorkClient {
     isTransaction: boolean,
   ): Answer | Elsewhere {
     // It may still watch a key, or queue commands.
-    if (isTransaction) connection.close()
+    if (isTransaction) this.#cutOff(connection)
     // Of several requests the last does it: an error of that is given before anything is applied.
     if (!isRefusal(isError(last) ? last.text : '')) {
       if (!isOutcomeUnknown(errors[0]!)) this.#options.onOddReply?.(errors[0]!)

@@ -7,6 +7,7 @@ import {counted, formatCount} from '../../../tools/text/units.ts'
 import {databaseOf} from '../../workload/databases.ts'
 import {median} from '../report/figures.ts'
 import {CHAOS_OUTAGE_MS} from '../limits.ts'
+import {Tally} from './tally.ts'
 import type {Ended} from '../../workload/sender.ts'
 import type {Driver, FaultKind, FaultRecord} from '../driver.ts'
 import type {Check} from '../run-record.ts'
@@ -18,31 +19,20 @@ const PLANNED: ReadonlySet<FaultKind> = new Set(['move', 'join', 'leave', 'stop'
 const KILLS: ReadonlySet<FaultKind> = new Set(['kill', 'bounce', 'wipe'])
 /** A fault that ended so long ago may still be the cause of an error. */
 const AFTERMATH_MS = 5_000
-const EXAMPLES_MAX = 3
 
 /** A request that got no good answer. */
 export interface Trouble {
   readonly kind: 'error' | 'closed' | 'late'
   readonly text: string
   readonly address: Address
+  readonly database: number
+  /** Since the request was sent. */
+  readonly waitedMs: number
 }
 
 interface Period {
   readonly beganMs: number
   readonly endedMs: number | null
-}
-
-class Tally {
-  count = 0
-  readonly #examples: string[] = []
-
-  add(text: string): void {
-    if (this.count++ < EXAMPLES_MAX) this.#examples.push(text)
-  }
-
-  describe(noun: string): string {
-    return `${counted(this.count, noun)}${this.count > 0 ? ` (${this.#examples.join('; ')})` : ''}`
-  }
 }
 
 export class StandaloneWatch {

@@ -24,7 +24,8 @@ export const NETWORK_FAULTS: Readonly<Record<NetworkKind, Planner>> = {
     const [one, ...others] = drawSome(prng, names, names.length)
     if (one === undefined || others.length === 0) return null
     const isDeaf = prng.below(2) === 0
-    const links = isDeaf ? linksTo(others, [one]) : linksTo([one], others)
+    const rest = withOutsiders(cluster, others)
+    const links = isDeaf ? linksTo(rest, [one]) : linksTo([one], rest)
     const note = isDeaf ? `${one} hears nobody` : `no node hears ${one}`
     return planLinks(cluster, prng, {effects: [{kind: 'cut'}], links, places: [one], note})
   },
@@ -42,6 +43,10 @@ export const NETWORK_FAULTS: Readonly<Record<NetworkKind, Planner>> = {
 /** Places with a process. */
 function namesOf({places}: FaultyCluster): string[] {
   return places.filter(({state}) => state !== 'off').map(({name}) => name)
+}
+
+export function withOutsiders({outsiders = []}: FaultyCluster, names: readonly string[]): string[] {
+  return [...names, ...outsiders]
 }
 
 interface OnLinks {
@@ -71,7 +76,8 @@ function halves(cluster: FaultyCluster, prng: Prng, names: readonly string[]): F
   const some = drawSome(prng, names, 1 + prng.below(Math.floor(names.length / 2))).sort()
   const others = names.filter((name) => !some.includes(name))
   const note = `${some.join(', ')} <-> ${others.join(', ')} cut`
-  return planLinks(cluster, prng, {effects: [{kind: 'cut'}], links: linksBetween(some, others), places: some, note})
+  const links = linksBetween(some, withOutsiders(cluster, others))
+  return planLinks(cluster, prng, {effects: [{kind: 'cut'}], links, places: some, note})
 }
 
 function ring(cluster: FaultyCluster, prng: Prng, names: readonly string[]): FaultPlan {
@@ -89,7 +95,8 @@ function ring(cluster: FaultyCluster, prng: Prng, names: readonly string[]): Fau
 export function isolate(cluster: FaultyCluster, prng: Prng, name: string, kind: 'cut' | 'late'): FaultPlan {
   const others = cluster.places.map((place) => place.name).filter((other) => other !== name)
   const note = kind === 'cut' ? `${name} cut off from all` : `all to and from ${name} held back, then delivered,`
-  return planLinks(cluster, prng, {effects: [{kind}], links: linksBetween([name], others), places: [name], note})
+  const links = linksBetween([name], withOutsiders(cluster, others))
+  return planLinks(cluster, prng, {effects: [{kind}], links, places: [name], note})
 }
 
 async function slow({cluster, prng}: FaultTools): Promise<FaultPlan | null> {
@@ -97,7 +104,12 @@ async function slow({cluster, prng}: FaultTools): Promise<FaultPlan | null> {
   if (one === undefined || other === undefined) return null
   // All links of one node, or one pair.
   const isPair = prng.below(2) === 0
-  const others = isPair ? [other] : cluster.places.map(({name}) => name)
+  const others = isPair
+    ? [other]
+    : withOutsiders(
+        cluster,
+        cluster.places.map(({name}) => name),
+      )
   const delayMs = drawTime(prng, SLOW_MS_MIN, SLOW_MS_MAX)
   const dribble = {
     kind: 'dribble',

@@ -18,7 +18,7 @@ const START_TIMEOUT_MS = 90_000
 export interface PlaceOptions {
   readonly name: string
   /** 'log': the data-log node. */
-  readonly role: 'data' | 'log'
+  readonly role: 'data' | 'log' | 'proxy'
   /** Not started at the beginning. */
   readonly isSpare: boolean
   /** Where clients find it, and where its process listens, if that is not the same. */
@@ -41,7 +41,7 @@ export interface StartProblem {
 
 export abstract class ProcessPlace implements Place {
   readonly name: string
-  readonly role: 'data' | 'log'
+  readonly role: PlaceOptions['role']
   readonly isSpare: boolean
   readonly address: Address
   readonly dataDir: string

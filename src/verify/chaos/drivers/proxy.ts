@@ -38,8 +38,13 @@ interface Rider {
 
 /** One direction between two nodes. */
 class Link {
+  readonly name: LinkName
   readonly effects = new Set<LinkEffect>()
   readonly riders = new Set<Rider>()
+
+  constructor(name: LinkName) {
+    this.name = name
+  }
 
   get isHeld(): boolean {
     for (const {kind} of this.effects) if (kind === 'cut' || kind === 'late') return true
@@ -117,6 +122,11 @@ export class Network {
     for (const call of [...this.#calls]) call.end()
   }
 
+  /** Those that deliver nothing now. */
+  heldLinks(): LinkName[] {
+    return [...this.#links.values()].filter(({isHeld}) => isHeld).map(({name}) => name)
+  }
+
   /** Connections that are put through or wait for that. */
   get callCount(): number {
     return this.#calls.size
@@ -125,7 +135,7 @@ export class Network {
   #link(from: string, to: string): Link {
     const name = `${from}>${to}`
     let link = this.#links.get(name)
-    if (!link) this.#links.set(name, (link = new Link()))
+    if (!link) this.#links.set(name, (link = new Link([from, to])))
     return link
   }
 }

@@ -23,7 +23,15 @@ import type {Check} from '../run-record.ts'
 import type {KvDriverOptions} from '../drivers/kv/kv-cluster.ts'
 
 /** A cluster that is there for one check. */
-export const FRESH = {nodes: 2, replicas: 0, hasLogNode: false, plants: [], faults: [], event: () => undefined}
+export const FRESH = {
+  nodes: 2,
+  replicas: 0,
+  hasLogNode: false,
+  hasProxies: false,
+  plants: [],
+  faults: [],
+  event: () => undefined,
+}
 const STEP_MS = 60_000
 /** No client is writing any more. */
 const PAUSE_MS = 1_000

@@ -32,6 +32,7 @@ import type {Judge, JudgeEvents} from '../clients/judge.ts'
 import type {Check, RunRecord} from '../run-record.ts'
 import type {Phase, Status} from './status.ts'
 import {shown, type Settings} from '../settings.ts'
+import {ProxyWatch} from '../clients/proxy-watch.ts'
 import {StandaloneWatch} from '../clients/standalone-watch.ts'
 import {BACKUP_NODE, CHAOS_DISK_FREE_BYTES_MIN, CHAOS_HEAL_TIMEOUT_MS, CHAOS_STEP_TIMEOUT_MS} from '../limits.ts'
 
@@ -111,7 +112,8 @@ export class ChaosRun {
     })
     this.#random = new Prng(settings.seed)
     this.#meter = new Meter(() => driver.faults)
-    this.#standalone = settings.isStandalone ? new StandaloneWatch(driver, clock.now) : undefined
+    if (settings.hasProxies) this.#standalone = new ProxyWatch(driver, clock.now, options.events.add)
+    else if (settings.isStandalone) this.#standalone = new StandaloneWatch(driver, clock.now)
     this.#clockWatch = new ClockWatch(clock.now, clock.wallMs, CLOCK_STEP_MS)
     const shape = {
       keys: shareKeys(settings.keys, settings.work),
@@ -366,6 +368,7 @@ export class ChaosRun {
     const client = new ChaosClient({
       addresses: () => workAddresses(driver),
       standalone: this.#standalone,
+      isProxied: this.#o.settings.hasProxies,
       access: driver.access,
       random: this.#random.fork(),
       isStubborn: this.#clients.size % STUBBORN_ONE_IN === 0,

@@ -120,12 +120,13 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
 }
 
 function driverOptions(settings: Settings, folder: string, clock: Clock, events: Events): DriverOptions {
-  const {nodes, replicas, hasLogNode, fsync, faults, plants, isStandalone = false} = settings
+  const {nodes, replicas, hasLogNode, fsync, faults, plants, isStandalone = false, hasProxies = false} = settings
   return {
     nodes,
     replicas,
     hasLogNode,
     isStandalone,
+    hasProxies,
     fsync,
     faults,
     plants,

@@ -15,7 +15,8 @@ import {calmPlaces, type BudgetFacts} from '../../budget.ts'
 import {Disturbances} from '../disturbances.ts'
 import {KvPlace, type TlsFiles} from './kv-place.ts'
 import {newestOf, stateOf, statesOf} from './kv-states.ts'
-import type {ProcessPlace} from '../place.ts'
+import {DISTURBED_PROXIES, PROXY_NAMES, ProxyPlace} from './kv-proxies.ts'
+import type {PlaceOptions, ProcessPlace} from '../place.ts'
 import {Ports} from '../ports.ts'
 import {Processes} from '../processes.ts'
 import {Network, type LinkEffect, type LinkName} from '../proxy.ts'
@@ -48,6 +49,7 @@ export class KvCluster implements FaultyCluster {
   readonly processes: Processes
   readonly network = new Network()
   readonly places: KvPlace[] = []
+  readonly proxies: ProxyPlace[] = []
   /** It stays 2 s longer to tell clients where its buckets are; what matters comes first. */
   readonly stopping = {isHandover: true, ms: 1_500}
   /** Ends of processes that nobody asked for, one sentence each. */
@@ -101,16 +103,35 @@ export class KvCluster implements FaultyCluster {
             standalonePort: isStandalone && name !== 'log' ? await ports.take() : undefined,
             env: {...planting, KV_FAULT_LOG: this.#faultLog, KV_PEER_VIA: via.join(',')},
             now: () => this.#options.now(),
-            crashed: (place, how) => {
-              const text = `${place.name} ended ${how} unexpectedly; see ${this.processes.logFile(place.name)}`
-              this.crashes.push(text)
-              this.#options.event(text)
-            },
+            crashed: (place, how) => this.#crashed(place, how),
           },
           this.processes,
         ),
       )
     }
+    if (this.#options.hasProxies) for (const name of PROXY_NAMES) await this.#prepareProxy(name, await ports.take())
+  }
+
+  async #prepareProxy(name: string, port: number): Promise<void> {
+    const via: Record<number, number> = {}
+    for (const {name: node, standalone} of this.places)
+      if (standalone) via[standalone.port] = await this.network.open(name, node, standalone)
+    const options: PlaceOptions = {
+      ...{name, port, role: 'proxy', isSpare: false, folder: this.#options.folder},
+      now: () => this.#options.now(),
+      crashed: (place, how) => this.#crashed(place, how),
+    }
+    this.proxies.push(new ProxyPlace(options, via, this.processes))
+  }
+
+  #crashed({name}: ProcessPlace, how: string): void {
+    const text = `${name} ended ${how} unexpectedly; see ${this.processes.logFile(name)}`
+    this.crashes.push(text)
+    this.#options.event(text)
+  }
+
+  get outsiders(): readonly string[] {
+    return this.#options.hasProxies ? DISTURBED_PROXIES : []
   }
 
   /** Starts a node there: the first one founds the cluster, the others join it. Errors: as `KvPlace.start`. */

@@ -12,6 +12,7 @@ import {KvCluster} from './kv-cluster.ts'
 import {KV_FAULTS} from './kv-faults.ts'
 import {accessBy, type TlsFiles} from './kv-place.ts'
 import {hashesOf, newestOf, statesOf} from './kv-states.ts'
+import {MomentLog} from './moment-log.ts'
 import {cutPower} from './power.ts'
 import {launcher} from '../../../../cli/framework/launcher.ts'
 import type {ClusterLink} from '../../../../tools/cluster/cluster-link.ts'
@@ -19,6 +20,7 @@ import {withCluster} from '../../../../cli/connection/connect.ts'
 import {formatAddress, type Address} from '../../../../base/address.ts'
 import type {Access} from '../../../../client/connection/access.ts'
 import type {CopyHash, Driver, FaultKind, FaultRecord, Place} from '../../driver.ts'
+import type {Moment} from '../../service.ts'
 import type {Settings} from '../../settings.ts'
 import type {KvDriverOptions, KvFaultTools} from './kv-cluster.ts'
 
@@ -32,6 +34,7 @@ export class KvDriver implements Driver {
   readonly access: Access
   readonly #cluster: KvCluster
   readonly #book: FaultBook
+  readonly #momentLog: MomentLog
   readonly #options: KvDriverOptions
 
   constructor(options: KvDriverOptions) {
@@ -42,10 +45,19 @@ export class KvDriver implements Driver {
     this.access = accessBy(options.tls)
     this.#cluster = new KvCluster(options)
     this.#book = new FaultBook(() => options.now())
+    this.#momentLog = new MomentLog(this.#cluster, () => options.now())
   }
 
   get places(): readonly Place[] {
     return this.#cluster.places
+  }
+
+  get proxies(): readonly Place[] {
+    return this.#cluster.proxies
+  }
+
+  get moments(): readonly Moment[] {
+    return this.#momentLog.moments
   }
 
   get faults(): readonly FaultRecord[] {
@@ -76,6 +88,10 @@ export class KvDriver implements Driver {
       () => this.#options.now(),
       READY_TIMEOUT_MS,
     )
+    if (cluster.proxies.length === 0) return
+    this.#momentLog.start()
+    const nodes = cluster.places.flatMap(({isSpare, standalone}) => (standalone && !isSpare ? [standalone] : []))
+    await Promise.all(cluster.proxies.map((proxy) => proxy.start(() => nodes)))
   }
 
   /** What keeps its nodes nearly full. */

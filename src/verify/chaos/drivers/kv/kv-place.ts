@@ -44,6 +44,8 @@ export class KvPlace extends ProcessPlace {
   expects: number | null = null
   /** Of its next process, with `volatile-lru`; 0: none. */
   maxMemoryBytes = 0
+  /** The tester keeps its main thread busy. */
+  isOccupied = false
   readonly #kv: KvPlaceOptions
   /** What is wrong with the world of its process. */
   readonly #preload: PreloadControl
@@ -81,11 +83,11 @@ export class KvPlace extends ProcessPlace {
   /** Its main thread computes until `resume`; the other threads run on. To the tester it counts as paused. */
   occupy(): void {
     this.state = 'paused'
-    this.#preload.isBusy = true
+    this.isOccupied = this.#preload.isBusy = true
   }
 
   override resume(): void {
-    this.#preload.isBusy = false
+    this.isOccupied = this.#preload.isBusy = false
     if (this.#sleepsSince !== null) this.#preload.slept(this.#kv.now() - this.#sleepsSince)
     this.#sleepsSince = null
     super.resume()

@@ -4,6 +4,7 @@ import {whyNotAway} from '../../budget.ts'
 import {pause} from '../../deadline.ts'
 import {drawTime, FAULT_MS_MAX, FAULT_MS_MIN, linksBetween, pick} from '../draws.ts'
 import {planMove} from './moves.ts'
+import {withOutsiders} from '../network-faults.ts'
 import {claim, seconds} from '../process-faults.ts'
 import type {FaultTools} from '../cluster.ts'
 import type {FaultPlan} from '../fault-book.ts'
@@ -44,7 +45,7 @@ export async function planSleep(tools: FaultTools<KvCluster>): Promise<FaultPlan
     places: [place.name],
     note: `its machine sleeps for ${seconds(ms)}, and hears its peers ${unheardMs} ms after it woke`,
     begin: () => {
-      hear = cluster.disturb({kind: 'late'}, linksBetween([place.name], others))
+      hear = cluster.disturb({kind: 'late'}, linksBetween([place.name], withOutsiders(cluster, others)))
       place.sleep()
     },
     finish: async (wait) => {

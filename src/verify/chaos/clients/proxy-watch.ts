@@ -1,0 +1,74 @@
+/**
+ * What `kv proxy` promises beyond the standalone port: while a majority and a copy live, a client sees no error, no timeout and no closed connection. Each one
+ * is a violation, unless the tester's own record (service.ts) shows one of the manual's exceptions.
+ *
+ * The other exceptions need no excuse here. The workload neither subscribes nor sends MOVE, COPY, MIGRATE or PUBLISH, its replies are too small to be
+ * discarded, and the tester kills no proxy.
+ */
+import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
+import {formatCount} from '../../../tools/text/units.ts'
+import {lostMasters, unservedMs, type Route} from '../service.ts'
+import {StandaloneWatch, type Trouble} from './standalone-watch.ts'
+import {Tally} from './tally.ts'
+import type {Driver} from '../driver.ts'
+import type {Check} from '../run-record.ts'
+
+/** Of a request's wait, so much may pass in the failover before an outage and in the recovery after it. */
+const RECOVERY_MS = 2_000
+const NO_MASTER = /: (CLUSTERDOWN|ERR outcome unknown)/
+/** So many violations also become events, which the report shows next to the faults. */
+const EVENTS_MAX = 50
+
+type Excuse = 'OOM' | '5 s without a master or a majority' | 'the request outlived two masters'
+type Watched = Pick<Driver, 'faults' | 'places' | 'proxies' | 'moments'>
+
+export class ProxyWatch extends StandaloneWatch {
+  readonly #driver: Watched
+  readonly #now: () => number
+  readonly #event: (text: string) => void
+  readonly #unexcused = new Tally()
+  readonly #excused = new Map<Excuse, number>()
+
+  constructor(driver: Watched, now: () => number, event: (text: string) => void) {
+    super(driver, now)
+    this.#driver = driver
+    this.#now = now
+    this.#event = event
+  }
+
+  override troubled(trouble: Trouble): void {
+    super.troubled(trouble)
+    const {address, database, waitedMs, text} = trouble
+    const proxy = this.#driver.proxies?.find((one) => one.address.port === address.port)?.name ?? ''
+    const excuse = this.#excuseOf(trouble, {proxy, database})
+    if (excuse !== null) return void this.#excused.set(excuse, (this.#excused.get(excuse) ?? 0) + 1)
+    const what = `database ${database}, after ${formatCount(Math.round(waitedMs))} ms: ${text}`
+    this.#unexcused.add(`${proxy} at ${(this.#now() / 1000).toFixed(1)} s, ${what}`)
+    if (this.#unexcused.count <= EVENTS_MAX) this.#event(`a client of ${proxy} failed without an excuse: ${what}`)
+  }
+
+  override checks(): Check[] {
+    const reasons = [...this.#excused].map(([excuse, count]) => `${formatCount(count)} excused: ${excuse}`)
+    const isOk = this.#unexcused.count === 0
+    const unseen: Check = {
+      what: 'clients of the proxies see no error while a majority and a copy live',
+      result: isOk ? 'ok' : 'wrong',
+      detail: [...(isOk ? [] : [this.#unexcused.describe('error')]), reasons.join('; ') || 'none excused'].join('; '),
+    }
+    return [...super.checks(), unseen]
+  }
+
+  #excuseOf({kind, text, waitedMs}: Trouble, route: Route): Excuse | null {
+    if (kind === 'error' && text.includes(': OOM ')) return 'OOM'
+    if (kind === 'error' && !NO_MASTER.test(text)) return null
+    const moments = this.#driver.moments ?? []
+    const nowMs = this.#now()
+    // A timeout needs an excuse for all but the last 5 s that the proxy may take to give up.
+    const [spanMs, slackMs] =
+      kind === 'late' ? [waitedMs, DATABASE_PATIENCE_MS + RECOVERY_MS] : [DATABASE_PATIENCE_MS, RECOVERY_MS]
+    const outageMs = unservedMs(moments, route, nowMs - spanMs, nowMs)
+    if (outageMs > 0 && outageMs >= spanMs - slackMs) return '5 s without a master or a majority'
+    const isSpent = kind === 'error' && lostMasters(moments, route, nowMs - waitedMs, nowMs) >= 2
+    return isSpent ? 'the request outlived two masters' : null
+  }
+}

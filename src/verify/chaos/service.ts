@@ -1,0 +1,64 @@
+/**
+ * Judges from the tester's own record whether a database had to be served at some moment. The record has what the tester did to processes and links. Only the
+ * voters and the places of the copies come from the cluster map, so a cluster that fails by itself earns no excuse.
+ */
+
+/** Names are those of places. */
+export interface Moment {
+  /** Monotonic ms since the run began. It lasts until the next moment. */
+  readonly atMs: number
+  /** Nodes whose process runs and is not suspended. */
+  readonly running: readonly string[]
+  /** Nodes whose thread the tester keeps busy. The cluster waits for such a master on purpose. */
+  readonly busy: readonly string[]
+  /** Links that deliver nothing, in either direction. */
+  readonly cut: readonly (readonly [string, string])[]
+  readonly voters: readonly string[]
+  /** By database: the nodes with an in-sync copy, the master first. */
+  readonly copies: ReadonlyMap<number, readonly string[]>
+}
+
+/** The way of a request. */
+export interface Route {
+  readonly proxy: string
+  readonly database: number
+}
+
+/** True if a copy and a majority of voters all reach each other, and the proxy reaches one of these nodes. */
+export function mustServe(moment: Moment, {proxy, database}: Route): boolean {
+  const {running, busy, voters} = moment
+  const copies = moment.copies.get(database) ?? []
+  if (busy.includes(copies[0] ?? '')) return false
+  return copies.some((copy) => {
+    const group = running.filter((name) => areLinked(moment, copy, name))
+    const isConnected = group.includes(copy) && group.every((a) => group.every((b) => areLinked(moment, a, b)))
+    const hasMajority = 2 * voters.filter((name) => group.includes(name)).length > voters.length
+    return isConnected && hasMajority && group.some((name) => areLinked(moment, proxy, name))
+  })
+}
+
+/** For how many ms between these times the database did not have to be served. */
+export function unservedMs(moments: readonly Moment[], route: Route, fromMs: number, toMs: number): number {
+  let sum = 0
+  for (const [i, moment] of moments.entries()) {
+    const ms = Math.min(toMs, moments[i + 1]?.atMs ?? toMs) - Math.max(fromMs, moment.atMs)
+    if (ms > 0 && !mustServe(moment, route)) sum += ms
+  }
+  return sum
+}
+
+/** How many nodes the tester has ended, suspended or cut off between these times, while they were master of the database. */
+export function lostMasters(moments: readonly Moment[], {database}: Route, fromMs: number, toMs: number): number {
+  const lost = new Set<string>()
+  for (const [i, moment] of moments.entries()) {
+    const master = moment.copies.get(database)?.[0]
+    if (master === undefined || moment.atMs > toMs || (moments[i + 1]?.atMs ?? toMs) < fromMs) continue
+    const reached = moment.voters.filter((name) => areLinked(moment, master, name))
+    if (!moment.running.includes(master) || 2 * reached.length <= moment.voters.length) lost.add(master)
+  }
+  return lost.size
+}
+
+function areLinked({cut}: Moment, a: string, b: string): boolean {
+  return !cut.some(([from, to]) => (from === a && to === b) || (from === b && to === a))
+}

@@ -1,0 +1,70 @@
+import {expect, test} from 'vitest'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../src/protocol/kvbatch.ts'
+import {ProxyWatch} from '../../../src/verify/chaos/clients/proxy-watch.ts'
+import type {Trouble} from '../../../src/verify/chaos/clients/standalone-watch.ts'
+import type {Place} from '../../../src/verify/chaos/driver.ts'
+import type {Check} from '../../../src/verify/chaos/run-record.ts'
+import type {Moment} from '../../../src/verify/chaos/service.ts'
+
+const NOW_MS = 20_000
+const NODES = ['n1', 'n2', 'n3', 'n4', 'n5']
+const address = {host: '127.0.0.1', port: 1}
+const proxies: Place[] = [{name: 'p1', address, state: 'up', pid: null}]
+const CALM: Moment = {atMs: 0, running: NODES, busy: [], cut: [], voters: NODES, copies: new Map([[0, ['n1', 'n2']]])}
+
+const dead = (...names: string[]): Partial<Moment> => ({running: NODES.filter((name) => !names.includes(name))})
+const cutOff = (...names: string[]): Partial<Moment> => ({
+  cut: names.flatMap((a) => NODES.filter((b) => !names.includes(b)).map((b) => [a, b] as const)),
+})
+const since = (agoMs: number, change: Partial<Moment> = {}): Moment => ({...CALM, ...change, atMs: NOW_MS - agoMs})
+
+const UNKNOWN = {kind: 'error', text: `INCR: ${ERR_OUTCOME_UNKNOWN}`, waitedMs: 5_000} as const
+const DOWN = {kind: 'error', text: `GET: ${ERR_NO_MASTER}`, waitedMs: 5_000} as const
+const CLOSED = {kind: 'closed', text: 'GET: closed', waitedMs: 1} as const
+const LATE = {kind: 'late', text: 'GET: no reply', waitedMs: 15_000} as const
+const TWO_MASTERS = [since(900, dead('n1')), since(400, {...dead('n1', 'n2'), copies: new Map([[0, ['n2', 'n3']]])})]
+
+type Case = [string, Omit<Trouble, 'address' | 'database'>, Moment[]]
+
+function checkOf(trouble: Case[1], moments: Moment[]): Check {
+  const driver = {faults: [], places: [], proxies, moments: [CALM, ...moments]}
+  const watch = new ProxyWatch(
+    driver,
+    () => NOW_MS,
+    () => undefined,
+  )
+  watch.troubled({...trouble, address, database: 0})
+  return watch.checks().at(-1)!
+}
+
+test.each<Case>([
+  ['an error without a fault', DOWN, []],
+  ['an unknown outcome after the death of the master', UNKNOWN, [since(6_000, dead('n1'))]],
+  ['a closed connection after the death of the master', CLOSED, [since(10, dead('n1'))]],
+  ['a timeout while the master is cut off', LATE, [since(16_000, cutOff('n1'))]],
+  ['an error while a minority with one copy is cut off', DOWN, [since(6_000, cutOff('n1', 'n3'))]],
+  ['an error right after the majority was lost', DOWN, [since(1_000, dead('n3', 'n4', 'n5'))]],
+  ['an error 3 s after the majority came back', DOWN, [since(15_000, dead('n3', 'n4', 'n5')), since(3_000)]],
+  ['a timeout after a short outage', LATE, [since(15_000, dead('n1', 'n2')), since(10_000)]],
+  ['an error of another kind in an outage', {...DOWN, text: 'GET: KVAGAIN'}, [since(6_000, dead('n1', 'n2'))]],
+  ['an error while a replica is busy', DOWN, [since(6_000, {...dead('n2'), busy: ['n2']})]],
+  ['an error of a request that began after the first of two masters died', {...UNKNOWN, waitedMs: 300}, TWO_MASTERS],
+])('a violation: %s', (_, trouble, moments) => {
+  const {result, detail} = checkOf(trouble, moments)
+  expect(result).toBe('wrong')
+  expect(detail).toMatch(/^1 error \(p1 at 20\.0 s, database 0, after .*; none excused$/)
+})
+
+test.each<[...Case, string]>([
+  ['no majority', UNKNOWN, [since(5_000, dead('n3', 'n4', 'n5'))], '5 s without'],
+  ['both copies are cut off', DOWN, [since(5_000, cutOff('n1', 'n2'))], '5 s without'],
+  ['the proxy reaches no node', CLOSED, [since(5_000, {cut: NODES.map((name) => ['p1', name])})], '5 s without'],
+  ['the master is busy', DOWN, [since(5_000, {...dead('n1'), busy: ['n1']})], '5 s without'],
+  ['a timeout in a long outage', LATE, [since(15_000, dead('n1', 'n2'))], '5 s without'],
+  ['two masters die', {...UNKNOWN, waitedMs: 1_000}, TWO_MASTERS, 'the request outlived two masters'],
+  ['memory is full', {...DOWN, text: 'SET: OOM command not allowed'}, [], 'OOM'],
+])('excused: %s', (_, trouble, moments, excuse) => {
+  const {result, detail} = checkOf(trouble, moments)
+  expect(result).toBe('ok')
+  expect(detail).toContain(`1 excused: ${excuse}`)
+})
