@@ -18,6 +18,7 @@ export interface PartOptions {
   readonly minutes?: number | undefined
   readonly peerMinutes?: number | undefined
   readonly cores?: number | undefined
+  readonly kills?: number | undefined
   readonly only: RegExp
   readonly peers: readonly PeerName[]
   /** Absolute paths. */
@@ -36,6 +37,7 @@ export const FLAGS = {
   minutes: ['N', 'load kv for this long'],
   'peer-minutes': ['N', 'load the peer for this long'],
   cores: ['N', 'compare this many cores with one'],
+  kills: ['N', 'kill this many servers'],
   peers: ['LIST', 'compare with valkey, redis, valkey,redis (the default) or none'],
   kv: ['PATH', 'measure this built checkout of kv'],
   before: ['PATH', 'also measure this built checkout of kv, in a column of its own'],
@@ -75,6 +77,7 @@ export function parseCommandLine(args: string[]): CommandLine {
       rounds: count('rounds'),
       keys: count('keys'),
       cores: count('cores'),
+      kills: count('kills'),
       bytes: read('size', 'a size such as 5gb', (text) => parseBytes(text) || null),
       minutes: read('minutes', 'a number above 0', positive),
       peerMinutes: read('peer-minutes', 'a number above 0', positive),

@@ -25,6 +25,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: ['quick', 'minutes', 'peer-minutes', 'keys', 'peers', 'kv', 'before', 'out'],
     load: async () => (await import('./overwrites.ts')).runOverwrites,
   },
+  applications: {
+    about:
+      'what Django, Celery, Sidekiq, BullMQ, Gitea and valkey-glide notice of 20 kills, beside Valkey with Sentinel',
+    flags: ['kills', 'only', 'peers'],
+    load: async () => (await import('./applications/applications.ts')).runApplications,
+  },
   rdb: {
     about: 'the time to load an RDB file of 2 GB',
     flags: ['quick', 'rounds', 'size', 'only'],

@@ -1,8 +1,16 @@
 /** Where things are, for tests and for what runs before them. */
 import {existsSync} from 'node:fs'
+import {homedir} from 'node:os'
+import {join} from 'node:path'
 import {fileURLToPath} from 'node:url'
 
 export const REPO_ROOT = fileURLToPath(new URL('../..', import.meta.url))
+
+/** Where .ci/application-tools installs Gitea and valkey-glide. */
+export const APPLICATION_TOOLS = join(
+  process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'),
+  'kv-application-tools',
+)
 
 /** The pinned runtime; tests may be started by another node. */
 export function nodeBinary(): string {

@@ -9,6 +9,7 @@ import {execFileSync} from 'node:child_process'
 import {accessSync, constants, existsSync} from 'node:fs'
 import {delimiter, join} from 'node:path'
 import {beforeAll, beforeEach, TestRunner} from 'vitest'
+import {APPLICATION_TOOLS} from './paths.ts'
 import {NEEDS} from './runner/left-out.ts'
 
 /** Debian's file. Only root may read it, so .ci/run makes a copy. */
@@ -28,6 +29,7 @@ const LIBRARIES: Readonly<Record<string, () => boolean>> = {
   'php-redis': () => succeeds('php', '--ri', 'redis'),
   'the oldest Node.js, in KV_TESTS_OLDEST_NODE': () => existsSync(process.env['KV_TESTS_OLDEST_NODE'] ?? ''),
   'the stock redis.conf': () => succeeds('test', '-r', STOCK_REDIS_CONF),
+  'the tools of .ci/application-tools': () => existsSync(APPLICATION_TOOLS),
   Linux: () => process.platform === 'linux',
   'libhiredis-dev': () => existsSync('/usr/include/hiredis/hiredis.h') && hasProgram('gcc'),
 }

@@ -1,17 +1,11 @@
 /** As plain_redis.py, with ioredis or node-redis. */
-import {appendFileSync, existsSync} from 'node:fs'
-import {join} from 'node:path'
-import {setTimeout as sleep} from 'node:timers/promises'
+import {note, produce, REDIS_URL as url} from './journal.ts'
 
 interface Numbers {
   add(number: string): Promise<unknown>
   all(): Promise<string[]>
   close(): Promise<unknown>
 }
-
-const url = process.env['REDIS_URL']!
-const path = (name: string): string => join(process.env['JOURNAL']!, name)
-const note = (name: string, what: unknown): void => appendFileSync(path(name), `${String(what)}\n`)
 
 async function withIoredis(): Promise<Numbers> {
   const {Redis} = await import('ioredis')
@@ -36,12 +30,6 @@ async function withNodeRedis(): Promise<Numbers> {
 }
 
 const numbers = await (process.argv[2] === 'ioredis' ? withIoredis() : withNodeRedis())
-for (let number = 0; !existsSync(path('stop')); number++) {
-  await numbers.add(String(number)).then(
-    () => note('acknowledged', number),
-    (error: unknown) => note('errors', error),
-  )
-  await sleep(100)
-}
+await produce((number) => numbers.add(String(number)))
 for (const number of await numbers.all()) note('done', number)
 await numbers.close()
