@@ -12,6 +12,7 @@ import {randomBytes} from 'node:crypto'
 import {join} from 'node:path'
 import {formatAddress} from '../base/address.ts'
 import {passwordHash} from '../base/password-hash.ts'
+import {beginSettings} from '../core/commands/server/config/config-live.ts'
 import {Engine} from '../core/engine.ts'
 import {Admin} from './admin/admin.ts'
 import {broughtBy} from './lifecycle/loaded-data.ts'
@@ -28,7 +29,7 @@ import {listenForPeers} from './cluster/peer-port.ts'
 import {announced, tryPort} from './listen.ts'
 import {loadContent, requireNoLoad} from './lifecycle/load-content.ts'
 import {announceStop} from './cluster/planned-stop.ts'
-import {AWAY_MS, DATABASES_DEFAULT} from '../constants.ts'
+import {DATABASES_DEFAULT} from '../constants.ts'
 import {SILENT_LOG} from './log.ts'
 import {driverOptionsOf, openStore} from './cluster/driver-options.ts'
 import {tuneRuntime} from './runtime/v8-flags.ts'
@@ -38,7 +39,6 @@ import {savefileExists} from '../savefile/savefile.ts'
 import {Saver} from './savefile/saver.ts'
 import type {LoadResult} from './savefile/saver.ts'
 import type {ContentLoaded} from './lifecycle/load-content.ts'
-import {ClientServer} from './clients/server.ts'
 import {beginUsers, bringsUsers, warnOfUsersFile} from './security/startup-access.ts'
 import {requireProtected} from './security/protection.ts'
 import type {UsersFileEdits} from './security/users-file-edits.ts'
@@ -117,8 +117,8 @@ async function startWith(
       void started.promise.then(() => shutDownFor(parts, shutdown, CLUSTER_STOP, 'the cluster stops')),
     certificates,
   }
-  const driver = new ClusterDriver(engine, driverOptions, stored, log)
-  const server = new ClientServer(engine, driverOptions.clock, options, certificates, log)
+  const driver = new ClusterDriver(engine, driverOptions, stored, options, log)
+  const {server} = driver
   const ticker = new Ticker(engine, new Collector([engine.keyspace.memory, server]), driverOptions.clock, host.clockSet)
   const phase = {isServing: false}
   const watched = {engine, phase: () => ({...phase, isStopping: shutdown.isStopping}), clients: server.connections}
@@ -168,7 +168,7 @@ async function loadAndJoin(parts: Parts, {stored, options, isShut, host, disks, 
   ticker.start()
   const brought = broughtBy(loaded, content, driver.rejoin, () => endLoad(loaded, parts, log))
   if (brought && dataDir && driver.isFounder) await noteLoadBegins(dataDir, options, stored.facts)
-  await openWhenLate(server, engine, driver.begin(server, host.address, peerPort, brought), isShut)
+  await openWhenLate(server, engine, driver.begin(host.address, peerPort, brought), isShut)
   if (options.core?.isLate) await server.listenStandalone()
   return keysLoaded
 }
@@ -254,10 +254,7 @@ async function shutDownFor(
 
 function makeEngine(options: NodeOptions, nodeId: string, host: EngineHost): Engine {
   const engine = new Engine({nodeId, seed: randomBytes(4).readUInt32LE(), now: Date.now()}, host)
-  engine.eviction.maxBytes = options.maxMemoryBytes
-  engine.eviction.policy = options.maxMemoryPolicy
-  engine.minReplicas = options.minReplicas ?? 0
-  engine.maxAwayMs = options.maxAwayMs ?? AWAY_MS
+  beginSettings(engine, options)
   engine.databases.count = options.databases ?? DATABASES_DEFAULT
   engine.sentinel.settings = {
     names: options.sentinelNames ?? [],

@@ -1,30 +1,5 @@
 /** Directives of Redis and Valkey, beyond the settings that CONFIG SET knows (core/commands/server/config/). */
 
-/** Directives that are a flag under another name. The first name for a flag is the one that CONFIG GET uses. */
-export const FLAG_OF: ReadonlyMap<string, string> = new Map(
-  Object.entries({
-    maxmemory: 'max-memory',
-    'maxmemory-policy': 'max-memory-policy',
-    maxclients: 'max-clients',
-    timeout: 'idle-timeout',
-    loglevel: 'log-level',
-    'min-replicas-to-write': 'min-replicas',
-    'min-slaves-to-write': 'min-replicas',
-    unixsocket: 'unix-socket',
-    unixsocketperm: 'unix-socket-mode',
-    aclfile: 'acl-file',
-    'tls-cert-file': 'tls-cert',
-    'tls-key-file': 'tls-key',
-    'tls-ca-cert-file': 'tls-ca',
-    'cluster-announce-ip': 'announce',
-    'cluster-announce-hostname': 'announce',
-    'replica-announce-ip': 'announce',
-    'slave-announce-ip': 'announce',
-    'cluster-port': 'peer-port',
-    'availability-zone': 'zone',
-  }),
-)
-
 /** The values of those directives that kv spells differently. An empty text leaves the flag out. */
 export const VALUE_OF: Readonly<Record<string, ReadonlyMap<string, string>>> = {
   loglevel: new Map(Object.entries({verbose: 'info', notice: 'info', warning: 'warn', nothing: 'silent'})),
