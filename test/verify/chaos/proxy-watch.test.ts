@@ -1,12 +1,14 @@
 import {expect, test} from 'vitest'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../src/protocol/kvbatch.ts'
 import {ProxyWatch} from '../../../src/verify/chaos/clients/proxy-watch.ts'
+import {databaseOf} from '../../../src/verify/workload/databases.ts'
 import type {Trouble} from '../../../src/verify/chaos/clients/standalone-watch.ts'
 import type {Place} from '../../../src/verify/chaos/driver.ts'
 import type {Check} from '../../../src/verify/chaos/run-record.ts'
 import type {Moment} from '../../../src/verify/chaos/service.ts'
 
 const NOW_MS = 20_000
+const KEY = [...'abcdefgh'].find((key) => databaseOf(key) === 0)!
 const NODES = ['n1', 'n2', 'n3', 'n4', 'n5']
 const address = {host: '127.0.0.1', port: 1}
 const proxies: Place[] = [{name: 'p1', address, state: 'up', pid: null}]
@@ -26,13 +28,16 @@ const TWO_MASTERS = [since(900, dead('n1')), since(400, {...dead('n1', 'n2'), co
 
 type Case = [string, Omit<Trouble, 'address' | 'database'>, Moment[]]
 
-function checkOf(trouble: Case[1], moments: Moment[]): Check {
+function checkOf(trouble: Case[1], moments: Moment[], writtenAgoMs = 0): Check {
+  let nowMs = NOW_MS - writtenAgoMs
   const driver = {faults: [], places: [], proxies, moments: [CALM, ...moments]}
   const watch = new ProxyWatch(
     driver,
-    () => NOW_MS,
+    () => nowMs,
     () => undefined,
   )
+  watch.ended({key: KEY, outcome: 'ok', isRead: false})
+  nowMs = NOW_MS
   watch.troubled({...trouble, address, database: 0})
   return watch.checks().at(-1)!
 }
@@ -67,4 +72,11 @@ test.each<[...Case, string]>([
   const {result, detail} = checkOf(trouble, moments)
   expect(result).toBe('ok')
   expect(detail).toContain(`1 excused: ${excuse}`)
+})
+
+test('a slow recovery is an excuse for 5 s after an outage, and never without one', () => {
+  const outage = (endedAgoMs: number): Moment[] => [since(15_000, dead('n1', 'n2')), since(endedAgoMs)]
+  expect(checkOf(DOWN, outage(4_000), 15_000).result).toBe('ok')
+  expect(checkOf(DOWN, outage(6_000), 15_000).result).toBe('wrong')
+  expect(checkOf(DOWN, [], 15_000).result).toBe('wrong')
 })

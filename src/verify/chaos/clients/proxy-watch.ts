@@ -15,7 +15,10 @@ import type {Check} from '../run-record.ts'
 
 /** Of a request's wait, so much may pass in the failover before an outage and in the recovery after it. */
 const RECOVERY_MS = 2_000
-const NO_MASTER = /: (CLUSTERDOWN|ERR outcome unknown)/
+/** Replies that were on their way still arrive so long after an outage has begun. */
+const IN_TRANSIT_MS = 500
+/** EXECABORT follows when a node refuses a command that the proxy queues again. */
+const NO_MASTER = /: (CLUSTERDOWN|ERR outcome unknown|EXECABORT)/
 /** So many violations also become events, which the report shows next to the faults. */
 const EVENTS_MAX = 50
 
@@ -67,7 +70,9 @@ export class ProxyWatch extends StandaloneWatch {
     const [spanMs, slackMs] =
       kind === 'late' ? [waitedMs, DATABASE_PATIENCE_MS + RECOVERY_MS] : [DATABASE_PATIENCE_MS, RECOVERY_MS]
     const outageMs = unservedMs(moments, route, nowMs - spanMs, nowMs)
-    if (outageMs > 0 && outageMs >= spanMs - slackMs) return '5 s without a master or a majority'
+    // The recovery from a power cut takes as long as the machine needs to read the logs.
+    const isRecovering = kind !== 'late' && nowMs - this.lastWriteMs(route.database) >= spanMs - IN_TRANSIT_MS
+    if (outageMs > 0 && (outageMs >= spanMs - slackMs || isRecovering)) return '5 s without a master or a majority'
     const isSpent = kind === 'error' && lostMasters(moments, route, nowMs - waitedMs, nowMs) >= 2
     return isSpent ? 'the request outlived two masters' : null
   }

@@ -82,6 +82,11 @@ export class StandaloneWatch {
     return [hidden, this.#plannedCheck(), this.#gapCheck()]
   }
 
+  /** When a write to this database was last acknowledged. */
+  protected lastWriteMs(database: number): number {
+    return this.#writtenMs.get(database) ?? this.#now()
+  }
+
   #plannedCheck(): Check {
     const what = 'moves, joins and graceful stops cause no error'
     const alone = this.#driver.faults.filter((fault) => this.#around(fault, AFTERMATH_MS).every(isPlanned)).length
