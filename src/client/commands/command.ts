@@ -16,6 +16,8 @@ export interface Command<T> {
   readonly bucket: number
   /** It changes nothing, so it may be sent again. */
   readonly isRead: boolean
+  /** It has an effect outside its bucket, so a batch cannot make it run once. */
+  readonly leavesNoReceipt?: boolean
   /** Bulk strings of the reply are text, else buffers. */
   readonly isText: boolean
   /** What the caller gets. Errors: ClientError with outcome done, if the reply is not what the command promises. */
@@ -52,7 +54,7 @@ const REFUSED: Readonly<Record<string, string>> = {
   ...Object.fromEntries(['quit', 'goodbye'].map((name) => [name, 'client.close()'])),
   ...Object.fromEntries(['auth', 'hello'].map((name) => [name, 'the options of connect()'])),
   ...Object.fromEntries(
-    ['asking', 'monitor', 'readonly', 'readwrite', 'reset'].map((name) => [name, 'a connection of its own']),
+    ['asking', 'kvbatch', 'monitor', 'readonly', 'readwrite', 'reset'].map((name) => [name, 'a connection of its own']),
   ),
   select: 'the option db of connect()',
 }
@@ -74,7 +76,8 @@ export function typedCommand(args: readonly Argument[], isText: boolean): Comman
   const places = keyPlaces(name)
   const keys = keysAt(places, args.length, (place) => textOf(args[place]!)).map((place) => keyOf(args[place]!))
   const bucket = commonBucket(keys)
-  const command: Command<KvReply> = {args, bucket, isRead: places.isRead, isText, convert: plainReply}
+  const command: Command<KvReply> = {args: [...args], bucket, isRead: places.isRead, isText, convert: plainReply}
+  if (leavesNoReceipt(name, args)) return {...command, leavesNoReceipt: true}
   const wait = places.hasStreams
     ? streamWait(args, places.isRead)
     : places.secondsAt === 0
@@ -83,13 +86,23 @@ export function typedCommand(args: readonly Argument[], isText: boolean): Comman
   return wait ? {...command, wait} : command
 }
 
+function leavesNoReceipt(name: string, args: readonly Argument[]): boolean {
+  if (name === 'copy') return args.slice(3).some((arg) => textOf(arg).toLowerCase() === 'db')
+  return name === 'spublish' || name === 'move' || name === 'migrate' || name === 'swapdb'
+}
+
 /** Errors of a script that has not begun, or was taken back. Those that a script raises end with its line. */
 const BEFORE_SCRIPT =
   /^(MOVED|ASK|CLUSTERDOWN|TRYAGAIN|LOADING|NOAUTH|NOREPLICAS|MISCONF|OOM|NOSCRIPT|BUSY Redis|ERR (Error compiling|Function not|Script killed))(?!.*, on @)/
 
 /** A script keeps what it wrote before its error. */
-export function mayHaveWritten({args}: Command<unknown>, error: string): boolean {
-  return /^(eval|evalsha|fcall)$/i.test(textOf(args[0]!)) && !BEFORE_SCRIPT.test(error)
+export function mayHaveWritten(command: Pick<Command<unknown>, 'args'>, error: string): boolean {
+  return isScript(command) && !BEFORE_SCRIPT.test(error)
+}
+
+/** True for a script that may write. */
+export function isScript(command: Pick<Command<unknown>, 'args'>): boolean {
+  return /^(eval|evalsha|fcall)$/i.test(nameOf(command))
 }
 
 /** A command as typed that may wait for a key to have something; undefined for any other. Errors: as `typedCommand`. */
