@@ -9,6 +9,8 @@ export interface Moment {
   readonly atMs: number
   /** Nodes whose process runs and is not suspended. */
   readonly running: readonly string[]
+  /** Those of them that were told to stop. They vote, and their copies do not count. */
+  readonly stopping: readonly string[]
   /** Nodes whose thread the tester keeps busy. The cluster waits for such a master on purpose. */
   readonly busy: readonly string[]
   /** Links that deliver nothing, in either direction. */
@@ -26,10 +28,11 @@ export interface Route {
 
 /** True if a copy and a majority of voters all reach each other, and the proxy reaches one of these nodes. */
 export function mustServe(moment: Moment, {proxy, database}: Route): boolean {
-  const {running, busy, voters} = moment
+  const {running, stopping, busy, voters} = moment
   const copies = moment.copies.get(database) ?? []
   if (busy.includes(copies[0] ?? '')) return false
   return copies.some((copy) => {
+    if (stopping.includes(copy)) return false
     const group = running.filter((name) => areLinked(moment, copy, name))
     const isConnected = group.includes(copy) && group.every((a) => group.every((b) => areLinked(moment, a, b)))
     const hasMajority = 2 * voters.filter((name) => group.includes(name)).length > voters.length

@@ -12,7 +12,15 @@ const KEY = [...'abcdefgh'].find((key) => databaseOf(key) === 0)!
 const NODES = ['n1', 'n2', 'n3', 'n4', 'n5']
 const address = {host: '127.0.0.1', port: 1}
 const proxies: Place[] = [{name: 'p1', address, state: 'up', pid: null}]
-const CALM: Moment = {atMs: 0, running: NODES, busy: [], cut: [], voters: NODES, copies: new Map([[0, ['n1', 'n2']]])}
+const CALM: Moment = {
+  atMs: 0,
+  running: NODES,
+  stopping: [],
+  busy: [],
+  cut: [],
+  voters: NODES,
+  copies: new Map([[0, ['n1', 'n2']]]),
+}
 
 const dead = (...names: string[]): Partial<Moment> => ({running: NODES.filter((name) => !names.includes(name))})
 const cutOff = (...names: string[]): Partial<Moment> => ({
@@ -52,6 +60,7 @@ test.each<Case>([
   ['an error 3 s after the majority came back', DOWN, [since(15_000, dead('n3', 'n4', 'n5')), since(3_000)]],
   ['a timeout after a short outage', LATE, [since(15_000, dead('n1', 'n2')), since(10_000)]],
   ['an error of another kind in an outage', {...DOWN, text: 'GET: KVAGAIN'}, [since(6_000, dead('n1', 'n2'))]],
+  ['an error while the master stops', DOWN, [since(6_000, {stopping: ['n1']})]],
   ['an error while a replica is busy', DOWN, [since(6_000, {...dead('n2'), busy: ['n2']})]],
   ['an error of a request that began after the first of two masters died', {...UNKNOWN, waitedMs: 300}, TWO_MASTERS],
 ])('a violation: %s', (_, trouble, moments) => {
@@ -64,6 +73,7 @@ test.each<[...Case, string]>([
   ['no majority', UNKNOWN, [since(5_000, dead('n3', 'n4', 'n5'))], '5 s without'],
   ['both copies are cut off', DOWN, [since(5_000, cutOff('n1', 'n2'))], '5 s without'],
   ['the proxy reaches no node', CLOSED, [since(5_000, {cut: NODES.map((name) => ['p1', name])})], '5 s without'],
+  ['the last copy stops', DOWN, [since(5_000, {...dead('n2'), stopping: ['n1']})], '5 s without'],
   ['the master is busy', DOWN, [since(5_000, {...dead('n1'), busy: ['n1']})], '5 s without'],
   ['a timeout in a long outage', LATE, [since(15_000, dead('n1', 'n2'))], '5 s without'],
   ['two masters die', {...UNKNOWN, waitedMs: 1_000}, TWO_MASTERS, 'the request outlived two masters'],

@@ -17,8 +17,8 @@ import type {Check} from '../run-record.ts'
 const RECOVERY_MS = 2_000
 /** Replies that were on their way still arrive so long after an outage has begun. */
 const IN_TRANSIT_MS = 500
-/** EXECABORT follows when a node refuses a command that the proxy queues again. */
-const NO_MASTER = /: (CLUSTERDOWN|ERR outcome unknown|EXECABORT)/
+/** LOADING may be the last answer that the proxy got. EXECABORT follows when a node refuses a command that the proxy queues again. */
+const NO_MASTER = /: (CLUSTERDOWN|ERR outcome unknown|LOADING|EXECABORT)/
 /** So many violations also become events, which the report shows next to the faults. */
 const EVENTS_MAX = 50
 
@@ -40,11 +40,11 @@ export class ProxyWatch extends StandaloneWatch {
   }
 
   override troubled(trouble: Trouble): void {
-    super.troubled(trouble)
     const {address, database, waitedMs, text} = trouble
     const proxy = this.#driver.proxies?.find((one) => one.address.port === address.port)?.name ?? ''
     const excuse = this.#excuseOf(trouble, {proxy, database})
     if (excuse !== null) return void this.#excused.set(excuse, (this.#excused.get(excuse) ?? 0) + 1)
+    super.troubled(trouble)
     const what = `database ${database}, after ${formatCount(Math.round(waitedMs))} ms: ${text}`
     this.#unexcused.add(`${proxy} at ${(this.#now() / 1000).toFixed(1)} s, ${what}`)
     if (this.#unexcused.count <= EVENTS_MAX) this.#event(`a client of ${proxy} failed without an excuse: ${what}`)

@@ -58,8 +58,9 @@ export class MomentLog {
     const {places, network} = this.#cluster
     const atMs = this.#now()
     const running = places.filter(({state}) => state === 'up' || state === 'stopping').map(({name}) => name)
+    const stopping = places.filter(({state}) => state === 'stopping').map(({name}) => name)
     const busy = places.filter(({isOccupied}) => isOccupied).map(({name}) => name)
-    this.moments.push({atMs, running, busy, cut: network.heldLinks(), ...this.#map})
+    this.moments.push({atMs, running, stopping, busy, cut: network.heldLinks(), ...this.#map})
     while (this.moments[0]!.atMs < atMs - KEPT_MS) this.moments.shift()
   }
 }
