@@ -60,6 +60,13 @@ test('clients that know no cluster pass while the masters of their databases are
   expect(run.child.stdout()).toMatch(/ok +no client is told MOVED or CROSSSLOT/)
 })
 
+test('clients of a proxy see no error while nodes are killed and cut off', async () => {
+  const faults = ['--faults', 'kill,bounce,isolate-leader', '--every', '5s']
+  const run = startChaos('--proxy', '--seconds', '20', '--nodes', '3', ...faults, ...LIGHT)
+  expect(await run.child.exited, run.child.stdout()).toBe(0)
+  expect(run.child.stdout()).toMatch(/ok +clients of the proxies see no error/)
+})
+
 test('a machine whose wall clock is set forward again and again is no violation: keys expire by it', async () => {
   // In every process of the run: 200 ms each 2 s.
   const source = 'const now = Date.now; Date.now = () => now() + 200 * Math.floor((now() % 1e7) / 2e3)'

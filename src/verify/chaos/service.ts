@@ -13,6 +13,8 @@ export interface Moment {
   readonly stopping: readonly string[]
   /** Nodes whose thread the tester keeps busy. The cluster waits for such a master on purpose. */
   readonly busy: readonly string[]
+  /** Nodes whose disk is full. They do not vote. */
+  readonly full: readonly string[]
   /** Links that deliver nothing, in either direction. */
   readonly cut: readonly (readonly [string, string])[]
   readonly voters: readonly string[]
@@ -28,14 +30,14 @@ export interface Route {
 
 /** True if a copy and a majority of voters all reach each other, and the proxy reaches one of these nodes. */
 export function mustServe(moment: Moment, {proxy, database}: Route): boolean {
-  const {running, stopping, busy, voters} = moment
+  const {running, stopping, busy, full, voters} = moment
   const copies = moment.copies.get(database) ?? []
   if (busy.includes(copies[0] ?? '')) return false
   return copies.some((copy) => {
     if (stopping.includes(copy)) return false
     const group = running.filter((name) => areLinked(moment, copy, name))
     const isConnected = group.includes(copy) && group.every((a) => group.every((b) => areLinked(moment, a, b)))
-    const hasMajority = 2 * voters.filter((name) => group.includes(name)).length > voters.length
+    const hasMajority = 2 * voters.filter((name) => group.includes(name) && !full.includes(name)).length > voters.length
     return isConnected && hasMajority && group.some((name) => areLinked(moment, proxy, name))
   })
 }

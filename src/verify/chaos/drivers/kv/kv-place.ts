@@ -49,6 +49,7 @@ export class KvPlace extends ProcessPlace {
   readonly #kv: KvPlaceOptions
   /** What is wrong with the world of its process. */
   readonly #preload: PreloadControl
+  #isDiskFull = false
   /** Monotonic ms: since when its machine sleeps. */
   #sleepsSince: number | null = null
 
@@ -108,7 +109,11 @@ export class KvPlace extends ProcessPlace {
 
   /** Nothing more fits on its disk, or everything does again. */
   set isDiskFull(isFull: boolean) {
-    this.#preload.isDiskFull = isFull
+    this.#isDiskFull = this.#preload.isDiskFull = isFull
+  }
+
+  get isDiskFull(): boolean {
+    return this.#isDiskFull
   }
 
   protected override async ready(running: Running): Promise<StartProblem | null> {

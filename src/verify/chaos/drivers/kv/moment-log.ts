@@ -60,7 +60,8 @@ export class MomentLog {
     const running = places.filter(({state}) => state === 'up' || state === 'stopping').map(({name}) => name)
     const stopping = places.filter(({state}) => state === 'stopping').map(({name}) => name)
     const busy = places.filter(({isOccupied}) => isOccupied).map(({name}) => name)
-    this.moments.push({atMs, running, stopping, busy, cut: network.heldLinks(), ...this.#map})
+    const full = places.filter(({isDiskFull}) => isDiskFull).map(({name}) => name)
+    this.moments.push({atMs, running, stopping, busy, full, cut: network.heldLinks(), ...this.#map})
     while (this.moments[0]!.atMs < atMs - KEPT_MS) this.moments.shift()
   }
 }
