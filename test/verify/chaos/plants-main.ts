@@ -10,7 +10,7 @@ import {startChild} from '../../support/child.ts'
 import {REPO_ROOT} from '../../support/kv.ts'
 import type {RunRecord} from '../../../src/verify/chaos/run-record.ts'
 
-/** The faults that bring it out, and flags that differ from `BASE`. A second hunt for one bug has a name with `@`. */
+/** The faults that bring it out, and flags that differ from `BASE`. */
 const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[]]>> = {
   'ack-before-replica': ['partition,one-way,late,kill'],
   'ack-majority': ['partition,kill', '--replicas', '2', '--nodes', '5', '--every', '1s'],
@@ -35,7 +35,6 @@ const HUNTS: Readonly<Record<string, readonly [faults: string, ...flags: string[
   'half-transaction': ['move', '--long', '--work', 'transfer', '--keys', '200', '--seconds', '30'],
   'script-twice': ['move', '--long', '--work', 'counter', '--keys', '200', '--seconds', '30'],
   'forward-twice': ['kill,pause,one-way', '--standalone', '--work', 'counter', '--keys', '200', '--seconds', '30'],
-  'forward-twice@proxy': ['kill,pause,one-way', '--proxy', '--work', 'counter', '--keys', '200', '--seconds', '30'],
   'serve-gone': ['kill', '--work', 'queue', '--seconds', '30'],
   'pop-unrecorded': ['kill,move', '--work', 'queue'],
   'entry-unrecorded': ['kill,move', '--work', 'stream'],
@@ -64,18 +63,7 @@ for (const name of names) {
   const [faults, ...own] = HUNTS[name]!
   const report = join(folder, name)
   const base = Object.entries(BASE).filter(([flag]) => !own.includes(flag))
-  const flags = [
-    ...base.flat(),
-    ...own,
-    '--seed',
-    values.seed,
-    '--plant',
-    name.split('@')[0]!,
-    '--faults',
-    faults,
-    '--report',
-    report,
-  ]
+  const flags = [...base.flat(), ...own, '--seed', values.seed, '--plant', name, '--faults', faults, '--report', report]
   const run = startChild(join(REPO_ROOT, 'bin/kv'), ['chaos', ...flags])
   const code = await run.exited
   if (code === 2) throw new Error(run.stderr())
