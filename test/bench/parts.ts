@@ -149,6 +149,11 @@ export const PARTS: Readonly<Record<string, Part>> = {
     peer: 'Redis',
     load: async () => (await import('./standalone/hop.ts')).runHop,
   },
+  'standalone forwarding': {
+    about: 'CPU of forwarded writes with a replica, beside another checkout',
+    flags: ['rounds', 'only', 'kv', 'before'],
+    load: async () => (await import('./standalone/forwarding.ts')).runForwarding,
+  },
   'standalone large': {
     about: 'pauses while a large database moves and its master is killed',
     flags: ['size'],

@@ -6,21 +6,27 @@ import {REPO_ROOT} from '../../support/paths.ts'
 import {freePort} from '../../support/ports.ts'
 import type {NodeAddress} from '../../../src/node/options.ts'
 
+/** The nodes behind the first `dataNodes` hold no data. */
 export async function withNodes(
   count: number,
   replicas: number,
   work: (cluster: ProcessCluster) => Promise<void>,
+  {kv = `${REPO_ROOT}bin/kv`, dataNodes = replicas === 0 ? 1 : count} = {},
 ): Promise<void> {
+  const cluster = new ProcessCluster()
   class BuiltNode extends NodeProcess {
     protected override launch([member]: readonly NodeAddress[]): Child {
       const place = member
-        ? ['--join', `${member.host}:${member.port}`, ...(replicas === 0 ? ['--voter-only'] : [])]
+        ? [
+            '--join',
+            `${member.host}:${member.port}`,
+            ...(cluster.nodes.indexOf(this) >= dataNodes ? ['--voter-only'] : []),
+          ]
         : ['--replicas', `${replicas}`]
       const ports = ['--port', `${this.port}`, '--standalone-port', '0', '--max-clients', '11000']
-      return startChild(`${REPO_ROOT}bin/kv`, ['node', 'start', '--json', ...ports, ...place])
+      return startChild(kv, ['node', 'start', '--json', ...ports, ...place])
     }
   }
-  const cluster = new ProcessCluster()
   try {
     while (cluster.nodes.length < count) await cluster.adopt(new BuiltNode(await freePort(), {}))
     await cluster.settled(replicas + 1)
