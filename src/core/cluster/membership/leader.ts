@@ -135,6 +135,11 @@ export class Leader {
     return {durationMs, index, problem: 'none'}
   }
 
+  /** A node's requests for a lease take so long. */
+  noteTrip(tripMs: number, now: number): void {
+    this.#leases.noteTrip(tripMs, this.#c.wantedLeaseMs(), now)
+  }
+
   /** A process asks to be a member; `hasPassword`: its clients need one; `kept`: what it has on its disk. */
   join(info: MemberInfo, now: number, hasPassword = false, kept: Kept | null = null): JoinVerdict {
     if (!this.#hasCaughtUp) return {status: 'wait', reason: 'the leader is new'}

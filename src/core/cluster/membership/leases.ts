@@ -2,12 +2,18 @@
  * What one leader knows of running leases: those that it has granted, and those that earlier leaders may have granted. It also moves the terms in the cluster map
  * (map/lease-terms.ts) toward the setting `lease-ms`. All times are monotonic ms.
  *
+ * A lease counts from its request, so on a slow link a short one has ended when it arrives. That node would serve nothing, and would not be declared down either.
+ * So the leases of all nodes become the longest while any round trip takes more than a third of the setting.
+ *
  * A lease counts from the start of a round that a majority answered, and no other leader was elected before that moment. So every lease of an earlier leader ends
  * within `waitMs` of this leader's election.
  */
-import {LEASE_MARGIN_MS} from '../../../constants.ts'
+import {LEASE_MARGIN_MS, LEASE_MS_MAX} from '../../../constants.ts'
 import {LEVEL_SHORT_LEASE, type LeaseTerms} from '../map/lease-terms.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
+
+/** Leases stay long for so long after a node has reported a slow round trip. */
+export const SLOW_TRIP_KEPT_MS = 10_000
 
 export interface Grant {
   /** 0 = none. */
@@ -23,6 +29,7 @@ export class Leases {
   readonly #grantedUntil = new Map<string, number>()
   /** The terms in the map, and since when this leader has granted by them. */
   #seen: {readonly terms: LeaseTerms; readonly at: number} | null = null
+  #slowAt = Number.NEGATIVE_INFINITY
 
   constructor(electedAt: number) {
     this.#electedAt = electedAt
@@ -30,6 +37,11 @@ export class Leases {
 
   noteGrant(id: string, until: number): void {
     this.#grantedUntil.set(id, Math.max(this.#grantedUntil.get(id) ?? 0, until))
+  }
+
+  /** `tripMs`: how long a node's requests for a lease take. `settingMs`: `lease-ms`. */
+  noteTrip(tripMs: number, settingMs: number, now: number): void {
+    if (tripMs > settingMs / 3) this.#slowAt = now
   }
 
   /** True while a lease from this leader may run. */
@@ -42,9 +54,10 @@ export class Leases {
     return now >= this.#electedAt + lease.waitMs + LEASE_MARGIN_MS
   }
 
-  /** The next step toward leases of `wantedMs`; null: none is due. The map must have every entry of the log, or the step may follow other terms than these. */
-  nextTerms({lease, level}: ClusterMap, wantedMs: number, now: number): LeaseTerms | null {
+  /** The next step toward leases of the wanted length; null: none is due. The map must have every entry of the log, or the step may follow other terms than these. */
+  nextTerms({lease, level}: ClusterMap, settingMs: number, now: number): LeaseTerms | null {
     if (level < LEVEL_SHORT_LEASE) return null
+    const wantedMs = now - this.#slowAt < SLOW_TRIP_KEPT_MS ? LEASE_MS_MAX : settingMs
     if (this.#seen?.terms !== lease) this.#seen = {terms: lease, at: now}
     const {grantMs, waitMs} = lease
     if (wantedMs > waitMs) return {grantMs, waitMs: wantedMs}

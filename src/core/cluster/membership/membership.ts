@@ -4,7 +4,7 @@
  *
  *   JOIN (id, incarnation, addresses, password or none, what is on the disk)   -> JOIN_REPLY, and the entry `joined` or `returned`
  *   HELD (the positions of the copies that were loaded from disk)               -> the entry `recovered`
- *   LEASE (when it was requested)       -> GRANT (its duration from then; valid once the log is applied up to its index)
+ *   LEASE (when it was requested, how long earlier ones took)   -> GRANT (its duration from then; valid once the log is applied up to its index)
  */
 import {CLOCK_DRIFT, HEARTBEAT_MS} from '../../../constants.ts'
 import {
@@ -35,6 +35,8 @@ const HELD_MS = 500
 const JOIN_MS = 200
 /** A node asks so often within one lease, and at least at every heartbeat. */
 const RENEWALS = 6
+/** The round trip that a node reports is the shortest of so long a time, so that one stall does not look like a slow link. */
+const TRIP_WINDOW_MS = 250
 
 export interface MembershipContext {
   readonly self: MemberInfo
@@ -74,6 +76,8 @@ export class Membership {
   #pendingLease = {index: 0, until: Number.NEGATIVE_INFINITY}
   /** Time that has passed beside `now`: a lease is asked for and measured with it. */
   #sleptMs = 0
+  #tripMs = 0
+  #trips = {since: Number.NEGATIVE_INFINITY, shortestMs: 0}
   #hasGivenUpLease = false
   /** Why the cluster does not let this node in, or ''. */
   problem = ''
@@ -170,6 +174,7 @@ export class Membership {
     const asked = parseJson(body)
     const leader = this.#c.leader()
     if (!leader || !asked || typeof asked['incarnation'] !== 'string') return
+    if (typeof asked['tripMs'] === 'number') leader.noteTrip(asked['tripMs'], this.#c.now())
     const grant = leader.grant(link.peerId, asked['incarnation'], this.#c.now())
     sendJson(link, MESSAGE_GRANT, {sentAt: asked['sentAt'], ...grant})
   }
@@ -179,9 +184,19 @@ export class Membership {
     if (!grant) return
     const {sentAt, durationMs, index, problem} = grant
     if (typeof sentAt !== 'number' || typeof durationMs !== 'number' || typeof index !== 'number') return
+    this.#noteTrip(this.#c.now() + this.#sleptMs - sentAt)
     // One who leads no more, or does not know all yet, may not have heard that we joined.
     if (problem === 'removed' && this.#c.isAdmitted() && index >= this.#c.appliedIndex()) return this.#c.removed()
     if (durationMs > 0) this.#takeLease(sentAt + durationMs * (1 - CLOCK_DRIFT) - this.#sleptMs, index)
+  }
+
+  #noteTrip(tripMs: number): void {
+    const now = this.#c.now()
+    const trips = this.#trips
+    trips.shortestMs = Math.min(trips.shortestMs, tripMs)
+    if (now - trips.since < TRIP_WINDOW_MS) return
+    this.#tripMs = Math.round(trips.shortestMs)
+    this.#trips = {since: now, shortestMs: tripMs}
   }
 
   #joinAsked(link: Link, body: Buffer): void {
@@ -221,7 +236,7 @@ export class Membership {
     const {links, self} = this.#c
     const raft = this.#c.raft()
     if (raft.role === 'leader') return this.renewOwn()
-    const request = {sentAt: now + this.#sleptMs, incarnation: self.incarnation}
+    const request = {sentAt: now + this.#sleptMs, incarnation: self.incarnation, tripMs: this.#tripMs}
     if (raft.leader !== null) return sendJson(links.connectedTo(raft.leader), MESSAGE_LEASE, request)
     // Whoever leads answers. One that was removed while it was cut off hears of no leader any more, and only so of its removal.
     for (const link of links.all) sendJson(link, MESSAGE_LEASE, request)

@@ -1,6 +1,7 @@
 /** A crash is noticed by its refused connections, and costs one lease. A refusal proves nothing, and no change of the lease lets two nodes serve a bucket. */
 import {FEATURE_LEVEL, LEVEL_FIRST, levelOf} from '../../../../src/base/feature-level.ts'
 import {FAILURE_TIMEOUT_MS, LEASE_MS_DEFAULT, LEASE_MS_MAX} from '../../../../src/constants.ts'
+import {SLOW_TRIP_KEPT_MS} from '../../../../src/core/cluster/membership/leases.ts'
 import {makeBusy} from '../../../../src/verify/sim/faults/busy.ts'
 import {rejectPeers} from '../../../../src/verify/sim/faults/leases.ts'
 import {SERVED_MS} from './words.ts'
@@ -209,6 +210,22 @@ export const leases: readonly Scenario[] = [
         resume()
         yield* allStayUp(stage, LEASE_MS_DEFAULT)
       }
+    },
+  },
+  {
+    name: 'on a slow network the leases become long enough to arrive in time, and afterwards short again',
+    *script(stage) {
+      const {network} = stage.sim
+      const {faults} = network
+      yield terms(stage, LEASE_MS_DEFAULT)
+      network.faults = {...faults, delay: LEASE_MS_DEFAULT / 2}
+      yield terms(stage, LEASE_MS_MAX)
+      const {cluster} = stage.node(stage.cast().source)
+      yield stage.must('a follower has a lease', () => cluster.hasLease, 2 * LEASE_MS_MAX)
+      yield* allStayUp(stage, 2 * LEASE_MS_MAX)
+      network.faults = faults
+      yield stage.wait(SLOW_TRIP_KEPT_MS)
+      yield terms(stage, LEASE_MS_DEFAULT)
     },
   },
   {
