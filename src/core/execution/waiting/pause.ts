@@ -82,6 +82,10 @@ export class Pause {
     this.#update()
   }
 
+  get isRefusing(): boolean {
+    return this.#isRefusing
+  }
+
   /** What is to be done with this command of this session. `isRead` tells which scripts only read; it is given null for the command itself. */
   verdict(command: Command, session: Session, isRead: IsRead = () => false): typeof RUN | typeof WAIT | typeof REFUSE {
     if (session.inTransaction && command.spec.name !== 'exec') return RUN

@@ -185,6 +185,18 @@ function* twoMastersDie(stage: Stage): Script {
   yield* route.client.call('GET n', null)
 }
 
+function* scriptAtStop(stage: Stage): Script {
+  const [route, sender] = yield* open(stage, 'master')
+  const node = route.node(route.master)
+  node.turn(() => node.engine.release(true))
+  sender.send("EVAL return(redis.call('incr',KEYS[1])) 1 n")
+  yield* sender.readAttempt()
+  stage.lose(route.master, 'kill')
+  yield* sender.connect(route.entry)
+  sender.send()
+  yield* sender.expect(1)
+}
+
 function* belowLevel(stage: Stage): Script {
   const [route, sender] = yield* open(stage, 'master')
   sender.send('INCR n')
@@ -208,6 +220,7 @@ const OF_PLACE: Readonly<Record<string, (stage: Stage, place: Place) => Script>>
 export const outside: readonly Scenario[] = [
   {name: 'a transaction that only publishes is not sent twice', options: OPTIONS, script: publishInDoubt},
   {name: 'the request of a sender does not run at a third master', options: OPTIONS, script: twoMastersDie},
+  {name: 'a node that is about to exit hands a script back', options: OPTIONS, script: scriptAtStop},
   {name: 'below level 8 no batch runs', options: {...OPTIONS, level: LEVEL_RECEIPTS - 1}, script: belowLevel},
   ...Object.entries(OF_PLACE).flatMap(([name, script]) =>
     PLACES.map((place) => ({
