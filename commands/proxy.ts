@@ -71,6 +71,12 @@ export default class ProxyCommand extends BaseCommand {
       options: ['error', 'close'] as const,
       description: "What a client gets when its write may or may not have run. Default: the cluster's setting.",
     })(),
+    'on-message-gap': Flags.option({
+      options: ['resubscribe', 'close'] as const,
+      default: 'resubscribe' as const,
+      description:
+        'What happens to a subscriber whose node is lost. Only close tells it that it may have missed messages.',
+    })(),
     'allow-open': Flags.boolean({
       description:
         'Accept clients of other machines although a node on this machine would let them in without a password.',
@@ -155,6 +161,7 @@ function proxyOptions(flags: Interfaces.InferredFlags<typeof ProxyCommand.flags>
         : {host: requireHost('admin-host', flags['admin-host'] ?? '127.0.0.1'), port: adminPort},
     tls: tlsSettings(flags),
     onUnknownOutcome: flags['on-unknown-outcome'] ?? null,
+    onMessageGap: flags['on-message-gap'],
     allowsOpen: flags['allow-open'],
     maxClients: flags['max-clients'],
     drainMs: amountOf('milliseconds', 'drain-time', flags['drain-time']),

@@ -78,6 +78,8 @@ export function newCounts(): Counts {
 export interface Policy {
   /** Null: as the cluster's setting says. */
   readonly onUnknownOutcome: OnUnknownOutcome | null
+  /** What happens to a subscriber whose node is lost. */
+  readonly onMessageGap: 'resubscribe' | 'close'
   /** Clients of other machines may use a node on this one that needs no password. */
   readonly allowsOpen: boolean
   /** The proxy shows the nodes a certificate, which may log it in as a user. */

@@ -64,10 +64,10 @@ export class Proxy implements SessionHost {
   #waiting: (() => boolean)[] = []
 
   constructor(options: ProxyOptions, log: ProxyLog) {
-    const {onUnknownOutcome, allowsOpen, access} = options
+    const {onUnknownOutcome, onMessageGap, allowsOpen, access} = options
     this.#options = options
     this.log = log
-    this.policy = {onUnknownOutcome, allowsOpen, hasCertificate: access.tls?.cert !== undefined}
+    this.policy = {onUnknownOutcome, onMessageGap, allowsOpen, hasCertificate: access.tls?.cert !== undefined}
     this.nodes = new NodeList(options.nodes)
     this.watch = new NodeWatch(this, access)
     this.watch.tick()

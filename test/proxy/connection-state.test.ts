@@ -117,16 +117,33 @@ describe('moves', () => {
 })
 
 describe('messages', () => {
-  test('a subscriber and a monitor are closed after a loss', () => {
-    for (const [request, reply] of [
-      ['SUBSCRIBE a', confirmation('subscribe', 'a', 1)],
-      ['MONITOR', '+OK'],
-    ] as const) {
-      const rig = Rig.connected()
-      rig.exchange(request, reply)
-      rig.node.die()
-      expect(rig.isClosed).toBe(true)
-    }
+  test.each([
+    ['MONITOR', '+OK', 'resubscribe'],
+    ['SUBSCRIBE __redis__:invalidate', confirmation('subscribe', '__redis__:invalidate', 1), 'resubscribe'],
+    ['SUBSCRIBE a', confirmation('subscribe', 'a', 1), 'close'],
+  ] as const)('a client that must learn of a gap is closed after a loss: %s', (request, reply, onMessageGap) => {
+    const rig = Rig.connected({onMessageGap})
+    rig.exchange(request, reply)
+    rig.node.die()
+    expect(rig.isClosed).toBe(true)
+  })
+
+  test.each(['*', '>'])('a subscriber with messages of type %s is subscribed again, and sees only messages', (type) => {
+    const rig = Rig.connected()
+    const login = type === '>' ? ['HELLO 3'] : []
+    if (type === '>') rig.exchange('HELLO 3', '%0')
+    rig.send('SUBSCRIBE a b', 'PSUBSCRIBE p', 'UNSUBSCRIBE a')
+    rig.node.say(confirmation('subscribe', 'a', 1, type), confirmation('subscribe', 'b', 2, type))
+    rig.node.say(confirmation('psubscribe', 'p', 3, type), confirmation('unsubscribe', 'a', 2, type))
+    rig.read()
+    rig.node.die()
+    expect(rig.node.got()).toEqual(['KVBATCH HELLO', ...login, 'subscribe b', 'psubscribe p'])
+    const message = `${type}3|$7|message|$1|b|$2|hi`
+    rig.node.say('+on 7 error', ...login.map(() => '%0'), confirmation('subscribe', 'b', 1, type), message)
+    rig.node.say(confirmation('psubscribe', 'p', 2, type), message)
+    expect([rig.read(), rig.isClosed]).toEqual([`${message}|${message}`, false])
+    rig.send('INCR n')
+    expect(rig.node.got()).toEqual(type === '>' ? ['RUN', 'INCR n'] : ['INCR n'])
   })
 
   test.each(['*', '>'])('replies stay paired among messages of type %s, and batches go on afterwards', (type) => {

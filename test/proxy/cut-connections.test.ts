@@ -74,6 +74,7 @@ test.each(seeds(1, 10))('seed %i', async (seed) => {
     nodes: [{host: HOST, port: relayPort}],
     access: {},
     onUnknownOutcome: null,
+    onMessageGap: 'resubscribe' as const,
     allowsOpen: false,
     maxClients: 1,
   }

@@ -66,7 +66,10 @@ describe('clients notice nothing', () => {
     } else await (fault === 'stops' ? master.stop() : master.kill())
     await load.progress()
     await load.stop()
-    expect(await subscriber.untilClosed()).toHaveLength(0)
+    // Its PING is answered behind its new subscription.
+    expect(await subscriber.call('PING')).toContain('pong')
+    await proxy.client(LOGIN, 'PUBLISH news later')
+    expect((await subscriber.reply()).toString()).toContain('later')
     await proxy.client(LOGIN, 'RPUSH jobs one')
     expect((await worker.reply()).toString()).toBe('*2\r\n$4\r\njobs\r\n$3\r\none\r\n')
     expect(await (await proxy.client(...LIMITED)).call('GET', 'other')).toMatch(/^-NOPERM/)

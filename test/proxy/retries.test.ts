@@ -174,13 +174,17 @@ describe('an unknown outcome', () => {
     }
   })
 
-  test('a read that has outlived two nodes is not sent to a third', () => {
+  test.each([
+    ['refuses', UNKNOWN],
+    ['answers', ''],
+  ] as const)('a read is lost at two nodes, and the first one then %s', (health, reply) => {
     const rig = Rig.connected()
     rig.send('KEYS *')
+    rig.node.endpoint.health = health
     rig.node.die()
     rig.node.greet()
     rig.node.die()
-    expect(rig.read()).toBe(UNKNOWN)
+    expect(rig.read()).toBe(reply)
   })
 })
 

@@ -144,7 +144,13 @@ export class Rig implements SessionHost {
 
   /** There are three nodes, on ports 1 to 3. The first is master of database 0, and the second of database 1. */
   constructor({isLocal = true, ...policy}: Partial<Policy> & {isLocal?: boolean} = {}) {
-    this.policy = {onUnknownOutcome: null, allowsOpen: false, hasCertificate: false, ...policy}
+    this.policy = {
+      onUnknownOutcome: null,
+      onMessageGap: 'resubscribe',
+      allowsOpen: false,
+      hasCertificate: false,
+      ...policy,
+    }
     this.nodes.update([1, 2, 3].map((port) => ({address: {host: 'kv', port}, state: 'up', databases: [port - 1]})))
     this.setHealth('answers')
     this.client.isLocal = isLocal

@@ -64,9 +64,9 @@ export class NodeEnd implements UplinkOwner {
     return false
   }
 
-  /** A subscriber is disconnected after a loss, so it needs no receipts. */
+  /** In RESP2 a subscriber can send no write. */
   get #takesBatches(): boolean {
-    return this.uplink.link!.takesBatches && !this.#talk.subscriptions.isActive
+    return this.uplink.link!.takesBatches && (this.#talk.settings.protocol === 3 || !this.#talk.subscriptions.isActive)
   }
 
   /** True if the connection is ready for a new flight. Nothing may be in flight. */
@@ -94,6 +94,11 @@ export class NodeEnd implements UplinkOwner {
     }
     const mayAskHello = !transaction.isOpen && !subscriptions.isActive && settings.caching === null
     return uplink.prepare() && (!mayAskHello || uplink.isHelloCurrent())
+  }
+
+  /** A subscriber needs a node whether or not it sends anything. */
+  get owesSubscriptions(): boolean {
+    return this.#talk.subscriptions.isActive && (this.uplink.link?.isShakingHands ?? true)
   }
 
   /** Nothing waits for a node. */
@@ -148,6 +153,8 @@ export class NodeEnd implements UplinkOwner {
   frame(bytes: Buffer, from: number, to: number): void {
     const talk = this.#talk
     const request = this.#awaited
+    if (this.uplink.link?.isShakingHands && talk.subscriptions.isOwnReply(bytes, from, to))
+      return this.uplink.take(bytes, from, to)
     const role = talk.subscriptions.roleOf(bytes, from, to, request, talk.settings.protocol)
     if (role === 'reply') {
       // A reply that nobody has asked for says why the node is about to close.
@@ -245,7 +252,7 @@ export class NodeEnd implements UplinkOwner {
     this.#host.counts.retries++
   }
 
-  lost(endpoint: Endpoint, wasReady: boolean, isCut: boolean): void {
+  lost(endpoint: Endpoint, wasReady: boolean, isCut: boolean, isByNode: boolean): void {
     const {flight, subscriptions, transaction, settings, client, owner} = this.#talk
     const {nowMs} = this.#host.clock
     const request = this.#awaited
@@ -257,14 +264,23 @@ export class NodeEnd implements UplinkOwner {
     if (!wasReady) return
     this.#host.counts.losses++
     if (isCut) return owner.disconnect('cut_reply', 'its node was lost in the middle of a long reply')
-    if (subscriptions.isActive || settings.tracking === 'redirected')
+    const canSubscribeAgain =
+      this.#host.policy.onMessageGap === 'resubscribe' && subscriptions.mayMissMessages && request?.kind !== 'subscribe'
+    if ((subscriptions.isActive && !canSubscribeAgain) || settings.tracking === 'redirected')
       return owner.disconnect('gap', 'it may have missed messages')
     if (settings.isIncomplete) return owner.disconnect('login', 'it has too many settings to repeat')
     this.owesInvalidation = settings.tracking === 'on' && settings.protocol === 3
     if (this.owesInvalidation) client.write(INVALIDATE_ALL)
-    if (request?.kind !== 'read' || flight.mode !== 'plain' || (this.#readLostAt ??= endpoint) === endpoint) return
-    this.#readLostAt = null
-    this.#talk.answer(OUTCOME_UNKNOWN)
+    if (request?.kind === 'read' && flight.mode === 'plain') this.#readLost(endpoint, isByNode)
+  }
+
+  /** A read can kill a node, or keep it busy until it is declared down. A node that the proxy has left sooner, or that answers again, does not count. */
+  #readLost(endpoint: Endpoint, isByNode: boolean): void {
+    const before = this.#readLostAt
+    if (!isByNode && this.#host.clock.nowMs - this.#talk.flight.beganAtMs < DATABASE_PATIENCE_MS) return
+    const isSecond = before !== null && before !== endpoint && !before.isGood
+    this.#readLostAt = isSecond ? null : endpoint
+    if (isSecond) this.#talk.answer(OUTCOME_UNKNOWN)
   }
 
   connected(): void {

@@ -143,7 +143,7 @@ export class Session implements ChannelListener, Owner {
       this.#intake.end(UNAUTHENTICATED)
       return true
     }
-    if (this.#node.owesInvalidation || this.#awaitsLogin) this.#node.connect()
+    if (this.#node.owesInvalidation || this.#node.owesSubscriptions || this.#awaitsLogin) this.#node.connect()
     else this.#node.rest()
     return false
   }

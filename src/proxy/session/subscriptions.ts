@@ -1,7 +1,11 @@
 /**
  * Tells a node's messages from its replies, so that requests and replies stay paired on a connection that subscribes, monitors or tracks. SUBSCRIBE has one
  * confirmation for each channel. UNSUBSCRIBE without a channel has as many as there were, which the counts in the confirmations tell.
+ *
+ * It also keeps the channels, so that the next connection can subscribe to them. Closing the client instead would tell it of the gap, but a Celery worker then
+ * closes its other connections too, and loses the job that one of them has popped.
  */
+import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {GOODBYE} from '../../resp/goodbye.ts'
 import type {QueuedRequest} from './request-queue.ts'
 
@@ -12,6 +16,7 @@ const PUSH = 62
 const ZERO = 48
 /** The first word of a push is within so many bytes. */
 const HEAD_BYTES = 32
+const INVALIDATIONS = '__redis__:invalidate'
 const FIRST_WORD = /^[*>]\d+\r\n(?:\$\d+\r\n|\+)([a-z-]+)\r\n/
 
 /** `goodbye`: the node is about to close. It is no news for the client, whose connection stays. */
@@ -26,10 +31,31 @@ export class Subscriptions {
   #shards = 0
   /** Of the request that is being answered. */
   #confirmed = 0
+  /** By the command that subscribes: the channels or patterns, in Latin-1. */
+  readonly #names = new Map<string, Set<string>>()
 
   /** The client would miss messages if the connection were replaced. */
   get isActive(): boolean {
     return !this.isForgotten && (this.isMonitor || this.#channels + this.#patterns + this.#shards + this.#confirmed > 0)
+  }
+
+  /** False: a gap would go unnoticed and leave its cache stale, or it monitors. */
+  get mayMissMessages(): boolean {
+    return !this.isMonitor && !this.#names.get('subscribe')?.has(INVALIDATIONS)
+  }
+
+  /** They subscribe a new connection. Each gets one confirmation. */
+  requests(): Buffer[] {
+    if (this.isForgotten) return []
+    return [...this.#names].flatMap(([command, names]) =>
+      [...names].map((name) => encodeRequest([command, Buffer.from(name, 'latin1')])),
+    )
+  }
+
+  /** During a handshake: true if the frame answers one of the proxy's own requests. */
+  isOwnReply(bytes: Buffer, from: number, to: number): boolean {
+    const word = FIRST_WORD.exec(bytes.toString('latin1', from, Math.min(to, from + HEAD_BYTES)))?.[1] ?? ''
+    return bytes[from] === PUSH ? word.endsWith('subscribe') : !word.endsWith('message')
   }
 
   /** `awaited`: the oldest request in flight. The frame may be incomplete. */
@@ -48,6 +74,7 @@ export class Subscriptions {
   /** Takes a complete confirmation. True if it is the last one of its request. */
   confirm(bytes: Buffer, to: number, {command: {name}, words}: QueuedRequest): boolean {
     const count = Number(bytes.toString('latin1', bytes.lastIndexOf(COLON, to - 1) + 1, to - 2))
+    this.#remember(name, words![this.#confirmed + 1])
     let left: number
     if (name === 'ssubscribe' || name === 'sunsubscribe') left = this.#shards = count
     else if (name.startsWith('p')) left = this.#patterns = count - this.#channels
@@ -57,8 +84,18 @@ export class Subscriptions {
     return isLast
   }
 
+  #remember(command: string, name: string | undefined): void {
+    const subscribing = command.replace('un', '')
+    const names = this.#names.get(subscribing) ?? new Set()
+    this.#names.set(subscribing, names)
+    if (name === undefined) names.clear()
+    else if (command === subscribing) names.add(name)
+    else names.delete(name)
+  }
+
   /** RESET. */
   clear(): void {
+    this.#names.clear()
     this.isMonitor = false
     this.#channels = this.#patterns = this.#shards = 0
   }

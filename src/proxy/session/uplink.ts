@@ -25,8 +25,8 @@ const PROTECTED = errorReply(
 )
 
 export interface UplinkOwner extends FrameSink {
-  /** `wasReady`: the handshake was over. `isCut`: the client has the beginning of a frame. */
-  lost(endpoint: Endpoint, wasReady: boolean, isCut: boolean): void
+  /** `wasReady`: the handshake was over. `isCut`: the client has the beginning of a frame. `isByNode`: the node has closed the connection. */
+  lost(endpoint: Endpoint, wasReady: boolean, isCut: boolean, isByNode: boolean): void
   /** A handshake is over. */
   connected(): void
 }
@@ -87,7 +87,7 @@ export class Uplink implements ChannelListener {
 
   open(endpoint: Endpoint): void {
     const {policy, clock} = this.#host
-    const {settings, client} = this.#talk
+    const {settings, client, subscriptions} = this.#talk
     this.#previous = this.link
     const channel = this.#host.connect(endpoint, this)
     this.link = new Link(endpoint, channel, new ReplyReader(this.#owner), clock.nowMs)
@@ -95,7 +95,8 @@ export class Uplink implements ChannelListener {
     if (policy.hasCertificate) this.#ask(RESET, (text, isError) => isError && this.#fail(text))
     if (client.isRemote) this.#ask(PING, (text) => this.#checkProtection(text))
     this.#askHello()
-    for (const request of settings.requests()) this.#ask(request, (text, isError) => isError && this.#refused(text))
+    for (const request of [...settings.requests(), ...subscriptions.requests()])
+      this.#ask(request, (text, isError) => isError && this.#refused(text))
   }
 
   /** Brings the connection up to date. False: replies to that are due first. Nothing of the client may be in flight. */
@@ -151,11 +152,11 @@ export class Uplink implements ChannelListener {
   }
 
   /** Gives the connection up, as if it were lost. */
-  leave(): void {
+  leave(isByNode = false): void {
     const {link} = this
     if (link === null) return
     this.#drop()
-    if (this.link === null) this.#owner.lost(link.endpoint, !link.isShakingHands, link.reader.isStreaming)
+    if (this.link === null) this.#owner.lost(link.endpoint, !link.isShakingHands, link.reader.isStreaming, isByNode)
     this.#talk.owner.wake()
   }
 
@@ -176,7 +177,7 @@ export class Uplink implements ChannelListener {
   }
 
   closed(channel: Channel): void {
-    if (channel === this.link?.channel) return this.leave()
+    if (channel === this.link?.channel) return this.leave(true)
     this.#previous?.close()
     this.#previous = null
   }
