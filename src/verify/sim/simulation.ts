@@ -37,6 +37,9 @@ import type {SimulationOptions, SimCluster} from './sim-cluster.ts'
 import type {LogMode} from '../../core/cluster/map/member.ts'
 import type {Engine} from '../../core/engine.ts'
 
+/** Many clients have many operations open on one key during an outage. Virtual time waits for the checker, so it may try more than in `kv chaos`. */
+const CELL_WAYS_MAX = 1_000_000
+
 export interface SimulationResult {
   readonly seed: number
   readonly violations: readonly string[]
@@ -84,7 +87,7 @@ export class Simulation implements SimCluster {
   readonly random: Prng
   readonly network: Network
   readonly disk: Disk
-  readonly checker = new OnlineChecker()
+  readonly checker = new OnlineChecker(CELL_WAYS_MAX)
   readonly workload: Workload
   readonly invariants: Invariants
   readonly faults: Faults
