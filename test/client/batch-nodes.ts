@@ -41,12 +41,13 @@ export async function batchNodes(): Promise<BatchNodes> {
     startScriptedServer((request, socket, bytes) => {
       const [name, word] = request
       if (name === 'HELLO') return undefined
-      if (name === 'CLUSTER') return slotsReply([[0, 16_383, nodes[nodes.master].address]])
+      if (name === 'CLUSTER') return inTurn(socket, slotsReply([[0, 16_383, nodes[nodes.master].address]]))
       if (name === 'CLIENT' || name === 'GOODBYE') return '+OK\r\n'
       if (name === 'KVBATCH' && word === 'HELLO') return `${nodes.hello[node]}\r\n`
       if (name === 'KVBATCH') return void open.set(socket, attemptOf(node, socket, bytes[2]))
       const attempt = open.get(socket) ?? attemptOf(node, socket, undefined)
       const {header, requests} = attempt
+      dueOn(socket).push(null)
       if (requests.push(request.join(' ')) < (header ? header.end - header.first : 1)) return undefined
       open.delete(socket)
       arrival(nodes.attempts.push(attempt) - 1).resolve(attempt)
@@ -64,6 +65,19 @@ export async function batchNodes(): Promise<BatchNodes> {
   return nodes
 }
 
+/** By connection, in order: null for a request that the test has yet to answer, or a reply that waits behind such a one. */
+const DUE = new WeakMap<Socket, (string | null)[]>()
+
+function dueOn(socket: Socket): (string | null)[] {
+  return DUE.get(socket) ?? DUE.set(socket, []).get(socket)!
+}
+
+/** The client may ask for the map at any time. Undefined: the reply is sent later. */
+function inTurn(socket: Socket, reply: string): string | undefined {
+  const due = dueOn(socket)
+  return due.length === 0 ? reply : void due.push(reply)
+}
+
 function attemptOf(node: 'a' | 'b', socket: Socket, bytes: Buffer | undefined): Attempt {
   const header = bytes && new BatchHeader()
   header?.read(bytes!, 0, bytes!.length)
@@ -72,7 +86,16 @@ function attemptOf(node: 'a' | 'b', socket: Socket, bytes: Buffer | undefined): 
     header,
     requests: [],
     socket,
-    reply: (...replies) => void socket.write(replies.map((reply) => `${reply}\r\n`).join('')),
+    reply(...replies) {
+      const due = dueOn(socket)
+      let text = ''
+      for (const reply of replies) {
+        due.shift()
+        text += `${reply}\r\n`
+        while (typeof due[0] === 'string') text += due.shift()
+      }
+      socket.write(text)
+    },
     again: (reason, stamp = 5) => `-${handBackText(header!.session, {reason, stamp, tag: 0})}`,
   }
 }

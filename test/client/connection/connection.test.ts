@@ -153,19 +153,12 @@ describe('requests', () => {
   })
 
   test('late replies fail their requests, not the connection', async () => {
-    const server = await serve(([name], socket) => {
-      if (name === 'SLOW') setTimeout(() => socket.write('+slow\r\n+fast\r\n'), 150)
-      return undefined
-    })
+    const server = await serve(() => undefined)
     const connection = await connect(server, {replyTimeoutMs: 80})
-    const slow = failure(connection.send(['SLOW']))
-    await sleep(40)
-    const fast = connection.send(['FAST'])
-    expect(await slow).toMatchObject({code: 'E_TIMEOUT', outcome: 'maybe'})
-    await expect(fast).rejects.toMatchObject({code: 'E_TIMEOUT'})
-    await sleep(100)
+    const late = await Promise.all([failure(connection.send(['SLOW'])), failure(connection.send(['FAST']))])
+    expect(late).toMatchObject([{code: 'E_TIMEOUT', outcome: 'maybe'}, {code: 'E_TIMEOUT'}])
     const next = connection.send(['NEXT'])
-    for (const socket of server.sockets) socket.write('+next\r\n')
+    for (const socket of server.sockets) socket.write('+slow\r\n+fast\r\n+next\r\n')
     expect(await next).toBe('next')
     expect(connection.isOpen).toBe(true)
   })
