@@ -145,9 +145,11 @@ export class BatchRunner implements RunningBatch {
   /** RUNS, or the verdict of a request that does not. */
   #admit(command: Command | null, out: ReplyWriter): number {
     const header = this.#header
-    const {cluster, roles, parking, databases, eviction} = this.#engine
+    const {cluster, roles, parking, databases, eviction, pause} = this.#engine
     if (cluster !== null && cluster.appliedIndex < header.stamp && !roles.isCutOff) return this.#retrySoon()
     if (isElsewhere(roles, this.bucket)) return ELSEWHERE
+    // This node is about to exit. The sender could not tell its refusal of a script from the script's own error.
+    if (pause.isRefusing && isOutside(header.session)) return ELSEWHERE
     if (parking.isParked(this.bucket)) {
       parking.wait(this.#session, this.bucket)
       return PARKED

@@ -185,8 +185,8 @@ function* twoMastersDie(stage: Stage): Script {
   yield* route.client.call('GET n', null)
 }
 
-function* scriptAtStop(stage: Stage): Script {
-  const [route, sender] = yield* open(stage, 'master')
+function* scriptAtStop(stage: Stage, place: Place): Script {
+  const [route, sender] = yield* open(stage, place)
   const node = route.node(route.master)
   node.turn(() => node.engine.release(true))
   sender.send("EVAL return(redis.call('incr',KEYS[1])) 1 n")
@@ -210,6 +210,7 @@ const OF_PLACE: Readonly<Record<string, (stage: Stage, place: Place) => Script>>
   'the node does not put back what it has popped for a sender': popForClosedConnection,
   'a later attempt takes the place of one that is blocked': blockedTwice,
   'a blocked request follows its database': blockedDuringMove,
+  'a node that is about to exit hands a script back': scriptAtStop,
   'XREAD gets ids in place of $': readFromNow,
   'a write behind a long read begins a new batch': longReadBeforeWrite,
   'requests without a receipt end the batch': otherRequestsInBatch,
@@ -220,7 +221,6 @@ const OF_PLACE: Readonly<Record<string, (stage: Stage, place: Place) => Script>>
 export const outside: readonly Scenario[] = [
   {name: 'a transaction that only publishes is not sent twice', options: OPTIONS, script: publishInDoubt},
   {name: 'the request of a sender does not run at a third master', options: OPTIONS, script: twoMastersDie},
-  {name: 'a node that is about to exit hands a script back', options: OPTIONS, script: scriptAtStop},
   {name: 'below level 8 no batch runs', options: {...OPTIONS, level: LEVEL_RECEIPTS - 1}, script: belowLevel},
   ...Object.entries(OF_PLACE).flatMap(([name, script]) =>
     PLACES.map((place) => ({

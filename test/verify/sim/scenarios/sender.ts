@@ -56,7 +56,7 @@ export class Sender {
   #requests: Buffer[] = []
   #queued: Buffer[] = []
   #isBlocking = false
-  #replies: Reply[] = []
+  readonly #replies: Reply[] = []
 
   constructor(route: Route) {
     this.#route = route

@@ -177,8 +177,6 @@ export class BatchReceiver implements Router, BatchSource {
   }
 
   #runHere(request: Request, out: ReplyWriter): number {
-    // The sender could not tell this node's refusal of a script from the script's own error.
-    if (this.#engine.pause.isRefusing) return this.#handBack('back', out)
     const verdict = this.#runner.execute(request, out)
     if (verdict === WAITING) return this.#rephrases(request) ? this.#handBack('unserved', out) : WAITING
     if (verdict !== ELSEWHERE) return verdict
