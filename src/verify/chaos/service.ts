@@ -52,6 +52,14 @@ export function unservedMs(moments: readonly Moment[], route: Route, fromMs: num
   return sum
 }
 
+/** True if, at some moment since this time, no node with a copy of the database was running. */
+export function hadNoCopy(moments: readonly Moment[], {database}: Route, fromMs: number): boolean {
+  return moments.some(
+    ({copies, running}, i) =>
+      (moments[i + 1]?.atMs ?? Infinity) > fromMs && !copies.get(database)?.some((copy) => running.includes(copy)),
+  )
+}
+
 /** How many nodes the tester has ended, suspended or cut off between these times, while they were master of the database. */
 export function lostMasters(moments: readonly Moment[], {database}: Route, fromMs: number, toMs: number): number {
   const lost = new Set<string>()

@@ -87,8 +87,15 @@ test.each<[...Case, string]>([
 })
 
 test('a slow recovery is an excuse for 5 s after an outage, and never without one', () => {
-  const outage = (endedAgoMs: number): Moment[] => [since(15_000, dead('n1', 'n2')), since(endedAgoMs)]
+  const outage = (endedAgoMs: number): Moment[] => [since(15_000, dead('n3', 'n4', 'n5')), since(endedAgoMs)]
   expect(checkOf(DOWN, outage(4_000), 15_000).result).toBe('ok')
   expect(checkOf(DOWN, outage(6_000), 15_000).result).toBe('wrong')
   expect(checkOf(DOWN, [], 15_000).result).toBe('wrong')
+})
+
+test('after all copies were down, the excuse lasts 10 s longer', () => {
+  const outage = (endedAgoMs: number): Moment[] => [since(19_000, dead('n1', 'n2')), since(endedAgoMs)]
+  expect(checkOf(DOWN, outage(14_000), 19_000).detail).toContain('1 excused: the wait for a newer copy')
+  expect(checkOf(DOWN, outage(14_000), 1_000).result).toBe('wrong')
+  expect(checkOf(DOWN, outage(16_000), 19_000).result).toBe('wrong')
 })

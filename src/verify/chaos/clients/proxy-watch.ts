@@ -6,8 +6,9 @@
  * discarded, and the tester kills no proxy.
  */
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
+import {RETURN_EVERYSEC_MS} from '../../../core/cluster/recovery/recovery.ts'
 import {formatCount} from '../../../tools/text/units.ts'
-import {lostMasters, unservedMs, type Route} from '../service.ts'
+import {hadNoCopy, lostMasters, unservedMs, type Route} from '../service.ts'
 import {StandaloneWatch, type Trouble} from './standalone-watch.ts'
 import {Tally} from './tally.ts'
 import type {Driver} from '../driver.ts'
@@ -22,7 +23,8 @@ const NO_MASTER = /: (CLUSTERDOWN|ERR outcome unknown|LOADING|EXECABORT)/
 /** So many violations also become events, which the report shows next to the faults. */
 const EVENTS_MAX = 50
 
-type Excuse = 'OOM' | '5 s without a master or a majority' | 'the request outlived two masters'
+type Excuse =
+  'OOM' | '5 s without a master or a majority' | 'the wait for a newer copy' | 'the request outlived two masters'
 type Watched = Pick<Driver, 'faults' | 'places' | 'proxies' | 'moments'>
 
 export class ProxyWatch extends StandaloneWatch {
@@ -73,6 +75,9 @@ export class ProxyWatch extends StandaloneWatch {
     // The recovery from a power cut takes as long as the machine needs to read the logs.
     const isRecovering = kind !== 'late' && nowMs - this.lastWriteMs(route.database) >= spanMs - IN_TRANSIT_MS
     if (outageMs > 0 && (outageMs >= spanMs - slackMs || isRecovering)) return '5 s without a master or a majority'
+    // After all copies were down, the cluster waits on purpose for one that may have newer data.
+    const isSilent = nowMs - this.lastWriteMs(route.database) >= spanMs - IN_TRANSIT_MS
+    if (isSilent && hadNoCopy(moments, route, nowMs - spanMs - RETURN_EVERYSEC_MS)) return 'the wait for a newer copy'
     const isSpent = kind === 'error' && lostMasters(moments, route, nowMs - waitedMs, nowMs) >= 2
     return isSpent ? 'the request outlived two masters' : null
   }
