@@ -82,6 +82,9 @@ export const CALL_BYTES_MAX = 32 * 1024 * 1024
 /** Pause before a peer is dialled again: it begins here and doubles. */
 export const PEER_BACKOFF_MS_MIN = 50
 
+/** After all copies of a bucket died, one that may lack the last second waits so long for one that may have it. */
+export const RETURN_EVERYSEC_MS = 10_000
+
 /** So long requests wait for their database to have a master that can be reached; then CLUSTERDOWN. */
 export const DATABASE_PATIENCE_MS = 5_000
 /** How long a node knows that a forwarded request has run, and how long it keeps the reply. A running entry node asks for it within seconds. */

@@ -3,6 +3,7 @@
  *
  * @module-tag release
  */
+import {RETURN_EVERYSEC_MS} from '../../../src/constants.ts'
 import {readdirSync, statSync, truncateSync} from 'node:fs'
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
@@ -13,7 +14,6 @@ import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import type {LoggedEntry} from '../../../src/datalog/types.ts'
 import {connectTo, fill, HOST, isAtRest, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
-import {RETURN_EVERYSEC_MS} from '../../../src/core/cluster/recovery/recovery.ts'
 
 /** Longer than others wait for one that says nothing. */
 const READ_MS = RETURN_EVERYSEC_MS + 4_000

@@ -7,7 +7,7 @@
  * again. With `everysec`, a missing node may have up to a second more, so the leader waits longer. It also waits while a node is making progress reading its
  * log. A returned copy that is behind the winner leaves the in-sync set, because it could otherwise be promoted next.
  */
-import {BUCKET_COUNT} from '../../../constants.ts'
+import {BUCKET_COUNT, RETURN_EVERYSEC_MS} from '../../../constants.ts'
 import {LEVEL_BEHIND, levelNeeded} from '../map/entry.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
@@ -18,9 +18,7 @@ import type {Member, MemberInfo} from '../map/member.ts'
 
 /** After all copies of a bucket died, one that is back with everything waits so long for the others: they are spared a new copy. */
 export const RETURN_ALWAYS_MS = 1_000
-/** ... and one that may lack the last second waits so long for one that may have it. */
-export const RETURN_EVERYSEC_MS = 10_000
-/** ... and longer for one that is still reading its log, if it has come further within this. */
+/** One that may lack the last second waits RETURN_EVERYSEC_MS, and longer for one that is still reading its log, if it has come further within this. */
 const RETURN_READING_MS = 5_000
 
 /** What a process that asks to be let in has on its disk. */

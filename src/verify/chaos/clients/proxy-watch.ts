@@ -5,8 +5,7 @@
  * The other exceptions need no excuse here. The workload neither subscribes nor sends MOVE, COPY, MIGRATE or PUBLISH, its replies are too small to be
  * discarded, and the tester kills no proxy.
  */
-import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
-import {RETURN_EVERYSEC_MS} from '../../../core/cluster/recovery/recovery.ts'
+import {DATABASE_PATIENCE_MS, RETURN_EVERYSEC_MS} from '../../../constants.ts'
 import {formatCount} from '../../../tools/text/units.ts'
 import {hadNoCopy, lostMasters, unservedMs, type Route} from '../service.ts'
 import {StandaloneWatch, type Trouble} from './standalone-watch.ts'
