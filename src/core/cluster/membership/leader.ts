@@ -70,7 +70,7 @@ export class Leader {
   /** What a majority answered up to here may be long ago. */
   #sleptAt = Number.NEGATIVE_INFINITY
   readonly #heardAt = new Map<string, number>()
-  readonly #leases: Leases
+  readonly leases: Leases
   /** Whom a proposal of ours takes its buckets from, and the index of that: no lease until it is applied or known to be void. */
   readonly #endingAt = new Map<string, number>()
   /** When another incarnation of this id first asked to be let in. */
@@ -97,7 +97,7 @@ export class Leader {
   constructor(context: LeaderContext, now: number) {
     this.#c = context
     this.#since = now
-    this.#leases = new Leases(now)
+    this.leases = new Leases(now)
   }
 
   /** True when it knows everything that was ever agreed, and every live member has had time to answer. Old leases have run out by then. */
@@ -131,13 +131,8 @@ export class Leader {
     const durationMs = Math.min(grantMs, raft.quorumAt + grantMs - now)
     const isProven = raft.quorumAt > this.#sleptAt && durationMs > 0
     if (!this.#hasCaughtUp || !isProven) return {durationMs: 0, index, problem: 'no-quorum'}
-    this.#leases.noteGrant(id, now + durationMs)
+    this.leases.noteGrant(id, now + durationMs)
     return {durationMs, index, problem: 'none'}
-  }
-
-  /** A node's requests for a lease take so long. */
-  noteTrip(tripMs: number, now: number): void {
-    this.#leases.noteTrip(tripMs, this.#c.wantedLeaseMs(), now)
   }
 
   /** A process asks to be a member; `hasPassword`: its clients need one; `kept`: what it has on its disk. */
@@ -167,7 +162,7 @@ export class Leader {
       }
       this.#restarts.note(known, kept)
       // Its old process may still answer reads. One that is down has no lease from any leader.
-      const mayServe = (!known.isDown && !this.isReady(now)) || this.#leases.isRunning(info.id, now)
+      const mayServe = (!known.isDown && !this.isReady(now)) || this.leases.isRunning(info.id, now)
       if (mayServe) return {status: 'wait', reason: 'its old lease runs'}
     }
     const entry = entryOf(this.#c.map(), info, kept)
@@ -275,7 +270,7 @@ export class Leader {
     if (this.#declareRefusing(up, now)) return
     if (!this.isReady(now)) return this.#declareRestarted(up)
     const silent = up.filter((member) => this.#isSilentFor(member, DOWN_MS, now))
-    const [first, ...rest] = silent.filter(({id}) => !this.#leases.isRunning(id, now))
+    const [first, ...rest] = silent.filter(({id}) => !this.leases.isRunning(id, now))
     if (!first) return
     const isOverdue = this.#isSilentFor(first, DOWN_MS + FAILURE_TIMEOUT_MS, now)
     const isUnclear = up.some((member) => !silent.includes(member) && now - this.#aliveAt(member) > SUSPECT_MS)
@@ -295,7 +290,7 @@ export class Leader {
     const endedBy = Math.max(...refusing.map((member) => this.#endedBy(member)))
     const isClear = up.every((member) => refusing.includes(member) || this.#aliveAt(member) > endedBy)
     const mayServe =
-      !this.#leases.hasOutwaitedEarlier(map, now) || refusing.some(({id}) => this.#leases.isRunning(id, now))
+      !this.leases.hasOutwaitedEarlier(map, now) || refusing.some(({id}) => this.leases.isRunning(id, now))
     if ((mayServe || !isClear) && !map.injectedBugs.has('promote-on-reset')) return false
     // Their last requests are recent, and would bring them up again.
     for (const {id} of refusing) this.#heardAt.delete(id)
@@ -352,7 +347,7 @@ export class Leader {
   }
 
   #changeLease(now: number): void {
-    const terms = this.#leases.nextTerms(this.#c.map(), this.#c.wantedLeaseMs(), now)
+    const terms = this.leases.nextTerms(this.#c.map(), this.#c.wantedLeaseMs(), now)
     if (terms) this.#c.propose({type: 'lease', ...terms})
   }
 

@@ -29,6 +29,8 @@ export class Leases {
   readonly #grantedUntil = new Map<string, number>()
   /** The terms in the map, and since when this leader has granted by them. */
   #seen: {readonly terms: LeaseTerms; readonly at: number} | null = null
+  /** Of those that were reported since the last look at the terms. */
+  #longestTripMs = 0
   #slowAt = Number.NEGATIVE_INFINITY
 
   constructor(electedAt: number) {
@@ -39,9 +41,9 @@ export class Leases {
     this.#grantedUntil.set(id, Math.max(this.#grantedUntil.get(id) ?? 0, until))
   }
 
-  /** `tripMs`: how long a node's requests for a lease take. `settingMs`: `lease-ms`. */
-  noteTrip(tripMs: number, settingMs: number, now: number): void {
-    if (tripMs > settingMs / 3) this.#slowAt = now
+  /** A node's requests for a lease take so long. */
+  noteTrip(tripMs: number): void {
+    this.#longestTripMs = Math.max(this.#longestTripMs, tripMs)
   }
 
   /** True while a lease from this leader may run. */
@@ -56,6 +58,8 @@ export class Leases {
 
   /** The next step toward leases of the wanted length; null: none is due. The map must have every entry of the log, or the step may follow other terms than these. */
   nextTerms({lease, level}: ClusterMap, settingMs: number, now: number): LeaseTerms | null {
+    if (this.#longestTripMs > settingMs / 3) this.#slowAt = now
+    this.#longestTripMs = 0
     if (level < LEVEL_SHORT_LEASE) return null
     const wantedMs = now - this.#slowAt < SLOW_TRIP_KEPT_MS ? LEASE_MS_MAX : settingMs
     if (this.#seen?.terms !== lease) this.#seen = {terms: lease, at: now}

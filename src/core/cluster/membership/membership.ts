@@ -174,7 +174,7 @@ export class Membership {
     const asked = parseJson(body)
     const leader = this.#c.leader()
     if (!leader || !asked || typeof asked['incarnation'] !== 'string') return
-    if (typeof asked['tripMs'] === 'number') leader.noteTrip(asked['tripMs'], this.#c.now())
+    if (typeof asked['tripMs'] === 'number') leader.leases.noteTrip(asked['tripMs'])
     const grant = leader.grant(link.peerId, asked['incarnation'], this.#c.now())
     sendJson(link, MESSAGE_GRANT, {sentAt: asked['sentAt'], ...grant})
   }
