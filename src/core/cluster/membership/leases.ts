@@ -3,7 +3,7 @@
  * (map/lease-terms.ts) toward the setting `lease-ms`. All times are monotonic ms.
  *
  * A lease counts from its request, so on a slow link a short one has ended when it arrives. That node would serve nothing, and would not be declared down either.
- * So the leases of all nodes become the longest while any round trip takes more than a third of the setting.
+ * So the leases of all nodes become the longest while any round trip takes more than a third of the setting. A node for which even those come too late counts as silent.
  *
  * A lease counts from the start of a round that a majority answered, and no other leader was elected before that moment. So every lease of an earlier leader ends
  * within `waitMs` of this leader's election.
@@ -14,6 +14,10 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 
 /** Leases stay long for so long after a node has reported a slow round trip. */
 export const SLOW_TRIP_KEPT_MS = 10_000
+
+/** After a longer round trip even the longest lease has ended. A node counts as silent when it has reported such trips for so long. */
+const TRIP_MS_MAX = LEASE_MS_MAX - 100
+const TOO_SLOW_MS = 300
 
 export interface Grant {
   /** 0 = none. */
@@ -32,6 +36,8 @@ export class Leases {
   /** Of those that were reported since the last look at the terms. */
   #longestTripMs = 0
   #slowAt = Number.NEGATIVE_INFINITY
+  /** By node id. */
+  readonly #tooSlowSince = new Map<string, number>()
 
   constructor(electedAt: number) {
     this.#electedAt = electedAt
@@ -41,9 +47,15 @@ export class Leases {
     this.#grantedUntil.set(id, Math.max(this.#grantedUntil.get(id) ?? 0, until))
   }
 
-  /** A node's requests for a lease take so long. */
-  noteTrip(tripMs: number): void {
+  /**
+   * A node's requests for a lease take so long. False: no lease would reach it in time, so the request does not count. That is never said unless a majority
+   * has answered a recent round, at `quorumAt`, because otherwise the slow link may be the leader's.
+   */
+  noteTrip(id: string, tripMs: number, quorumAt: number, now: number): boolean {
     this.#longestTripMs = Math.max(this.#longestTripMs, tripMs)
+    if (tripMs <= TRIP_MS_MAX || now - quorumAt > LEASE_MS_MAX / 2) this.#tooSlowSince.delete(id)
+    else if (!this.#tooSlowSince.has(id)) this.#tooSlowSince.set(id, now)
+    return now - (this.#tooSlowSince.get(id) ?? now) < TOO_SLOW_MS
   }
 
   /** True while a lease from this leader may run. */

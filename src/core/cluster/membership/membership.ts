@@ -21,6 +21,7 @@ import {PasswordWish} from '../map/password.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Leader} from './leader.ts'
+import type {Grant} from './leases.ts'
 import type {Links} from './links.ts'
 import type {OwnDisk} from '../recovery/own-disk.ts'
 import type {MapEntry} from '../map/entry.ts'
@@ -37,6 +38,8 @@ const JOIN_MS = 200
 const RENEWALS = 6
 /** The round trip that a node reports is the shortest of so long a time, so that one stall does not look like a slow link. */
 const TRIP_WINDOW_MS = 250
+
+const NO_GRANT: Grant = {durationMs: 0, index: 0, problem: 'down'}
 
 export interface MembershipContext {
   readonly self: MemberInfo
@@ -174,8 +177,10 @@ export class Membership {
     const asked = parseJson(body)
     const leader = this.#c.leader()
     if (!leader || !asked || typeof asked['incarnation'] !== 'string') return
-    if (typeof asked['tripMs'] === 'number') leader.leases.noteTrip(asked['tripMs'])
-    const grant = leader.grant(link.peerId, asked['incarnation'], this.#c.now())
+    const now = this.#c.now()
+    const isInTime = leader.leases.noteTrip(link.peerId, Number(asked['tripMs']) || 0, this.#c.raft().quorumAt, now)
+    // It is answered all the same, so that it learns when its link is fast again.
+    const grant = isInTime ? leader.grant(link.peerId, asked['incarnation'], now) : NO_GRANT
     sendJson(link, MESSAGE_GRANT, {sentAt: asked['sentAt'], ...grant})
   }
 

@@ -45,6 +45,14 @@ function failsOver(stage: Stage, {i, bucket}: {i: number; bucket: number}, withi
   return stage.must('another node serves its bucket', isServed, withinMs)
 }
 
+/** As a link that fills up: so slowly that the node is never silent. */
+function* slowDown(stage: Stage, i: number): Script {
+  for (let ms = 25; ms <= 0.6 * LEASE_MS_MAX; ms += 25) {
+    stage.sim.network.delays.set(stage.node(i).id, ms)
+    yield stage.wait(100)
+  }
+}
+
 /** Waits, and demands that this holds all the time. */
 function* holds(stage: Stage, name: string, isTrue: () => boolean, ms: number): Script {
   const until = stage.now + ms
@@ -226,6 +234,26 @@ export const leases: readonly Scenario[] = [
       network.faults = faults
       yield stage.wait(SLOW_TRIP_KEPT_MS)
       yield terms(stage, LEASE_MS_DEFAULT)
+    },
+  },
+  {
+    name: 'a master that is heard, but too late for any lease, is replaced',
+    *script(stage) {
+      const {delays} = stage.sim.network
+      const slow = masterIn(stage, 'a follower')
+      yield* slowDown(stage, slow.i)
+      yield failsOver(stage, slow, 3 * LEASE_MS_MAX)
+      yield* holds(stage, 'it stays down', () => stage.member(slow.i)!.isDown, 3 * LEASE_MS_MAX)
+      delays.clear()
+      yield stage.must('it is back', () => !stage.member(slow.i)!.isDown, SERVED_MS)
+    },
+  },
+  {
+    name: 'a leader whose own links are too slow for any lease blames no other node',
+    *script(stage) {
+      yield* slowDown(stage, stage.leader)
+      yield* allStayUp(stage, 5 * LEASE_MS_MAX)
+      stage.sim.network.delays.clear()
     },
   },
   {
