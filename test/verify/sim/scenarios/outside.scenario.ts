@@ -197,6 +197,21 @@ function* scriptAtStop(stage: Stage, place: Place): Script {
   yield* sender.expect(1)
 }
 
+function* transactionThroughStoppingNode(stage: Stage): Script {
+  const [route, sender] = yield* open(stage, 'master')
+  sender.send('MULTI', 'INCR n', 'EXEC')
+  yield* settle(route)
+  yield* sender.connect(route.entry)
+  const node = route.node(route.entry)
+  node.turn(() => node.engine.release(true))
+  sender.send()
+  yield* sender.readAttempt()
+  stage.lose(route.entry, 'kill')
+  yield* sender.connect(route.master)
+  sender.send()
+  yield* sender.expect([1])
+}
+
 function* belowLevel(stage: Stage): Script {
   const [route, sender] = yield* open(stage, 'master')
   sender.send('INCR n')
@@ -221,6 +236,11 @@ const OF_PLACE: Readonly<Record<string, (stage: Stage, place: Place) => Script>>
 export const outside: readonly Scenario[] = [
   {name: 'a transaction that only publishes is not sent twice', options: OPTIONS, script: publishInDoubt},
   {name: 'the request of a sender does not run at a third master', options: OPTIONS, script: twoMastersDie},
+  {
+    name: 'a node that is about to exit hands back a transaction in doubt',
+    options: OPTIONS,
+    script: transactionThroughStoppingNode,
+  },
   {name: 'below level 8 no batch runs', options: {...OPTIONS, level: LEVEL_RECEIPTS - 1}, script: belowLevel},
   ...Object.entries(OF_PLACE).flatMap(([name, script]) =>
     PLACES.map((place) => ({

@@ -161,7 +161,7 @@ export class BatchReceiver implements Router, BatchSource {
   #chooseWay(target: number): void {
     const header = this.#header
     const attempt = this.#attempt
-    const {cluster, roles, databases, isLoading} = this.#engine
+    const {cluster, roles, databases, pause, isLoading} = this.#engine
     const forwarder = this.#forwarder
     this.#target = target
     if (forwarder === null) header.tag = databases.of(header.database).tag
@@ -169,6 +169,8 @@ export class BatchReceiver implements Router, BatchSource {
     if (!this.#dispatch.sendsBatches) return attempt.end('off')
     // The stamp may be of another cluster, or of a history that a forced recovery has ended.
     if (isLoading || (cluster !== null && cluster.appliedIndex < header.stamp)) return attempt.end('back')
+    // This node is about to exit, and would refuse a transaction that an earlier attempt may have run.
+    if (pause.isRefusing) return attempt.end('back')
     if (header.attempt === 1 && header.tag !== databases.of(header.database).tag) return attempt.end('unserved')
     this.#isInBatch = true
     this.#way = forwarder !== null && isElsewhere(roles, this.#bucket) ? 'passed' : 'here'
