@@ -163,6 +163,18 @@ describe('requests', () => {
     expect(connection.isOpen).toBe(true)
   })
 
+  test('a request with an earlier deadline fails alone, also behind one that may wait longer', async () => {
+    const server = await serve(() => undefined)
+    const connection = await connect(server, {replyTimeoutMs: 3_600_000})
+    const patient = connection.send(['PATIENT'])
+    const hasty = new Promise((onReply, onLoss) =>
+      connection.request(['HASTY'], {onReply, onLoss, patienceMs: () => 20}),
+    )
+    expect(await failure(hasty)).toMatchObject({code: 'E_TIMEOUT', outcome: 'maybe'})
+    for (const socket of server.sockets) socket.write('+patient\r\n+hasty\r\n')
+    expect(await patient).toBe('patient')
+  })
+
   test('a reply that nobody asked for ends the connection', async () => {
     const server = await serve(() => undefined)
     const ended: (KvError | undefined)[] = []
