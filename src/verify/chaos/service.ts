@@ -60,6 +60,13 @@ export function hadNoCopy(moments: readonly Moment[], {database}: Route, fromMs:
   )
 }
 
+/** True if, at some moment since this time, a voter was down, stopping or busy, or a link was cut. */
+export function hadFault(moments: readonly Moment[], fromMs: number): boolean {
+  const isCalm = ({running, voters, stopping, busy, cut}: Moment): boolean =>
+    voters.every((name) => running.includes(name)) && stopping.length + busy.length + cut.length === 0
+  return moments.some((moment, i) => (moments[i + 1]?.atMs ?? Infinity) > fromMs && !isCalm(moment))
+}
+
 /** How many nodes the tester has ended, suspended or cut off between these times, while they were master of the database. */
 export function lostMasters(moments: readonly Moment[], {database}: Route, fromMs: number, toMs: number): number {
   const lost = new Set<string>()

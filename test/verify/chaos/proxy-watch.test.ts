@@ -7,7 +7,7 @@ import type {Place} from '../../../src/verify/chaos/driver.ts'
 import type {Check} from '../../../src/verify/chaos/run-record.ts'
 import type {Moment} from '../../../src/verify/chaos/service.ts'
 
-const NOW_MS = 20_000
+const NOW_MS = 30_000
 const KEY = [...'abcdefgh'].find((key) => databaseOf(key) === 0)!
 const NODES = ['n1', 'n2', 'n3', 'n4', 'n5']
 const address = {host: '127.0.0.1', port: 1}
@@ -31,21 +31,25 @@ const since = (agoMs: number, change: Partial<Moment> = {}): Moment => ({...CALM
 
 const UNKNOWN = {kind: 'error', text: `INCR: ${ERR_OUTCOME_UNKNOWN}`, waitedMs: 5_000} as const
 const DOWN = {kind: 'error', text: `GET: ${ERR_NO_MASTER}`, waitedMs: 5_000} as const
+const UNBLOCK = {...UNKNOWN, text: `CLIENT: ${ERR_OUTCOME_UNKNOWN}`, waitedMs: 200} as const
 const CLOSED = {kind: 'closed', text: 'GET: closed', waitedMs: 1} as const
 const LATE = {kind: 'late', text: 'GET: no reply', waitedMs: 15_000} as const
 const TWO_MASTERS = [since(900, dead('n1')), since(400, {...dead('n1', 'n2'), copies: new Map([[0, ['n2', 'n3']]])})]
 
 type Case = [string, Omit<Trouble, 'address' | 'database'>, Moment[]]
 
-function checkOf(trouble: Case[1], moments: Moment[], writtenAgoMs = 0): Check {
-  let nowMs = NOW_MS - writtenAgoMs
+function checkOf(trouble: Case[1], moments: Moment[], ...writtenAgoMs: number[]): Check {
+  let nowMs = 0
   const driver = {faults: [], places: [], proxies, moments: [CALM, ...moments]}
   const watch = new ProxyWatch(
     driver,
     () => nowMs,
     () => undefined,
   )
-  watch.ended({key: KEY, outcome: 'ok', isRead: false})
+  for (const agoMs of writtenAgoMs.length > 0 ? writtenAgoMs : [0]) {
+    nowMs = NOW_MS - agoMs
+    watch.ended({key: KEY, outcome: 'ok', isRead: false})
+  }
   nowMs = NOW_MS
   watch.troubled({...trouble, address, database: 0})
   return watch.checks().at(-1)!
@@ -61,13 +65,14 @@ test.each<Case>([
   ['an error 3 s after the majority came back', DOWN, [since(15_000, dead('n3', 'n4', 'n5')), since(3_000)]],
   ['a timeout after a short outage', LATE, [since(15_000, dead('n1', 'n2')), since(10_000)]],
   ['an error of another kind in an outage', {...DOWN, text: 'GET: KVAGAIN'}, [since(6_000, dead('n1', 'n2'))]],
+  ['an unknown outcome of CLIENT UNBLOCK without a fault', UNBLOCK, []],
   ['an error while the master stops', DOWN, [since(6_000, {stopping: ['n1']})]],
   ['an error while a replica is busy', DOWN, [since(6_000, {...dead('n2'), busy: ['n2']})]],
   ['an error of a request that began after the first of two masters died', {...UNKNOWN, waitedMs: 300}, TWO_MASTERS],
 ])('a violation: %s', (_, trouble, moments) => {
   const {result, detail} = checkOf(trouble, moments)
   expect(result).toBe('wrong')
-  expect(detail).toMatch(/^1 error \(p1 at 20\.0 s, database 0, after .*; none excused$/)
+  expect(detail).toMatch(/^1 error \(p1 at 30\.0 s, database 0, after .*; none excused$/)
 })
 
 test.each<[...Case, string]>([
@@ -79,6 +84,7 @@ test.each<[...Case, string]>([
   ['the master is busy', DOWN, [since(5_000, {...dead('n1'), busy: ['n1']})], '5 s without'],
   ['a timeout in a long outage', LATE, [since(15_000, dead('n1', 'n2'))], '5 s without'],
   ['two masters die', {...UNKNOWN, waitedMs: 1_000}, TWO_MASTERS, 'the request outlived two masters'],
+  ['CLIENT UNBLOCK is in flight at a node that dies', UNBLOCK, [since(100, dead('n4'))], 'an administrative'],
   ['memory is full', {...DOWN, text: 'SET: OOM command not allowed'}, [], 'OOM'],
 ])('excused: %s', (_, trouble, moments, excuse) => {
   const {result, detail} = checkOf(trouble, moments)
@@ -93,9 +99,15 @@ test('a slow recovery is an excuse for 5 s after an outage, and never without on
   expect(checkOf(DOWN, [], 15_000).result).toBe('wrong')
 })
 
-test('after all copies were down, the excuse lasts 10 s longer', () => {
-  const outage = (endedAgoMs: number): Moment[] => [since(19_000, dead('n1', 'n2')), since(endedAgoMs)]
-  expect(checkOf(DOWN, outage(14_000), 19_000).detail).toContain('1 excused: the wait for a newer copy')
-  expect(checkOf(DOWN, outage(14_000), 1_000).result).toBe('wrong')
-  expect(checkOf(DOWN, outage(16_000), 19_000).result).toBe('wrong')
+test('after all copies were down, the excuse lasts for the election and 10 s more', () => {
+  const outage = (endedAgoMs: number): Moment[] => [since(25_000, dead('n1', 'n2')), since(endedAgoMs)]
+  expect(checkOf(DOWN, outage(19_000), 25_000).detail).toContain('1 excused: the wait for a newer copy')
+  expect(checkOf(DOWN, outage(19_000), 1_000).result).toBe('wrong')
+  expect(checkOf(DOWN, outage(21_000), 25_000).result).toBe('wrong')
+})
+
+test('a request that has waited through that outage is excused although others have just been served', () => {
+  const outage = [since(25_000, dead('n1', 'n2')), since(14_000)]
+  expect(checkOf(DOWN, outage, 25_000, 1_000).result).toBe('ok')
+  expect(checkOf(DOWN, outage, 25_000, 3_000, 1_500, 0).result).toBe('wrong')
 })

@@ -7,7 +7,7 @@
  */
 import {DATABASE_PATIENCE_MS, RETURN_EVERYSEC_MS} from '../../../constants.ts'
 import {formatCount} from '../../../tools/text/units.ts'
-import {hadNoCopy, lostMasters, unservedMs, type Route} from '../service.ts'
+import {hadFault, hadNoCopy, lostMasters, unservedMs, type Route} from '../service.ts'
 import {StandaloneWatch, type Trouble} from './standalone-watch.ts'
 import {Tally} from './tally.ts'
 import type {Driver} from '../driver.ts'
@@ -15,6 +15,8 @@ import type {Check} from '../run-record.ts'
 
 /** Of a request's wait, so much may pass in the failover before an outage and in the recovery after it. */
 const RECOVERY_MS = 2_000
+/** From the start of the processes until they have a leader and are members again. Only then does the wait for a newer copy begin. */
+const START_MS = 5_000
 /** Replies that were on their way still arrive so long after an outage has begun. */
 const IN_TRANSIT_MS = 500
 /** LOADING may be the last answer that the proxy got. EXECABORT follows when a node refuses a command that the proxy queues again. */
@@ -23,7 +25,11 @@ const NO_MASTER = /: (CLUSTERDOWN|ERR outcome unknown|LOADING|EXECABORT)/
 const EVENTS_MAX = 50
 
 type Excuse =
-  'OOM' | '5 s without a master or a majority' | 'the wait for a newer copy' | 'the request outlived two masters'
+  | 'OOM'
+  | '5 s without a master or a majority'
+  | 'the wait for a newer copy'
+  | 'the request outlived two masters'
+  | 'an administrative command was in flight'
 type Watched = Pick<Driver, 'faults' | 'places' | 'proxies' | 'moments'>
 
 export class ProxyWatch extends StandaloneWatch {
@@ -72,11 +78,14 @@ export class ProxyWatch extends StandaloneWatch {
       kind === 'late' ? [waitedMs, DATABASE_PATIENCE_MS + RECOVERY_MS] : [DATABASE_PATIENCE_MS, RECOVERY_MS]
     const outageMs = unservedMs(moments, route, nowMs - spanMs, nowMs)
     // The recovery from a power cut takes as long as the machine needs to read the logs.
-    const isRecovering = kind !== 'late' && nowMs - this.lastWriteMs(route.database) >= spanMs - IN_TRANSIT_MS
+    const isRecovering = kind !== 'late' && this.silentMs(route.database, nowMs - spanMs) >= spanMs - IN_TRANSIT_MS
     if (outageMs > 0 && (outageMs >= spanMs - slackMs || isRecovering)) return '5 s without a master or a majority'
     // After all copies were down, the cluster waits on purpose for one that may have newer data.
-    const isSilent = nowMs - this.lastWriteMs(route.database) >= spanMs - IN_TRANSIT_MS
-    if (isSilent && hadNoCopy(moments, route, nowMs - spanMs - RETURN_EVERYSEC_MS)) return 'the wait for a newer copy'
+    const wasSilent = this.silentMs(route.database, nowMs - spanMs) >= spanMs - RECOVERY_MS
+    if (wasSilent && hadNoCopy(moments, route, nowMs - spanMs - RETURN_EVERYSEC_MS - START_MS))
+      return 'the wait for a newer copy'
+    if (text.startsWith('CLIENT: ERR outcome unknown') && hadFault(moments, nowMs - waitedMs - IN_TRANSIT_MS))
+      return 'an administrative command was in flight'
     const isSpent = kind === 'error' && lostMasters(moments, route, nowMs - waitedMs, nowMs) >= 2
     return isSpent ? 'the request outlived two masters' : null
   }

@@ -44,7 +44,7 @@ export class StandaloneWatch {
   /** By database: when its last write was acknowledged. */
   readonly #writtenMs = new Map<number, number>()
   /** Times in which a database acknowledged none. */
-  readonly #gaps: {readonly beganMs: number; readonly endedMs: number}[] = []
+  readonly #gaps: {readonly database: number; readonly beganMs: number; readonly endedMs: number}[] = []
 
   constructor(driver: Pick<Driver, 'faults' | 'places'>, now: () => number) {
     this.#driver = driver
@@ -57,7 +57,7 @@ export class StandaloneWatch {
     const endedMs = this.#now()
     const beganMs = this.#writtenMs.get(database) ?? endedMs
     this.#writtenMs.set(database, endedMs)
-    if (endedMs - beganMs >= CHAOS_OUTAGE_MS) this.#gaps.push({beganMs, endedMs})
+    if (endedMs - beganMs >= CHAOS_OUTAGE_MS) this.#gaps.push({database, beganMs, endedMs})
   }
 
   troubled({kind, text, address}: Trouble): void {
@@ -82,9 +82,11 @@ export class StandaloneWatch {
     return [hidden, this.#plannedCheck(), this.#gapCheck()]
   }
 
-  /** When a write to this database was last acknowledged. */
-  protected lastWriteMs(database: number): number {
-    return this.#writtenMs.get(database) ?? this.#now()
+  /** The longest time, since this one, in which the database has acknowledged no write. */
+  protected silentMs(database: number, fromMs: number): number {
+    const open = {beganMs: this.#writtenMs.get(database) ?? this.#now(), endedMs: this.#now()}
+    const gaps = [open, ...this.#gaps.filter((gap) => gap.database === database && gap.endedMs > fromMs)]
+    return Math.max(...gaps.map(({beganMs, endedMs}) => endedMs - Math.max(beganMs, fromMs)))
   }
 
   #plannedCheck(): Check {
