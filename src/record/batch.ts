@@ -24,7 +24,7 @@
  * parsing any record.
  */
 import {crc32} from 'node:zlib'
-import {joinCrc32} from '../base/crc32-join.ts'
+import {joinCrc32} from './crc32-join.ts'
 import {RECORD_BATCH_BYTES_MAX, RECORD_BYTES_MAX} from '../constants.ts'
 import {RECORD_HEAD_BYTES, type Fault} from './layout.ts'
 

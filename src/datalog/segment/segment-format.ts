@@ -51,7 +51,7 @@
  */
 import {crc32} from 'node:zlib'
 import {assert} from '../../base/assert.ts'
-import {joinCrc32} from '../../base/crc32-join.ts'
+import {joinCrc32} from '../../record/crc32-join.ts'
 import {LEVEL_PACKED_PARTS, LEVEL_RECEIPTS} from '../../base/feature-level.ts'
 import {KV_VERSION, LOG_ENTRY_BYTES_MAX, TIME_MS_MAX} from '../../constants.ts'
 import {LOG_NOTE, LOG_RECORDS} from '../../record/log-entry.ts'
