@@ -57,6 +57,10 @@ export default class Chaos extends BaseCommand {
       default: false,
       description: 'Use non-cluster clients, on three databases through the standalone ports of random nodes.',
     }),
+    spread: Flags.boolean({
+      default: false,
+      description: 'As --standalone, but the first database is spread over all nodes. It goes with --proxy too.',
+    }),
     proxy: Flags.boolean({
       default: false,
       description: 'As --standalone, but through two kv proxy processes. A client error is then a violation.',

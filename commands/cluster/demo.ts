@@ -183,7 +183,7 @@ export default class ClusterDemo extends BaseCommand {
     )
     this.print(`${indent(lines.join('\n'))}\n`)
     this.print(
-      `To a client that knows no cluster, all of it is one Redis:\n\n  ${this.style.green(demoUrl(demo.nodes[0]!))}\n`,
+      `To a client that knows no cluster, all of it is one Redis with the same keys:\n\n  redis-cli -u ${this.style.green(demoUrl(demo.nodes[0]!))} GET greeting\n`,
     )
     this.print(
       `Through ${isDetached ? 'a' : 'its'} proxy, that client notices the death of no node:\n\n  ${this.style.green(proxy)}\n`,

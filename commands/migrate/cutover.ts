@@ -37,7 +37,10 @@ export default class MigrateCutover extends BaseCommand {
       description:
         "The old server is dead or has lost its data: take over with kv's copy, which may lack the last writes.",
     }),
-    yes: Flags.boolean({char: 'y', description: 'Do not ask about direct clients, wider permissions or lost writes.'}),
+    yes: Flags.boolean({
+      char: 'y',
+      description: 'Do not ask about direct clients, wider permissions, refused requests or lost writes.',
+    }),
     ...sourceFlags,
   }
 

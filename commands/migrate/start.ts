@@ -1,3 +1,5 @@
+import {wholeNumber} from '../../src/cli/framework/flags.ts'
+import {DATABASES_MAX} from '../../src/constants.ts'
 import {Flags} from '@oclif/core'
 import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
@@ -43,6 +45,12 @@ export default class MigrateStart extends BaseCommand {
     'allow-open': Flags.boolean({
       description: 'Start although a login may do more in kv than on the old server, such as one without a password.',
     }),
+    spread: wholeNumber({
+      min: 0,
+      max: DATABASES_MAX - 1,
+      helpValue: 'database',
+      description: 'Spread this database over all nodes first. It must be empty in kv.',
+    }),
     scan: Flags.boolean({description: 'Copy once by SCAN and DUMP, and take over. All writes must have stopped.'}),
     yes: Flags.boolean({char: 'y', description: 'Do not ask before copying by SCAN.'}),
     ...sourceFlags,
@@ -64,7 +72,7 @@ export default class MigrateStart extends BaseCommand {
       if (phase === 'copying') progress.update(() => `Copying: ${progressInWords(shards)}`)
     }
     const options = {
-      ...{source, dir: flags.dir, replaces: flags.replace, scans: flags.scan, onNote, onReport},
+      ...{source, dir: flags.dir, replaces: flags.replace, scans: flags.scan, spread: flags.spread, onNote, onReport},
       allowsOpen: flags['allow-open'],
       confirm: (text: string) => confirm({text, isGiven: flags.yes}),
     }

@@ -14,7 +14,7 @@ import {RDB_PROGRAM} from '../../src/tools/transfer/rdb-program.ts'
 import {redisFileFlags, refuseRedisSaveFile} from '../../src/cli/transfer/redis-flags.ts'
 import {typedList} from '../../src/tools/text/pasted-text.ts'
 import {readPasswordLine} from '../../src/tools/text/secret-file.ts'
-import {CORES_MAX, DATABASES_MAX, REDIRECT_MS, REPLICAS_MAX} from '../../src/constants.ts'
+import {CORES_MAX, DATABASES_DEFAULT, DATABASES_MAX, REDIRECT_MS, REPLICAS_MAX} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {FSYNC_MODES} from '../../src/base/fsync-mode.ts'
 import {AVAILABILITY, LIMITS} from '../../src/settings/table.ts'
@@ -101,6 +101,12 @@ export default class NodeStart extends NodeCommand {
       min: 1,
       max: DATABASES_MAX,
       description: 'The number of databases on the standalone port. Give all nodes the same. Default: 16.',
+    }),
+    spread: wholeNumber({
+      min: 0,
+      max: DATABASES_MAX - 1,
+      helpValue: 'database',
+      description: 'In a new cluster, spread this database over all nodes. Later, use kv database spread.',
     }),
     'sentinel-port': wholeNumber({
       min: 0,
@@ -247,6 +253,7 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     ...(flags['standalone-tls-port'] !== undefined && {standaloneTlsPort: flags['standalone-tls-port']}),
     ...(flags['bootstrap-expect'] !== undefined && {bootstrapExpect: flags['bootstrap-expect']}),
     ...(flags.databases !== undefined && {databases: flags.databases}),
+    ...(flags.spread !== undefined && {spread: spreadIndex(flags.spread, flags.databases)}),
     ...(flags.replicas !== undefined && {replicas: flags.replicas}),
     ...(flags.fsync !== undefined && {fsync: flags.fsync}),
     ...sentinelOptions(flags),
@@ -255,4 +262,14 @@ function nodeOptions(flags: StartFlags): NodeOptions {
     acceptsLoss: flags['accept-loss'],
     redirectMs: amountOf('milliseconds', 'redirect-time', flags['redirect-time']),
   })
+}
+
+/** Errors: E_USAGE. */
+function spreadIndex(index: number, databases = DATABASES_DEFAULT): number {
+  if (index < databases) return index
+  throw new KvError(
+    'E_USAGE',
+    `--spread names database ${index}, and the last one is ${databases - 1}.`,
+    'Name that, or raise --databases.',
+  )
 }

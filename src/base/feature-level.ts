@@ -23,7 +23,8 @@
  *      the entry `restoration`, and the commands KVRESTORE and KVFILL; the events `restore`, `flush`, `memory` and `fault`;
  *      the entry `damaged`; errors as results of calls; the calls `script-soon-busy` and `script-busy`;
  *      the entry `lease`, and its terms in snapshots of the map;
- *      batches in tunnels, and the record RECEIPT, in savefiles of format 6 and logs of format 4; the command KVBATCH
+ *      batches in tunnels, and the record RECEIPT, in savefiles of format 6 and logs of format 4; the command KVBATCH;
+ *      the entry `spread`, and the field of that name in catalogs
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
  * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.

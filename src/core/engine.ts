@@ -337,7 +337,8 @@ export class Engine {
     context.request = request
     const first = command.firstKeyOf(request)
     const {database} = context
-    if (database !== null) context.bucket = (command.bits & USES_DATABASE) === 0 ? -1 : database.bucket
+    if (database !== null && (command.bits & USES_DATABASE) === 0) context.bucket = -1
+    else if (database !== null) context.bucket = database.isSpread ? context.session.transactionBucket : database.bucket
     else context.bucket = first === 0 || request.argc <= first ? -1 : this.bucketOfArgument(request, first)
     try {
       this.#run(context, command)

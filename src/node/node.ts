@@ -255,7 +255,7 @@ async function shutDownFor(
 function makeEngine(options: NodeOptions, nodeId: string, host: EngineHost): Engine {
   const engine = new Engine({nodeId, seed: randomBytes(4).readUInt32LE(), now: Date.now()}, host)
   beginSettings(engine, options)
-  engine.databases.count = options.databases ?? DATABASES_DEFAULT
+  engine.databases.configuredCount = options.databases ?? DATABASES_DEFAULT
   engine.sentinel.settings = {
     names: options.sentinelNames ?? [],
     isOpen: options.isSentinelOpen ?? false,

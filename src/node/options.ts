@@ -35,6 +35,8 @@ export interface NodeOptions extends SettingOptions {
   readonly rescuePassword?: string
   /** How many databases they may select; default 16. */
   readonly databases?: number
+  /** The database that is spread, if this node creates the cluster. */
+  readonly spread?: number
   /** Port on which the node is a sentinel; 0 picks a free one, absent: there is none. It needs a standalone port. */
   readonly sentinelPort?: number
   /** The only password of that port; absent: it needs none. */

@@ -9,15 +9,17 @@
  *    20    6   stamp             36    2   spentEnd
  *    26    2   tag               38    4   waitedMs
  *    28    2   database          42    1   flags     1 isWatchLost, 2 isRecalled
+ *                                43    2   bucket
  *
  * It names no user and no node. The master adds the user that it knows for the connection, so one user cannot read another's receipts. A sender that splits a
  * batch by bucket gives each part a header with the same session and batch number, and positions of its own.
  */
 import {latin1, writeLatin1} from '../base/latin1.ts'
-import {DATABASES_MAX} from '../constants.ts'
+import {SPREAD_TAG} from '../base/spread.ts'
+import {BUCKET_COUNT, DATABASES_MAX} from '../constants.ts'
 import {SESSION_ID_BYTES} from '../record/receipt.ts'
 
-export const BATCH_HEADER_BYTES = 43
+export const BATCH_HEADER_BYTES = 45
 const WATCH_LOST = 1
 const RECALLED = 2
 const STAMP_BYTES = 6
@@ -33,8 +35,9 @@ export class BatchHeader {
   attempt = 0
   /** A Raft index at which the sender knew the bucket's master. */
   stamp = 0
-  /** Names the bucket and its receipts. It stays when the batch is sent again. */
+  /** The database's tag, and the bucket that has the receipts. Both stay when the batch is sent again. Only nodes fill in the bucket. */
   tag = 0
+  bucket = 0
   /** The index that the client has selected. Requests run only while this index has that tag. */
   database = 0
   /** The positions of the requests that follow: from `first` up to but without `end`. */
@@ -64,6 +67,7 @@ export class BatchHeader {
     bytes.writeUInt16LE(this.spentEnd, at + 36)
     bytes.writeUInt32LE(Math.min(this.waitedMs, WAITED_MS_MAX), at + 38)
     bytes[at + 42] = (this.isWatchLost ? WATCH_LOST : 0) | (this.isRecalled ? RECALLED : 0)
+    bytes.writeUInt16LE(this.bucket, at + 43)
   }
 
   /** False: the bytes are not a header. */
@@ -82,6 +86,9 @@ export class BatchHeader {
     this.waitedMs = bytes.readUInt32LE(at + 38)
     this.isWatchLost = (bytes[at + 42]! & WATCH_LOST) !== 0
     this.isRecalled = (bytes[at + 42]! & RECALLED) !== 0
-    return this.first < this.end && this.tag < DATABASES_MAX && this.database < DATABASES_MAX
+    this.bucket = bytes.readUInt16LE(at + 43)
+    return (
+      this.first < this.end && this.tag <= SPREAD_TAG && this.database < DATABASES_MAX && this.bucket < BUCKET_COUNT
+    )
   }
 }

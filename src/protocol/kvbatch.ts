@@ -6,7 +6,7 @@
  *   KVBATCH NODES          an array with `[id, host, standalone port, state, [databases that it is master of]]` for each node; see `NodeState`
  *   KVBATCH RUN <header>   no reply, also inside MULTI. The next `end - first` requests are the batch (batch-header.ts)
  *
- * The node ignores the header's `database`. On the cluster port it ignores `tag` too, and takes the bucket from the keys of the first request.
+ * The node ignores the header's `database` and `bucket`. On the cluster port it ignores `tag` too, and takes the bucket from the keys of the first request.
  *
  * Every request of a batch gets one reply: its own, or the error KVAGAIN (`HandBack`). Once one has got KVAGAIN, all the others get it too.
  *
@@ -55,6 +55,8 @@ export interface HandBack {
   readonly tag: number
   /** With `unserved`: the request to send in its place, in RESP. It is XREAD with ids in place of `$`, which would mean later entries on each attempt. */
   readonly rephrased?: Buffer
+  /** In the spread database: this attempt may have run a part of the request, or requests behind it. The reason ends with `+`. */
+  readonly isPartial?: boolean
 }
 
 export const HAND_BACK_WORD = 'KVAGAIN'
@@ -83,8 +85,8 @@ export function parseHello(text: string): Hello {
 }
 
 /** The text of the error. It names the retry session, which a script that returns an error of its own cannot know. */
-export function handBackText(session: string, {reason, stamp, tag, rephrased}: HandBack): string {
-  const text = `${HAND_BACK_WORD} ${hexOf(session)} ${reason} ${stamp} ${tag}`
+export function handBackText(session: string, {reason, stamp, tag, rephrased, isPartial}: HandBack): string {
+  const text = `${HAND_BACK_WORD} ${hexOf(session)} ${reason}${isPartial ? '+' : ''} ${stamp} ${tag}`
   return rephrased === undefined ? text : `${text} ${rephrased.toString('base64')}`
 }
 
@@ -93,7 +95,8 @@ export function parseHandBack(session: string, text: string): HandBack | null {
   if (!text.startsWith(HAND_BACK_WORD)) return null
   const [, name, word, stamp, tag, rephrased] = text.trimEnd().split(' ')
   if (name !== hexOf(session)) return null
-  const handBack = {reason: REASONS.find((one) => one === word) ?? 'lost', stamp: Number(stamp), tag: Number(tag)}
+  const reason = REASONS.find((one) => one === word || `${one}+` === word) ?? 'lost'
+  const handBack = {reason, stamp: Number(stamp), tag: Number(tag), ...(word?.endsWith('+') && {isPartial: true})}
   return rephrased === undefined ? handBack : {...handBack, rephrased: Buffer.from(rephrased, 'base64')}
 }
 

@@ -70,6 +70,13 @@ export interface SourceLogin {
     | undefined
 }
 
+/** Requests that the old server has run, and that the spread database will refuse. */
+export interface Crossing {
+  readonly count: number
+  /** The name of the last one's command. */
+  readonly last: string
+}
+
 /** How far the follower is with one master of the source. Offsets are those of its replication stream. */
 export interface ShardReport {
   /** Its slots, as ranges. Empty for a single server. */
@@ -83,6 +90,7 @@ export interface ShardReport {
   readonly applied: number
   /** Bytes after `applied` that are only a part of a command or transaction. */
   readonly incomplete?: number
+  readonly crossing?: Crossing | undefined
   /** The token of the last hold or the last verification for which it has found all marks in place. */
   readonly checked: string
   /** What it is waiting out, or ''. */
@@ -111,6 +119,8 @@ export interface FollowState {
   readonly limit: ApplyLimit | null
   /** Clients of this node that have a connection to the source, and those of them that wait for its replies. */
   readonly passing: {readonly clients: number; readonly waiting: number}
+  /** Among the requests of those clients. */
+  readonly crossing?: Crossing | null
 }
 
 /** kv's connections to the source have names that begin with this, so that they are not taken for applications. */

@@ -5,6 +5,7 @@
  *             |          +-----> none      aborted: what was written is deleted first
  *             +----------------> none      the target was not empty
  */
+import {SPREAD_TAG} from '../base/spread.ts'
 import {DATABASES_MAX} from '../constants.ts'
 
 export const LEVEL_RESTORE = 8
@@ -18,7 +19,7 @@ export interface Restore {
   readonly source: string
   /** The files, for messages. */
   readonly name: string
-  /** Null: the whole cluster. Otherwise only the bucket of this database is fenced. */
+  /** Null: the whole cluster. Otherwise only this database is fenced. */
   readonly into: {readonly database: number; readonly tag: number} | null
   /** Unix ms. Keys that had expired by then are left out. */
   readonly startedAt: number
@@ -61,7 +62,7 @@ export function isRestore(value: unknown): value is Restore {
   return (
     [token, source, name].every((text) => typeof text === 'string') &&
     [revision, startedAt].every(Number.isSafeInteger) &&
-    (into === null || (isDatabase(into?.database) && isDatabase(into.tag))) &&
+    (into === null || (isDatabase(into?.database) && (isDatabase(into.tag) || into.tag === SPREAD_TAG))) &&
     typeof isWriting === 'boolean'
   )
 }

@@ -3,6 +3,7 @@
  * all use it, from feature level 5 on.
  */
 import {FSYNC_MODES, type FsyncMode} from '../base/fsync-mode.ts'
+import {databaseOfTag, isSpread, type Spread} from '../base/spread.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../constants.ts'
 import {LOG_NOTE} from './log-entry.ts'
 
@@ -38,6 +39,8 @@ export interface CatalogContent {
   readonly libraries: readonly StoredLibrary[]
   /** After SWAPDB: the tag of each database, by its index. One that is missing has its index as tag. */
   readonly databaseTags?: readonly number[]
+  /** From feature level 8 on. */
+  readonly spread?: Spread
   /** From feature level 6 on. */
   readonly users?: readonly StoredUser[]
 }
@@ -108,8 +111,12 @@ export function isPermutation(value: unknown): boolean {
 export function isCatalogContent(value: unknown): value is CatalogContent {
   return isListOf(
     [value],
-    ({scripts, libraries, databaseTags = [], users = []}) =>
-      isPermutation(databaseTags) && isUserList(users) && isScriptList(scripts) && isLibraryList(libraries),
+    ({scripts, libraries, databaseTags = [], users = [], spread}) =>
+      (spread === undefined || isSpread(spread)) &&
+      isPermutation(databaseTags) &&
+      isUserList(users) &&
+      isScriptList(scripts) &&
+      isLibraryList(libraries),
   )
 }
 
@@ -123,24 +130,22 @@ export function isRecordedConfig(value: unknown): value is RecordedConfig {
   )
 }
 
-export function databaseOfTag(databaseTags: readonly number[], tag: number): number {
-  return tag < databaseTags.length ? databaseTags.indexOf(tag) : tag
-}
-
 /**
  * How many databases clients must be able to select, to reach the keys with these tags. A key of the cluster port may look as if it had a tag, so only the
  * databases count that the cluster had.
  */
 export function databasesInUse(catalog: RecordedCatalog | undefined, tags: Iterable<number>): number {
-  const {databaseTags = [], config: {databases = DATABASES_DEFAULT} = {}} = catalog ?? {}
-  const indexes = Array.from(tags, (tag) => databaseOfTag(databaseTags, tag))
+  const databases = catalog?.spread?.databases ?? catalog?.config?.databases ?? DATABASES_DEFAULT
+  const indexes = [...tags, ...(catalog?.spread ? [catalog.spread.tag] : [])].map((tag) =>
+    databaseOfTag(catalog ?? {}, tag),
+  )
   return 1 + Math.max(-1, ...indexes.filter((index) => index < databases))
 }
 
 export function encodeCatalog(catalog: RecordedCatalog): Buffer {
-  const {libraries, scripts, databaseTags = [], users, needsPassword, version, config} = catalog
+  const {libraries, scripts, databaseTags = [], spread, users, needsPassword, version, config} = catalog
   const tags = databaseTags.length > 0 && {databaseTags}
-  return Buffer.from(JSON.stringify({libraries, scripts, ...tags, users, needsPassword, version, config}))
+  return Buffer.from(JSON.stringify({libraries, scripts, ...tags, spread, users, needsPassword, version, config}))
 }
 
 /** Null: the bytes are none. */

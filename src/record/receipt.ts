@@ -7,7 +7,8 @@
  *     4    2   from      position of the first reply
  *     6    2   end       the position behind the last
  *     8    4   age       seconds since the batch ran; zero except in snapshots
- *    12        replies   each a u32 length and so many bytes of RESP. Length zero: the reply was too large to keep. No replies at all: they were discarded
+ *    12        replies   each a u32 length and so many bytes of RESP. Length zero: the reply was too large to keep. No replies at all: they were discarded.
+ *                         A length of 2^31 + n has no bytes, and stands for n positions of other buckets
  */
 import {isReceiptKey} from '../base/receipt-key.ts'
 import {OP_RECEIPT} from './op.ts'
@@ -17,6 +18,8 @@ export const RECEIPT_HEAD_BYTES = 12
 export const REPLY_LENGTH_BYTES = 4
 /** In the last byte of a session's id: its sender is no node. Such senders cannot name the sessions of nodes, nor use up their share of the table. */
 const OUTSIDE = 0x80
+const GAP = 2 ** 31
+const POSITION_MAX = 0xffff
 
 export function markOutside(id: Buffer): void {
   id[SESSION_ID_BYTES - 1]! |= OUTSIDE
@@ -50,16 +53,36 @@ export function readReceiptHead(bytes: Buffer, at: number): ReceiptHead {
   }
 }
 
-/** `replies`: as a record has them, in Latin-1. An empty string stands for a reply that was not kept. */
+export function gapWord(positions: number): number {
+  return GAP + positions
+}
+
+/** `replies`: as a record has them, in Latin-1. An empty string stands for a reply that was not kept, and for each position of a gap. */
 export function splitReplies(replies: string): string[] {
   const bytes = Buffer.from(replies, 'latin1')
   const all: string[] = []
   for (let at = 0; at + REPLY_LENGTH_BYTES <= bytes.length;) {
-    const from = at + REPLY_LENGTH_BYTES
-    at = from + bytes.readUInt32LE(at)
-    all.push(replies.slice(from, at))
+    const word = bytes.readUInt32LE(at)
+    at += REPLY_LENGTH_BYTES
+    if (word < GAP) all.push(replies.slice(at, (at += word)))
+    else for (let left = word & POSITION_MAX; left > 0; left--) all.push('')
   }
   return all
+}
+
+/** The beginning of `replies` that covers exactly so many positions. If they have fewer, a gap is added. */
+export function firstReplies(replies: string, positions: number): string {
+  const bytes = Buffer.from(replies, 'latin1')
+  let [at, left] = [0, positions]
+  while (left > 0 && at < bytes.length) {
+    const word = bytes.readUInt32LE(at)
+    if (word - GAP > left) break
+    left -= word < GAP ? 1 : word - GAP
+    at += REPLY_LENGTH_BYTES + (word < GAP ? word : 0)
+  }
+  const gap = Buffer.alloc(left === 0 ? 0 : REPLY_LENGTH_BYTES)
+  if (left > 0) gap.writeUInt32LE(gapWord(left))
+  return replies.slice(0, at) + gap.toString('latin1')
 }
 
 /** True if the record is no user data: a RECEIPT, or a change of a receipt key (base/receipt-key.ts). Backups and tools skip it. */

@@ -10,7 +10,7 @@ import {expireAt, keyLength, keyOffset, pageBytes} from '../core/storage/keyspac
 import {Session} from '../core/execution/session.ts'
 import {Span} from '../rdb/span.ts'
 import {ReplyWriter} from '../resp/reply-writer.ts'
-import {Request} from '../resp/request.ts'
+import {requestOf, type Request} from '../resp/request.ts'
 import {BareHost} from '../threads/bare-host.ts'
 import {databasePlace, type KeyReader, type Place} from './key-reader.ts'
 import {KeyspaceSink} from './keyspace-sink.ts'
@@ -48,7 +48,7 @@ export class AofEngine {
   readonly #places: Place[] = []
 
   constructor() {
-    this.#engine.databases.count = DATABASES_MAX
+    this.#engine.databases.configuredCount = DATABASES_MAX
     this.#engine.firstStepBudget = Number.MAX_SAFE_INTEGER
     this.#session.isOfOtherServer = true
     this.beginFile()
@@ -125,11 +125,4 @@ export class AofEngine {
   close(): void {
     this.#host.scriptThreads.close()
   }
-}
-
-function requestOf(...words: (string | Buffer)[]): Request {
-  const args = words.map((word) => Buffer.from(word))
-  const len = args.map(({length}) => length)
-  const off = len.map((_, i) => len.slice(0, i).reduce((sum, length) => sum + length, 0))
-  return Object.assign(new Request(), {buf: Buffer.concat(args), argc: args.length, off, len})
 }

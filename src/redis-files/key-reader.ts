@@ -2,6 +2,7 @@
 import {keyBucket} from '../base/crc16.ts'
 import {tagBucket, tagPrefix} from '../base/database-tag.ts'
 import {isReceiptKey} from '../base/receipt-key.ts'
+import {SPREAD_TAG, ownerOf, tagOfDatabase, type DatabaseLayout} from '../base/spread.ts'
 import {DATABASES_MAX, KEY_BYTES_MAX} from '../constants.ts'
 import {ChangeSink} from '../core/storage/types/rdb/change-sink.ts'
 import {Span} from '../rdb/span.ts'
@@ -21,11 +22,9 @@ export interface KeySink {
   write(change: Change, isFirst: boolean): void
 }
 
-export interface Naming {
+export interface Naming extends DatabaseLayout {
   /** Keys keep their names, as a cluster has them. Otherwise a key of database N gets that database's tag. */
   readonly isOfCluster: boolean
-  /** The cluster's, if SWAPDB has changed some. */
-  readonly databaseTags?: Readonly<Record<number, number>> | undefined
 }
 
 export interface KeyOptions extends Naming {
@@ -87,11 +86,10 @@ export class KeyReader extends ChangeSink implements FileSink {
   placeOf(db: number, {name}: Pick<KeyHead, 'name'>): Place | null {
     const known = this.#places[db]
     if (known) return known
-    const {isOfCluster, databaseTags, expiredAt} = this.#options
+    const {isOfCluster, expiredAt} = this.#options
     if (db < (isOfCluster ? 1 : DATABASES_MAX)) {
-      const where = isOfCluster
-        ? {db, prefix: Buffer.alloc(0), bucket: -1}
-        : databasePlace(db, databaseTags?.[db] ?? db)
+      const tag = isOfCluster ? SPREAD_TAG : tagOfDatabase(this.#options, db)
+      const where = tag === SPREAD_TAG ? {db, prefix: Buffer.alloc(0), bucket: -1} : databasePlace(db, tag)
       return (this.#places[db] = {...where, sink: this.#sink, expiredAt, counts: true})
     }
     const what = isOfCluster ? 'keys outside database 0, with --cluster-keys' : `databases above ${DATABASES_MAX - 1}`
@@ -110,6 +108,8 @@ export class KeyReader extends ChangeSink implements FileSink {
     const length = prefix.length + len
     if (length > KEY_BYTES_MAX || (place.bucket < 0 && isReceiptKey(buf, off, len)))
       return this.unsupported('names that are too long or reserved', head)
+    if (place.bucket < 0 && !this.#options.isOfCluster && ownerOf(this.#options.spread, buf, off, len) !== SPREAD_TAG)
+      return this.unsupported("names in the spread database that begin with another database's tag", head)
     const key = this.#name.room(length)
     for (let i = 0; i < prefix.length; i++) key[i] = prefix[i]!
     for (let i = 0, at = prefix.length; i < len; i++) key[at++] = buf[off + i]!

@@ -39,9 +39,17 @@ export function copyRequest(request: Request): Request {
   const bytes = request.buf.subarray(from, request.off[last]! + request.len[last]!)
   copy.buf = bytes.length > OWN_REQUEST_BYTES ? bytes : Buffer.from(bytes)
   copy.argc = request.argc
+  copy.isTagged = request.isTagged
   copy.off = request.off.slice(0, request.argc).map((offset) => offset - from)
   copy.len = request.len.slice(0, request.argc)
   return copy
+}
+
+export function requestOf(...words: readonly (string | Buffer)[]): Request {
+  const args = words.map((word) => Buffer.from(word))
+  const len = args.map(({length}) => length)
+  const off = len.map((_, i) => len.slice(0, i).reduce((sum, length) => sum + length, 0))
+  return Object.assign(new Request(), {buf: Buffer.concat(args), argc: args.length, off, len})
 }
 
 /** The request that begins at argument `first` of another; it shares the bytes. */

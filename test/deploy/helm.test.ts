@@ -145,6 +145,13 @@ test(
   },
 )
 
+test('the chart spreads a database only if it is named, also database 0', async () => {
+  const configOf = async (values: string): Promise<string> =>
+    ofKind(await render(values), 'ConfigMap').data!['kv.conf']!
+  expect(await configOf('spreadDatabase=0')).toContain('\nspread 0\n')
+  expect(await configOf('nodes=3')).not.toContain('\nspread ')
+})
+
 test("the chart's job restores a backup, and a pod can read one", async () => {
   const resources = await render('nodes=1,bucketReplicas=0,backup.enabled=true')
   const contents = {...AUTH, 'config/kv': ofKind(resources, 'ConfigMap').data!}

@@ -26,10 +26,10 @@ export class DatabaseNodes {
   readonly nodes: RunningNode[] = []
 
   /** Resolves when no bucket moves any more. */
-  async start(count: number): Promise<void> {
+  async start(count: number, options: Partial<NodeOptions> = {}): Promise<void> {
     const {nodes} = this
     while (nodes.length < count)
-      nodes.push(await startNode({...NODE_OPTIONS, ...(nodes[0] && {join: [nodes[0].address]})}))
+      nodes.push(await startNode({...NODE_OPTIONS, ...options, ...(nodes[0] && {join: [nodes[0].address]})}))
     for (const {address} of count > 1 ? nodes : []) {
       await waitFor('the cluster is at rest', async () => isAtRest(await callOnce(address.port, 'CLUSTER', 'STATE')), {
         timeoutMs: 60_000,

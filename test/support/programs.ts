@@ -22,6 +22,7 @@ const LIBRARIES: Readonly<Record<string, () => boolean>> = {
   'python3-celery': () => imports('celery'),
   'python3-rq': () => imports('rq'),
   'python3-django-redis': () => imports('django_redis'),
+  'php-illuminate-cache': () => existsSync('/usr/share/php/Illuminate/Cache/autoload.php'),
   'php-illuminate-queue': () => existsSync('/usr/share/php/Illuminate/Queue/autoload.php'),
   'php-illuminate-redis': () => existsSync('/usr/share/php/Illuminate/Redis/autoload.php'),
   'php-predis': () => existsSync('/usr/share/php/Predis/Autoloader.php') && hasProgram('php'),

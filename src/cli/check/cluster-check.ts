@@ -14,6 +14,7 @@ import {writeProblems} from './write-check.ts'
 import {zoneProblems} from './zone-check.ts'
 import {migrationProblems} from './migration-check.ts'
 import {restoreProblems} from './restore-check.ts'
+import {spreadProblems} from './spread-check.ts'
 import {shortRanges} from '../../tools/text/ranges.ts'
 import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Problem, Asked} from './problem.ts'
@@ -28,6 +29,7 @@ export function problemsOf(state: ClusterState, asked: Asked): Problem[] {
     ...contact,
     ...migrationProblems(state, asked),
     ...restoreProblems(state, asked),
+    ...spreadProblems(state, asked),
     ...bucketProblems(state, asked),
     ...absenceProblems(state, asked),
     ...memberProblems(state, asked),

@@ -1,6 +1,7 @@
 /** A cluster's databases for operators: where each is, how many keys it has, and `db0` as a name for its bucket. */
 import type {ChalkInstance} from 'chalk'
 import type {Address} from '../../base/address.ts'
+import {spreadDatabase, type DatabaseLayout} from '../../base/spread.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isList, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {databaseBucket, standalonePorts} from '../../client/routing/standalone-ports.ts'
@@ -16,10 +17,15 @@ import type {Access} from '../../client/connection/access.ts'
 const ASK_TIMEOUT_MS = 2_000
 const NAME = /^db(\d+)$/i
 
+/** `spreading`: `kv database spread` has begun and not finished. */
+export type DatabaseKind = 'ordinary' | 'spreading' | 'spread'
+
 export interface DatabaseRow {
   readonly db: number
-  readonly bucket: number
-  /** Ids; null: the bucket is lost. */
+  readonly kind: DatabaseKind
+  /** Null: it is spread, and has no master of its own. */
+  readonly bucket: number | null
+  /** Ids; null also if the bucket is lost. */
   readonly master: string | null
   readonly replicas: readonly string[]
   /** Null: its master did not say. */
@@ -36,16 +42,20 @@ export function requireDatabases(text: string): number[] {
 }
 
 /** As `requireBuckets`, with names of databases among them. Errors: E_USAGE. */
-export function requireNamedBuckets(text: string, state: Pick<ClusterState, 'databaseTags'>): number[] {
+export function requireNamedBuckets(text: string, state: DatabaseLayout): number[] {
   return requireBuckets(
     text.replace(/[^,\s]+/g, (part) =>
       /^db/i.test(part)
         ? requireDatabases(part)
-            .map((db) => databaseBucket(state, db))
+            .map((db) => databaseBucket(state, db) ?? noBucket(db))
             .join()
         : part,
     ),
   )
+}
+
+function noBucket(db: number): never {
+  throw new KvError('E_USAGE', `Database ${db} is spread over all buckets.`, 'Name buckets, such as 0-99.')
 }
 
 /** Undefined if no node has a standalone port. Errors: E_NOT_FOUND if one of `wanted` does not exist. */
@@ -72,8 +82,8 @@ export async function listDatabases(
   const rows = (wanted ?? Array.from({length: count}, (_, db) => db)).map((db) => placeOf(state, db))
   const keys = new Map<number, number>()
   // A connection for each master: one that hangs holds up no other.
-  const asking = [...Map.groupBy(rows, ({master}) => master)].map(async ([master, some]) => {
-    if (memberById(state, master)?.isDown !== false) return
+  const asking = [...Map.groupBy(rows, ({master, bucket}) => bucket === null || master)].map(async ([master, some]) => {
+    if (master !== true && memberById(state, master)?.isDown !== false) return
     const requests = some.flatMap(({db}) => [['SELECT', String(db)], ['DBSIZE']])
     const replies = await ask(portOf(some[0]!.db)!, access, requests)
     for (const [i, {db}] of some.entries()) {
@@ -87,9 +97,11 @@ export async function listDatabases(
 
 export function placeOf(state: ClusterState, db: number): Omit<DatabaseRow, 'keys'> {
   const bucket = databaseBucket(state, db)
+  const kind = spreadDatabase(state) !== db ? 'ordinary' : state.spread!.phase === 'done' ? 'spread' : 'spreading'
+  if (bucket === null) return {db, kind, bucket, master: null, replicas: []}
   const [, , master = -1, replicas = []] = state.ranges.find(([first, last]) => bucket >= first && bucket <= last) ?? []
   const idOf = (slot: number): string | undefined => state.members.find((member) => member.slot === slot)?.id
-  return {db, bucket, master: idOf(master) ?? null, replicas: replicas.flatMap((slot) => idOf(slot) ?? [])}
+  return {db, kind, bucket, master: idOf(master) ?? null, replicas: replicas.flatMap((slot) => idOf(slot) ?? [])}
 }
 
 /** Empty if the node does not answer: the rest of a status is wanted most then. */
@@ -126,13 +138,17 @@ export function databasesTable(
     return member ? addressOf(member) : style.red('lost')
   }
   const rows = databases
-    .filter(({db, keys}) => isAll || db === 0 || keys !== 0)
+    .filter(({db, kind, keys}) => isAll || db === 0 || kind !== 'ordinary' || keys !== 0)
     .map(({db, bucket, master, replicas, keys}) => [
       `db${db}`,
-      String(bucket),
-      name(master),
-      String(master === null ? 0 : 1 + replicas.length),
-      replicas.map(name).join(' ') || '-',
+      ...(bucket === null
+        ? ['all', 'spread', String(state.wantedCopies), '-']
+        : [
+            String(bucket),
+            name(master),
+            String(master === null ? 0 : 1 + replicas.length),
+            replicas.map(name).join(' ') || '-',
+          ]),
       keys === null ? '?' : formatCount(keys),
     ])
   const empty = databases.length - rows.length

@@ -152,9 +152,11 @@ function nameIn(state: ClusterState, id: string | null): string {
 /** Only the numbers of keys come from the rows. Masters and replicas come from the newer state, so that they agree with the rest of the frame. */
 function databasesOf(state: ClusterState, rows: Details['databases']): Frame['databases'] {
   if (!rows) return null
-  const shown = rows.filter(({db, keys}) => db === 0 || keys !== 0)
+  const shown = rows.filter(({db, kind, keys}) => db === 0 || kind !== 'ordinary' || keys !== 0)
   return shown.map(({db, keys}) => {
-    const {master, replicas} = placeOf(state, db)
+    const {bucket, master, replicas} = placeOf(state, db)
+    if (bucket === null)
+      return {db, master: 'spread over all', replicas: Array.from({length: state.wantedCopies - 1}, () => 'any'), keys}
     return {db, master: nameIn(state, master), replicas: replicas.map((id) => nameIn(state, id)), keys}
   })
 }

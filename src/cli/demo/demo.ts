@@ -234,7 +234,7 @@ function startOne(
   const args = ['node', 'start', '--port', String(port)]
   if (options.dataDir !== undefined) args.push('--data-dir', join(options.dataDir, nodeName(index)))
   if (others) args.push('--join', formatAddress(others))
-  else args.push('--replicas', String(options.replicas))
+  else args.push('--replicas', String(options.replicas), '--spread', '0')
   const nth = (first: number): number => first && first + index
   const wanted = [nth(options.standalonePort), nth(options.sentinelPort)] as const
   return startWithPorts(wanted, args, options, logFile).then((started) => {

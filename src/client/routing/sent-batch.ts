@@ -139,7 +139,8 @@ export class SentBatch {
   }
 
   /** For the first request of an attempt that was handed back. Each new master finds the stamp stale once, which tells a lost master from a lost connection. */
-  handedBack({reason, stamp}: HandBack): void {
+  handedBack({reason, stamp, isPartial}: HandBack): void {
+    if (isPartial) this.#isInDoubt = this.#session !== null
     if (reason === 'lost') this.lost()
     else if (reason === 'unserved') this.#isInDoubt = false
     else if (reason === 'stale') {

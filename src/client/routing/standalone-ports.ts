@@ -1,6 +1,8 @@
 /**
  * Finds the addresses at which a database can be selected. A standalone server is its own answer, and a kv cluster port names its cluster's standalone ports.
  */
+import {BUCKET_COUNT} from '../../constants.ts'
+import {SPREAD_TAG, tagOfDatabase, type DatabaseLayout} from '../../base/spread.ts'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {tagBucket} from '../../base/database-tag.ts'
 import {Connection, type ConnectionOptions} from '../connection/connection.ts'
@@ -9,7 +11,7 @@ import {isError, replyText, type Reply} from '../protocol/reply.ts'
 import {saysStandalone} from './slot-map.ts'
 
 /** What is needed of CLUSTER STATE. */
-interface State {
+interface State extends DatabaseLayout {
   readonly self: string
   readonly members: readonly {
     readonly id: string
@@ -19,7 +21,6 @@ interface State {
     readonly standalonePort?: number
   }[]
   readonly ranges: readonly (readonly [first: number, last: number, master: number, ...unknown[]])[]
-  readonly databaseTags?: Readonly<Record<number, number>>
 }
 
 /** Asks the first seed that answers. Errors: E_USAGE if its cluster has no standalone port; else those of the first seed. */
@@ -73,7 +74,8 @@ function parse(reply: Reply, asked: Address): State {
 
 /** That of the database's master first, which saves a hop; those of nodes that are down last. `asked`: where the state is from. */
 export function standalonePorts(state: State, asked: Address, db: number): Address[] {
-  const bucket = databaseBucket(state, db)
+  // The clients of the spread database share the work of forwarding among the nodes.
+  const bucket = databaseBucket(state, db) ?? Math.floor(Math.random() * BUCKET_COUNT)
   const master = state.ranges.find(([first, last]) => bucket >= first && bucket <= last)?.[2]
   const rank = ({slot, isDown}: State['members'][number]): number => (isDown ? 2 : slot === master ? 0 : 1)
   return state.members
@@ -81,7 +83,8 @@ export function standalonePorts(state: State, asked: Address, db: number): Addre
     .flatMap(({id, host, standalonePort: port}) => (port ? [{host: id === state.self ? asked.host : host, port}] : []))
 }
 
-/** After SWAPDB a database has the tag, and so the bucket, of another one. */
-export function databaseBucket({databaseTags}: Pick<State, 'databaseTags'>, db: number): number {
-  return tagBucket(databaseTags?.[db] ?? db)
+/** After SWAPDB a database has the tag, and so the bucket, of another one. Null: it is spread. */
+export function databaseBucket(layout: DatabaseLayout, db: number): number | null {
+  const tag = tagOfDatabase(layout, db)
+  return tag === SPREAD_TAG ? null : tagBucket(tag)
 }

@@ -4,7 +4,6 @@
  *
  * Hot path: `admit`, measured by `npm run bench`.
  */
-import {keyBucket} from '../../base/crc16.ts'
 import {denial, userOf} from './acl/guard.ts'
 import {isNodeTalk} from './acl/node-talk.ts'
 import {disabledError} from './acl/restrictions.ts'
@@ -34,14 +33,13 @@ import {MANY_BUCKETS, NO_BUCKET} from './session.ts'
 import {abortTransaction, endTransaction, queueCommand, usesAllBuckets} from './transaction/queue.ts'
 import {ERR_IN_USE} from './forwarding/forwarding.ts'
 import {NO_DATABASE} from './database/indexes.ts'
-import {ERR_RECEIPT_KEY, isReceiptKey} from '../../base/receipt-key.ts'
+import {ERR_RECEIPT_KEY} from '../../base/receipt-key.ts'
 import {WAITS_FOR_CLUSTER} from '../../constants.ts'
-import {hasTags} from '../storage/keyspace/tag-counts.ts'
+import {bucketOfKeys, namesReceipt} from './database/key-buckets.ts'
 import {isPassedWithoutKeys} from './following.ts'
-import {isFenced} from './restore-fence.ts'
+import {isBesideRestore, isFenced} from './restore-fence.ts'
 import type {Command} from './command/command.ts'
 import type {Context} from './context.ts'
-import type {Request} from '../../resp/request.ts'
 
 /** What clients of the standalone port ask on their own, whoever their user is. */
 const OF_HANDSHAKE = new Set(['cluster|slots', 'cluster|myid', 'client|capa'])
@@ -126,30 +124,6 @@ function isPermitted(c: Context, command: Command): boolean {
   const database = session.queuedDatabase === NO_DATABASE ? session.database : session.queuedDatabase
   const why = denial(c, command, c.request, session.inTransaction ? 'multi' : 'toplevel', database)
   return why === null || refuseOrAbort(c, `NOPERM ${why}`)
-}
-
-/** The bucket of the request's keys, NO_BUCKET or MANY_BUCKETS. */
-export function bucketOfKeys(command: Command, request: Request): number {
-  const first = command.firstKeyOf(request)
-  if (first === 0 || first >= request.argc) return NO_BUCKET
-  const {buf, off, len} = request
-  const bucket = first === 1 && request.bucket >= 0 ? request.bucket : keyBucket(buf, off[first]!, len[first]!)
-  if (command.lastKey === first && command.countAt === 0) return bucket
-  const last = command.lastKeyOf(request)
-  for (let i = command.nextKey(first, last); i <= last; i = command.nextKey(i, last)) {
-    if (keyBucket(buf, off[i]!, len[i]!) !== bucket) return MANY_BUCKETS
-  }
-  return bucket
-}
-
-/** True if one of the request's keys, which are in this bucket, has the name of a receipt. */
-export function namesReceipt(command: Command, request: Request, bucket: number): boolean {
-  if (!hasTags(bucket)) return false
-  const {buf, off, len} = request
-  const last = Math.min(command.lastKeyOf(request), request.argc - 1)
-  for (let i = command.firstKeyOf(request); i <= last; i = command.nextKey(i, last))
-    if (isReceiptKey(buf, off[i], len[i])) return true
-  return false
 }
 
 /** Finds the command's bucket; false if the request was answered or parked instead. */
@@ -288,7 +262,12 @@ export function transactionWaits(c: Context): boolean {
 export function transactionProblem({engine, session}: Context): string | null {
   const bucket = session.transactionBucket
   if (bucket >= 0 && engine.roles.role[bucket] !== ROLE_SERVING) return movedError(engine, bucket, session)
-  if (bucket >= 0 && engine.roles.isFollowed(bucket)) return engine.following.refusal
+  if (
+    bucket >= 0 &&
+    engine.roles.isFollowed(bucket) &&
+    !isBesideRestore(engine.following.restore, session, engine.databases)
+  )
+    return engine.following.refusal
   const isWrite = session.queue.some(({command}) => (command.bits & IS_WRITE) !== 0)
   return isWrite ? writeRefusal(engine, bucket) : null
 }

@@ -4,13 +4,13 @@
  * A followed bucket serves no client, expires nothing and evicts nothing. If the source is a single server, the standalone port passes its commands on to that
  * (node/passing/). A restore (core/commands/internal/restore/) fences its buckets in the same way. The two never run together.
  */
-import {bucketsWhere, parseBuckets} from '../../base/bucket-ranges.ts'
-import {tagBucket} from '../../base/database-tag.ts'
+import {parseBuckets} from '../../base/bucket-ranges.ts'
+import {bucketsOfTag} from '../../base/spread.ts'
 import {isActive} from '../../protocol/migration.ts'
 import {ERR_RESTORING, type Restore} from '../../protocol/restore.ts'
 import {NO_DATABASE} from './database/indexes.ts'
 import type {Host} from './host.ts'
-import type {ApplyLimit, FollowerReport, Migration, SourceLogin} from '../../protocol/migration.ts'
+import type {ApplyLimit, Crossing, FollowerReport, Migration, SourceLogin} from '../../protocol/migration.ts'
 import type {Command} from './command/command.ts'
 import type {Databases} from './database/databases.ts'
 import type {Roles} from '../cluster/replication/roles.ts'
@@ -44,6 +44,7 @@ export class Following {
   login: SourceLogin | null = null
   report: Heard<FollowerReport> | null = null
   limit: Heard<ApplyLimit> | null = null
+  crossing: Crossing | null = null
   /** By name, those of the users with limited permissions who have logged in since commands are passed on. Their scripts run as themselves on the old server. */
   readonly passwords = new Map<string, Buffer>()
 
@@ -61,9 +62,10 @@ export class Following {
     this.migration = migration
     this.restore = restore
     const isOn = isActive(migration)
-    roles.follow(isOn ? parseBuckets(migration.buckets)! : bucketsOf(restore))
+    roles.follow(isOn ? parseBuckets(migration.buckets)! : restore ? bucketsOfTag(restore.into?.tag) : [])
     roles.isPassing = isOn && migration.databases > 0
     if (!isOn) this.passwords.clear()
+    if (!isOn) this.crossing = null
     if (!isOn || migration.source !== before?.source) this.login = null
     // A client that was blocked before would pop what the follower pushes.
     if (roles.isFollowing && !wasFollowing) {
@@ -78,9 +80,4 @@ export class Following {
 function dropSubscribers({host}: FollowingNode): void {
   const subscribers = [...host.sessions()].filter((one) => one.subscriptions !== null && one.database !== NO_DATABASE)
   for (const session of subscribers) if (!session.isOfSentinelPort) host.close(session)
-}
-
-function bucketsOf(restore: Restore | null): number[] {
-  if (restore === null) return []
-  return restore.into ? [tagBucket(restore.into.tag)] : bucketsWhere(() => true)
 }

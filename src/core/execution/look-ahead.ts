@@ -5,6 +5,7 @@
  */
 import {equalBytes, viewOf} from '../../base/bytes.ts'
 import {keyBucket} from '../../base/crc16.ts'
+import {SPREAD_TAG} from '../../base/spread.ts'
 import {PREFETCH_MAX, Prefetch} from '../storage/keyspace/prefetch.ts'
 import {FLAG_LARGE, isLarge, tableOf} from '../storage/keyspace/node.ts'
 import {OPERATIONS, type BucketStats} from './stats/bucket-stats.ts'
@@ -55,6 +56,7 @@ export class LookAhead {
       const length = request.len[1]!
       const hash = keyspace.hash(buf, from, length)
       request.hash = hash
+      request.tag = SPREAD_TAG
       if (before?.hash === hash && hasKey(before, buf, from, length)) request.bucket = before.bucket
       else {
         request.bucket = keyBucket(buf, from, length)

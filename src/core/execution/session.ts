@@ -59,6 +59,8 @@ export class Session implements Watcher {
   entryIndex = NO_NODE
   /** Of a forwarded session whose current request is part of a batch; else null. */
   batch: RunningBatch | null = null
+  /** Its current request is of another sender's batch, and must not run here whichever node is master. */
+  isPassingOn = false
   /** Of a forwarded session whose next request leaves a receipt key; else null. */
   attempt: Attempt | null = null
 
@@ -135,6 +137,8 @@ export class Session implements Watcher {
   /** That of its watched keys, NO_DATABASE or MANY_DATABASES, and whether another node watches some for it. */
   watchedDatabase = NO_DATABASE
   watchesElsewhere = false
+  /** In the spread database: that of its watched keys, NO_BUCKET or MANY_BUCKETS. */
+  watchedBucket = NO_BUCKET
 
   constructor(id: number, address: string, localAddress: string, now: number, isAuthenticated: boolean) {
     this.id = id

@@ -3,7 +3,8 @@
  *
  * Hot path: an unwanted record costs only reading its numbers, and creates no object. Wanted records go to the sink at the cursor.
  */
-import {NO_TAG, prefixLength, tagBucket, tagOf} from '../../base/database-tag.ts'
+import {NO_TAG, tagBucket} from '../../base/database-tag.ts'
+import {SPREAD_TAG, hiddenBytes, ownerOf, tagOfDatabase, type DatabaseLayout} from '../../base/spread.ts'
 import {matchesGlobAt} from '../../base/glob.ts'
 import {
   Change,
@@ -90,6 +91,7 @@ export class Tail {
   readonly #until: number
   /** Of the wanted database. */
   #tag: number
+  #layout: DatabaseLayout = {}
 
   constructor(filter: TailFilter, sink: TailSink) {
     this.#filter = filter
@@ -103,8 +105,10 @@ export class Tail {
   /** Shows what is wanted of an entry. Errors: E_LOG_DAMAGED. */
   take(entry: LoggedEntry): void {
     const {db} = this.#filter
-    if (db !== undefined && isCatalogNote(entry.kind, entry.body))
-      this.#tag = decodeCatalog(entry.body)?.databaseTags?.[db] ?? db
+    if (db !== undefined && isCatalogNote(entry.kind, entry.body)) {
+      this.#layout = decodeCatalog(entry.body) ?? {}
+      this.#tag = tagOfDatabase(this.#layout, db)
+    }
     if (entry.kind === LOG_RECORDS) this.#takeRecords(entry, false)
     else if (entry.kind === LOG_IMAGE) {
       if (this.#filter.images) this.#takeRecords(entry, true)
@@ -147,12 +151,13 @@ export class Tail {
     if (buckets?.has(record.bucket) === false || isReceipt(record)) return false
     if (key === undefined && db === undefined) return true
     const {buf, keyOff, keyLen} = record
-    const tag = tagOf(buf, keyOff, keyLen)
-    if (db !== undefined && (record.op === OP_CLEAR ? record.bucket !== tagBucket(this.#tag) : tag !== this.#tag))
-      return false
+    const tag = ownerOf(this.#layout.spread, buf, keyOff, keyLen)
+    const isOfDatabase = (): boolean =>
+      record.op === OP_CLEAR ? this.#tag === SPREAD_TAG || record.bucket === tagBucket(this.#tag) : tag === this.#tag
+    if (db !== undefined && !isOfDatabase()) return false
     const matches = (from: number): boolean => matchesGlobAt(key!, 0, key!.length, buf, from, keyOff + keyLen, false)
     if (key === undefined || (db === undefined && matches(keyOff))) return true
-    return tag !== NO_TAG && matches(keyOff + prefixLength(buf, keyOff))
+    return tag !== NO_TAG && matches(keyOff + hiddenBytes(tag, buf, keyOff))
   }
 
   #isLineWanted({kind, time}: LoggedEntry): boolean {

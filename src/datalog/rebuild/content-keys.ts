@@ -1,16 +1,15 @@
 /** Sums up the keys of rebuilt content for `kv keys`, with the sizes that they would have in a node's memory. One partition is in memory at a time. */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {REBUILD_PARTITIONS} from '../../constants.ts'
+import {databasesIn} from '../../core/storage/keyspace/key-names.ts'
 import {KeyTally} from '../../core/storage/keyspace/key-tally.ts'
 import {KvError} from '../../errors.ts'
-import {databaseOfTag} from '../../record/catalog.ts'
 import type {KeyQuery, KeyReport} from '../../base/monitoring/key-report.ts'
 import type {Rebuilt} from './rebuild.ts'
 
 /** A report for each partition. Errors: E_TEMP_FILE, E_INTERRUPTED. */
 export async function* keyReports(rebuilt: Rebuilt, query: KeyQuery, signal: AbortSignal): AsyncGenerator<KeyReport> {
-  const tags = rebuilt.catalog?.databaseTags ?? []
-  const databaseOf = (tag: number): number => databaseOfTag(tags, tag)
+  const databaseOf = databasesIn(rebuilt.catalog ?? {})
   for (let partition = 0; partition < REBUILD_PARTITIONS; partition++) {
     await nextTurn()
     if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')

@@ -2,12 +2,14 @@
  * Writes rebuilt content as an RDB file. RDB puts each count before the items and has no deletes, so the keys come from a store that does not change, one
  * partition of the buckets at a time.
  *
- * A key with a database's tag goes into that database. Any other key goes into database 0 under its own name, where it could collide with a key of that
+ * A key with a database's tag goes into that database. Any other key goes into the spread database, or else into database 0 under its own name, where it could collide with a key of that
  * database. So the partition of database 0 comes first, and stays in memory.
  */
 import {lstat} from 'node:fs/promises'
 import {keyBucket} from '../../base/crc16.ts'
-import {NO_TAG, prefixLength, tagBucket, tagOf, tagPrefix} from '../../base/database-tag.ts'
+import {NO_TAG, tagBucket, tagPrefix} from '../../base/database-tag.ts'
+import {databaseOfTag, hiddenBytes, ownerOf, type DatabaseLayout} from '../../base/spread.ts'
+import {requireSettled} from './unfinished-spread.ts'
 import {KV_VERSION, REBUILD_PARTITIONS, REDIS_COMPAT_VERSION} from '../../constants.ts'
 import {ValueWriter} from '../../core/storage/types/rdb/value-writer.ts'
 import {DurableFile, describeErrno, errnoCode} from '../../disk/durable-file.ts'
@@ -109,7 +111,7 @@ class Export {
   readonly #out = new RdbOutput()
   readonly #crc = new Crc64()
   readonly #dialect: rdb.Dialect | null
-  readonly #tags: readonly number[]
+  readonly #layout: DatabaseLayout
   /** Has database 0. */
   readonly #first = new BucketStore()
   readonly #result: Exported
@@ -121,7 +123,8 @@ class Export {
     this.#options = options
     this.#file = file
     this.#dialect = fieldExpiry === undefined || fieldExpiry === 'drop' ? null : fieldExpiry
-    this.#tags = content.catalog?.databaseTags ?? []
+    this.#layout = content.catalog ?? {}
+    if (!options.isOfCluster) requireSettled(this.#layout)
     const format = rdb.magicOf(this.#dialect === null ? rdb.VERSION_PORTABLE : rdb.versionOfDialect(this.#dialect))
     const libraries = content.catalog?.libraries.length ?? 0
     this.#result = {keys: 0, bytes: 0, databases: [], untagged: 0, droppedExpiries: 0, libraries, format}
@@ -130,7 +133,7 @@ class Export {
   async run(): Promise<Exported> {
     const {catalog, summary} = this.#content
     writeHead(this.#out, this.#result.format, summary.lastTime, catalog?.libraries.map(({source}) => source) ?? [])
-    const first = partitionOf(tagBucket(this.#tags[0] ?? 0))
+    const first = partitionOf(tagBucket(this.#layout.databaseTags?.[0] ?? 0))
     await this.#content.each(first, (record) => this.#first.apply(record))
     await this.#writePartition(first, this.#first)
     for (let partition = 0; partition < REBUILD_PARTITIONS; partition++)
@@ -159,9 +162,9 @@ class Export {
 
   #beginKey({key, expireAt}: RebuiltKey, writer: ValueWriter): void {
     const [out, result] = [this.#out, this.#result]
-    const tag = this.#options.isOfCluster ? NO_TAG : tagOf(key, 0, key.length)
-    const db = tag === NO_TAG ? 0 : tag < this.#tags.length ? this.#tags.indexOf(tag) : tag
-    const name = tag === NO_TAG ? key : key.subarray(prefixLength(key))
+    const tag = this.#options.isOfCluster ? NO_TAG : ownerOf(this.#layout.spread, key)
+    const db = tag === NO_TAG ? 0 : databaseOfTag(this.#layout, tag)
+    const name = key.subarray(hiddenBytes(tag, key))
     if (tag === NO_TAG && !this.#options.isOfCluster) this.#noteUntagged(name)
     if (writer.earliestExpiry !== NO_EXPIRY && this.#dialect === null) this.#noteFieldExpiry(name, db)
     if (db !== this.#selected) {
@@ -180,7 +183,7 @@ class Export {
 
   #noteUntagged(name: Buffer): void {
     const {keyspace} = this.#first.effects
-    const twin = Buffer.concat([Buffer.from(tagPrefix(this.#tags[0] ?? 0)), name])
+    const twin = Buffer.concat([Buffer.from(tagPrefix(this.#layout.databaseTags?.[0] ?? 0)), name])
     const node = keyspace.find(
       keyBucket(twin, 0, twin.length),
       keyspace.hash(twin, 0, twin.length),

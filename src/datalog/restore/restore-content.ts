@@ -5,17 +5,18 @@
  * takes memory on the target.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
-import {bucketsWhere} from '../../base/bucket-ranges.ts'
-import {prefixLength, tagBucket, tagOf, tagPrefix} from '../../base/database-tag.ts'
+import {tagBucket} from '../../base/database-tag.ts'
+import {SPREAD_TAG, bucketsOfTag} from '../../base/spread.ts'
 import {isReceipt} from '../../record/receipt.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {BucketDigest, EMPTY_DIGEST} from '../../core/storage/keyspace/bucket-digest.ts'
 import {BucketSnapshot} from '../../core/storage/keyspace/bucket-snapshot.ts'
 import {KvError} from '../../errors.ts'
-import {RecordWriter, type RecordCursor} from '../../record/codec.ts'
+import {RecordCursor, RecordWriter, walkSealed} from '../../record/codec.ts'
 import {OP_CLEAR} from '../../record/op.ts'
 import {BucketStore} from '../rebuild/bucket-store.ts'
 import {partitionOf} from '../rebuild/partition-files.ts'
+import {renaming, type Renaming} from './renaming.ts'
 import type {Rebuilt} from '../rebuild/rebuild.ts'
 
 export {EMPTY_DIGEST}
@@ -29,8 +30,8 @@ export interface Selection {
   readonly all: readonly Rebuilt[]
   /** By bucket, the index in `all` of its newest copy. */
   readonly sourceOf: Int16Array
-  /** Only the keys with the tag `from`, which get the tag `to`. Null: all keys, under their names. */
-  readonly tags: {readonly from: number; readonly to: number} | null
+  /** Null: all keys, under their names. */
+  readonly tags: Renaming | null
   /** Unix ms. */
   readonly expiredAt: number
   readonly signal: AbortSignal
@@ -55,7 +56,7 @@ export class RestoreContent {
 
   constructor(selection: Selection) {
     this.#selection = selection
-    this.buckets = selection.tags ? [tagBucket(selection.tags.to)] : bucketsWhere(() => true)
+    this.buckets = bucketsOfTag(selection.tags?.to)
     this.#store.effects.packsParts = true
   }
 
@@ -66,7 +67,7 @@ export class RestoreContent {
     const digests = new Array<string>(BUCKET_COUNT).fill(EMPTY_DIGEST)
     const tags = new Set<number>()
     let expired = 0
-    for (const buckets of Map.groupBy(this.buckets, partitionOf).values()) {
+    for (const buckets of this.#groups(this.buckets)) {
       const loaded = await this.#load(buckets)
       expired += loaded.expired
       const estimates = buckets.map((bucket) => this.#estimate(bucket))
@@ -88,7 +89,7 @@ export class RestoreContent {
   /** The frames of these buckets, in the order in which each bucket must get them. `keys`: how many begin there. Errors: E_TEMP_FILE, E_INTERRUPTED. */
   async *requests(wanted: readonly number[]): AsyncGenerator<{bucket: number; records: Buffer; keys: number}> {
     const writer = new RecordWriter()
-    for (const buckets of Map.groupBy(wanted, partitionOf).values()) {
+    for (const buckets of this.#groups(wanted)) {
       await this.#load(buckets)
       for (const bucket of buckets) {
         const image = new BucketSnapshot(this.#store.effects, bucket, writer, false)
@@ -102,25 +103,58 @@ export class RestoreContent {
     }
   }
 
-  /** Brings these buckets, which are of one partition, into the store. */
+  /** A database that is ordinary on either side fits in memory, and is loaded at once. */
+  #groups(buckets: readonly number[]): Iterable<readonly number[]> {
+    const {tags} = this.#selection
+    const isWhole = tags !== null && (tags.from !== SPREAD_TAG || tags.to !== SPREAD_TAG)
+    return Map.groupBy(buckets, (bucket) => (isWhole ? 0 : partitionOf(bucket))).values()
+  }
+
+  /** Brings one group of buckets into the store. */
   async #load(buckets: readonly number[]): Promise<{readonly bytes: number; readonly expired: number}> {
-    const {all, sourceOf, tags, signal} = this.#selection
+    const {tags} = this.#selection
     const store = this.#store
     const {memory} = store.effects.keyspace
-    await nextTurn()
-    if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
     store.clear()
     const emptyBytes = memory.usedBytes
-    const sources = new Set(tags ? [tagBucket(tags.from)] : buckets)
-    const apply = tags ? renaming(store, tags) : (record: RecordCursor): void => store.apply(record)
-    for (const [index, rebuilt] of all.entries()) {
-      await rebuilt.each(partitionOf([...sources][0]!), (record) => {
-        const {bucket} = record
-        if (sourceOf[bucket] === index && sources.has(bucket) && !isReceipt(record)) apply(record)
-      })
-    }
+    if (tags === null) await this.#read(buckets, (record) => store.apply(record))
+    else if (tags.from !== SPREAD_TAG) await this.#read([tagBucket(tags.from)], renaming(store, tags))
+    else if (tags.to === SPREAD_TAG) await this.#read(buckets, renaming(store, tags))
+    else await this.#gather(renaming(store, tags))
     const expired = buckets.reduce((sum, bucket) => sum + store.dropExpired(bucket, this.#selection.expiredAt), 0)
     return {bytes: memory.usedBytes - emptyBytes, expired}
+  }
+
+  /** Gives the records of these buckets of the sources, which are of one partition. */
+  async #read(buckets: readonly number[], take: (record: RecordCursor) => void): Promise<void> {
+    const {all, sourceOf, signal} = this.#selection
+    const wanted = new Set(buckets)
+    await nextTurn()
+    if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
+    for (const [index, rebuilt] of all.entries()) {
+      await rebuilt.each(partitionOf(buckets[0]!), (record) => {
+        if (sourceOf[record.bucket] === index && wanted.has(record.bucket) && !isReceipt(record)) take(record)
+      })
+    }
+  }
+
+  /** Gives the final state of all buckets. Their histories cannot go into one bucket, because a CLEAR is meant for only one of them. */
+  async #gather(take: (record: RecordCursor) => void): Promise<void> {
+    const [source, writer, cursor] = [new BucketStore(), new RecordWriter(), new RecordCursor()]
+    for (const buckets of Map.groupBy(bucketsOfTag(), partitionOf).values()) {
+      source.clear()
+      await this.#read(buckets, (record) => source.apply(record))
+      for (const bucket of buckets.filter((one) => source.count(one) > 0)) {
+        const image = new BucketSnapshot(source.effects, bucket, writer, false)
+        for (let isDone = false; !isDone;) {
+          isDone = image.step(REQUEST_BUDGET) > 0
+          if (writer.pendingBytes > 0)
+            walkSealed(writer.frame(), cursor, (record) => {
+              if (record.op !== OP_CLEAR) take(record)
+            })
+        }
+      }
+    }
   }
 
   #estimate(bucket: number): number {
@@ -129,17 +163,5 @@ export class RestoreContent {
     let bytes = keyspace.dict.tableBytes(keyspace.table(bucket))
     for (const {node, type} of this.#store.keys(bucket)) bytes += type.memoryBytes(node, SIZE_SAMPLES)
     return bytes
-  }
-}
-
-/** Applies the records of one database as those of another, and skips the other keys of its bucket. */
-function renaming(store: BucketStore, {from, to}: NonNullable<Selection['tags']>): (record: RecordCursor) => void {
-  const [prefix, bucket] = [Buffer.from(tagPrefix(to)), tagBucket(to)]
-  return (record) => {
-    const {op, buf, keyOff, keyLen} = record
-    if (op === OP_CLEAR) return store.clear()
-    if (tagOf(buf, keyOff, keyLen) !== from) return
-    const name = buf.subarray(keyOff + prefixLength(buf, keyOff), keyOff + keyLen)
-    store.applyAs(record, bucket, Buffer.concat([prefix, name]))
   }
 }

@@ -13,6 +13,8 @@ nodes: 3
 # Replicas of each bucket, and when a write reaches the disks. Both count only when the cluster is created.
 bucketReplicas: 1
 fsync: everysec
+# The number of the database that is spread over all nodes, such as 0. It too counts only then; later, use `kv database spread`.
+spreadDatabase: ''
 
 resources:
   requests: {cpu: '1', memory: 4Gi}

@@ -423,7 +423,9 @@ export class Connection implements ClientConnection, Recipient {
     const {engine, requests} = this.#pool
     if (this.session.database === NO_DATABASE) return engine.lookAhead.warm(requests, count)
     const database = engine.databases.of(this.session.database)
-    if (engine.roles.isServing(database.bucket)) engine.lookAhead.warm(requests, count, database)
+    // At the client's node most keys of the spread database are for other nodes.
+    if (database.isSpread && this.session.entryNode !== '') engine.lookAhead.warm(requests, count)
+    else if (engine.roles.isServing(database.bucket)) engine.lookAhead.warm(requests, count, database)
   }
 
   /** Executes requests until one waits or is the last of the session; returns that one's index, or `count`. */

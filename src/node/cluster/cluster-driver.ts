@@ -16,6 +16,7 @@ import type {Address} from '../../base/address.ts'
 import {Cluster} from '../../core/cluster/cluster.ts'
 import {GIVEN_UP, nameBetweenNodes, type Past} from '../../core/cluster/map/lineage.ts'
 import {KvError} from '../../errors.ts'
+import {requireSpreadFits} from '../lifecycle/loaded-config.ts'
 import {foundingWith, type Brought} from '../lifecycle/loaded-data.ts'
 import {dismissStandalone} from '../clients/dismiss-standalone.ts'
 import {endDuty} from '../journal/data-log.ts'
@@ -310,10 +311,12 @@ export class ClusterDriver implements ClusterHost {
 
   async #found(brought: Brought | null): Promise<void> {
     const settings = keptSettings(this.#stored.facts)
+    const {spread} = this.#options
+    if (brought) requireSpreadFits(this.#engine, spread, brought.catalog)
     this.#makeCluster(await writeBootstrap(this.#options.nodeId, this.#stored.storage)).found(
       randomBytes(20).toString('hex'),
       this.#options.replicas ?? keptReplicas(this.#stored.facts),
-      foundingWith(brought, this.#engine.users.stored, {fsync: this.#options.fsync, settings}),
+      foundingWith(brought, this.#engine.users.stored, {fsync: this.#options.fsync, settings, spread}),
     )
   }
 

@@ -14,6 +14,8 @@ import {PasswordGuard} from '../security/password-guard.ts'
 import type {DataDir} from '../lifecycle/data-dir.ts'
 import type {DataLog} from '../journal/data-log.ts'
 import type {JournalFolder} from '../journal/journal-folder.ts'
+import {wantedSpread} from '../lifecycle/loaded-config.ts'
+import type {Spread} from '../../base/spread.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {NodeOptions} from '../options.ts'
@@ -46,6 +48,7 @@ export interface ClusterDriverOptions {
   readonly journal: JournalFolder | null
   /** When changes are safe on disks, in a cluster that it founds; undefined: `everysec`. */
   readonly fsync: FsyncMode | undefined
+  readonly spread: Spread | undefined
   /** It is told when lost buckets of the cluster begin empty. */
   readonly saver: Saver | null
   readonly hasDataDir: boolean
@@ -102,6 +105,7 @@ export function driverOptionsOf(
     secret: options.secret ?? null,
     replicas: options.replicas,
     fsync: options.fsync,
+    spread: wantedSpread(options),
     isVoterOnly: options.isVoterOnly ?? false,
     zone: options.zone,
     core: options.core?.place,

@@ -1,4 +1,5 @@
 /** `--load` of RDB and append-only files. Their keys go straight into the engine, which is thrown away if anything is wrong with them. */
+import {wantedSpread} from './loaded-config.ts'
 import {Refusal} from '../../core/execution/script/shebang.ts'
 import {CATALOG_LIBRARY_BYTES_MAX} from '../../constants.ts'
 import {storedBytes} from '../../core/cluster/catalog/catalog.ts'
@@ -32,7 +33,12 @@ export async function loadRedisFiles(engine: Engine, options: NodeOptions, log: 
     for (const note of findings.remarks(options.hasClusterKeys === true, hasDatabases)) log.warn({path}, note)
   }
   if (sink.replaced > 0) log.warn({keys: sink.replaced}, 'some keys came more than once: the last value of each counts')
-  return {libraries: [...libraries.values()], scripts: [...scripts].map((source) => ({source, isLoaded: true}))}
+  const spread = wantedSpread(options)
+  return {
+    ...(spread && {spread}),
+    libraries: [...libraries.values()],
+    scripts: [...scripts].map((source) => ({source, isLoaded: true})),
+  }
 }
 
 function read(
@@ -55,7 +61,10 @@ function read(
     tellAt = performance.now() + PROGRESS_MS
     log.info({path: data.name, percent, keys: keyspace.keyCount}, 'loading')
   }
-  return data.read({isOfCluster: options.hasClusterKeys === true, expiredAt: Date.now(), afterStep}, sink)
+  return data.read(
+    {isOfCluster: options.hasClusterKeys === true, spread: wantedSpread(options), expiredAt: Date.now(), afterStep},
+    sink,
+  )
 }
 
 /** Each master of a cluster has the same libraries. */

@@ -1,4 +1,6 @@
 /** The settings and the fsync mode with which `--load` creates a cluster. Those of the file count, unless this start names its own. */
+import {spreadDatabase, type Spread} from '../../base/spread.ts'
+import {DATABASES_DEFAULT} from '../../constants.ts'
 import {formatEvents} from '../../core/storage/changes/events.ts'
 import {KvError} from '../../errors.ts'
 import {databasesInUse, type RecordedCatalog, type RecordedConfig} from '../../record/catalog.ts'
@@ -53,4 +55,24 @@ export function requireDatabases(
   if (count <= databases.count) return
   const text = `${path} has keys in database ${count - 1}, and this node has only ${databases.count} databases.`
   throw new KvError('E_USAGE', text, `Start every node with --databases ${catalog.config.databases}.`)
+}
+
+/** What `--spread` gives a new cluster. */
+export function wantedSpread({
+  spread,
+  databases = DATABASES_DEFAULT,
+}: Pick<NodeOptions, 'spread' | 'databases'>): Spread | undefined {
+  return spread === undefined ? undefined : {tag: spread, databases, phase: 'done'}
+}
+
+/** For a founder with data of kv. Errors: E_USAGE if `--spread` would hide keys, or contradicts the data. */
+export function requireSpreadFits(
+  {keyspace}: Engine,
+  wanted: Spread | undefined,
+  catalog: RecordedCatalog | undefined,
+): void {
+  if (wanted === undefined || spreadDatabase(catalog ?? {}) === wanted.tag) return
+  if (!catalog?.spread && !catalog?.databaseTags?.length && keyspace.tags.keys[wanted.tag] === 0) return
+  const text = `Database ${wanted.tag} is not spread in the data that this node starts with, and --spread does not convert it.`
+  throw new KvError('E_USAGE', text, `Start without --spread, and then run \`kv database spread ${wanted.tag}\`.`)
 }

@@ -1,4 +1,5 @@
 /** The data that a node loads at startup, from a savefile or a data log. It is loaded before the node joins its cluster, which then decides what is kept. */
+import type {Spread} from '../../base/spread.ts'
 import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {FEATURE_LEVEL, LEVEL_FIRST} from '../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
@@ -67,16 +68,21 @@ export function broughtBy(
 export function foundingWith(
   brought: Brought | null,
   users: readonly StoredUser[],
-  own: Pick<Founding, 'fsync' | 'settings'>,
+  own: Pick<Founding, 'fsync' | 'settings'> & {readonly spread?: Spread | undefined},
 ): Founding {
   const buckets = (brought && bucketsOf(brought)) ?? undefined
   const {config, ...content} = brought?.catalog ?? {scripts: [], libraries: []}
-  const catalog = {...content, ...(config && {databaseEvents: config.databaseEvents})}
+  const catalog = {
+    ...(own.spread && {spread: own.spread}),
+    ...content,
+    ...(config && {databaseEvents: config.databaseEvents}),
+  }
   const settings = new Map<string, StoredSetting>()
   for (const [name, value] of Object.entries(config?.settings ?? {})) settings.set(name, {name, value, token: 'loaded'})
   for (const setting of own.settings ?? []) settings.set(setting.name, setting)
   const common = {buckets, fsync: own.fsync ?? config?.fsync, settings: [...settings.values()]}
   if (users.length > 0) return {...common, catalog: {...catalog, users}}
+  if (own.spread) return {...common, catalog}
   return {...common, level: brought?.level, catalog: brought?.catalog && catalog}
 }
 

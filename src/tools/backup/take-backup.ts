@@ -16,6 +16,7 @@ import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT, KV_VERSION} from '../../constants.ts'
 import {nodeFileSystem, type FileSystem} from '../../disk/durable-file.ts'
 import {PHASE_WORDS} from '../../protocol/migration.ts'
+import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
 import {KvError} from '../../errors.ts'
 import {HOLD_TICK_MS, type Released} from '../../protocol/backup.ts'
 import {countOf, type ClusterState} from '../cluster/cluster-state.ts'
@@ -70,6 +71,7 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
   const state = await link.state()
   refuseLost(state)
   refuseHalfCopy(state)
+  requireSettled(state)
   const header = {clusterId: state.clusterId, hasUsers: state.hasUsers === true}
   const sink = path === STDOUT ? pipeSink(process.stdout) : await fileSink(path, options.fs ?? nodeFileSystem)
   const writer = new BackupWriter(sink, header)
@@ -78,6 +80,8 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
     const end = await copy.run().finally(() => copy.close())
     // A new full copy may have begun meanwhile.
     if (state.migration) refuseHalfCopy(await link.state())
+    if (!state.spread && end.catalog?.spread)
+      throw new KvError('E_BACKUP', 'A database was being spread during this backup.', 'Run it again.')
     await writer.finish(end, (bytes) => {
       onProgress({phase: 'check', buckets: BUCKET_COUNT, bytes})
       refuseInterrupted(signal)

@@ -8,6 +8,7 @@ import {BUCKET_COUNT, DEFAULT_PORT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import type {Migration} from '../../protocol/migration.ts'
 import type {Restore} from '../../protocol/restore.ts'
+import type {DatabaseLayout} from '../../base/spread.ts'
 import type {CorePlace} from '../../base/core-place.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import {requireAddress} from '../text/addresses.ts'
@@ -96,7 +97,7 @@ export interface LogLagState {
   readonly buckets: number
 }
 
-export interface ClusterState {
+export interface ClusterState extends DatabaseLayout {
   /** Absent for kv. Otherwise the description was put together here (redis-state.ts). */
   readonly product?: 'Redis' | 'Valkey'
   readonly version: number
@@ -147,8 +148,6 @@ export interface ClusterState {
   readonly ranges: readonly RangeState[]
   /** Buckets that are balanced by their bytes; absent: none. */
   readonly heavy?: readonly {readonly bucket: number; readonly bytes: number}[]
-  /** By the number of a database; where one is missing its tag is its number. */
-  readonly databaseTags?: Readonly<Record<number, number>>
   /** The last migration from Redis or Valkey, if there was one. */
   readonly migration?: Migration
   /** The restore that is under way. */

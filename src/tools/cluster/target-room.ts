@@ -4,6 +4,7 @@ import {LEVEL_RDB} from '../../base/feature-level.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isList, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {standalonePorts} from '../../client/routing/standalone-ports.ts'
+import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {formatBytes} from '../text/units.ts'
 import type {Address} from '../../base/address.ts'
@@ -36,11 +37,46 @@ async function ask(
 /** `count`: the highest database that is needed, and one. Errors: E_TARGET. */
 export async function requireDatabases(state: ClusterState, link: ClusterLink, count: number): Promise<void> {
   const [port] = standalonePorts(state, link.address, 0)
-  const [setting] = port && count > 1 ? await ask(port, link, [['CONFIG', 'GET', 'databases']]) : []
-  const has = setting && isList(setting) ? Number(replyText(setting[1])) : Infinity
+  const has = (port && count > 1 && (await databaseCount(port, link))) || Infinity
   if (!(has < count)) return
   const text = `The data has keys in database ${count - 1}, and the cluster has only ${has} databases. Nothing was written.`
-  throw new KvError('E_TARGET', text, `Restart the nodes, one by one, with --databases ${count}.`)
+  throw new KvError(
+    'E_TARGET',
+    text,
+    state.spread
+      ? 'A cluster with a spread database keeps its number of databases. Use a new cluster.'
+      : `Restart the nodes, one by one, with --databases ${count}.`,
+  )
+}
+
+/** 0: the node does not say. */
+async function databaseCount(port: Address, link: ClusterLink): Promise<number> {
+  const [setting] = await ask(port, link, [['CONFIG', 'GET', 'databases']])
+  return setting && isList(setting) ? Number(replyText(setting[1])) : 0
+}
+
+/** Of each standalone port that says it. */
+export async function databaseCounts(state: ClusterState, link: ClusterLink): Promise<number[]> {
+  const up = {...state, members: state.members.filter(({isDown}) => !isDown)}
+  const counts = await Promise.all(standalonePorts(up, link.address, 0).map((port) => databaseCount(port, link)))
+  return counts.filter((count) => count > 0)
+}
+
+/** Waits until each node has on its disk what it holds now. A change of the cluster map survives a power cut, so keys that it relies on must too. */
+export async function syncLogs(link: ClusterLink, timeoutMs: number): Promise<void> {
+  const state = await link.state()
+  const holders = state.members.filter(({isDown, copies}) => !isDown && copies > 0)
+  const request = ['WAITAOF', 1, 0, Number.isFinite(timeoutMs) ? Math.ceil(timeoutMs) : 0]
+  await Promise.all(holders.map((member) => askMember(state, member, link, [request])))
+}
+
+/** The keys of the spread database on all masters that answer. */
+export async function spreadKeyCount(state: ClusterState, link: ClusterLink): Promise<number> {
+  const masters = state.members.filter(({isDown, masters: count}) => !isDown && count > 0)
+  const replies = await Promise.all(
+    masters.map((member) => askMember(state, member, link, [['DBCOUNT', `0-${BUCKET_COUNT - 1}`, 0]])),
+  )
+  return replies.reduce((sum, [reply]) => sum + Number(/"keys":(\d+)/.exec(replyText(reply) ?? '')?.[1] ?? 0), 0)
 }
 
 /** As `ask`. The node that the link uses is reached by the link's address, because its own may be one for others. */
@@ -99,7 +135,7 @@ export async function requireRoom(state: ClusterState, link: ClusterLink, bytes:
     throw new KvError(
       'E_TARGET',
       `${formatAddress(member)} would hold at least ${formatBytes(needed)} of this data, and has ${formatBytes(Math.max(0, left))} left of ${limitName}. Nothing was written.`,
-      "Raise the nodes' limit with CONFIG SET maxmemory, or use larger machines. One database must fit one node.",
+      "Raise the nodes' limit with CONFIG SET maxmemory, or use larger machines. An ordinary database must fit one node: see `kv database spread`.",
     )
   }
 }

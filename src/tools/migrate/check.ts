@@ -1,6 +1,7 @@
 /** `kv migrate check`, and what `kv migrate start` looks at first: whether the source can be followed, and whether kv can take it. It changes nothing. */
+import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
 import {formatAddress} from '../../base/address.ts'
-import {parseBuckets} from '../../base/bucket-ranges.ts'
+import {bucketsWhere, parseBuckets} from '../../base/bucket-ranges.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isList, replyEntries, replyText} from '../../client/protocol/reply.ts'
 import {databaseBucket, standalonePorts} from '../../client/routing/standalone-ports.ts'
@@ -60,6 +61,7 @@ function blocker(kind: string, {code, message, hint}: KvError): Finding {
 
 /** Errors: those of the connections. */
 export async function checkMigration(target: Target, source: Source): Promise<Checked> {
+  requireSettled(target.state)
   const topology = await source.topology()
   const {kind, shards} = topology
   if (shards.length === 0) throw new KvError('E_MIGRATION', 'The old cluster has no master with slots.')
@@ -67,7 +69,10 @@ export async function checkMigration(target: Target, source: Source): Promise<Ch
   const {migration} = target.state
   const databases =
     kind === 'cluster' ? 0 : isActive(migration) ? migration.databases : await databasesOf(target, masters[0]!)
-  const ofDatabases = Array.from({length: databases}, (_, db) => databaseBucket(target.state, db))
+  const ofDatabases = Array.from(
+    {length: databases},
+    (_, db) => databaseBucket(target.state, db) ?? bucketsWhere(() => true),
+  ).flat()
   const buckets = kind === 'cluster' ? bucketsOfShards(shards) : [...new Set(ofDatabases)].sort((a, b) => a - b)
   const {master} = shards[0]!
   const modules = await source.send(master, ['MODULE', 'LIST'])
@@ -193,7 +198,11 @@ function leastBytes({state}: Target, {masters}: Facts): Float64Array {
     const total = LEAST_MEMORY_SHARE * Math.max(0, bytes - MEMORY_NOISE_BYTES)
     for (const slot of slots) least[slot] = total / slots.length
     if (slots.length === 0)
-      for (const [db, count] of keys.entries()) least[databaseBucket(state, db)]! += (total * count) / all
+      for (const [db, count] of keys.entries()) {
+        const bucket = databaseBucket(state, db)
+        const buckets = bucket === null ? [...least.keys()] : [bucket]
+        for (const one of buckets) least[one]! += (total * count) / all / buckets.length
+      }
   }
   return least
 }

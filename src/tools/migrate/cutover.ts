@@ -134,9 +134,23 @@ async function prepare(options: CutoverOptions): Promise<{shards: readonly Shard
   const clients = migration.phase === 'holding' ? [] : await directClients(source, shards)
   const warnings = migration.phase === 'holding' ? [] : await gainWarnings(options, shards[0]!)
   if (clients === null || clients.length > 0) warnings.push(directWarning(clients, fences))
+  if (migration.phase !== 'holding') warnings.push(...(await crossingWarnings(target)))
   if (warnings.length > 0) await confirm(warnings.join(' '))
   await untilCaughtUp(options)
   return {shards, fenced}
+}
+
+/** The follower has seen those of direct clients, and the nodes those that they have passed on. */
+async function crossingWarnings(target: Target): Promise<string[]> {
+  if (!target.state.spread) return []
+  const states = await target.askAll('STATE')
+  const shards = states.find((state) => state?.report)?.report?.shards ?? []
+  const seen = [...states, ...shards].flatMap((one) => one?.crossing ?? [])
+  if (seen.length === 0) return []
+  const examples = [...new Set(seen.map(({last}) => last.replace(/^\S+/, (name) => name.toUpperCase())))].join('; ')
+  return [
+    `The old server has run requests that the spread database will refuse, because their keys are in several buckets or have reserved names: ${examples}.`,
+  ]
 }
 
 function ifDead(error: unknown): never {

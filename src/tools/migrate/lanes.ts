@@ -8,6 +8,7 @@ import {isError, isList, replyText, type Reply} from '../../client/protocol/repl
 import {KvError} from '../../errors.ts'
 import {MARK_ANY, keyOfBucket} from '../../protocol/migration.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
+import {eachAtMost} from '../replay/window.ts'
 import {isPassing, type Target} from './target.ts'
 import {backoffMs} from '../../client/routing/retry.ts'
 import type {Argument} from '../../client/protocol/encoder.ts'
@@ -87,7 +88,7 @@ export class Lanes {
     const batches = Array.from(this.#gathering, ([bucket, {out}]) => ({bucket, to: markOf(bucket), out}))
     this.#gathering = new Map()
     await this.#round
-    this.#round = each(batches, async ({bucket, to, out}) => {
+    this.#round = eachAtMost(WINDOW, batches, async ({bucket, to, out}) => {
       await this.#advance(bucket, this.marks.get(bucket)!, to, out.buf.subarray(0, out.pos))
       out.clear()
       if (batches.length <= SPARE_LANES || out.buf.length <= SPARE_BYTES) this.#spare.push(out)
@@ -104,13 +105,17 @@ export class Lanes {
   /** Empties the buckets, whatever they have. Errors: as `drain`. */
   clear(buckets: readonly number[], mark: string): Promise<void> {
     const {out} = new Lane().add(['KVCLEAR'])
-    return each(buckets, (bucket) => this.#advance(bucket, MARK_ANY, mark, out.buf.subarray(0, out.pos)))
+    return eachAtMost(WINDOW, buckets, (bucket) => this.#advance(bucket, MARK_ANY, mark, out.buf.subarray(0, out.pos)))
   }
 
   /** The marks that the buckets have; '' where there is none. If no follower is named, the marks are deleted. Errors: as `drain`. */
   async readMarks(buckets: readonly number[]): Promise<Map<number, string>> {
     const marks = new Map<number, string>()
-    await each(buckets, async (bucket) => void marks.set(bucket, replyText(await this.#call(bucket, '?', '?'))!))
+    await eachAtMost(
+      WINDOW,
+      buckets,
+      async (bucket) => void marks.set(bucket, replyText(await this.#call(bucket, '?', '?'))!),
+    )
     return marks
   }
 
@@ -157,16 +162,6 @@ function errorOf(text: string): KvError {
     `kv cannot repeat a command of the old server, ${text.slice('FAILED '.length).replace(/\.?$/, '.')}`,
     'Stop using that command there. Then `kv migrate start` copies everything again, and `kv migrate abort` gives up.',
   )
-}
-
-/** It ends only when no request is under way any more, also after an error. */
-async function each<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  let next = 0
-  const worker = async (): Promise<void> => {
-    while (next < items.length) await work(items[next++]!)
-  }
-  const results = await Promise.allSettled(Array.from({length: Math.min(WINDOW, items.length)}, worker))
-  for (const result of results) if (result.status === 'rejected') throw result.reason
 }
 
 /** Lanes for a command that a person waits for: it gives up when kv has refused for so long. Errors of its methods: also E_TIMEOUT. */

@@ -5,6 +5,7 @@
 import {formatAddress} from '../../base/address.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {keyBucket} from '../../base/crc16.ts'
+import {tagOfDatabase} from '../../base/spread.ts'
 import {databaseBucket} from '../../client/routing/standalone-ports.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
@@ -66,7 +67,7 @@ async function copyDatabase(
   {connection, db, lanes}: {connection: Connection; db: number; lanes: Lanes},
   onCopied: (keys: number) => void,
 ): Promise<void> {
-  const tag = migration.databases === 0 ? NO_TAG : (target.state.databaseTags?.[db] ?? db)
+  const tag = migration.databases === 0 ? NO_TAG : tagOfDatabase(target.state, db)
   if (tag !== NO_TAG) await connection.call(['SELECT', db])
   let cursor = '0'
   do {
@@ -76,7 +77,7 @@ async function copyDatabase(
     )
     for (const [i, [payload, at]] of values.entries()) {
       const key = keys[i]!
-      const bucket = tag === NO_TAG ? keyBucket(key, 0, key.length) : databaseBucket(target.state, db)
+      const bucket = (tag === NO_TAG ? null : databaseBucket(target.state, db)) ?? keyBucket(key, 0, key.length)
       if (!lanes.marks.has(bucket)) throw slotHasMoved(bucket)
       // It has expired meanwhile.
       if (!Buffer.isBuffer(payload) || at === -2) continue

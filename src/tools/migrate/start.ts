@@ -4,6 +4,7 @@ import {formatAddress} from '../../base/address.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {KvError} from '../../errors.ts'
 import {isActive, type FollowerReport, type Migration} from '../../protocol/migration.ts'
+import {spread} from '../database/spread.ts'
 import {carryRestrictions, carrySettings, carryUsers, type RestrictionOptions} from './carry-over.ts'
 import {checkMigration, sourceInWords, type Checked} from './check.ts'
 import {defaultFolder, dropSpools, ofFolder, removeFolder, takeFolder} from './folder.ts'
@@ -23,6 +24,8 @@ export interface StartOptions extends RestrictionOptions {
   /** A login may do more in kv than on the old server. */
   readonly allowsOpen: boolean
   readonly scans: boolean
+  /** This database of kv is spread first. */
+  readonly spread?: number | undefined
   readonly signal: AbortSignal
   /** Errors: E_REFUSED. */
   readonly confirm: (text: string) => Promise<void>
@@ -34,6 +37,7 @@ export interface StartOptions extends RestrictionOptions {
 export async function startMigration(options: StartOptions): Promise<Migration> {
   const {target, source, signal} = options
   const before = target.state.migration
+  if (options.spread !== undefined) await spreadFirst(options, options.spread)
   const checked = await checkMigration(target, source)
   const scans = await admit(options, checked)
   const dir = resolve(options.dir ?? (isActive(before) ? before.dir : defaultFolder(target.state.clusterId)))
@@ -47,6 +51,29 @@ export async function startMigration(options: StartOptions): Promise<Migration> 
     const hint = 'The same command resumes the migration, and `kv migrate abort` ends it.'
     throw new KvError('E_INTERRUPTED', 'The follower has stopped. The old server still has all data.', hint)
   }
+}
+
+/** The old server is asked first, so that a wrong address changes nothing. */
+async function spreadFirst({target, source, signal, onNote}: StartOptions, database: number): Promise<void> {
+  await source.topology()
+  const confirm = (): Promise<void> =>
+    Promise.reject(
+      new KvError(
+        'E_TARGET',
+        `Database ${database} of kv has keys of its own.`,
+        'Empty it with FLUSHDB, or run `kv database spread` first.',
+      ),
+    )
+  const {wasSpread} = await spread({
+    link: target.link,
+    database,
+    isOffline: false,
+    signal,
+    confirm,
+    onProgress: () => undefined,
+  })
+  if (!wasSpread) onNote(`Database ${database} is spread over all nodes.`)
+  await target.refresh()
 }
 
 /** Returns whether it is to copy by SCAN. */

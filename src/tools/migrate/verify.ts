@@ -5,6 +5,8 @@
  *
  * The nodes forget the limit within seconds unless it is repeated. So the follower goes on if this process dies.
  */
+import {tagBucket} from '../../base/database-tag.ts'
+import {SPREAD_TAG, tagOfDatabase} from '../../base/spread.ts'
 import {mkdtemp, rm} from 'node:fs/promises'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'
@@ -190,22 +192,26 @@ class Comparison extends ValueDigest implements FileSink {
     if (this.#verdict.examples.length < EXAMPLES_MAX) this.#verdict.examples.push(text)
   }
 
-  /** `place`: a database, or a bucket of a cluster. */
+  /** A database, or a bucket of a cluster; SPREAD_TAG + b is bucket b of the spread database. */
+  #placeOf(db: number, name: Buffer): number {
+    const {target, migration} = this.#options
+    if (migration.databases === 0) return keyBucket(name, 0, name.length)
+    return databaseBucket(target.state, db) === null ? SPREAD_TAG + keyBucket(name, 0, name.length) : db
+  }
+
   #read(place: number, add: (lane: Lane) => void): Promise<readonly Reply[]> {
     const {target, migration} = this.#options
-    const isOfCluster = migration.databases === 0
-    const lane = new Lane().select(isOfCluster ? NO_TAG : (target.state.databaseTags?.[place] ?? place))
-    const bucket = isOfCluster ? place : databaseBucket(target.state, place)
+    const tag =
+      migration.databases === 0 ? NO_TAG : place >= SPREAD_TAG ? SPREAD_TAG : tagOfDatabase(target.state, place)
+    const bucket = tag === NO_TAG ? place : tag === SPREAD_TAG ? place - SPREAD_TAG : tagBucket(tag)
+    const lane = new Lane().select(tag)
     if (!this.#lanes.marks.has(bucket)) throw disturbed()
     add(lane)
     return this.#lanes.read(bucket, lane)
   }
 
   async #compareKeys(): Promise<void> {
-    const isOfCluster = this.#options.migration.databases === 0
-    const byPlace = Map.groupBy(this.#keys.splice(0), ({db, name}) =>
-      isOfCluster ? keyBucket(name, 0, name.length) : db,
-    )
+    const byPlace = Map.groupBy(this.#keys.splice(0), ({db, name}) => this.#placeOf(db, name))
     const comparing = Array.from(byPlace, async ([place, keys]) => {
       for (let page = keys.splice(0, PAGE_KEYS); page.length > 0; page = keys.splice(0, PAGE_KEYS)) {
         const replies = await this.#read(place, (lane) => {
@@ -233,16 +239,22 @@ class Comparison extends ValueDigest implements FileSink {
   }
 
   async #compareCounts(): Promise<void> {
-    const {migration} = this.#options
+    const {target, migration} = this.#options
     const isOfCluster = migration.databases === 0
-    const places = isOfCluster
-      ? [...this.#lanes.marks.keys()]
-      : Array.from({length: migration.databases}, (_, db) => db)
+    const buckets = [...this.#lanes.marks.keys()]
+    const placesOf = (db: number): number[] =>
+      databaseBucket(target.state, db) === null ? buckets.map((bucket) => SPREAD_TAG + bucket) : [db]
+    const places = isOfCluster ? buckets : Array.from({length: migration.databases}, (_, db) => placesOf(db)).flat()
+    const nameOf = (place: number): string =>
+      isOfCluster
+        ? `slot ${place}`
+        : place < SPREAD_TAG
+          ? `database ${place}`
+          : `bucket ${place - SPREAD_TAG} of the spread database`
     const counting = places.map(async (place) => {
       const [count] = await this.#read(place, (lane) => lane.add(['KVCOUNT']))
       const extra = Number(count) - (this.#found.get(place) ?? 0)
-      if (extra > 0)
-        this.#differ(`${isOfCluster ? 'slot' : 'database'} ${place}: kv has ${counted(extra, 'key')} more`, extra)
+      if (extra > 0) this.#differ(`${nameOf(place)}: kv has ${counted(extra, 'key')} more`, extra)
     })
     await Promise.all(counting)
   }

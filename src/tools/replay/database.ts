@@ -1,5 +1,6 @@
-/** One database out of a log or savefile: its bucket alone is rebuilt, and its keys lose their tag. */
-import {prefixLength, tagBucket, tagOf} from '../../base/database-tag.ts'
+/** One database out of a log or savefile: its bucket alone is rebuilt, and its keys lose their tag. The spread one needs all buckets. */
+import {tagBucket} from '../../base/database-tag.ts'
+import {SPREAD_TAG, hiddenBytes, ownerOf, tagOfDatabase} from '../../base/spread.ts'
 import type {BucketStore, RebuiltKey} from '../../datalog/rebuild/bucket-store.ts'
 import type {Content} from '../../datalog/rebuild/open-content.ts'
 import type {Rebuilt, RebuildOptions} from '../../datalog/rebuild/rebuild.ts'
@@ -11,7 +12,8 @@ export async function rebuildDatabase(
   options: RebuildOptions,
 ): Promise<Rebuilt> {
   if (db === undefined) return content.rebuild(options)
-  const rebuild = (tag: number): Promise<Rebuilt> => content.rebuild({...options, buckets: new Set([tagBucket(tag)])})
+  const rebuild = (tag: number): Promise<Rebuilt> =>
+    content.rebuild(tag === SPREAD_TAG ? options : {...options, buckets: new Set([tagBucket(tag)])})
   const rebuilt = await rebuild(db)
   const tag = tagIn(rebuilt, db)
   if (tag === db) return rebuilt
@@ -34,10 +36,10 @@ export function* keysOf(
   const tag = tagIn(rebuilt, db)
   for (const entry of store.keys(bucket)) {
     const {key} = entry
-    if (tagOf(key, 0, key.length) === tag) yield {...entry, key: key.subarray(prefixLength(key))}
+    if (ownerOf(rebuilt.catalog?.spread, key) === tag) yield {...entry, key: key.subarray(hiddenBytes(tag, key))}
   }
 }
 
 function tagIn({catalog}: Rebuilt, db: number): number {
-  return catalog?.databaseTags?.[db] ?? db
+  return tagOfDatabase(catalog ?? {}, db)
 }

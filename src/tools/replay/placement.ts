@@ -3,10 +3,10 @@
  * that for a name in the selected database. A kv cluster takes it for a key of the database that has this tag there, which after SWAPDB is another one.
  */
 import {NO_TAG, tagOf} from '../../base/database-tag.ts'
+import {databaseOfTag, ownerOfTag} from '../../base/spread.ts'
 import {DATABASES_MAX} from '../../constants.ts'
 import {hasTags} from '../../core/storage/keyspace/tag-counts.ts'
 import {KvError} from '../../errors.ts'
-import {databaseOfTag} from '../../record/catalog.ts'
 import {partitionOf} from '../../datalog/rebuild/partition-files.ts'
 import type {Rebuilt} from '../../datalog/rebuild/rebuild.ts'
 import type {TargetFacts} from './target.ts'
@@ -14,14 +14,17 @@ import type {TargetFacts} from './target.ts'
 /** `matches`: which keys are written. Errors: E_TARGET, E_TEMP_FILE. */
 export async function refuseMisplacing(
   rebuilt: Rebuilt,
-  {isCluster, databaseTags}: TargetFacts,
+  target: TargetFacts,
   matches: (key: Buffer) => boolean = () => true,
 ): Promise<void> {
-  const {databaseTags: own = [], config: {databases = DATABASES_MAX} = {}} = rebuilt.catalog ?? {}
+  const {isCluster, databaseTags} = target
+  const own = rebuilt.catalog ?? {}
+  const databases = rebuilt.catalog?.config?.databases ?? DATABASES_MAX
   const isMisplaced = (tag: number): boolean => {
     const database = databaseOfTag(own, tag)
-    if (database >= databases) return false
-    return !isCluster || (databaseTags !== undefined && databaseOfTag(databaseTags, tag) !== database)
+    if (database >= databases || ownerOfTag(rebuilt.catalog?.spread, tag) !== tag) return false
+    if (!isCluster || ownerOfTag(target.spread, tag) !== tag) return true
+    return databaseTags !== undefined && databaseOfTag(target, tag) !== database
   }
   if (!Array.from({length: DATABASES_MAX}, (_, tag) => tag).some(isMisplaced)) return
   const key = await findKey(rebuilt, (name) => {
@@ -31,9 +34,10 @@ export async function refuseMisplacing(
   if (key === undefined) return
   const tag = tagOf(key, 0, key.length)
   const database = databaseOfTag(own, tag)
-  const what = isCluster
-    ? `After SWAPDB, the keys of database ${database} would land in database ${databaseOfTag(databaseTags!, tag)} of the target`
-    : `The target is a standalone server, where the keys of database ${database} would get names such as ${key.toString('utf8', 0, 60)}`
+  const what =
+    isCluster && ownerOfTag(target.spread, tag) === tag
+      ? `After SWAPDB, the keys of database ${database} would land in database ${databaseOfTag(target, tag)} of the target`
+      : `The target ${isCluster ? 'has a spread database' : 'is a standalone server'}, where the keys of database ${database} would get names such as ${key.toString('utf8', 0, 60)}`
   throw new KvError(
     'E_TARGET',
     `${what}; nothing was written.`,

@@ -14,6 +14,7 @@ import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {watchEvictions} from './evictions.ts'
 import {backoffMs, isTemporary} from '../../client/routing/retry.ts'
+import type {DatabaseLayout} from '../../base/spread.ts'
 import type {Argument} from '../../client/protocol/encoder.ts'
 import type {Access} from '../../client/connection/access.ts'
 
@@ -24,7 +25,8 @@ const PAUSE_MS_MAX = 1_000
 /** Error replies that also end by themselves. */
 const WAITED_OUT = ['ASK', 'NOREPLICAS', 'BUSY']
 
-export interface TargetFacts {
+/** Only a kv cluster has a layout. */
+export interface TargetFacts extends DatabaseLayout {
   /** `kv 0.1.0`, `Redis 7.0.15`, `Valkey 8.0.1`: of one of its nodes. */
   readonly product: string
   readonly isCluster: boolean
@@ -37,8 +39,6 @@ export interface TargetFacts {
   readonly ids: readonly string[]
   /** Keys on all masters when it was asked. */
   readonly keys: number
-  /** Of a kv cluster: the tag of each database that SWAPDB has changed. */
-  readonly databaseTags?: readonly number[]
 }
 
 export interface TargetOptions {
@@ -148,14 +148,15 @@ async function ask(client: Router): Promise<TargetFacts> {
     hasFieldExpiry,
     hasExpireTime,
     keys: sizes.reduce((sum, size) => sum + size, 0),
-    ...(isCluster && product.startsWith('kv ') && {databaseTags: await databaseTagsOf(client)}),
+    ...(isCluster && product.startsWith('kv ') && (await layoutOf(client))),
   }
 }
 
 /** A user who may not ask is taken to have a cluster without SWAPDB. */
-async function databaseTagsOf(client: Router): Promise<readonly number[]> {
+async function layoutOf(client: Router): Promise<DatabaseLayout> {
   const reply = await (await client.connectionTo(client.map.masters[0]!)).send(['CLUSTER', 'STATE'])
-  return isError(reply) ? [] : ((JSON.parse(replyText(reply)!) as Partial<TargetFacts>).databaseTags ?? [])
+  const {databaseTags = [], spread} = isError(reply) ? {} : (JSON.parse(replyText(reply)!) as DatabaseLayout)
+  return {databaseTags, ...(spread && {spread})}
 }
 
 async function callAt(client: Router, address: Address, args: readonly Argument[]): Promise<Reply> {

@@ -74,3 +74,17 @@ export class ReplayWindow {
     return (this.#begun * 1_000) / this.#rate - (performance.now() - this.#startMs)
   }
 }
+
+/** It ends only when no work is under way any more, also after an error. */
+export async function eachAtMost<T>(
+  atOnce: number,
+  items: readonly T[],
+  work: (item: T) => Promise<void>,
+): Promise<void> {
+  let next = 0
+  const worker = async (): Promise<void> => {
+    while (next < items.length) await work(items[next++]!)
+  }
+  const results = await Promise.allSettled(Array.from({length: Math.min(atOnce, items.length)}, worker))
+  for (const result of results) if (result.status === 'rejected') throw result.reason
+}

@@ -1,4 +1,5 @@
 /** The checks of a whole restore that are not about memory: functions, protection and the number of databases. */
+import {spreadDatabase} from '../../base/spread.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {KvError} from '../../errors.ts'
 import {databasesInUse, type RecordedCatalog} from '../../record/catalog.ts'
@@ -44,10 +45,17 @@ export async function databaseRemarks(
   {tags}: Measures,
 ): Promise<string[]> {
   const count = databasesInUse(catalog, tags)
-  if (count === 0) return []
+  const spread = spreadDatabase(state)
+  const unspread =
+    spread !== null && !catalog?.spread
+      ? [
+          `The file has no spread database, so database ${spread} becomes an ordinary one. To change that: kv database spread ${spread}`,
+        ]
+      : []
+  if (count === 0) return unspread
   await requireDatabases(state, link, count)
   const isReachable = state.members.some(({standalonePort}) => standalonePort)
   return isReachable
-    ? []
+    ? unspread
     : ['The data has keys in databases, and no node has a standalone port. Restart them with --standalone-port.']
 }

@@ -86,6 +86,6 @@ export function tooSmall({member, needed, used, limit, limitName}: Room, databas
   return new KvError(
     'E_TARGET',
     `${addressOf(member)} would need ${formatBytes(needed + used)} with this data, and ${limitName} is ${formatBytes(limit)}.`,
-    `Raise the limit with \`kv config set maxmemory SIZE\`, or ${other}. One database must fit one node.`,
+    `Raise the limit with \`kv config set maxmemory SIZE\`, or ${other}. An ordinary database must fit one node.`,
   )
 }

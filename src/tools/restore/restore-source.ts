@@ -5,6 +5,8 @@ import {pipeline} from 'node:stream/promises'
 import {backupHeader} from '../../backup/reader.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {tagBucket} from '../../base/database-tag.ts'
+import {SPREAD_TAG, tagOfDatabase} from '../../base/spread.ts'
+import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
 import {formatPosition, type RecordPosition} from '../../record/log-position.ts'
 import {chooseNewest, withSources} from '../../datalog/rebuild/sources.ts'
 import {rebuildDatabase} from '../replay/database.ts'
@@ -96,12 +98,13 @@ async function readAll(contents: readonly Content[], choice: SourceChoice, all: 
   const {sourceOf, missing, unfinished, newest} = chooseNewest(all)
   const {catalog} = all[newest]!
   const {kind, clusterId} = contents[newest]!
-  const tag = database === undefined ? undefined : (catalog?.databaseTags?.[database] ?? database)
+  const tag = database === undefined ? undefined : tagOfDatabase(catalog ?? {}, database)
+  if (database !== undefined && catalog?.spread?.phase === 'moving') requireSettled(catalog)
   if (before && tagBucket(tag!) !== before.bucket) {
     const text = `The record ${formatPosition(before)} is not of database ${database}, which was in bucket ${tagBucket(tag!)} then.`
     throw new KvError('E_USAGE', text)
   }
-  const isWanted = (bucket: number): boolean => tag === undefined || bucket === tagBucket(tag)
+  const isWanted = (bucket: number): boolean => tag === undefined || tag === SPREAD_TAG || bucket === tagBucket(tag)
   const remarks = lossRemarks(missing.filter(isWanted), unfinished.filter(isWanted), choice)
   const lastTime = Math.max(...all.map(({summary}) => summary.lastTime))
   const identity = [clusterId, kind === 'log' ? kind : lastTime, database, until, before && formatPosition(before)]

@@ -1,5 +1,7 @@
 /** The cluster, as `kv restore` talks to it (core/commands/internal/restore/). Every request may be sent again, so each one outlasts a failover. */
 import {setTimeout as sleep} from 'node:timers/promises'
+import {tagBucket} from '../../base/database-tag.ts'
+import {SPREAD_TAG} from '../../base/spread.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {replyText, type Reply} from '../../client/protocol/reply.ts'
 import {ReplayTarget} from '../replay/target.ts'
@@ -8,7 +10,7 @@ import {KvError} from '../../errors.ts'
 import {keyOfBucket} from '../../protocol/migration.ts'
 import {LEVEL_RESTORE, type Restore, type RestoreOutlook} from '../../protocol/restore.ts'
 import {isPassing, newId} from '../migrate/target.ts'
-import {requireLevel} from '../cluster/target-room.ts'
+import {requireLevel, spreadKeyCount} from '../cluster/target-room.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
@@ -54,9 +56,10 @@ export class RestoreTarget {
     return work(new RestoreTarget(options, state, keys)).finally(() => keys.close())
   }
 
-  /** Keys of the database with this tag in its bucket, or else of the whole cluster as of the start. */
-  async keyCount(database: {readonly bucket: number; readonly tag: number} | null): Promise<number> {
-    return database ? Number(await this.#fill(database.bucket, 'COUNT', database.tag)) : this.#keys.facts.keys
+  /** Keys of the database with this tag, or else of the whole cluster as of the start. */
+  async keyCount(tag: number | null): Promise<number> {
+    if (tag === SPREAD_TAG) return spreadKeyCount(this.state, this.#options.link)
+    return tag === null ? this.#keys.facts.keys : Number(await this.#fill(tagBucket(tag), 'COUNT', tag))
   }
 
   async outlook(catalog: RecordedCatalog): Promise<RestoreOutlook> {

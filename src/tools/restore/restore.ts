@@ -7,8 +7,8 @@
  * state. Another run with the same source takes the restore over, compares the checksum of each bucket, and writes those that differ.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
-import {bucketsWhere, formatBuckets} from '../../base/bucket-ranges.ts'
-import {tagBucket} from '../../base/database-tag.ts'
+import {formatBuckets} from '../../base/bucket-ranges.ts'
+import {bucketsOfTag, tagOfDatabase} from '../../base/spread.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {ReplayWindow} from '../replay/window.ts'
 import {EMPTY_DIGEST, RestoreContent, type Measures} from '../../datalog/restore/restore-content.ts'
@@ -17,7 +17,8 @@ import {STDIN} from '../../redis-files/file-bytes.ts'
 import {restoreInWords, type Restore, type RestoreOutlook} from '../../protocol/restore.ts'
 import {shortRanges} from '../text/ranges.ts'
 import {counted} from '../text/units.ts'
-import {askMember, requireDatabases} from '../cluster/target-room.ts'
+import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
+import {requireDatabases, syncLogs} from '../cluster/target-room.ts'
 import {catalogOf, checkCatalog, databaseRemarks} from './restore-catalog.ts'
 import {lackOfRoom, placeLargeBuckets, tooSmall, untilAtRest} from './restore-room.ts'
 import {withRestoreSource, type RestoreSource, type SourceChoice} from './restore-source.ts'
@@ -55,6 +56,7 @@ export interface RestoreResult {
 /** Errors: E_USAGE, E_LEVEL, E_TARGET, E_RESTORE, E_INTERRUPTED, and those of the files and the connection. Each says what is left in the cluster. */
 export function restore(options: RestoreOptions): Promise<RestoreResult> {
   return RestoreTarget.with(options, async (target) => {
+    requireSettled(target.state)
     const into = await intoOf(target, options)
     // Before the files are read, which may take long.
     if (!target.restore) await requireEmpty(target, into)
@@ -69,8 +71,8 @@ export function abortRestore(options: TargetOptions): Promise<Restore> {
     if (!found) throw new KvError('E_NOT_FOUND', 'No restore is under way.')
     if (found.isWriting) {
       await target.set(found)
-      await target.clear(found.into ? [tagBucket(found.into.tag)] : bucketsWhere(() => true))
-      await syncLogs(options)
+      await target.clear(bucketsOfTag(found.into?.tag))
+      await syncLogs(options.link, options.timeoutMs)
     }
     await target.end('ABORT')
     return found
@@ -81,11 +83,11 @@ async function intoOf({state}: RestoreTarget, options: RestoreOptions): Promise<
   const {link, into: database = options.database} = options
   if (database === undefined) return null
   await requireDatabases(state, link, database + 1)
-  return {database, tag: state.databaseTags?.[database] ?? database}
+  return {database, tag: tagOfDatabase(state, database)}
 }
 
 async function requireEmpty(target: RestoreTarget, into: Restore['into']): Promise<void> {
-  const keys = await target.keyCount(into && {bucket: tagBucket(into.tag), tag: into.tag})
+  const keys = await target.keyCount(into?.tag ?? null)
   if (keys > 0) throw notEmpty(into, keys)
 }
 
@@ -97,14 +99,6 @@ function notEmpty(into: Restore['into'], keys: number): KvError {
       ? 'Name an empty database with --into, and exchange the two with SWAPDB afterwards.'
       : 'Restore into a new cluster, or one database with --db N --into M. To overwrite keys, use kv log replay.',
   )
-}
-
-/** The fence is lifted through Raft, which a power cut does not undo. So the keys must be on the disks before. */
-async function syncLogs({link, timeoutMs}: TargetOptions): Promise<void> {
-  const state = await link.state()
-  const holders = state.members.filter(({isDown, copies}) => !isDown && copies > 0)
-  const request = ['WAITAOF', 1, 0, Number.isFinite(timeoutMs) ? Math.ceil(timeoutMs) : 0]
-  await Promise.all(holders.map((member) => askMember(state, member, link, [request])))
 }
 
 class Run {
@@ -127,7 +121,12 @@ class Run {
     this.#target = target
     this.#source = source
     this.#restore = earlier ?? {source: source.identity, name, into, startedAt: Date.now(), isWriting: false}
-    const tags = into && {from: source.tag!, to: into.tag}
+    const tags = into && {
+      from: source.tag!,
+      to: into.tag,
+      fromSpread: source.catalog?.spread,
+      toSpread: target.state.spread,
+    }
     this.#content = new RestoreContent({...source, tags, expiredAt: this.#restore.startedAt, signal})
   }
 
@@ -212,7 +211,7 @@ class Run {
     onProgress('verify', 0, 1)
     const mode = this.#restore.into ? undefined : this.#source.catalog?.config?.fsync
     if (mode && mode !== this.#target.state.fsync) await setFsync({link, mode, timeoutMs, signal})
-    await syncLogs(this.#options)
+    await syncLogs(link, timeoutMs)
     const found = await this.#target.digests(buckets)
     const wrong = buckets.filter((bucket) => found.get(bucket) !== digests[bucket])
     if (wrong.length > 0) {

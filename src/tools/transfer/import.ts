@@ -2,6 +2,7 @@
 import {ReplyError} from '../../client/errors.ts'
 import {ReplayTarget} from '../replay/target.ts'
 import {KvError} from '../../errors.ts'
+import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
 import {RedisData} from '../../redis-files/redis-data.ts'
 import {counted} from '../text/units.ts'
 import {KeySender} from './key-sender.ts'
@@ -47,10 +48,11 @@ export async function importFiles(options: ImportOptions): Promise<ImportResult>
   const {link, signal, isOfCluster} = options
   const state = await link.state()
   requireLevel(state)
+  requireSettled(state)
   const files: RedisData[] = []
   try {
     for (const path of options.paths) files.push(await RedisData.open(path, signal))
-    const naming = {isOfCluster, databaseTags: state.databaseTags, expiredAt: Date.now()}
+    const naming = {isOfCluster, databaseTags: state.databaseTags, spread: state.spread, expiredAt: Date.now()}
     const sizes = new KeySizes()
     const checked = await check(files, naming, sizes, options)
     const findings = checked.map((one) => one.findings)

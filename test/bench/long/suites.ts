@@ -136,5 +136,6 @@ export const WITHOUT_CASE: Readonly<Record<string, string>> = {
   'Another process makes the RDB': 'sync psync replconf',
   'It is DUMP or RESTORE, which have cases': 'migrate restore-asking',
   'Only nodes send it, as a part of MOVE and COPY': 'dbtake',
+  'They serve only a spread database, or its conversion': 'dbcount dbscan dbflush kvspread kvspreadkeys kvspreadput',
   'It only starts the background defragmentation': 'memory|purge',
 }

@@ -84,12 +84,20 @@ export class CatalogDuty {
     const log = journal?.isOn && !journal.isBroken ? journal : recorder
     if (!log) return void (this.#logged = null)
     const map = this.#c.map()
-    const {libraries, databaseTags, users, version} = map.catalog
+    const {libraries, databaseTags, spread, users, version} = map.catalog
     const needsPassword = map.level >= PASSWORD_LEVEL ? map.wantsPassword : undefined
     const last = this.#logged
     if (last?.version === version && last.needsPassword === needsPassword && last.config?.fsync === map.syncMode) return
     const access = {...(users.length > 0 && {users}), ...(needsPassword !== undefined && {needsPassword})}
-    this.#logged = {libraries, databaseTags, scripts: [], ...access, version, config: recordedConfig(map)}
+    this.#logged = {
+      libraries,
+      databaseTags,
+      scripts: [],
+      ...(spread && {spread}),
+      ...access,
+      version,
+      config: recordedConfig(map),
+    }
     log.note(encodeCatalog(this.#logged))
   }
 

@@ -14,6 +14,7 @@ import {isCatalogContent, isTextList} from '../../../record/catalog.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {isMigration, type Migration} from '../../../protocol/migration.ts'
 import {isRestore, type Restore} from '../../../protocol/restore.ts'
+import type {Spread} from '../../../base/spread.ts'
 import type {CatalogContent, StoredLibrary, StoredScript, StoredUser} from '../../../record/catalog.ts'
 
 /** By these a proposer knows that a change was its own, also when a snapshot has brought it. */
@@ -28,7 +29,7 @@ export interface StoredSetting {
 }
 
 /** What a restore adds to the catalog when it finishes. */
-export interface RestoredCatalog extends Required<CatalogContent> {
+export interface RestoredCatalog extends Required<Omit<CatalogContent, 'spread'>>, Pick<CatalogContent, 'spread'> {
   readonly settings: readonly StoredSetting[]
   /** 0: the cluster keeps its own. */
   readonly databaseEvents: number
@@ -76,6 +77,8 @@ export type CatalogEntry =
       readonly first: number
       readonly second: number
     }
+  /** A phase of `kv database spread`; null gives it up. */
+  | {readonly type: 'spread'; readonly version: number; readonly token: string; readonly spread: Spread | null}
   | {readonly type: 'database-events'; readonly version: number; readonly token: string; readonly bits: number}
   | {
       readonly type: 'migration'
@@ -155,6 +158,7 @@ export class Catalog {
   settings: readonly StoredSetting[]
   /** As in CatalogContent; another array after each change. */
   databaseTags: readonly number[]
+  spread: Spread | null
   /** notify-keyspace-events of the standalone port, as bits of changes/events.ts. */
   databaseEvents: number
   /** By bucket, the id of the node on which its database stays wherever its clients are. */
@@ -177,6 +181,7 @@ export class Catalog {
     this.migration = snapshot.migration ?? null
     this.restore = snapshot.restore ?? null
     this.databaseTags = snapshot.databaseTags ?? []
+    this.spread = snapshot.spread ?? null
     this.databaseEvents = snapshot.databaseEvents ?? 0
     for (const script of scripts) this.#add(script)
     this.flushes = flushes
@@ -187,10 +192,10 @@ export class Catalog {
 
   /** Null: there is nothing in it. */
   get content(): CatalogContent | null {
-    const {scripts, libraries, databaseTags, users} = this
-    if (scripts.size + libraries.length + databaseTags.length + users.length === 0) return null
+    const {scripts, libraries, databaseTags, users, spread} = this
+    if (scripts.size + libraries.length + databaseTags.length + users.length === 0 && spread === null) return null
     const some = {...(databaseTags.length > 0 && {databaseTags}), ...(users.length > 0 && {users})}
-    return {scripts: [...scripts.values()], libraries, ...some}
+    return {scripts: [...scripts.values()], libraries, ...some, ...(spread && {spread})}
   }
 
   /** Undefined: it was never used. */
@@ -220,6 +225,7 @@ export class Catalog {
       if (entry.version !== this.version) return
       if (entry.type === 'swap-databases') this.#swap(entry.first, entry.second)
       else if (entry.type === 'database-events') this.databaseEvents = entry.bits
+      else if (entry.type === 'spread') this.spread = entry.spread
       else if (entry.type === 'users') this.users = exchanged(this.users, entry)
       else if (entry.type === 'settings') this.settings = exchanged(this.settings, entry)
       else if (entry.type === 'restoration') this.#restore(entry)
@@ -248,6 +254,7 @@ export class Catalog {
     this.users = [...this.users, ...added.users]
     this.settings = exchanged(this.settings, {removed: settings.map(({name}) => name), added: settings})
     this.databaseTags = added.databaseTags
+    this.spread = added.spread ?? null
     this.databaseEvents = added.databaseEvents || this.databaseEvents
   }
 

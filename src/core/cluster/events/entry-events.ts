@@ -2,6 +2,7 @@
  * The events that follow from an entry of the Raft log. They depend only on the map and the entry, so all nodes derive the same ones. To give a type of entry
  * an event, add a case to `changeOf`. For a released type that needs a new feature level: nodes of two versions would number their events differently.
  */
+import type {Spread} from '../../../base/spread.ts'
 import {formatAddress} from '../../../base/address.ts'
 import {DEFAULT_USER} from '../../../base/user-names.ts'
 import {PHASE_WORDS} from '../../../protocol/migration.ts'
@@ -59,6 +60,8 @@ function changeOf(entry: MapEntry, map: ClusterMap, before: CatalogBefore, {buck
     }
     case 'restoration':
       return restoreChange(entry, before)
+    case 'spread':
+      return spreadChange(entry.spread)
     case 'database-events':
       if (entry.bits === 0) return setting([DATABASE_EVENTS], 'Unset')
       return setting([assignmentText(DATABASE_EVENTS, formatEvents(entry.bits))])
@@ -78,6 +81,12 @@ function restoreChange(entry: Extract<MapEntry, {type: 'restoration'}>, before: 
   if (restore === null || (entry.restore && before.restore)) return null
   const cause = entry.restore ? 'started' : entry.isAborted ? 'aborted' : 'finished'
   return {kind: 'restore', text: `Restore of ${restoreInWords(restore)} was ${cause}`, cause}
+}
+
+function spreadChange(spread: Spread | null): EventFacts | null {
+  if (spread !== null && spread.phase !== 'checking' && spread.phase !== 'done') return null
+  const cause = spread === null ? 'aborted' : spread.phase === 'done' ? 'finished' : 'started'
+  return {kind: 'setting', text: `Spreading a database was ${cause}`, cause}
 }
 
 function setting(changes: readonly string[], verb: 'Set' | 'Unset' = 'Set'): EventFacts {

@@ -20,6 +20,7 @@ import {
   type CatalogContent,
 } from '../../../record/catalog.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import {LEVEL_SPREAD, isSpread} from '../../../base/spread.ts'
 import {isRestoredCatalog, isSettingList, type CatalogEntry, type StoredSetting} from '../catalog/catalog.ts'
 import {isEventList, type ReportsEntry} from '../events/history.ts'
 import {isMigration} from '../../../protocol/migration.ts'
@@ -275,6 +276,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   scripts: {flushes: isCounter, scripts: isScriptList},
   'scripts-flushed': {flushes: isCounter},
   'swap-databases': {version: isCounter, token: isIncarnation, first: isDatabase, second: isDatabase},
+  spread: {version: isCounter, token: isIncarnation, spread: (value) => value === null || isSpread(value)},
   pin: NODE_BUCKETS,
   unpin: {},
   'database-events': {version: isCounter, token: isIncarnation, bits: isCounter},
@@ -329,6 +331,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   damaged: 8,
   lease: LEVEL_SHORT_LEASE,
   restoration: LEVEL_RESTORE,
+  spread: LEVEL_SPREAD,
 }
 
 /** From this feature level on `recovered` says who has less. */
@@ -341,7 +344,7 @@ export function levelNeeded(type: MapEntry['type']): number {
 }
 
 export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
-  return /^(scripts|scripts-flushed|libraries|users|settings|migration|restoration|swap-databases|database-events|pin|unpin)$/.test(
+  return /^(scripts|scripts-flushed|libraries|users|settings|migration|restoration|spread|swap-databases|database-events|pin|unpin)$/.test(
     entry.type,
   )
 }

@@ -6,6 +6,7 @@
  * While a bucket of a master has no replica, that master lists none. Alerts go by `connected_slaves`, and so does Redisson, which fails a lock if replicas are
  * listed and WAIT answers 0. The standalone port lists the replicas of the selected database.
  */
+import {MASTER_BUCKET} from '../../execution/sentinel/deployment.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {selfOf, viewOf} from '../../execution/topology/view.ts'
 import {instanceOf} from '../../execution/sentinel/deployment.ts'
@@ -24,7 +25,11 @@ function positionOf(c: Context): Position {
   if (c.session.isOfReplicaPort) return {master: sentinelMaster(c), replicas: []}
   if (!c.engine.cluster) return {master: null, replicas: []}
   // The standalone port takes writes on every node.
-  if (c.database !== null) return {master: null, replicas: databaseReplicas(c.engine.cluster.map, c.database.bucket)}
+  if (c.database !== null)
+    return {
+      master: null,
+      replicas: databaseReplicas(c.engine.cluster.map, c.database.isSpread ? MASTER_BUCKET : c.database.bucket),
+    }
   const view = viewOf(c.engine)
   const index = view.map.member(c.engine.nodeId)?.index ?? NO_NODE
   const master = view.map.members[view.mainMaster(index)] ?? null

@@ -98,6 +98,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     replicas: map.replicas,
     level: map.level,
     databaseTags: map.catalog.databaseTags,
+    ...(map.catalog.spread && {spread: map.catalog.spread}),
     ...(map.catalog.migration && {migration: map.catalog.migration}),
     ...(map.catalog.restore && {restore: map.catalog.restore}),
     fsync: map.syncMode,

@@ -1,5 +1,6 @@
-/** The commands that only databases have, and the two internal commands that nodes use to carry them out. */
+/** The commands that only databases have, and the internal commands that nodes use to carry them out. */
 import {LEVEL_DATABASES} from '../../execution/database/databases.ts'
+import {SPREAD_COMMANDS} from './spread/spread-commands.ts'
 import {swapdb} from './swap.ts'
 import {dbtake, move} from './transfer.ts'
 import {databaseSize} from '../../execution/database/database-sizes.ts'
@@ -64,6 +65,7 @@ export const DATABASE_COMMANDS: readonly CommandSpec[] = [
     summary: 'Between nodes: gives the sizes of the databases that this node serves, for INFO.',
     run: dbsizes,
   },
+  ...SPREAD_COMMANDS,
 ]
 
 /** DBSIZES: `tag:size` of each database that is served here, with blanks between. */

@@ -6,6 +6,8 @@ import {tagOf} from '../../../base/database-tag.ts'
 import {SAMPLES_DEFAULT} from '../../storage/types/type.ts'
 import {park} from '../../execution/admission.ts'
 import {reportFlush} from '../../execution/database/flush-events.ts'
+import {flushSpread} from './spread/flush.ts'
+import {deferToMasters} from './spread/whole.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../../execution/context.ts'
@@ -17,6 +19,11 @@ const BYTES_PER_KEY = 64
 export const STEPS_PER_KEY = 50
 
 export function flushOne(c: Context, database: Database): void {
+  if (database.isSpread) {
+    const answer = deferToMasters(c)
+    if (answer !== null) flushSpread(c, c.session.database, (reply) => answer((out) => out.raw(reply)))
+    return
+  }
   reportFlush(c, [database])
   flushDatabases(c, [database])
   c.out.ok()
@@ -26,7 +33,7 @@ export function flushOne(c: Context, database: Database): void {
 export function flushAll(c: Context): void {
   const {databases, roles, parking} = c.engine
   const all = databases.indexes.map((index) => databases.of(index))
-  if (all.every(({bucket}) => roles.isServing(bucket))) {
+  if (databases.spread === null && all.every(({bucket}) => roles.isServing(bucket))) {
     const held = all.find(({bucket}) => !parking.isFree(bucket))
     if (held) return void park(c, held.bucket)
     reportFlush(c, all)
@@ -36,10 +43,12 @@ export function flushAll(c: Context): void {
   if (databases.forwarding === null) return c.fail(ERR_NO_MASTER)
   const answer = c.defer()
   const replies: Buffer[] = []
+  const take = (reply: Buffer): void => {
+    if (replies.push(reply) === all.length) answer((out) => replyOfAll(out, replies))
+  }
   for (const index of databases.indexes) {
-    databases.forwarding.ask(index, ['FLUSHDB'], (reply) => {
-      if (replies.push(reply) === all.length) answer((out) => replyOfAll(out, replies))
-    })
+    if (databases.of(index).isSpread) flushSpread(c, index, take)
+    else databases.forwarding.ask(index, ['FLUSHDB'], take)
   }
 }
 

@@ -3,6 +3,7 @@
  * without the swap. So there the keys themselves are swapped, within its group of records.
  */
 import {KEY_BYTES_MAX} from '../../../constants.ts'
+import {ERR_SPREADING} from '../../../protocol/spread-rules.ts'
 import {levelRefusal} from '../../execution/topology/route.ts'
 import {ERR_TOO_LONG} from '../../execution/context.ts'
 import {changeCatalog, newToken} from '../../execution/script/catalog-change.ts'
@@ -24,6 +25,7 @@ export function swapdb(c: Context): void {
   const refusal = levelRefusal(c.engine, LEVEL_DATABASES)
   if (refusal !== null) return c.fail(refusal)
   if (first === second) return c.out.ok()
+  if ([first, second].some((index) => databases.of(index).tag === databases.convertingTag)) return c.fail(ERR_SPREADING)
   if (c.session.inTransaction) return swapKeys(c, [databases.of(first), databases.of(second)])
   const token = newToken(c)
   changeCatalog(c, ({version, tokens}) =>

@@ -35,12 +35,13 @@ export function move(c: Context): void {
 /** Of the key that is argument 1. */
 export function transfer(c: Context, to: Destination): void {
   const {engine} = c
-  const {bucket, prefix} = engine.databases.of(to.index)
+  const destination = engine.databases.of(to.index)
+  const {bucket, prefix} = destination
   const source = to.mode === 'MOVE' ? c.lookup(1) : c.lookupRead(1)
   if (source === 0) return c.out.integer(0)
   if (prefix.length + to.name.length > KEY_BYTES_MAX) return c.fail(ERR_TOO_LONG)
   const {forwarding} = engine.databases
-  const isHere = isOnlyHere(engine, c.bucket) && isOnlyHere(engine, bucket)
+  const isHere = isOnlyHere(engine, c.database!) && isOnlyHere(engine, destination)
   if (c.session.inTransaction || (isHere && (forwarding === null || !c.types.takesSteps(source)))) {
     if (engine.parking.isFree(bucket)) c.out.integer(transferHere(c, source, to) ? 1 : 0)
     else park(c, bucket)

@@ -13,6 +13,7 @@ import {KEY_SPECS} from './key-specs.ts'
 import {parkForAll} from '../../execution/admission.ts'
 import {randomkey} from './random-key.ts'
 import {flushAll, flushOne} from '../database/flush.ts'
+import {spreadRandomKey, spreadSize} from '../database/spread/whole.ts'
 import {reportFlushOfNode} from '../../execution/database/flush-events.ts'
 import {servedKeys} from '../../execution/stats/served-keys.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
@@ -75,9 +76,15 @@ function moveName(c: Context, isNew: boolean): void {
   else c.out.ok()
 }
 
+function dbsize(c: Context): void {
+  const {database} = c
+  if (database?.isSpread) spreadSize(c)
+  else c.out.integer(database === null ? servedKeys(c.engine) : c.keyspace.tags.keys[database.tag]!)
+}
+
 function flush(c: Context): void {
   if (c.argc > 2 || (c.argc === 2 && !c.is(1, 'ASYNC') && !c.is(1, 'SYNC'))) return c.fail(ERR_SYNTAX)
-  if (c.database !== null) return c.bucket < 0 ? flushAll(c) : flushOne(c, c.database)
+  if (c.database !== null) return c.command.fullName === 'flushall' ? flushAll(c) : flushOne(c, c.database)
   if (parkForAll(c)) return
   reportFlushOfNode(c)
   c.effects.clearAll((bucket) => c.engine.roles.isServing(bucket))
@@ -105,8 +112,8 @@ export const KEY_COMMANDS: readonly CommandSpec[] = [
     copy,
     keys,
     scan,
-    randomkey,
-    dbsize: (c) => c.out.integer(c.database === null ? servedKeys(c.engine) : c.keyspace.tags.keys[c.database.tag]!),
+    randomkey: (c) => (c.database?.isSpread ? spreadRandomKey(c) : randomkey(c)),
+    dbsize,
     flushall: flush,
     flushdb: flush,
   }),

@@ -24,16 +24,22 @@ export interface ScanOptions {
  * Argument `i` as a cursor; NaN if it is none, and the error is written. As strtoul reads it: a sign and nothing at all are
  * allowed. A cursor that we never gave may become any other.
  */
-export function scanCursor(c: Context, i: number): number {
+export function givenCursor(c: Context, i: number): number {
   const small = c.integer(i)
-  if (small >= 0) return ownCursor(c, small)
+  if (small >= 0) return small
   const text = c.latin1(i)
   if (/^([-+]?\d+)?$/.test(text)) {
     const value = BigInt(text)
-    if (value <= CURSOR_MAX && value >= -CURSOR_MAX) return ownCursor(c, Number(BigInt.asUintN(53, value)))
+    if (value <= CURSOR_MAX && value >= -CURSOR_MAX) return Number(BigInt.asUintN(53, value))
   }
   c.fail('ERR invalid cursor')
   return Number.NaN
+}
+
+/** As `givenCursor`, for the table of one bucket or value. */
+export function scanCursor(c: Context, i: number): number {
+  const given = givenCursor(c, i)
+  return Number.isNaN(given) ? given : ownCursor(c, given)
 }
 
 /** Reads the options from argument `first` on; null if an error was written. */
@@ -49,7 +55,7 @@ export function scanOptions(c: Context, first: number): ScanOptions | null {
       options.count = Number(count > COUNT_MAX ? COUNT_MAX : count)
     } else if (c.is(i, 'MATCH') && hasNext) {
       options.pattern = patternOf(c, ++i)
-    } else if (c.is(i, 'TYPE') && hasNext && (name === 'scan' || name === 'clusterscan')) {
+    } else if (c.is(i, 'TYPE') && hasNext && /^(|cluster|db)scan$/.test(name)) {
       options.type = c.text(++i).toLowerCase()
     } else if (c.is(i, 'SLOT') && hasNext && name === 'clusterscan') {
       // That command reads it itself.

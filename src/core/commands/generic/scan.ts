@@ -6,6 +6,7 @@ import {BUCKET_COUNT} from '../../../constants.ts'
 import {keyLength, keyOffset, pageBytes} from '../../storage/keyspace/node.ts'
 import {isMatch, patternOf, scanCursor, scanOptions} from './scan-options.ts'
 import {startKeys} from './jobs-keys.ts'
+import {spreadKeys, spreadScan} from '../database/spread/whole.ts'
 import {scanDatabase} from '../database/walks.ts'
 import type {ScanOptions} from './scan-options.ts'
 import type {Context} from '../../execution/context.ts'
@@ -14,7 +15,7 @@ import type {Context} from '../../execution/context.ts'
 const SLOTS_PER_KEY = 10
 
 export function scan(c: Context): void {
-  if (c.database !== null) return scanDatabase(c, c.database)
+  if (c.database !== null) return c.database.isSpread ? spreadScan(c) : scanDatabase(c, c.database)
   const cursor = scanCursor(c, 1)
   if (Number.isNaN(cursor)) return
   const options = scanOptions(c, 2)
@@ -92,5 +93,6 @@ function replyKey(c: Context, node: number): void {
 }
 
 export function keys(c: Context): void {
-  startKeys(c, patternOf(c, 1))
+  if (c.database?.isSpread) spreadKeys(c)
+  else startKeys(c, patternOf(c, 1))
 }

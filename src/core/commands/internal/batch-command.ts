@@ -21,7 +21,8 @@ function nodes(c: Context): void {
   if (roles.isCutOff) return c.fail(ERR_NO_MASTER)
   const members = cluster?.map.members ?? [newcomer(selfOf(engine), 0)]
   const listed = members.filter((member): member is Member => Boolean(member?.standalonePort))
-  const masterOf = (index: number): number => cluster?.map.master[databases.of(index).bucket] ?? 0
+  // The spread database has no master of its own.
+  const masterOf = (index: number): number | undefined => (cluster ? cluster.map.master[databases.of(index).bucket] : 0)
   const served = Map.groupBy(databases.indexes, masterOf)
   out.array(listed.length)
   for (const member of listed) {

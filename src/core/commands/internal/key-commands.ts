@@ -3,7 +3,7 @@ import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {isKeyQuery, SAMPLE_MS_MAX, type KeyQuery} from '../../../base/monitoring/key-report.ts'
 import {requireAllKeys} from '../../execution/acl/guard.ts'
 import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {KeyNames, type DatabaseOfTag} from '../../storage/keyspace/key-names.ts'
+import {KeyNames, databasesIn, type DatabaseOfTag} from '../../storage/keyspace/key-names.ts'
 import {KeyTally} from '../../storage/keyspace/key-tally.ts'
 import {COUNTS_MAX, KeyCount} from '../../execution/stats/hot-keys.ts'
 import type {Context} from '../../execution/context.ts'
@@ -69,8 +69,5 @@ function parseJson(text: string): unknown {
 }
 
 function databasesOf({engine: {databases}}: Context): DatabaseOfTag {
-  return (tag) => {
-    const index = databases.indexOf(tag)
-    return index < databases.count ? index : null
-  }
+  return databasesIn({databaseTags: databases.tags, spread: databases.spread}, databases.count)
 }

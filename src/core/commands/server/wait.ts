@@ -7,6 +7,7 @@
  */
 import {levelRefusal} from '../../execution/topology/route.ts'
 import {viewOf} from '../../execution/topology/view.ts'
+import {waitsOnMasters} from '../database/spread/whole.ts'
 import {LEVEL_FSYNC} from '../../cluster/peer/message.ts'
 import {isDurable} from '../../cluster/replication/disk-syncs.ts'
 import {ERR_NOT_INTEGER} from '../../execution/context.ts'
@@ -39,7 +40,7 @@ export function wait(c: Context): void {
   const asked = c.integer(1)
   if (Number.isNaN(asked)) return c.fail(ERR_NOT_INTEGER)
   const timeout = timeoutArgument(c, 2)
-  if (timeout < 0) return
+  if (timeout < 0 || waitsOnMasters(c)) return
   const {cluster} = c.engine
   if (!cluster) return c.out.integer(0)
   const wanted = {replicas: attainable(cluster, asked), disks: 0}
@@ -58,7 +59,7 @@ export function waitaof(c: Context): void {
   if (local !== 0 && local !== 1) return c.fail('ERR value is out of range, value must between 0 and 1')
   if (!(asked >= 0)) return c.fail('ERR value is out of range, must be positive')
   const timeout = timeoutArgument(c, 3)
-  if (timeout < 0) return
+  if (timeout < 0 || waitsOnMasters(c)) return
   const {engine} = c
   const {cluster} = engine
   if (local === 1 && !cluster?.journal?.isOn)
@@ -140,7 +141,7 @@ class Writes {
   constructor({engine, database, session}: Context, cluster: Cluster, wanted: Copies) {
     this.#engine = engine
     this.#cluster = cluster
-    this.#buckets = database ? [database.bucket] : (session.written?.list(wanted) ?? null)
+    this.#buckets = database && !database.isSpread ? [database.bucket] : (session.written?.list(wanted) ?? null)
     const {ticketOf} = engine.effects
     for (const bucket of this.#buckets ?? ticketOf.keys()) {
       const ticket = ticketOf[bucket]!

@@ -160,6 +160,7 @@ export function withLastIds(c: Context, {first, streams}: ReadOptions, positions
     words.push(word)
   }
   request.argc = c.argc
+  request.isTagged = c.request.isTagged
   request.buf = Buffer.concat(words)
   return request
 }

@@ -2,6 +2,7 @@
 import {NO_EXPIRY, expireAt, valueLength} from '../../storage/keyspace/node.ts'
 import {ERR_SYNTAX, ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {expireTime, nextExpiryUnit} from '../generic/expire-time.ts'
+import {lookupInBucket} from '../../execution/spread/gather.ts'
 import type {ExpiryUnit} from '../generic/expire-time.ts'
 import {isKeyTooLong} from '../../execution/command/access.ts'
 import {isString, replyString, setFromArgs, stringEquals} from './string-access.ts'
@@ -181,9 +182,10 @@ function getex(c: Context): void {
 }
 
 function mget(c: Context): void {
+  const hasManyBuckets = c.bucket < 0
   c.out.array(c.argc - 1)
   for (let i = 1; i < c.argc; i++) {
-    const node = c.lookupRead(i, c.hashAhead(i, 1))
+    const node = hasManyBuckets ? lookupInBucket(c, i) : c.lookupRead(i, c.hashAhead(i, 1))
     if (node === 0 || !isString(c, node)) c.out.null()
     else replyString(c, node)
   }

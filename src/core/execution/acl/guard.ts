@@ -83,3 +83,16 @@ export function requireAllKeys(c: Context, use: 'read' | 'write' = 'read'): bool
   c.fail(`NOPERM User ${user.name} may not ${use} all keys, which '${c.command.fullName}' does`)
   return false
 }
+
+/** For a request that is forwarded without the engine. False also if the engine has more to say of it. */
+export function isSurelyPermitted(
+  engine: Pick<CommandPort, 'users' | 'databases'>,
+  session: Session,
+  command: Command,
+  request: Request,
+): boolean {
+  const user = userOf(engine, session)
+  if (!session.isAuthenticated || user.mayDoAll) return session.isAuthenticated
+  const isWhole = command.subcommands === null && command.acceptsArity(request.argc)
+  return isWhole && lackOf(user, command, request, session.database, engine.databases.count) === null
+}

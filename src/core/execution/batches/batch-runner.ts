@@ -21,7 +21,8 @@ import {ReplyTooLargeError, type ReplyWriter} from '../../../resp/reply-writer.t
 import {isOutside, splitReplies} from '../../../record/receipt.ts'
 import {IS_BLOCKING, IS_TRANSACTION_CONTROL, RUNS_SCRIPT, mayWrite, type Command} from '../command/command.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING, type CommandPort} from '../context.ts'
-import {isElsewhere} from '../database/route.ts'
+import {isElsewhere} from '../database/reach.ts'
+import {conversionVerdict} from '../spread/conversion.ts'
 import {ERR_SPENT, ERR_OUTCOME_UNKNOWN, handBackText} from '../../../protocol/kvbatch.ts'
 import {endTransaction} from '../transaction/queue.ts'
 import {ReplyLog} from './reply-log.ts'
@@ -96,9 +97,9 @@ export class BatchRunner implements RunningBatch {
   }
 
   /** The header must not change until the next `begin` or `end`. `user`: the name of the session's user. */
-  begin(header: BatchHeader, bucket: number, user: string): void {
+  begin(header: BatchHeader, user: string): void {
     this.#header = header
-    this.bucket = bucket
+    this.bucket = header.bucket
     this.#key = user === DEFAULT_USER ? header.session : header.session + Buffer.from(user).toString('latin1')
     this.#refusal = null
     this.#retrySession = null
@@ -106,6 +107,11 @@ export class BatchRunner implements RunningBatch {
     this.#keptBytes = 0
     this.#isSplit = false
     this.#session.batch = this
+  }
+
+  /** The positions before this one are those of other buckets. */
+  skipTo(position: number): void {
+    if (position > this.#next && position < this.#header.end) this.#next = position
   }
 
   /** The next requests belong to no batch. */
@@ -163,6 +169,8 @@ export class BatchRunner implements RunningBatch {
       return this.#repeatReply(out)
     this.isUnserved = header.isRecalled || databases.of(header.database).tag !== header.tag
     if (this.isUnserved) return ELSEWHERE
+    const isChange = this.#session.inTransaction || (command !== null && mayWrite(command))
+    if (conversionVerdict(databases, header.tag, isChange, this.#engine.now) === 'waits') return ELSEWHERE
     if (position < header.spentEnd) return this.#refuse(out, isWrite ? ERR_SPENT : ERR_OUTCOME_UNKNOWN)
     if (isWrite && this.#keptBytes > KEPT_BYTES_MAX) return this.#split(out)
     this.isWrite = isWrite

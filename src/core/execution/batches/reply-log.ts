@@ -4,7 +4,7 @@
  */
 import {latin1, writeLatin1} from '../../../base/latin1.ts'
 import {RECEIPT_REPLY_BYTES_MAX} from '../../../constants.ts'
-import {RECEIPT_HEAD_BYTES, REPLY_LENGTH_BYTES, writeReceiptHead} from '../../../record/receipt.ts'
+import {RECEIPT_HEAD_BYTES, REPLY_LENGTH_BYTES, gapWord, writeReceiptHead} from '../../../record/receipt.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 
@@ -18,6 +18,8 @@ export class ReplyLog {
   /** The head of the next record. It has the replies up to the last change, and those end at `#changedAt` in the buffer. */
   readonly #head = {batch: 0, from: 0, end: 0, ageSeconds: 0}
   #changedAt = 0
+  /** The position behind the last reply. */
+  #next = 0
 
   /** `key`: of the retry session. */
   begin(key: string, batch: number): void {
@@ -38,7 +40,6 @@ export class ReplyLog {
     return this.#key.length + RECEIPT_HEAD_BYTES
   }
 
-  /** The positions of the replies must have no gaps. */
   add(position: number, bytes: Buffer, from: number, to: number): void {
     if (this.#open(position, to - from)) this.#out.rawRange(bytes, from, to - from)
   }
@@ -53,8 +54,10 @@ export class ReplyLog {
   #open(position: number, bytes: number): boolean {
     const out = this.#out
     const isKept = bytes <= RECEIPT_REPLY_BYTES_MAX
+    out.reserve(2 * REPLY_LENGTH_BYTES + (isKept ? bytes : 0))
     if (out.pos === this.#repliesAt) this.#head.from = position
-    out.reserve(REPLY_LENGTH_BYTES + (isKept ? bytes : 0))
+    else if (position > this.#next) out.pos = out.buf.writeUInt32LE(gapWord(position - this.#next), out.pos)
+    this.#next = position + 1
     out.pos = out.buf.writeUInt32LE(isKept ? bytes : 0, out.pos)
     return isKept
   }

@@ -32,8 +32,9 @@ export function warnOfBusyScripts({scripting, calls, cluster, now}: CommandPort)
 /** For a PING on the standalone port. False: nothing was written, and the reply is PONG. */
 export function answersBusy(c: Context): boolean {
   const {engine} = c
-  const {bucket} = c.database!
-  if (!mayWait(c)) return false
+  const {bucket, isSpread} = c.database!
+  // A script holds up only one of its buckets.
+  if (isSpread || !mayWait(c)) return false
   const refusal = refusalOf(engine, bucket)
   if (refusal !== null) c.fail(refusal)
   if (refusal !== null || Math.abs(c.now - engine.databases.busyWarnedAt) > WARNED_MS) return refusal !== null

@@ -2,6 +2,8 @@
  * Collects the sizes of all databases, for INFO. Each master is asked once per round, and all clients that arrive during a round share the next one, so many
  * clients cost few requests. A slow master is not asked again until it has answered. Its last answer is used meanwhile.
  */
+import {SPREAD_TAG} from '../../../base/spread.ts'
+import {takeCensus, type Census} from '../spread/census.ts'
 import {FLAG_EXPIRES, expireAt, nodeFlags} from '../../storage/keyspace/node.ts'
 import type {Field} from '../stats/info-field.ts'
 import type {Database, Databases} from './databases.ts'
@@ -13,6 +15,14 @@ const PATIENCE_MS = 300
 type SizesEngine = DataPort & ClusterPort & {readonly databases: Databases}
 
 export const SAMPLED_SLOTS = 8
+/** In place of a master's slot. */
+const ALL_MASTERS = -1
+
+/** As DBSIZES would give it. It does not estimate the time to live. */
+function spreadSize(census: Census | string): string {
+  if (typeof census === 'string') return `-${census}`
+  return `+${SPREAD_TAG}:${census.keys === 0 ? '' : `keys=${census.keys},expires=${census.expiring},avg_ttl=0`}`
+}
 
 /** Its line, without the name; empty if it has no keys. */
 export function databaseSize({keyspace: keys, now}: DataPort, {tag, bucket}: Database): string {
@@ -67,16 +77,18 @@ export class DatabaseSizes {
     if (!cluster?.isInTouch || forwarding === null || roles.isPassing) return false
     let owed = 0
     for (const index of databases.indexes) {
-      const {bucket} = databases.of(index)
-      const slot = cluster.map.master[bucket]!
+      const {bucket, isSpread} = databases.of(index)
+      const slot = isSpread ? ALL_MASTERS : cluster.map.master[bucket]!
       if (roles.isServing(bucket) || this.#asked.has(slot)) continue
       this.#asked.add(slot)
       owed++
-      forwarding.ask(index, ['DBSIZES'], (reply) => {
+      const take = (reply: string): void => {
         this.#asked.delete(slot)
-        this.#note(reply.toString('latin1'))
+        this.#note(reply)
         if (--owed === 0) this.#end(round)
-      })
+      }
+      if (isSpread) takeCensus(this.#engine, index, false, (census) => take(spreadSize(census)))
+      else forwarding.ask(index, ['DBSIZES'], (reply) => take(reply.toString('latin1')))
     }
     if (owed === 0) return false
     this.#round = round

@@ -3,14 +3,24 @@
  * separately, so replicas could keep half of the change: a key that has left one database and not reached the other. So it is allowed only if this node has the
  * only copies of those databases.
  */
-import {ROLE_DOWN, ROLE_FOREIGN} from '../../cluster/replication/roles.ts'
+import {ROLE_DOWN, ROLE_FOREIGN, type Roles} from '../../cluster/replication/roles.ts'
 import type {ClusterPort} from '../ports.ts'
+import type {Database, Databases} from './databases.ts'
 
 export const NOT_ALL_HERE =
   'must use the keys of one database while other nodes hold its databases: send MOVE, COPY ... DB, SWAPDB and FLUSHALL by themselves'
 
-export function isOnlyHere({roles, cluster}: ClusterPort, bucket: number): boolean {
-  if (roles.isPassing || roles.isFollowed(bucket)) return false
+/** False also while the bucket is parked: its requests wait here. */
+export function isElsewhere({role, isCutOff, isPassing}: Roles, bucket: number): boolean {
+  return isCutOff || isPassing || role[bucket] === ROLE_FOREIGN || role[bucket] === ROLE_DOWN
+}
+
+/** Never true of a database that is spread, or on its way there. */
+export function isOnlyHere(
+  {roles, cluster, databases}: ClusterPort & {readonly databases: Databases},
+  {isSpread, tag, bucket}: Database,
+): boolean {
+  if (isSpread || tag === databases.convertingTag || roles.isPassing || roles.isFollowed(bucket)) return false
   const role = roles.role[bucket]
   return role !== ROLE_FOREIGN && role !== ROLE_DOWN && (cluster?.map.copyCount(bucket) ?? 1) === 1
 }

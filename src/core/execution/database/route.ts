@@ -2,19 +2,20 @@
  * Where a request of the standalone port runs: on the master of its database, if it uses one, and else on the node that its client is connected to.
  * A transaction is queued on that node, too, and goes to the master as a whole. Keys have their tag only while their command runs, or waits for them.
  */
-import {IS_ADMIN, IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE} from '../command/command.ts'
+import {IS_ADMIN, IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE, mayWrite} from '../command/command.ts'
 import {ELSEWHERE, PARKED} from '../context.ts'
-import {ROLE_DOWN, ROLE_FOREIGN} from '../../cluster/replication/roles.ts'
-import {NO_BUCKET} from '../session.ts'
+import {ERR_SPREADING} from '../../../protocol/spread-rules.ts'
+import {conversionVerdict} from '../spread/conversion.ts'
+import {enterSpread, spreadTransactionBucket} from '../spread/route.ts'
+import {MANY_BUCKETS, NO_BUCKET} from '../session.ts'
 import {abortTransaction} from '../transaction/queue.ts'
 import {tagKeys, untagKeys} from './tagging.ts'
-import {NOT_ALL_HERE, isOnlyHere} from './reach.ts'
+import {NOT_ALL_HERE, isElsewhere, isOnlyHere} from './reach.ts'
 import {SWAPPED_KEYS_MAX} from '../../../constants.ts'
 import {indexAt, reachOf, MANY_DATABASES, NO_DATABASE} from './indexes.ts'
 import {isPassedWithoutKeys} from '../following.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../context.ts'
-import type {Roles} from '../../cluster/replication/roles.ts'
 import type {QueuedCommand, Session} from '../session.ts'
 
 const ERR_MANY = `ERR a transaction ${NOT_ALL_HERE}`
@@ -23,12 +24,7 @@ const ERR_ABOUT_SERVER =
   'ERR during a migration a transaction with keys runs on the old server: send CONFIG, ACL and other commands about kv by themselves'
 const ERR_WATCHED_OTHER = 'ERR a transaction must watch keys of the database that it uses'
 
-/** False also while the bucket is parked: its requests wait here. */
-export function isElsewhere({role, isCutOff, isPassing}: Roles, bucket: number): boolean {
-  return isCutOff || isPassing || role[bucket] === ROLE_FOREIGN || role[bucket] === ROLE_DOWN
-}
-
-/** Gives the context its bucket and the keys their tag; false if the request is for another node. */
+/** Gives the context its bucket and the keys their tag; false if the request is for another node, or was refused. */
 export function enterDatabase(c: Context, command: Command): boolean {
   const {session, engine} = c
   const {bits} = command
@@ -39,15 +35,31 @@ export function enterDatabase(c: Context, command: Command): boolean {
   if ((bits & IS_TRANSACTION_CONTROL) !== 0) session.watchedDatabase = both(session.watchedDatabase, session.database)
   const database = engine.databases.of(session.database)
   if ((bits & IS_BLOCKING) !== 0) database.hasQueue = true
-  if (isElsewhere(engine.roles, database.bucket)) {
-    c.verdict = ELSEWHERE
-    return false
-  }
+  if (c.request.tag !== database.tag) c.request.bucket = -1
+  if (database.isSpread && !engine.roles.isPassing) return enterSpread(c, command)
+  if (session.isPassingOn || isElsewhere(engine.roles, database.bucket)) return sendOn(c)
+  if (database.tag === engine.databases.convertingTag && isKeptOut(c, mayWrite(command))) return false
   database.requests[session.entryIndex]!++
   c.bucket = database.bucket
-  if (c.request.tag !== database.tag) c.request.bucket = -1
   tagKeys(command, c.request, database.prefix)
   return true
+}
+
+function sendOn(c: Context): false {
+  c.verdict = ELSEWHERE
+  return false
+}
+
+/** For a database that is on its way to being spread. A request that waits is sent again and again, as one without a master. */
+function isKeptOut(c: Context, isWrite: boolean): boolean {
+  const {databases} = c.engine
+  const verdict = conversionVerdict(databases, databases.convertingTag, isWrite, c.now)
+  if (verdict === 'waits') sendOn(c)
+  else if (verdict === 'refused') {
+    if (c.session.inTransaction) abortTransaction(c, ERR_SPREADING)
+    else c.fail(ERR_SPREADING)
+  }
+  return verdict !== 'runs'
 }
 
 /** The request is PARKED: when it comes again its database may be on another node. */
@@ -68,18 +80,27 @@ export function enterTransaction(c: Context): boolean {
   if (index === NO_DATABASE) return true
   if (engine.roles.isPassing && session.queue.some(isAboutServer)) return refuse(c, ERR_ABOUT_SERVER)
   if (index === MANY_DATABASES) return enterSeveral(c)
-  const {bucket, prefix, requests} = engine.databases.of(index)
-  const isAway = isElsewhere(engine.roles, bucket)
+  const database = engine.databases.of(index)
+  const {prefix, requests, tag} = database
+  const isSpread = database.isSpread && !engine.roles.isPassing
+  const bucket = isSpread ? spreadTransactionBucket(c) : database.bucket
+  if (isSpread && bucket === NO_BUCKET) return false
+  const isAway = session.isPassingOn || bucket === MANY_BUCKETS || isElsewhere(engine.roles, bucket)
   if (session.watchesElsewhere || (isAway && session.watched.size > 0)) {
     if (session.watchedDatabase !== index) return refuse(c, ERR_WATCHED_OTHER)
     // The database has moved since.
     session.isDirty = !isAway || session.watched.size > 0
     if (session.isDirty) return true
   }
-  if (isAway) {
-    c.verdict = ELSEWHERE
+  if (isAway) return sendOn(c)
+  if (
+    tag === engine.databases.convertingTag &&
+    isKeptOut(
+      c,
+      session.queue.some(({command}) => mayWrite(command)),
+    )
+  )
     return false
-  }
   requests[session.entryIndex]!++
   session.transactionBucket = bucket
   for (const {command, request} of session.queue.filter(usesDatabase)) tagKeys(command, request, prefix)
@@ -96,8 +117,9 @@ function enterSeveral(c: Context): boolean {
     for (const index of reachOf(command, request, databases.count))
       swappedKeys += keyspace.tags.keys[databases.of(index).tag]!
   }
-  const buckets = Array.from(queuedDatabases(session, databases.count), (index) => databases.of(index).bucket)
-  if (!buckets.every((bucket) => isOnlyHere(engine, bucket))) return refuse(c, ERR_MANY)
+  const used = Array.from(queuedDatabases(session, databases.count), (index) => databases.of(index))
+  const buckets = used.map(({bucket}) => bucket)
+  if (!used.every((database) => isOnlyHere(engine, database))) return refuse(c, ERR_MANY)
   if (session.watchesElsewhere) return refuse(c, ERR_WATCHED_OTHER)
   if (swappedKeys > SWAPPED_KEYS_MAX) return refuse(c, ERR_LARGE_SWAP)
   const held = buckets.find((bucket) => !parking.isFree(bucket))

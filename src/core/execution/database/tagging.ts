@@ -9,7 +9,7 @@ import type {Request} from '../../../resp/request.ts'
 
 export function tagKeys(command: Command, request: Request, prefix: Buffer): void {
   const first = command.firstKeyOf(request)
-  if (first === 0) return
+  if (first === 0 || prefix.length === 0) return
   const last = Math.min(command.lastKeyOf(request), request.argc - 1)
   for (let i = first; i <= last; i = command.nextKey(i, last)) tagArgument(request, i, prefix)
   request.isTagged = true
@@ -27,7 +27,7 @@ export function tagArgument(request: Request, i: number, prefix: Buffer): void {
 
 export function untagKeys(command: Command, request: Request): void {
   const first = command.firstKeyOf(request)
-  if (first === 0) return
+  if (first === 0 || !request.isTagged) return
   const {buf, off, len} = request
   const last = Math.min(command.lastKeyOf(request), request.argc - 1)
   for (let i = first; i <= last; i = command.nextKey(i, last)) {

@@ -1,6 +1,8 @@
 /** The part of a batch sender (batch-sender.ts) that depends on the protocol: what a master is told before the requests, and what follows from losing it. */
 import {stateOf, type MasterStream} from './master-stream.ts'
-import type {Session} from '../session.ts'
+import {NO_BUCKET, type Session} from '../session.ts'
+import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
+import type {Databases} from '../database/databases.ts'
 import type {Carrier} from './stream.ts'
 import type {Unanswered} from './unanswered.ts'
 
@@ -13,28 +15,46 @@ export interface ExclusiveRequest {
   readonly since: number
 }
 
-/** What a session wants to have forwarded. */
-export class Outgoing {
+/** What the senders of one session share (session-streams.ts). */
+export interface Origin {
   readonly session: Session
-  readonly unanswered: Unanswered
-  /** Of the unanswered requests. */
-  database = 0
-  exclusive: ExclusiveRequest | null = null
   /** The session as its masters are told it; empty: it may have changed. */
-  state = ''
+  state: string
+  /** A retry session with a new batch number. `isShared`: batches for other buckets that begin with this one may have the same. */
+  borrow(isShared: boolean): BorrowedSession
+}
+
+/** What a session wants to have forwarded. */
+export class Outgoing<Streams extends Origin = Origin> {
+  /** It changes only while no request is unanswered. */
+  streams: Streams
+  readonly unanswered: Unanswered
+  /** Of the unanswered requests. The bucket of their keys counts if the database is spread; NO_BUCKET: it was not, when they came. */
+  database = 0
+  keyBucket = NO_BUCKET
+  exclusive: ExclusiveRequest | null = null
   /** Called in place of a reply, when the request that waits for a key was called back. */
   recalled: (() => void) | null = null
 
-  constructor(session: Session, unanswered: Unanswered) {
-    this.session = session
+  constructor(streams: Streams, unanswered: Unanswered) {
+    this.streams = streams
     this.unanswered = unanswered
+  }
+
+  get session(): Session {
+    return this.streams.session
+  }
+
+  bucketIn(databases: Databases): number {
+    const {isSpread, bucket} = databases.of(this.database)
+    return isSpread ? this.keyBucket : bucket
   }
 
   /** Tells the master the session's state, unless it has that. A transaction, or CLIENT CACHING, changes it there. */
   tellState(master: MasterStream): void {
     const {exclusive, session} = this
     if (exclusive === null || (exclusive.kind === 'blocking' && !exclusive.isExcepted))
-      master.tell((this.state ||= stateOf(session)), true)
+      master.tell((this.streams.state ||= stateOf(session)), true)
     else master.tell(stateOf(session, exclusive.isExcepted), false)
   }
 }
@@ -44,8 +64,8 @@ export interface Attempts {
   readonly isInDoubt: boolean
   /** Unanswered requests have outlived a master, and must finish in this protocol. */
   readonly isRetrying: boolean
-  /** The index of the database whose master gets the next attempt. */
-  readonly database: number
+  /** The bucket whose master gets the next attempt. NO_BUCKET: the database has become a spread one. */
+  readonly bucket: number
   /** So many of the unanswered requests may be under way. */
   readonly sendable: number
   /** The reply to the first request, if no master can give a better one. */

@@ -13,7 +13,6 @@
 import {RECEIPT_MS} from '../../../constants.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
-import type {Database} from '../database/databases.ts'
 import type {Attempts, Outgoing} from './attempts.ts'
 import type {Dispatch} from './dispatch.ts'
 import type {MasterStream} from './master-stream.ts'
@@ -36,7 +35,8 @@ export class BatchAttempts implements Attempts {
   readonly #outgoing: Outgoing
   /** Null: there is no batch, and the fields below it mean nothing. */
   #session: BorrowedSession | null = null
-  #target: Database | null = null
+  #tag = 0
+  #bucket = 0
   #attempt = 0
   /** Positions: of the first unanswered request, behind the last, and behind the last write. */
   #first = 0
@@ -66,9 +66,9 @@ export class BatchAttempts implements Attempts {
     return this.isInDoubt
   }
 
-  get database(): number {
+  get bucket(): number {
     const isBound = this.isInDoubt && this.#session !== null
-    return isBound ? this.#dispatch.engine.databases.indexOf(this.#target!.tag) : this.#outgoing.database
+    return isBound ? this.#bucket : this.#outgoing.bucketIn(this.#dispatch.engine.databases)
   }
 
   get sendable(): number {
@@ -86,8 +86,7 @@ export class BatchAttempts implements Attempts {
 
   begin(master: MasterStream, isWatchLost: boolean): void {
     const {exclusive, unanswered} = this.#outgoing
-    const {cluster, databases} = this.#dispatch.engine
-    const epoch = cluster?.map.epoch[databases.of(this.database).bucket] ?? 0
+    const epoch = this.#dispatch.engine.cluster?.map.epoch[this.bucket] ?? 0
     if (this.#loss !== null && epoch !== this.#epoch) this.#countLoss(this.#loss)
     this.#epoch = epoch
     this.#outgoing.tellState(master)
@@ -106,10 +105,12 @@ export class BatchAttempts implements Attempts {
   }
 
   #beginBatch(): void {
-    const {retrySessions, engine, loop} = this.#dispatch
-    const {unanswered, database} = this.#outgoing
-    this.#session = retrySessions.borrow()
-    this.#target = engine.databases.of(database)
+    const {engine, loop} = this.#dispatch
+    const {unanswered, database, streams} = this.#outgoing
+    const {tag, isSpread} = engine.databases.of(database)
+    this.#session = streams.borrow(isSpread)
+    this.#tag = tag
+    this.#bucket = this.#outgoing.bucketIn(engine.databases)
     this.#attempt = this.#first = 0
     this.#end = unanswered.count
     this.#writeEnd = unanswered.writeCount
@@ -119,12 +120,15 @@ export class BatchAttempts implements Attempts {
   #fillHeader(isWatchLost: boolean): BatchHeader {
     const {stamps, engine, loop} = this.#dispatch
     const {database, exclusive, recalled} = this.#outgoing
-    const {tag, bucket} = this.#target!
-    HEADER.session = this.#session!.id
-    HEADER.batch = this.#session!.batch
-    HEADER.attempt = ++this.#attempt
+    const session = this.#session!
+    const bucket = this.#bucket
+    HEADER.session = session.id
+    HEADER.batch = session.batch
+    // A master refuses an attempt below the highest that it has seen of the session, in any bucket.
+    HEADER.attempt = session.attempt = this.#attempt = Math.max(this.#attempt + 1, session.attempt)
     HEADER.stamp = engine.cluster === null ? 0 : stamps.of(bucket, engine.cluster)
-    HEADER.tag = tag
+    HEADER.tag = this.#tag
+    HEADER.bucket = bucket
     HEADER.database = database
     HEADER.first = this.#first
     HEADER.end = this.#end
@@ -144,7 +148,7 @@ export class BatchAttempts implements Attempts {
 
   /** A master has handed the batch back, and has told the Raft index at which it became master. */
   handedBack(promotedAt: number): void {
-    if (this.#session !== null) this.#dispatch.stamps.raise(this.#target!.bucket, promotedAt)
+    if (this.#session !== null) this.#dispatch.stamps.raise(this.#bucket, promotedAt)
   }
 
   answered(count: number): void {

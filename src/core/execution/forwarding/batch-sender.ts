@@ -1,34 +1,24 @@
 /**
- * Forwards a session's requests to the current master of their database, and brings the replies back.
+ * Forwards a session's requests for one bucket to its current master, and brings the replies back.
  *
  *   handed back          the master executed nothing further: all unanswered requests go to the next master
  *   the stream is lost   they go there too, and each runs once (batch-attempts.ts). older/ has the protocol for masters that know no batches
  *   no master            after DATABASE_PATIENCE_MS: CLUSTERDOWN, or `outcome unknown` for a request that may have run
  *
  * The batch of a sender outside the cluster is handed back to that sender in all three cases (outside/passed-attempts.ts).
- *
- * When a stream is lost, its watched keys count as changed, and the client's cache of its tracked keys is invalidated.
  */
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
+import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
+import {NO_BUCKET} from '../session.ts'
 import {Outgoing, type Attempts} from './attempts.ts'
 import {BatchAttempts} from './batch-attempts.ts'
-import {MasterStream, stateOf} from './master-stream.ts'
 import {OlderAttempts} from './older/older-attempts.ts'
-import {
-  CONTROL_UNWATCH,
-  NOTE_HANDED_BACK,
-  NOTE_INVALIDATE,
-  NOTE_MESSAGE,
-  NOTE_REPHRASED,
-  NOTE_SPLIT,
-  NOTE_TRANSACTION,
-  NOTE_UNSERVED,
-  controlRequest,
-} from './protocol.ts'
+import {NOTE_HANDED_BACK, NOTE_REPHRASED, NOTE_SPLIT, NOTE_TRANSACTION, NOTE_UNSERVED} from './protocol.ts'
 import {Unanswered} from './unanswered.ts'
 import type {Dispatch, Sender} from './dispatch.ts'
 import type {ClientConnection} from './host.ts'
-import type {MasterStreamOwner} from './master-stream.ts'
+import type {MasterStream, Passenger} from './master-stream.ts'
+import type {SessionStreams} from './session-streams.ts'
 import type {PassedAttempts} from './outside/passed-attempts.ts'
 import type {Tunnel} from './tunnel.ts'
 import type {Carrier} from './stream.ts'
@@ -40,35 +30,35 @@ const RETRY_MS_MIN = 2
 const RETRY_MS_MAX = 100
 /** Another sender's batch waits only so long for a master: that sender may reach one through another node. */
 const PASSED_PATIENCE_MS = 500
-const NOTHING = Buffer.alloc(0)
-const UNWATCH = controlRequest(CONTROL_UNWATCH)
 
-export interface Addressee extends Pick<ClientConnection, 'session' | 'relay' | 'relayPieces' | 'push'> {
+export interface Addressee extends Pick<ClientConnection, 'relay' | 'relayPieces'> {
   /** The transaction was executed; its reply follows. */
   executed(): void
   /** Replies were relayed, and are no longer among the unanswered. */
   answered(): void
+  /** The database has become a spread one, and the sender does not know the buckets of its requests. */
+  reroute(): void
 }
 
-export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
+export class BatchSender extends Outgoing<SessionStreams> implements Passenger, Sender {
   readonly older: OlderAttempts
   readonly #batches: BatchAttempts
   /** Null: the requests are not those of another sender's batch. It changes only while none is unanswered. */
   passed: PassedAttempts | null = null
+  /** The requests are not sent again. They get an error instead. */
+  isOneTry = false
   /** One of these three. */
   #attempts: Attempts
   readonly #dispatch: Dispatch
   readonly #addressee: Addressee
-  #masters: MasterStream[] = []
-  /** Those that have the requests under way, and the watches. */
+  /** The one that has the requests under way. */
   #carrying: MasterStream | null = null
-  #watching: MasterStream | null = null
   #isPlanned = false
   /** Since when the requests get nowhere, who had them last, and when they were sent or came back; monotonic ms. */
   #stuck: {readonly since: number; tunnel: Carrier | null; at: number} | null = null
 
-  constructor(dispatch: Dispatch, addressee: Addressee) {
-    super(addressee.session, new Unanswered())
+  constructor(dispatch: Dispatch, streams: SessionStreams, addressee: Addressee) {
+    super(streams, new Unanswered())
     this.#dispatch = dispatch
     this.#addressee = addressee
     this.older = new OlderAttempts(dispatch, this)
@@ -83,7 +73,13 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
   plan(): void {
     if (this.#isPlanned) return
     this.#isPlanned = true
-    this.#dispatch.soon(this)
+    this.streams.plan(this)
+  }
+
+  /** The requests are for this bucket of the spread database. */
+  sendTo(keyBucket: number): void {
+    this.keyBucket = keyBucket
+    this.plan()
   }
 
   send(): void {
@@ -92,7 +88,9 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
     const master = this.#carrying ?? this.#findMaster()
     if (master === null) return
     this.#carrying = master
-    this.unanswered.sendRest(master.stream, this.#attempts.sendable)
+    const {sendable} = this.#attempts
+    master.carry(this, sendable - this.unanswered.sentCount)
+    this.unanswered.sendRest(master.stream, sendable)
     if (this.recalled === null) return
     // Again and again: it may not have begun to wait yet.
     master.stream.tunnel.recall(master.stream.id)
@@ -103,6 +101,10 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
   #findMaster(): MasterStream | null {
     const {exclusive, recalled} = this
     const attempts = this.#chooseProtocol()
+    if (this.isOneTry && this.#stuck !== null) {
+      this.answerHere(`-${ERR_NO_MASTER}\r\n`, 1)
+      return null
+    }
     if (recalled !== null && !attempts.isInDoubt) {
       this.#drop(1)
       recalled()
@@ -119,10 +121,15 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
       this.plan()
       return null
     }
-    const tunnel = this.#dispatch.tunnelTo(attempts.database)
+    const {bucket} = attempts
+    if (bucket === NO_BUCKET && !this.#dispatch.engine.roles.isPassing) {
+      this.#addressee.reroute()
+      return null
+    }
+    const tunnel = this.#dispatch.tunnelTo(bucket)
     if ((tunnel === null || this.#stuck !== null) && !this.#mayTry(tunnel)) return null
-    const master = this.#streamOver(tunnel!)
-    const isWatchLost = exclusive?.kind === 'watched transaction' && master !== this.#watching
+    const master = this.streams.over(tunnel!)
+    const isWatchLost = exclusive?.kind === 'watched transaction' && master !== this.streams.watching
     if (isWatchLost && !attempts.isInDoubt) {
       this.answerHere(this.session.proto === 3 ? '_\r\n' : '*-1\r\n', 1)
       return null
@@ -161,34 +168,22 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
   }
 
   #giveUp(): void {
-    const errors = this.#attempts.errors()
+    const errors = this.#attempts.errors().map((error) => (error === ERR_NO_MASTER ? this.#noMaster : error))
     if (this.passed === null) for (const error of errors) this.#dispatch.engine.stats.countError(error)
     this.answerHere(errors.map((error) => `-${error}\r\n`).join(''), errors.length)
+  }
+
+  /** The rest of the spread database works while one bucket has no master. */
+  get #noMaster(): string {
+    const {roles, databases} = this.#dispatch.engine
+    const isOneBucket = databases.of(this.database).isSpread && this.keyBucket >= 0 && !roles.isCutOff
+    return isOneBucket ? `CLUSTERDOWN Bucket ${this.keyBucket} has no master: see kv cluster check` : ERR_NO_MASTER
   }
 
   /** `count`: of the unanswered that these replies are for. */
   answerHere(replies: string, count: number): void {
     this.#addressee.relay(Buffer.from(replies), 0, replies.length)
     this.#answered(count)
-  }
-
-  #streamOver(tunnel: Tunnel): MasterStream {
-    for (const master of this.#masters) if (master.stream.tunnel === tunnel) return master
-    const master = new MasterStream(tunnel.open(this.session.address), this)
-    this.#masters.push(master)
-    return master
-  }
-
-  /** For a session that is told things unasked: the master at this tunnel's end knows it as it is now. */
-  listenOver(tunnel: Tunnel): MasterStream {
-    const master = this.#streamOver(tunnel)
-    if (master !== this.#carrying) master.tell((this.state ||= stateOf(this.session)), true)
-    return master
-  }
-
-  unwatch(): void {
-    this.#watching?.stream.send(UNWATCH)
-    this.#watching = null
   }
 
   replies(bytes: Buffer, from: number, to: number, count: number): void {
@@ -203,14 +198,15 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
 
   #answered(count: number): void {
     const kind = this.exclusive?.kind
-    if (kind === 'watched transaction') this.unwatch()
+    const {streams} = this
+    if (kind === 'watched transaction') streams.unwatch()
     if (kind === 'watch') {
       const master = this.#carrying
-      if (master === null || (this.#watching !== null && this.#watching !== master)) {
-        this.unwatch()
+      if (master === null || (streams.watching !== null && streams.watching !== master)) {
+        streams.unwatch()
         this.session.isDirty = true
       }
-      this.#watching = master
+      streams.watching = master
       this.session.watchesElsewhere = true
     }
     this.#drop(count)
@@ -230,20 +226,16 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
   }
 
   note(master: MasterStream, kind: number, body: Buffer): void {
-    if (kind === NOTE_INVALIDATE) this.#invalidate(body.length === 0 ? null : body)
-    else if (kind === NOTE_MESSAGE) {
-      if (this.session.isMonitor) this.#addressee.push((out) => out.raw(body))
-    } else if (master !== this.#carrying) return
-    else if (kind === NOTE_HANDED_BACK || kind === NOTE_UNSERVED) {
+    if (kind === NOTE_HANDED_BACK || kind === NOTE_UNSERVED) {
       if (kind === NOTE_UNSERVED) this.#attempts.unserved()
       else (this.passed ?? this.#batches).handedBack(Number(body.toString()))
-      this.#leave(master)
+      this.streams.leave(master, false)
     } else if (kind === NOTE_SPLIT) {
       this.#attempts.unserved()
       this.#sendAgain()
     } else if (kind === NOTE_REPHRASED && this.passed?.mayBeRephrased) {
       this.passed.end('unserved', 0, body)
-      this.#leave(master)
+      this.streams.leave(master, false)
     } else if (kind === NOTE_REPHRASED) {
       this.unanswered.drop(1)
       this.unanswered.addBytes(body)
@@ -254,26 +246,9 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
     }
   }
 
-  /** Relaying nothing puts the message right behind the reply before it, so that the client reads both at once. */
-  #invalidate(keys: Buffer | null): void {
-    this.#dispatch.engine.tracking.pass(this.session, keys)
-    this.#addressee.relay(NOTHING, 0, 0)
-  }
-
-  lost(master: MasterStream): void {
-    if (master === this.#carrying) this.#attempts.lost(master.stream.tunnel)
-    this.#leave(master)
-  }
-
-  #leave(master: MasterStream): void {
-    master.close()
-    this.#masters = this.#masters.filter((other) => other !== master)
-    this.#dispatch.engine.tracking.pass(this.session, null)
-    if (master === this.#watching) {
-      this.#watching = null
-      this.session.isDirty ||= this.session.watchesElsewhere
-    }
+  streamEnded(master: MasterStream, isLost: boolean): void {
     if (master !== this.#carrying) return
+    if (isLost) this.#attempts.lost(master.stream.tunnel)
     const now = this.#dispatch.loop.now()
     const since = this.#stuck !== null && now - this.#stuck.at < SETTLED_MS ? this.#stuck.since : now
     this.#stuck = {since, tunnel: master.stream.tunnel, at: now}
@@ -286,8 +261,8 @@ export class BatchSender extends Outgoing implements MasterStreamOwner, Sender {
     this.plan()
   }
 
+  /** Forgets its requests. If any is under way, the streams must be closed too. */
   close(): void {
-    for (const master of this.#masters.splice(0)) master.close()
     this.#drop(this.unanswered.count)
   }
 }

@@ -20,13 +20,17 @@ export interface Dispatch {
   readonly stamps: Stamps
   /** False below feature level 8, and while requests go to the old server of a migration: older/ has that protocol. */
   readonly sendsBatches: boolean
-  /** The open tunnel to the master of this database; null: there is none now. */
-  tunnelTo(database: number): Tunnel | null
+  /** The open tunnel to the master of this bucket; null: there is none now. */
+  tunnelTo(bucket: number): Tunnel | null
+  /** The open tunnels to all other nodes that hold data. */
+  tunnelsToOthers(): Tunnel[]
   /** True if the tunnel ended because its master was declared down while it was busy. */
   wasTooBusy(tunnel: Carrier): boolean
   /** Have `send` called at the end of the turn, and in a few ms. */
-  soon(sender: Sender): void
+  soon(sender: Pick<Sender, 'send'>): void
   later(sender: Sender): void
+  /** Have `closeIdle` called every few seconds, until it returns false. */
+  watchIdle(streams: {closeIdle(): boolean}): void
   /** Have the connection's parked request tried again in a few ms. */
   wakeSoon(connection: {wake(): void}): void
   /** Have `confirm` called within about 100 ms. A busy connection overwrites its receipt key sooner, at no cost. */

@@ -5,18 +5,27 @@
  *                                                                                            | Tunnel
  *   master       engine <- ForwardedSession <- connection <------------------------- Stream -+
  *
+ * For the spread database a Scatter stands before one BatchSender for each bucket (spread/).
+ *
  * This file connects these parts, and is their interface to the engine. The connections are the host's (host.ts).
  */
 import {LEVEL_RECEIPTS} from '../../../base/feature-level.ts'
 import {RetrySessions} from '../../../protocol/retry-sessions.ts'
 import {lookAtLease} from '../database/cut-off.ts'
-import {isElsewhere} from '../database/route.ts'
+import {requestOf} from '../../../resp/request.ts'
+import {isElsewhere} from '../database/reach.ts'
+import {NO_BUCKET, type Session} from '../session.ts'
+import {spreadBucketOf} from '../spread/buckets.ts'
 import {writeKeys} from '../tracking/tracking.ts'
 import {BatchReceiver} from './outside/batch-receiver.ts'
 import {BatchSender} from './batch-sender.ts'
 import {Forwarder, type ForwarderDispatch} from './forwarder.ts'
 import {ForwardedSession} from './forwarded-session.ts'
 import {NOTE_INVALIDATE, writeNote} from './protocol.ts'
+import {SessionStreams} from './session-streams.ts'
+import {PartPool} from './spread/part.ts'
+import {Scatter, type ScatterClient} from './spread/scatter.ts'
+import {sameForEach} from './spread/split.ts'
 import {Stamps} from './stamps.ts'
 import {SwitchPause} from './switch-pause.ts'
 import {TunnelPool} from './tunnel-pool.ts'
@@ -24,7 +33,7 @@ import type {BatchRunner} from '../batches/batch-runner.ts'
 import type {Sender} from './dispatch.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {Forwarding} from './forwarding.ts'
-import type {Session} from '../session.ts'
+import type {Listening} from './spread/listening.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {EventLoop} from './event-loop.ts'
 import type {ClientConnection, ForwardingEngine, ForwardingHost} from './host.ts'
@@ -34,10 +43,12 @@ import type {Tunnel} from './tunnel.ts'
 const RETRY_MS = 3
 const RETRIES_PER_MS = 200
 const CONFIRM_MS = 100
+/** A session with several streams closes those that it has not used for between one and two times this. */
+const IDLE_MS = 10_000
 /** Senders that send in one turn: after a failover all want to, and heartbeats must get through. */
 const TURN_SENDERS = 500
 /** Of the commands that nodes ask each other, these leave no receipt. */
-const ASKS_NO_WRITE = new Set<unknown>(['DBSIZES', 'SCRIPT', 'FUNCTION'])
+const ASKS_NO_WRITE = new Set(['DBSIZES', 'DBCOUNT', 'DBSCAN', 'WAIT', 'WAITAOF', 'SCRIPT', 'FUNCTION'])
 
 export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly engine: ForwardingEngine
@@ -47,9 +58,11 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly stamps = new Stamps()
   readonly switchPause: SwitchPause
   readonly tunnels: TunnelPool
+  readonly parts: PartPool = new PartPool(this)
+  readonly listeners = new Set<Listening>()
   readonly #host: ForwardingHost
-  readonly #listeners = new Set<Forwarder>()
-  readonly #soon: Sender[] = []
+  readonly #idling = new Set<{closeIdle(): boolean}>()
+  readonly #soon: Pick<Sender, 'send'>[] = []
   readonly #later = new Set<Sender>()
   readonly #unfinished = new Map<string, BatchRunner>()
   #unconfirmed = new Set<{confirm(): void}>()
@@ -79,7 +92,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   }
 
   forwarderOf(connection: ClientConnection): Forwarder {
-    return new Forwarder(this, connection, this.#listeners)
+    return new Forwarder(this, connection)
   }
 
   takeBatches(session: Session): void {
@@ -98,7 +111,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     if (cluster === null) return
     lookAtLease(cluster)
     this.tunnels.tick(cluster)
-    for (const listener of this.#listeners) listener.listen()
+    for (const listener of this.listeners) listener.listen()
   }
 
   get sendsBatches(): boolean {
@@ -106,20 +119,37 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     return !roles.isPassing && (cluster === null || cluster.map.level >= LEVEL_RECEIPTS)
   }
 
-  tunnelTo(database: number): Tunnel | null {
-    const {databases, roles, cluster, nodeId} = this.engine
+  tunnelTo(bucket: number): Tunnel | null {
+    const {roles, cluster, nodeId} = this.engine
     if (roles.isPassing) return this.#host.source.tunnel
-    const {bucket} = databases.of(database)
     if (!isElsewhere(roles, bucket)) return this.tunnels.toSelf
     const master = cluster?.map.members[cluster.map.master[bucket]!]
     return master && !master.isDown && master.id !== nodeId ? this.tunnels.to(master) : null
+  }
+
+  tunnelsToOthers(): Tunnel[] {
+    const {cluster, nodeId} = this.engine
+    const others = cluster?.map.members.filter(
+      (member) => member && !member.isDown && !member.isVoterOnly && member.id !== nodeId,
+    )
+    return others?.flatMap((member) => this.tunnels.to(member!) ?? []) ?? []
+  }
+
+  watchIdle(streams: {closeIdle(): boolean}): void {
+    if (this.#idling.size === 0) this.loop.after(IDLE_MS, this.#closeIdle)
+    this.#idling.add(streams)
+  }
+
+  readonly #closeIdle = (): void => {
+    for (const streams of this.#idling) if (!streams.closeIdle()) this.#idling.delete(streams)
+    if (this.#idling.size > 0) this.loop.after(IDLE_MS, this.#closeIdle)
   }
 
   wasTooBusy(tunnel: Carrier): boolean {
     return this.tunnels.tooBusy.has(tunnel)
   }
 
-  soon(sender: Sender): void {
+  soon(sender: Pick<Sender, 'send'>): void {
     if (this.#soon.push(sender) === 1) this.loop.afterReads(this.#send)
   }
 
@@ -184,26 +214,55 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     sender.older.receiptIn = this.engine.databases.of(database)
   }
 
-  ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void): BatchSender {
-    let reply: readonly Buffer[] = []
-    const session = this.#host.newSession('node', database)
-    session.user = this.engine.users.root
-    const sender: BatchSender = new BatchSender(this, {
-      session,
-      relay: (bytes, from, to) => (reply = [bytes.subarray(from, to)]),
-      relayPieces: (pieces) => (reply = pieces),
-      push: () => undefined,
+  ask(
+    database: number,
+    args: readonly (string | Buffer)[],
+    done: (reply: Buffer) => void,
+    bucket = NO_BUCKET,
+  ): BatchSender {
+    const {streams, client} = this.#ownSession(database, done)
+    const sender: BatchSender = new BatchSender(this, streams, {
+      ...client,
       executed: () => undefined,
-      answered: () => {
-        sender.close()
-        done(Buffer.concat(reply))
+      reroute: () => {
+        const request = sender.unanswered.requests()[0]!
+        sender.sendTo(Math.max(0, spreadBucketOf(this.engine.table.resolve(request)!, request)))
       },
     })
     sender.database = database
+    sender.keyBucket = bucket
     sender.unanswered.addArguments(args)
-    if (args[0] === 'MOVE') sender.exclusive = {kind: 'unrepeatable', isExcepted: false, since: this.loop.now()}
-    else if (!ASKS_NO_WRITE.has(args[0])) sender.unanswered.markWrite()
+    const name = args[0]!.toString().toUpperCase()
+    if (name === 'MOVE') sender.exclusive = {kind: 'unrepeatable', isExcepted: false, since: this.loop.now()}
+    else if (!ASKS_NO_WRITE.has(name)) sender.unanswered.markWrite()
     sender.plan()
     return sender
+  }
+
+  writeToEach(
+    database: number,
+    buckets: readonly number[],
+    args: readonly string[],
+    done: (reply: Buffer) => void,
+  ): void {
+    const {streams, client} = this.#ownSession(database, done)
+    const scatter = new Scatter(this, this.parts, streams, client)
+    scatter.database = database
+    scatter.addSplit(sameForEach(buckets, requestOf(...args)))
+  }
+
+  /** For one request of this node itself. */
+  #ownSession(database: number, done: (reply: Buffer) => void): {streams: SessionStreams; client: ScatterClient} {
+    let reply: readonly Buffer[] = []
+    const session = this.#host.newSession('node', database)
+    session.user = this.engine.users.root
+    const relay = (bytes: Buffer, from: number, to: number): void =>
+      void (from < to && (reply = [bytes.subarray(from, to)]))
+    const streams = new SessionStreams(this, {session, relay, push: () => undefined})
+    const answered = (): void => {
+      streams.close()
+      done(Buffer.concat(reply))
+    }
+    return {streams, client: {relay, relayPieces: (pieces) => (reply = pieces), answered}}
   }
 }

@@ -1,5 +1,6 @@
 /** The master's side of a forwarded session: an ordinary connection over a stream. It hands a request back instead of replying MOVED. */
 import {BatchHeader} from '../../../protocol/batch-header.ts'
+import {parseSafeInteger} from '../../../base/numbers.ts'
 import {DEFAULT_USER} from '../../../base/user-names.ts'
 import {DATABASES_MAX} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
@@ -7,12 +8,13 @@ import {BatchRunner, type BatchSource} from '../batches/batch-runner.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../context.ts'
 import {ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
 import {dropReceipt} from './older/receipt-keys.ts'
-import {isElsewhere} from '../database/route.ts'
+import {isElsewhere} from '../database/reach.ts'
 import {untagged} from '../database/tagging.ts'
 import {REPLY_ON} from '../session.ts'
 import {endWatches} from '../transaction/queue.ts'
 import {
   CONTROL_BATCH,
+  CONTROL_POSITION,
   CONTROL_STATE,
   CONTROL_UNKNOWN,
   CONTROL_UNWATCH,
@@ -172,10 +174,10 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     if (kind === CONTROL_BATCH) {
       const header = this.#header
       this.#batches.end()
-      if (header.read(buf, off[2]!, len[2]!))
-        this.#batches.begin(header, this.#engine.databases.withTag(header.tag).bucket, this.#user)
+      if (header.read(buf, off[2]!, len[2]!)) this.#batches.begin(header, this.#user)
       else if (len[2] !== 0) this.#stream.destroy()
-    } else if (kind === CONTROL_UNKNOWN) out.error(ERR_OUTCOME_UNKNOWN)
+    } else if (kind === CONTROL_POSITION) this.#batches.skipTo(parseSafeInteger(buf, off[2]!, len[2]!))
+    else if (kind === CONTROL_UNKNOWN) out.error(ERR_OUTCOME_UNKNOWN)
     else if (kind === CONTROL_UNWATCH) endWatches({session: this.#session, effects: this.#engine.effects})
     else {
       const state = kind === CONTROL_STATE ? parseState(buf.toString('utf8', off[2], off[2]! + len[2]!)) : null

@@ -4,12 +4,15 @@
  *
  * Hot path: `npm run bench -- standalone`.
  */
-import {lackOf, userOf} from '../acl/guard.ts'
+import {isSurelyPermitted} from '../acl/guard.ts'
 import {IS_BLOCKING, IS_TRANSACTION_CONTROL, MAY_REPLICATE, USES_DATABASE, mayWrite} from '../command/command.ts'
 import {DONE, ELSEWHERE, PARKED} from '../context.ts'
-import {isElsewhere, transactionDatabase} from '../database/route.ts'
+import {isElsewhere} from '../database/reach.ts'
+import {transactionDatabase} from '../database/route.ts'
 import {untagged} from '../database/tagging.ts'
-import {REPLY_OFF, REPLY_ON} from '../session.ts'
+import {MANY_BUCKETS, NO_BUCKET, REPLY_OFF, REPLY_ON} from '../session.ts'
+import {requestRefusal, spreadBucketOf, transactionBucketOf} from '../spread/buckets.ts'
+import {notePassed} from '../spread/foretell.ts'
 import {endTransaction} from '../transaction/queue.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {BatchSender} from './batch-sender.ts'
@@ -17,6 +20,11 @@ import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {MAY_PUBLISH, MessageOrder} from './message-order.ts'
 import {leavesReceiptKey} from './older/older-attempts.ts'
 import {putBackOf, putBackRequest, type PutBack} from './put-back.ts'
+import {SessionStreams} from './session-streams.ts'
+import {Listening} from './spread/listening.ts'
+import {reroute} from './spread/reroute.ts'
+import {Scatter} from './spread/scatter.ts'
+import {splitTransaction} from './spread/split.ts'
 import {isUnrepeatable} from './unanswered.ts'
 import {UNKNOWN_REPLY, findUnknownOutcome} from './unknown-outcome.ts'
 import type {Command} from '../command/command.ts'
@@ -26,7 +34,8 @@ import type {ClientConnection, ForwardingEngine, Router} from './host.ts'
 import type {ExclusiveRequest, Outgoing} from './attempts.ts'
 import type {Addressee} from './batch-sender.ts'
 import type {Dispatch} from './dispatch.ts'
-import type {MasterStream} from './master-stream.ts'
+import type {PartPool} from './spread/part.ts'
+import type {PassedParts} from './spread/passed-parts.ts'
 import type {PassedAttempts} from './outside/passed-attempts.ts'
 import type {SwitchPause} from './switch-pause.ts'
 import type {Request} from '../../../resp/request.ts'
@@ -37,6 +46,8 @@ const CHANGES_SESSION = /^(select|auth|hello|[ps]?(un)?subscribe|client\|(setnam
 
 export interface ForwarderDispatch extends Dispatch {
   readonly switchPause: SwitchPause
+  readonly parts: PartPool
+  readonly listeners: Set<Listening>
   /** Has the master of the database execute this write exactly once. */
   putBack(database: number, args: readonly (string | Buffer)[]): void
 }
@@ -46,8 +57,12 @@ export class Forwarder implements Router, Addressee {
   readonly #connection: ClientConnection
   readonly #dispatch: ForwarderDispatch
   readonly #engine: ForwardingEngine
-  readonly #listeners: Set<Forwarder>
+  readonly #streams: SessionStreams
+  readonly #listening: Listening
+  /** At most one of these two has unanswered requests. */
   readonly #sender: BatchSender
+  #scatter: Scatter | null = null
+  #passedParts: PassedParts | null = null
   readonly #order: MessageOrder
   /** Undoes the last request that may block. */
   #putBack: PutBack | null = null
@@ -61,22 +76,20 @@ export class Forwarder implements Router, Addressee {
   #isParked = false
   #sessionChanges: readonly QueuedCommand[] = []
   #whenDrained: (() => void) | null = null
-  /** Over which it hears its master; null: that is this node, or out of reach. */
-  #heard: MasterStream | null = null
 
-  /** `listeners`: those whose `listen` is called again and again. */
-  constructor(dispatch: ForwarderDispatch, connection: ClientConnection, listeners: Set<Forwarder>) {
+  constructor(dispatch: ForwarderDispatch, connection: ClientConnection) {
     this.session = connection.session
     this.#connection = connection
     this.#dispatch = dispatch
     this.#engine = dispatch.engine
-    this.#listeners = listeners
-    this.#sender = new BatchSender(dispatch, this)
+    this.#streams = new SessionStreams(dispatch, this)
+    this.#listening = new Listening(dispatch, this.#streams, dispatch.listeners)
+    this.#sender = new BatchSender(dispatch, this.#streams, this)
     this.#order = new MessageOrder(this.#engine, this.session, () => connection.wake())
   }
 
   get isWaiting(): boolean {
-    return this.#sender.unanswered.count > 0
+    return this.#sender.unanswered.count > 0 || (this.#scatter !== null && this.#scatter.count > 0)
   }
 
   get isBlocked(): boolean {
@@ -91,8 +104,9 @@ export class Forwarder implements Router, Addressee {
     return this.#sender
   }
 
-  /** The next requests are of this batch of another sender (outside/batch-receiver.ts); null: of none. No request may be unanswered. */
-  pass(attempts: PassedAttempts | null): void {
+  /** The next requests are of this batch of another sender (outside/batch-receiver.ts); null: of none. `parts`: it is split by bucket. No request may be unanswered. */
+  pass(attempts: PassedAttempts | null, parts: PassedParts | null = null): void {
+    this.#passedParts = parts
     this.#sender.passed = attempts
   }
 
@@ -103,14 +117,13 @@ export class Forwarder implements Router, Addressee {
   }
 
   unwatch(): void {
-    this.#sender.unwatch()
+    this.#streams.unwatch()
   }
 
   execute(request: Request, out: ReplyWriter): number {
     const {switchPause} = this.#dispatch
     if (this.#isClosing || (switchPause.isOn && switchPause.holds(this.#connection))) return PARKED
-    const sender = this.#sender
-    if (sender.unanswered.count > 0) return this.#follow(request)
+    if (this.isWaiting) return this.#follow(request)
     const command = request.argc === 0 ? null : this.#engine.table.find(request)
     if (command !== null && this.#waitsForMessages(command)) return PARKED
     const {session} = this
@@ -118,15 +131,15 @@ export class Forwarder implements Router, Addressee {
     const isExcepted = session.tracking !== null && session.tracking.isExcepted
     const verdict = this.#engine.execute(session, request, out)
     if (verdict === ELSEWHERE) return this.#begin(request, isExcepted)
-    if (watchesElsewhere && !session.watchesElsewhere) sender.unwatch()
+    if (watchesElsewhere && !session.watchesElsewhere) this.unwatch()
     this.changed()
     return verdict
   }
 
   /** The session may have changed. */
   changed(): void {
-    this.#sender.state = ''
-    if (this.session.tracking !== null || this.session.isMonitor) this.listen()
+    this.#streams.state = ''
+    if (this.session.tracking !== null || this.session.isMonitor) this.#listening.listen()
   }
 
   #waitsForMessages(command: Command): boolean {
@@ -139,90 +152,133 @@ export class Forwarder implements Router, Addressee {
     const {lastCommand, databases} = this.#engine
     const {bits, fullName} = lastCommand
     const database = databases.of(session.database)
+    this.#start()
+    session.lastCommand = fullName
     sender.older.receiptIn = leavesReceiptKey(session, lastCommand, database) ? database : null
+    if (session.inTransaction) return this.#takeTransaction(request, isExcepted)
     let kind: ExclusiveRequest['kind'] =
       (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
     if (kind === 'blocking') this.#putBack = sender.passed === null ? putBackOf(lastCommand, request) : null
-    session.lastCommand = fullName
-    sender.database = session.database
-    if (session.inTransaction) kind = this.#takeTransaction()
-    else if (isUnrepeatable(lastCommand, request)) {
-      kind = 'unrepeatable'
-      sender.unanswered.add(request)
-    } else this.#add(lastCommand, request)
-    this.#start(kind !== 'other' || isExcepted ? {kind, isExcepted, since: this.#dispatch.loop.now()} : null)
-    return DONE
+    else if (isUnrepeatable(lastCommand, request)) kind = 'unrepeatable'
+    const bucket = this.#isSpread(session.database) ? spreadBucketOf(lastCommand, request) : NO_BUCKET
+    if (this.#passedParts !== null || bucket === MANY_BUCKETS || (bucket >= 0 && kind === 'other' && !isExcepted)) {
+      this.#beginScatter(session.database).add(lastCommand, request, bucket)
+      return DONE
+    }
+    if (kind === 'unrepeatable') sender.unanswered.add(request)
+    else this.#add(lastCommand, request)
+    return this.#send(session.database, bucket, kind, isExcepted)
+  }
+
+  /** True if this node finds the buckets of the requests for this database. The header of another sender's batch says that by itself. */
+  #isSpread(index: number): boolean {
+    const {databases, roles} = this.#engine
+    if (this.#sender.passed !== null) return this.#passedParts !== null
+    return databases.of(index).isSpread && !roles.isPassing
+  }
+
+  #beginScatter(database: number): Scatter {
+    const scatter = this.#needScatter()
+    this.#sender.older.receiptIn = null
+    scatter.database = database
+    scatter.passed = this.#passedParts
+    return scatter
   }
 
   #add(command: Command, request: Request): void {
     const {unanswered} = this.#sender
+    if (this.#engine.roles.isPassing) notePassed(this.#engine, this.session.database, this.session, command, request)
     unanswered.add(request)
     if (mayWrite(command)) unanswered.markWrite()
   }
 
-  #takeTransaction(): ExclusiveRequest['kind'] {
+  #takeTransaction(exec: Request, isExcepted: boolean): number {
     const {session} = this
     const {queue, watchesElsewhere, tracking} = session
     const {databases, effects} = this.#engine
+    const {unanswered} = this.#sender
     const used = transactionDatabase(session, databases.count)
-    this.#sender.database = used < 0 ? session.database : used
-    this.#sender.unanswered.addTransaction(queue.map(({request}) => request))
-    if (queue.some(({command}) => mayWrite(command) || (command.bits & MAY_REPLICATE) !== 0))
-      this.#sender.unanswered.markWrite()
+    const database = used < 0 ? session.database : used
+    const bucket = this.#isSpread(database) ? transactionBucketOf(session) : NO_BUCKET
+    if (this.#engine.roles.isPassing) notePassed(this.#engine, database, session, this.#engine.lastCommand, exec)
     this.#sessionChanges = queue.filter(({command}) => CHANGES_SESSION.test(command.fullName))
     endTransaction({session, effects})
     this.#engine.uncountLast()
     if (tracking !== null) tracking.isExcepted = false
-    return watchesElsewhere ? 'watched transaction' : 'transaction'
+    if (bucket === MANY_BUCKETS) {
+      this.#beginScatter(database).addSplit(splitTransaction(queue))
+      return DONE
+    }
+    unanswered.addTransaction(queue.map(({request}) => request))
+    if (queue.some(({command}) => mayWrite(command) || (command.bits & MAY_REPLICATE) !== 0)) unanswered.markWrite()
+    return this.#send(database, bucket, watchesElsewhere ? 'watched transaction' : 'transaction', isExcepted)
   }
 
-  #start(exclusive: ExclusiveRequest | null): void {
+  /** Before the first of the unanswered requests. */
+  #start(): void {
     this.#wasPassing = this.#engine.roles.isPassing
     this.#isMuted = this.session.isAnswerMuted
     this.session.isAnswerMuted = false
-    this.#sender.exclusive = exclusive
-    this.#sender.plan()
+  }
+
+  /** The sender has that request. `waitedMs`: what it has waited for a key. */
+  #send(database: number, bucket: number, kind: ExclusiveRequest['kind'], isExcepted: boolean, waitedMs = 0): number {
+    const sender = this.#sender
+    sender.database = database
+    sender.exclusive =
+      kind !== 'other' || isExcepted ? {kind, isExcepted, since: this.#dispatch.loop.now() - waitedMs} : null
+    sender.sendTo(bucket)
+    return DONE
   }
 
   #follow(request: Request): number {
     if (request.argc === 0) return DONE
-    const sender = this.#sender
-    const {table, roles, databases, now} = this.#engine
-    const command = table.find(request)
+    const command = this.#engine.table.find(request)
     this.#isParked =
       command === null ||
       (command.bits & (USES_DATABASE | IS_EXCLUSIVE)) !== USES_DATABASE ||
-      !this.#isPermitted(command, request) ||
+      !isSurelyPermitted(this.#engine, this.session, command, request) ||
       isUnrepeatable(command, request) ||
-      sender.exclusive !== null ||
-      sender.unanswered.isFull ||
       this.session.replyMode !== (this.#isMuted ? REPLY_OFF : REPLY_ON) ||
-      !isElsewhere(roles, databases.of(sender.database).bucket)
-    if (this.#isParked || this.#waitsForMessages(command!)) return PARKED
-    this.session.activeAt = now
-    this.#add(command!, request)
-    sender.plan()
+      !(this.#sender.unanswered.count > 0 ? this.#joinsBatch(command, request) : this.#joinsScatter(command, request))
+    if (this.#isParked) return PARKED
+    this.session.activeAt = this.#engine.now
     return DONE
   }
 
-  /** False also for one that the engine has more to say of. */
-  #isPermitted(command: Command, request: Request): boolean {
-    const {session} = this
-    const user = userOf(this.#engine, session)
-    if (!session.isAuthenticated || user.mayDoAll) return session.isAuthenticated
-    const isWhole = command.subcommands === null && command.acceptsArity(request.argc)
-    return isWhole && lackOf(user, command, request, session.database, this.#engine.databases.count) === null
+  #joinsBatch(command: Command, request: Request): boolean {
+    const sender = this.#sender
+    const {roles, databases} = this.#engine
+    const isAway = this.session.isPassingOn || isElsewhere(roles, databases.of(sender.database).bucket)
+    if (sender.exclusive !== null || sender.unanswered.isFull || !isAway || this.#isSpread(sender.database))
+      return false
+    if (sender.keyBucket !== NO_BUCKET || this.#waitsForMessages(command)) return false
+    this.#add(command, request)
+    sender.plan()
+    return true
+  }
+
+  /** A request that is split must be refused as a whole, so the engine gets it. */
+  #joinsScatter(command: Command, request: Request): boolean {
+    const scatter = this.#scatter!
+    if (scatter.isFull || !this.#isSpread(scatter.database) || !command.acceptsArity(request.argc)) return false
+    const bucket = spreadBucketOf(command, request)
+    if (bucket === NO_BUCKET) return false
+    if (bucket === MANY_BUCKETS && requestRefusal(this.#engine.databases.spread, command, request, bucket) !== null)
+      return false
+    scatter.add(command, request, bucket)
+    return true
   }
 
   /** A request that has waited for a key on this node goes on at the next master. */
   handBack(blocked: BlockedRequest | null): void {
     if (blocked === null) return this.#connection.complete((out) => out.error(ERR_NO_MASTER))
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
-    this.#sender.database = this.session.database
     this.#sender.older.receiptIn = this.#engine.databases.of(this.session.database)
     this.#putBack = putBackOf(blocked.command, blocked.request)
     this.#add(blocked.command, untagged(blocked))
-    this.#start({kind: 'blocking', isExcepted: false, since: this.#dispatch.loop.now() - waitedMs})
+    this.#start()
+    this.#send(this.session.database, NO_BUCKET, 'blocking', false, waitedMs)
     this.#connection.complete(() => undefined)
   }
 
@@ -235,6 +291,7 @@ export class Forwarder implements Router, Addressee {
 
   drain(then: () => void): void {
     this.#whenDrained = then
+    this.#passedParts?.release()
     if (this.isBlocked) this.#recall(then)
   }
 
@@ -243,18 +300,12 @@ export class Forwarder implements Router, Addressee {
     this.#sender.plan()
   }
 
-  /** MONITOR and tracking with BCAST hear from the master of the selected database without asking it anything. */
-  listen(): void {
-    const {session} = this
-    const {roles, databases, tracking} = this.#engine
-    if (!session.isMonitor && !session.tracking?.options.isBroadcast) return void this.#listeners.delete(this)
-    const isAway = isElsewhere(roles, databases.of(session.database).bucket)
-    const tunnel = isAway ? this.#dispatch.tunnelTo(session.database) : null
-    const master = tunnel && this.#sender.listenOver(tunnel)
-    // It may have missed changes.
-    if (master !== this.#heard && this.#listeners.has(this)) tracking.pass(session, null)
-    this.#heard = master
-    this.#listeners.add(this)
+  reroute(): void {
+    reroute(this.#engine, this.#sender, this.#needScatter())
+  }
+
+  #needScatter(): Scatter {
+    return (this.#scatter ??= new Scatter(this.#dispatch, this.#dispatch.parts, this.#streams, this))
   }
 
   relay(bytes: Buffer, from: number, to: number): void {
@@ -309,8 +360,8 @@ export class Forwarder implements Router, Addressee {
       this.#engine.uncountLast()
     }
     this.session.isReplaying = false
-    this.#sender.state = ''
-    this.listen()
+    this.#streams.state = ''
+    this.#listening.listen()
   }
 
   answered(): void {
@@ -332,10 +383,16 @@ export class Forwarder implements Router, Addressee {
   }
 
   close(): void {
-    this.#listeners.delete(this)
+    this.#listening.stop()
     this.abandon()
     // The master may have popped something already: only its answer tells.
-    if (this.isBlocked && this.#putBack !== null) this.drain(() => this.#sender.close())
-    else this.#sender.close()
+    if (this.isBlocked && this.#putBack !== null) this.drain(() => this.#closeStreams())
+    else this.#closeStreams()
+  }
+
+  #closeStreams(): void {
+    this.#streams.close()
+    this.#sender.close()
+    this.#scatter?.close()
   }
 }

@@ -3,11 +3,13 @@ import type {FollowState} from '../../../protocol/migration.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {Session} from '../session.ts'
+import type {EventLoop} from './event-loop.ts'
 
 /** Between nodes only: see jobs-transfer.ts. */
 export const ERR_IN_USE = 'TRYAGAIN The key is in use'
 
 export interface Forwarding {
+  readonly loop: EventLoop
   /** False below feature level 8, and while requests go to the old server of a migration. */
   readonly sendsBatches: boolean
   /** The session's client is a sender of its own, and may send batches from now on. */
@@ -30,7 +32,14 @@ export interface Forwarding {
   invalidate(session: Session, keys: readonly Buffer[] | null): void
   /**
    * Has the master of the database, this node too, execute a command as for a client that has selected it. `done` gets the reply in RESP2, later and while
-   * no client is served; it may be `outcome unknown` or CLUSTERDOWN.
+   * no client is served; it may be `outcome unknown` or CLUSTERDOWN. `bucket`: whose master that is in the spread database; default: that of the command's key.
    */
-  ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void): void
+  ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void, bucket?: number): void
+  /** The same for a write that answers OK, and runs once in each of these buckets of the spread database. */
+  writeToEach(
+    database: number,
+    buckets: readonly number[],
+    args: readonly string[],
+    done: (reply: Buffer) => void,
+  ): void
 }

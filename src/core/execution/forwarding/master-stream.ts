@@ -1,6 +1,15 @@
-/** A session's stream to one master, at the entry node. It stays open while the session lives, since that master may watch and track keys for it. */
+/** A session's stream to one master, at the entry node. It stays open between requests, since that master may watch and track keys for it. */
 import {BATCH_HEADER_BYTES, type BatchHeader} from '../../../protocol/batch-header.ts'
-import {CONTROL_BATCH, CONTROL_STATE, controlRequest, readNote} from './protocol.ts'
+import {
+  CONTROL_BATCH,
+  CONTROL_STATE,
+  NOTE_INVALIDATE,
+  NOTE_MESSAGE,
+  NOTE_SPLIT,
+  NOTE_TRANSACTION,
+  controlRequest,
+  readNote,
+} from './protocol.ts'
 import {ReplySplitter} from './reply-splitter.ts'
 import type {Attempt, Session} from '../session.ts'
 import type {SessionState} from './protocol.ts'
@@ -12,9 +21,16 @@ const HEADER_REQUEST = controlRequest(CONTROL_BATCH, '0'.repeat(BATCH_HEADER_BYT
 const HEADER_AT = HEADER_REQUEST.length - BATCH_HEADER_BYTES - '\r\n'.length
 const END_OF_BATCH = controlRequest(CONTROL_BATCH)
 
-export interface MasterStreamOwner extends Omit<ReplySink, 'note'> {
+export interface MasterStreamOwner {
+  /** NOTE_INVALIDATE or NOTE_MESSAGE. */
+  note(kind: number, body: Buffer): void
+  leave(master: MasterStream, isLost: boolean): void
+}
+
+/** A sender whose requests the stream carries. */
+export interface Passenger extends Omit<ReplySink, 'note'> {
   note(master: MasterStream, kind: number, body: Buffer): void
-  lost(master: MasterStream): void
+  streamEnded(master: MasterStream, isLost: boolean): void
   /** The next reply may hold popped elements. */
   readonly awaitsPop: boolean
 }
@@ -23,6 +39,12 @@ export class MasterStream implements StreamReader, ReplySink {
   readonly stream: Stream
   /** The master may wait for more requests of another sender's batch. */
   isBatchOpen = false
+  /** It has carried requests since this was last cleared. */
+  wasUsed = false
+  /** From `#next` on: whose the next replies are, and how many. */
+  readonly #passengers: Passenger[] = []
+  readonly #counts: number[] = []
+  #next = 0
   /** Null: it has let go of this stream. */
   #owner: MasterStreamOwner | null
   readonly #splitter = new ReplySplitter(this)
@@ -35,6 +57,39 @@ export class MasterStream implements StreamReader, ReplySink {
     this.stream = stream
     this.#owner = owner
     stream.reader = this
+  }
+
+  get isCarrying(): boolean {
+    return this.#next < this.#passengers.length
+  }
+
+  get runMax(): number {
+    return this.isCarrying ? this.#counts[this.#next]! : 0
+  }
+
+  /** So many requests of this sender were sent. */
+  carry(passenger: Passenger, count: number): void {
+    if (count === 0) return
+    const last = this.#passengers.length - 1
+    this.wasUsed = true
+    if (this.isCarrying && this.#passengers[last] === passenger) this.#counts[last]! += count
+    else {
+      this.#passengers.push(passenger)
+      this.#counts.push(count)
+    }
+  }
+
+  /** Returns the sender that gets the next so many replies. */
+  #take(count: number): Passenger | null {
+    if (!this.isCarrying) return null
+    const passenger = this.#passengers[this.#next]!
+    if ((this.#counts[this.#next]! -= count) > 0 || 2 * ++this.#next < this.#passengers.length) return passenger
+    for (const list of [this.#passengers, this.#counts]) {
+      list.copyWithin(0, this.#next)
+      for (let i = 0; i < this.#next; i++) list.pop()
+    }
+    this.#next = 0
+    return passenger
   }
 
   /** `isLasting` false: the next request may change it there. */
@@ -55,14 +110,17 @@ export class MasterStream implements StreamReader, ReplySink {
     this.isBatchOpen = false
   }
 
-  close(): void {
+  /** Returns the senders that wait for its replies. */
+  close(): Passenger[] {
     this.#owner = null
     this.stream.destroy()
+    return this.#passengers.splice(this.#next)
   }
 
   /** One turn reads its sockets in any order. If the client's EOF is among them, it must be seen before popped elements are relayed (put-back.ts). */
   data(bytes: Buffer, from: number, to: number): void {
-    if (this.#deferred.length === 0 && !this.#owner?.awaitsPop) return this.#splitter.receive(bytes, from, to)
+    if (this.#deferred.length === 0 && !(this.isCarrying && this.#passengers[this.#next]!.awaitsPop))
+      return this.#splitter.receive(bytes, from, to)
     if (this.#deferred.push(bytes.subarray(from, to)) === 1)
       this.stream.tunnel.loop.afterReads(() => this.#readDeferred())
   }
@@ -73,20 +131,22 @@ export class MasterStream implements StreamReader, ReplySink {
 
   closed(): void {
     this.#readDeferred()
-    this.#owner?.lost(this)
+    this.#owner?.leave(this, true)
   }
 
   replies(bytes: Buffer, from: number, to: number, count: number): void {
-    this.#owner?.replies(bytes, from, to, count)
+    this.#take(count)?.replies(bytes, from, to, count)
   }
 
   longReply(pieces: readonly Buffer[]): void {
-    this.#owner?.longReply(pieces)
+    this.#take(1)?.longReply(pieces)
   }
 
   note(note: Buffer): void {
     const {kind, body} = readNote(note)
-    this.#owner?.note(this, kind, body)
+    if (kind === NOTE_INVALIDATE || kind === NOTE_MESSAGE) return this.#owner?.note(kind, body)
+    // After a split the rest of the batch gets no reply.
+    this.#take(kind === NOTE_TRANSACTION ? 1 : kind === NOTE_SPLIT ? this.runMax : 0)?.note(this, kind, body)
   }
 }
 

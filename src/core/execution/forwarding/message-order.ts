@@ -61,6 +61,9 @@ export class MessageOrder {
     let database = (bits & RUNS_SCRIPT) === 0 ? NO_DATABASE : session.database
     if (session.inTransaction) database = transactionDatabase(session, databases.count)
     // A transaction over several databases runs here or nowhere.
-    return database < 0 ? cluster.selfIndex : cluster.map.master[databases.of(database).bucket]!
+    if (database < 0) return cluster.selfIndex
+    // The buckets of the spread database have no order among each other.
+    const {isSpread, bucket} = databases.of(database)
+    return isSpread ? NO_NODE : cluster.map.master[bucket]!
   }
 }

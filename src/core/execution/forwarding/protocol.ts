@@ -16,6 +16,8 @@ export const CONTROL_STATE = 's'
 export const CONTROL_UNWATCH = 'u'
 /** With a batch header (protocol/batch-header.ts), from feature level 8 on. Without one it ends a batch early. No reply. */
 export const CONTROL_BATCH = 'b'
+/** With the position of the next request in decimal, where a batch for the spread database leaves positions out. No reply. */
+export const CONTROL_POSITION = 'p'
 /** Only without batches: stands for a write that must not be repeated, so that its error comes in its place among the replies. */
 export const CONTROL_UNKNOWN = '?'
 

@@ -3,6 +3,8 @@ import {ReplyScanner} from '../../../resp/reply-scanner.ts'
 import {NOTE} from './protocol.ts'
 
 export interface ReplySink {
+  /** The most replies that the next call of `replies` may bring. Absent: any number. */
+  readonly runMax?: number
   /** So many whole replies, one behind the other. */
   replies(bytes: Buffer, from: number, to: number, count: number): void
   /** One that came in pieces. */
@@ -28,8 +30,11 @@ export class ReplySplitter {
     while (at < to) {
       const end = this.#scanner.endOfReply(bytes, at, to)
       if (end >= 0 && this.#pieces.length === 0 && bytes[at] !== NOTE) {
-        count++
         at = end
+        if (++count !== this.#sink.runMax) continue
+        this.#sink.replies(bytes, first, at, count)
+        count = 0
+        first = at
         continue
       }
       if (count > 0) this.#sink.replies(bytes, first, at, count)

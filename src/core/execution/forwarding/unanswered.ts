@@ -6,14 +6,13 @@
  */
 import {DATABASES_MAX} from '../../../constants.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
-import {OWN_REQUEST_BYTES, type Request} from '../../../resp/request.ts'
+import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
+import {OWN_REQUEST_BYTES, copyRequest, type Request} from '../../../resp/request.ts'
 import {reachOf} from '../database/indexes.ts'
-import {TUNNEL_SESSION_BYTES} from './limits.ts'
+import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from './limits.ts'
 import type {Command} from '../command/command.ts'
 import type {Stream} from './stream.ts'
 
-/** Unanswered requests that one forwarded session may have. */
-const TUNNEL_SESSION_REQUESTS = 1024
 /** There may be 10,000 sessions. */
 const INITIAL_BYTES = 256
 const KEEP_BYTES_MAX = 16 * 1024
@@ -79,6 +78,11 @@ export class Unanswered {
     this.#close()
   }
 
+  /** These bytes go before the next request, and count as part of it. */
+  prefix(bytes: Buffer): void {
+    this.#out.raw(bytes)
+  }
+
   /** The request that was added last may write. */
   markWrite(): void {
     this.writeCount = this.count
@@ -89,7 +93,7 @@ export class Unanswered {
   }
 
   /** Sends those of the first `count` that are not under way. */
-  sendRest(stream: Stream, count = this.count): void {
+  sendRest(stream: Pick<Stream, 'send' | 'give'>, count = this.count): void {
     const {buf} = this.#out
     const end = this.#bounds[this.#first + count]!
     let from = this.#bounds[this.#first + this.sentCount]!
@@ -120,6 +124,22 @@ export class Unanswered {
     out.pos -= start
     for (let i = 0; i <= this.count; i++) bounds[i] = bounds[this.#first + i]! - start
     this.#first = 0
+  }
+
+  /** Decodes all of them; a transaction from MULTI to EXEC. None may be under way. */
+  requests(): Request[] {
+    const pieces: Buffer[] = []
+    const send = (bytes: Buffer, from?: number, to?: number): false => {
+      pieces.push(bytes.subarray(from, to))
+      return false
+    }
+    this.sendRest({send, give: (some) => void pieces.push(...some)})
+    this.sentCount = 0
+    const [bytes, decoder] = [Buffer.concat(pieces), new RequestDecoder()]
+    const requests: Request[] = []
+    for (let at = 0; at < bytes.length; at = decoder.used)
+      if (decoder.next(bytes, at, bytes.length) === COMPLETE) requests.push(copyRequest(decoder.request))
+    return requests
   }
 
   /** Copies of all, with their large arguments empty. */

@@ -6,7 +6,9 @@ import {endSlice, spend, spendBytes} from '../../../lua/runtime/budget.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {denial, lackOf, userOf} from '../acl/guard.ts'
 import {disabledError} from '../acl/restrictions.ts'
-import {bucketOfKeys, namesReceipt} from '../admission.ts'
+import {ERR_SCRIPT_CROSSES, WHOLE_DATABASE_COMMANDS, needsAllBuckets} from '../../../protocol/spread-rules.ts'
+import {bucketOfKeys, namesReceipt} from '../database/key-buckets.ts'
+import {keysRefusal, spreadBucketOf} from '../spread/buckets.ts'
 import {levelRefusal, writeRefusal} from '../topology/route.ts'
 import {
   IS_DENY_OOM,
@@ -21,7 +23,7 @@ import {Context, ERR_OUT_OF_MEMORY} from '../context.ts'
 import {MANY_BUCKETS, NO_BUCKET} from '../session.ts'
 import {UndoLog} from '../../storage/changes/undo-log.ts'
 import {tagKeys} from '../database/tagging.ts'
-import {ERR_NO_CLUSTER} from '../database/databases.ts'
+import {ERR_NO_CLUSTER, type Database} from '../database/databases.ts'
 import {NOT_ALL_HERE, isOnlyHere} from '../database/reach.ts'
 import {reachOf, NO_DATABASE} from '../database/indexes.ts'
 import {ERR_RECEIPT_KEY} from '../../../base/receipt-key.ts'
@@ -75,6 +77,8 @@ export class Calls implements CallServer {
   #callerProto: 2 | 3 = 2
   #wasInTransaction = false
   #callerDatabase = NO_DATABASE
+  /** The database that it began in; null on the cluster port. */
+  #home: Database | null = null
   /** The one that the script has selected, while it is suspended. */
   #database = NO_DATABASE
 
@@ -99,6 +103,7 @@ export class Calls implements CallServer {
     this.#isFull = isFull
     this.#callerProto = session.proto
     this.#database = this.#callerDatabase = session.database
+    this.#home = this.context.database
     this.#wasInTransaction = session.inTransaction
     this.#count = 0
     this.#hitsBefore = stats.keyspaceHits
@@ -196,23 +201,43 @@ export class Calls implements CallServer {
   #enterDatabase(command: Command): string | null {
     const c = this.context
     const {bits} = command
-    const {bucket, prefix} = c.database!
+    const database = c.database!
+    const {bucket, prefix} = database
     c.bucket = NO_BUCKET
     if ((bits & (USES_DATABASE | CROSSES_DATABASES)) === 0)
       return command.spec.group === 'cluster' ? ERR_NO_CLUSTER : null
+    if (database.isSpread) return this.#enterSpread(command)
     if ((bits & USES_DATABASE) !== 0) c.bucket = bucket
     tagKeys(command, this.context.request, prefix)
-    if (bucket !== this.bucket || (bits & CROSSES_DATABASES) !== 0) return this.#enterOthers(command, bucket)
+    const staysHome = database === this.#home && (bits & CROSSES_DATABASES) === 0
+    if (bucket !== this.bucket || !staysHome) return this.#enterOthers(command, database)
+    return (bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command)
+  }
+
+  #enterSpread(command: Command): string | null {
+    const c = this.context
+    const {fullName, bits} = command
+    const {databases} = this.#engine
+    if (WHOLE_DATABASE_COMMANDS.has(fullName)) return needsAllBuckets(fullName)
+    if (c.database !== this.#home || reachOf(command, c.request, databases.count).length > 0)
+      return `ERR a script ${NOT_ALL_HERE}`
+    const refusal = keysRefusal(databases.spread, command, c.request)
+    if (refusal !== null) return refusal
+    const bucket = spreadBucketOf(command, c.request)
+    if (bucket !== NO_BUCKET && bucket !== this.bucket) return ERR_SCRIPT_CROSSES
+    c.bucket = this.bucket
     return (bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command)
   }
 
   /** For a command that may use other databases than the one that the script began in. */
-  #enterOthers(command: Command, selectedBucket: number): string | null {
+  #enterOthers(command: Command, selected: Database): string | null {
     const engine = this.#engine
     const {databases, parking, effects} = engine
-    const named = reachOf(command, this.context.request, databases.count).map((index) => databases.of(index).bucket)
-    const others = [selectedBucket, ...named].filter((bucket) => bucket !== this.bucket)
-    this.hasStrayed = others.some((bucket) => !isOnlyHere(engine, bucket) || !isOnlyHere(engine, this.bucket))
+    const home = this.#home!
+    const named = reachOf(command, this.context.request, databases.count).map((index) => databases.of(index))
+    const strange = [selected, ...named].filter((database) => database !== home)
+    const others = strange.map(({bucket}) => bucket).filter((bucket) => bucket !== this.bucket)
+    this.hasStrayed = strange.length > 0 && ![home, ...strange].every((database) => isOnlyHere(engine, database))
     if (this.hasStrayed) return `ERR a script ${NOT_ALL_HERE}`
     const held = others.find((bucket) => !parking.isFree(bucket))
     if (held !== undefined) throw new BucketHeld(held)

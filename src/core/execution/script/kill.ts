@@ -5,12 +5,15 @@
  * The standalone port is one server: the master of the selected database is asked first, and the other masters if that one has no such script.
  */
 import {NO_NODE} from '../../cluster/map/layout.ts'
+import {bucketOfEachMaster} from '../spread/census.ts'
 import {busyError} from './running-scripts.ts'
 import {OK} from '../waiting/waits.ts'
 import type {Context} from '../context.ts'
 import type {Forwarding} from '../forwarding/forwarding.ts'
 import type {RunningScript} from './running-scripts.ts'
 import type {Answer} from '../waiting/waits.ts'
+
+type Place = readonly [database: number, bucket: number]
 
 const ERR_NOT_BUSY = 'NOTBUSY No scripts in execution right now.'
 
@@ -19,8 +22,8 @@ export function kill(c: Context): void {
   const {forwarding} = engine.databases
   const isFunction = c.command.fullName === 'function|kill'
   if (forwarding !== null && c.database !== null && session.entryNode === '' && !session.inTransaction) {
-    const indexes = oneOfEachMaster(c)
-    if (indexes.length > 0) return killEverywhere(c, forwarding, indexes, isFunction)
+    const places = oneOfEachMaster(c)
+    if (places.length > 0) return killEverywhere(c, forwarding, places, isFunction)
   }
   const {running} = engine.scripting.runner
   const scripts = [...running.all]
@@ -42,24 +45,27 @@ function killOverdue(scripts: readonly RunningScript[], isFunction: boolean, isA
   return (out) => out.error(overdue.length > 0 ? busyError(!isFunction) : ERR_NOT_BUSY)
 }
 
-/** One database of each master; that of the selected database is the first. */
-function oneOfEachMaster({engine: {databases, cluster}, session}: Context): number[] {
-  const masterOf = (index: number): number => cluster?.map.master[databases.of(index).bucket] ?? NO_NODE
-  const byMaster = new Map([session.database, ...databases.indexes].map((index) => [masterOf(index), index]))
+/** A database and one of its buckets for each master; that of the selected database is the first. */
+function oneOfEachMaster({engine, session}: Context): Place[] {
+  const {databases, cluster} = engine
+  const places = [session.database, ...databases.indexes].flatMap((index): Place[] => {
+    const {isSpread, bucket} = databases.of(index)
+    return (isSpread ? bucketOfEachMaster(engine) : [bucket]).map((one) => [index, one])
+  })
+  const byMaster = new Map(places.map((place) => [cluster?.map.master[place[1]] ?? NO_NODE, place]))
   byMaster.delete(NO_NODE)
   return [...byMaster.values()]
 }
 
-function killEverywhere(c: Context, forwarding: Forwarding, indexes: number[], isFunction: boolean): void {
+function killEverywhere(c: Context, forwarding: Forwarding, places: Place[], isFunction: boolean): void {
   const {session} = c
   const answer = c.defer()
   const askNext = (best: Buffer): void => {
     if (session.isGone) return
-    const index = indexes.shift()
-    if (index === undefined || best.toString('latin1', 0, 1) === '+') return answer((out) => out.raw(best))
-    forwarding.ask(index, [isFunction ? 'FUNCTION' : 'SCRIPT', 'KILL'], (reply) =>
-      askNext(reply.toString('latin1').startsWith('-NOTBUSY') ? best : reply),
-    )
+    const place = places.shift()
+    if (place === undefined || best.toString('latin1', 0, 1) === '+') return answer((out) => out.raw(best))
+    const take = (reply: Buffer): void => askNext(reply.toString('latin1').startsWith('-NOTBUSY') ? best : reply)
+    forwarding.ask(place[0], [isFunction ? 'FUNCTION' : 'SCRIPT', 'KILL'], take, place[1])
   }
   askNext(Buffer.from(`-${ERR_NOT_BUSY}\r\n`))
 }

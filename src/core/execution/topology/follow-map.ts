@@ -1,5 +1,6 @@
 /** Applies the cluster map's databases, users and settings to this node. */
-import {tagOf} from '../../../base/database-tag.ts'
+import {ownerOf, tagOfDatabase} from '../../../base/spread.ts'
+import {DATABASES_MAX} from '../../../constants.ts'
 import {EVENTS_OFF} from '../../storage/changes/events.ts'
 import {MANY_DATABASES} from '../database/indexes.ts'
 import {LEVEL_PACKED_PARTS} from '../../../base/feature-level.ts'
@@ -42,11 +43,13 @@ export function followCatalog(engine: Follower, catalog: Catalog): void {
   const {events} = engine.effects
   events.databaseSetting = (catalog.databaseEvents || events.startSetting) & ~EVENTS_OFF
   engine.following.adopt(engine, catalog)
-  const before = databases.tags
-  const now = (databases.tags = catalog.databaseTags)
-  if (before === now) return
-  const indexes = [...(before.length > now.length ? before : now).keys()]
-  const swapped = indexes.filter((index) => (before[index] ?? index) !== (now[index] ?? index))
+  const before = {databaseTags: databases.tags, spread: databases.spread}
+  if (before.databaseTags === catalog.databaseTags && before.spread === catalog.spread) return
+  databases.tags = catalog.databaseTags
+  databases.adoptSpread(catalog.spread, engine.effects.time)
+  events.spread = catalog.spread
+  const indexes = Array.from({length: DATABASES_MAX}, (_, index) => index)
+  const swapped = indexes.filter((index) => tagOfDatabase(before, index) !== tagOfDatabase(catalog, index))
   if (swapped.length > 0) tellOfSwap(engine, swapped)
 }
 
@@ -54,7 +57,7 @@ export function followCatalog(engine: Follower, catalog: Catalog): void {
 function tellOfSwap({databases, effects, blocking, host}: Follower, indexes: readonly number[]): void {
   for (const session of blocking.sessions) if (indexes.includes(session.database)) blocking.handBack(session)
   const tags = indexes.map((index) => databases.of(index).tag)
-  effects.watches.touchAll((key) => tags.includes(tagOf(key, 0, key.length)))
+  effects.watches.touchAll((key) => tags.includes(ownerOf(databases.spread, key)))
   for (const session of host.sessions()) {
     const watched = session.watchedDatabase
     if (watched === MANY_DATABASES || indexes.includes(watched)) session.isDirty = true

@@ -12,7 +12,8 @@
  */
 import {TRACKED_KEYS_MAX} from '../../../constants.ts'
 import {keyBucket} from '../../../base/crc16.ts'
-import {NO_TAG, prefixLength, tagOf} from '../../../base/database-tag.ts'
+import {NO_TAG} from '../../../base/database-tag.ts'
+import {hiddenBytes, ownerOf} from '../../../base/spread.ts'
 import {RemoteTarget} from './remote-target.ts'
 import {TrackedKeys} from './tracked-keys.ts'
 import {TrackingState} from './tracking-state.ts'
@@ -170,10 +171,11 @@ export class Tracking implements KeyListener {
       if (!this.#isOwn(session)) this.#tell(session, [Buffer.from(key, 'latin1')])
     }
     // Clients of databases hear it from the master, not from a copy.
-    const isOfDatabase = tagOf(bytes, from, length) !== NO_TAG && this.#roles.isServing(bucket)
+    const tag = ownerOf(this.#databases.spread, bytes, from, length)
+    const isOfDatabase = tag !== NO_TAG && this.#roles.isServing(bucket)
     for (const [prefix, sessions] of this.#broadcasts) {
       const isKey = key.startsWith(prefix)
-      const isName = isOfDatabase && key.startsWith(prefix, prefixLength(bytes, from))
+      const isName = isOfDatabase && key.startsWith(prefix, hiddenBytes(tag, bytes, from))
       if (!isKey && !isName) continue
       for (const session of sessions) {
         if ((session.database === NO_DATABASE ? isKey : isName) && !this.#isOwn(session))
@@ -262,7 +264,9 @@ export class Tracking implements KeyListener {
   /** `keys`: null for all. */
   #tell(session: Session, keys: readonly Buffer[] | null): void {
     const names =
-      keys === null || session.database === NO_DATABASE ? keys : keys.map((key) => key.subarray(prefixLength(key)))
+      keys === null || session.database === NO_DATABASE
+        ? keys
+        : keys.map((key) => key.subarray(hiddenBytes(ownerOf(this.#databases.spread, key), key)))
     if (session.entryNode === '') this.#push(session, names && ((out) => writeKeys(out, names)))
     else this.#databases.forwarding?.invalidate(session, names)
   }

@@ -66,5 +66,6 @@ export function endTransaction(context: Pick<Context, 'session' | 'effects'>): v
 export function endWatches({session, effects}: Pick<Context, 'session' | 'effects'>): void {
   effects.watches.unwatch(session)
   session.watchedDatabase = NO_DATABASE
+  session.watchedBucket = NO_BUCKET
   session.watchesElsewhere = false
 }

@@ -91,7 +91,7 @@ export class Pause {
     if (session.inTransaction && command.spec.name !== 'exec') return RUN
     const isExec = command.spec.name === 'exec'
     const bits = isExec ? queuedBits(session, isRead) : bitsOf(command, isRead(null))
-    if ((bits & IS_ADMIN) !== 0 && command.firstKey === 0) return RUN
+    if ((bits & (IS_ADMIN | IS_WRITE)) === IS_ADMIN && command.firstKey === 0) return RUN
     if ((bits & IS_WRITE) !== 0) {
       if (this.#isRefusing) return REFUSE
       return WAIT

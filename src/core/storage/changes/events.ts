@@ -9,7 +9,8 @@
  * Commands name their events as Redis does (`Context.notify`). Events for expiry, eviction and new keys come from effects.ts. Only a master executes commands,
  * so replicas publish nothing. While notifications are off, `mask` is 0 and a command checks nothing else.
  */
-import {NO_TAG, prefixLength, tagOf} from '../../../base/database-tag.ts'
+import {NO_TAG} from '../../../base/database-tag.ts'
+import {hiddenBytes, ownerOf, type Spread} from '../../../base/spread.ts'
 import {isReceiptKey} from '../../../base/receipt-key.ts'
 
 export const EVENT_GENERIC = 4
@@ -90,6 +91,7 @@ export class KeyEvents {
   startSetting = 0
   /** Classes of events that somebody is to be told; 0: none. */
   mask = 0
+  spread: Spread | null = null
   readonly listener: KeyEventListener
 
   constructor(listener: KeyEventListener) {
@@ -119,8 +121,8 @@ export class KeyEvents {
     if (isReceiptKey(bytes, from, length)) return
     const key = Buffer.from(bytes.subarray(from, from + length))
     if ((this.#setting & kind) !== 0) this.#publish(event, key, 0, false)
-    const tag = (this.#databaseSetting & kind) === 0 ? NO_TAG : tagOf(key, 0, length)
-    if (tag !== NO_TAG) this.#publish(event, key.subarray(prefixLength(key)), this.listener.indexOf(tag), true)
+    const tag = (this.#databaseSetting & kind) === 0 ? NO_TAG : ownerOf(this.spread, key)
+    if (tag !== NO_TAG) this.#publish(event, key.subarray(hiddenBytes(tag, key)), this.listener.indexOf(tag), true)
   }
 
   #publish(event: string, key: Buffer, index: number, isOfDatabase: boolean): void {

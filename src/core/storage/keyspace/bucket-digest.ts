@@ -2,6 +2,7 @@
  * A checksum of a bucket's keys, with their types, values and expiry times. It does not depend on the order of the keys or on how a value is encoded, so
  * `kv restore` can compare a node's bucket with the one that it has read from a file.
  */
+import {ownerOfTag, type Spread} from '../../../base/spread.ts'
 import {NO_TAG} from '../../../base/database-tag.ts'
 import {Change} from '../../../record/codec.ts'
 import {OP_MAP_SET, OP_SET} from '../../../record/op.ts'
@@ -19,6 +20,7 @@ export class BucketDigest {
   readonly #keyspace: Keyspace
   readonly #bucket: number
   readonly #tag: number
+  readonly #spread: Spread | null
   readonly #change = new Change()
   /** Large values whose parts are still to be read. They are found again by name, because nodes move. */
   readonly #open: {readonly key: Buffer; readonly seed: number; cursor: number}[] = []
@@ -29,10 +31,11 @@ export class BucketDigest {
   #cost = 0
 
   /** `tag`: only the keys of this database; NO_TAG: all but receipts. The bucket must not change until the digest is done. */
-  constructor(keyspace: Keyspace, bucket: number, tag = NO_TAG) {
+  constructor(keyspace: Keyspace, bucket: number, tag = NO_TAG, spread: Spread | null = null) {
     this.#keyspace = keyspace
     this.#bucket = bucket
     this.#tag = tag
+    this.#spread = spread
     this.isDone = keyspace.bucketCount(bucket) === 0
   }
 
@@ -58,7 +61,7 @@ export class BucketDigest {
   readonly #addKey = (node: number): void => {
     const keyspace = this.#keyspace
     const {memory, tags, types} = keyspace
-    if (this.#tag === NO_TAG ? tags.isReceipt(node) : tags.of(node) !== this.#tag) return
+    if (tags.isReceipt(node) || (this.#tag !== NO_TAG && ownerOfTag(this.#spread, tags.of(node)) !== this.#tag)) return
     const change = this.#change
     const type = types.of(node)
     keyspace.aim(change, this.#bucket, node)

@@ -1,6 +1,7 @@
 /** Reads a stored key as `kv keys` shows it: its database, its name without the database's tag, and its prefix. */
 import {NO_TAG, prefixLength, tagOf} from '../../../base/database-tag.ts'
 import {isReceiptKey} from '../../../base/receipt-key.ts'
+import {SPREAD_TAG, databaseOfTag, ownerOfTag, type DatabaseLayout} from '../../../base/spread.ts'
 import type {KeyQuery} from '../../../base/monitoring/key-report.ts'
 
 /** A longer name is cut, and ends with `...`. */
@@ -11,8 +12,21 @@ const PREFIX_BYTES_MAX = 128
 const ID_BYTES_MIN = 8
 const ZERO = 48
 
-/** The number of the database that has this tag; null if clients cannot select it. */
-export type DatabaseOfTag = (tag: number) => number | null
+/** The database of a stored key that begins with this tag, or with NO_TAG. Null: no client can select it. */
+export type DatabaseOfTag = (tag: number) => {readonly db: number; readonly hasPrefix: boolean} | null
+
+/** `count`: of the databases that clients can select. */
+export function databasesIn(layout: DatabaseLayout, count = Infinity): DatabaseOfTag {
+  const known = new Map<number, ReturnType<DatabaseOfTag>>()
+  return (tag) => {
+    if (!known.has(tag)) {
+      const owner = ownerOfTag(layout.spread, tag)
+      const db = owner === NO_TAG ? count : databaseOfTag(layout, owner)
+      known.set(tag, db < count ? {db, hasPrefix: owner !== SPREAD_TAG} : null)
+    }
+    return known.get(tag)!
+  }
+}
 
 export class KeyNames {
   /** Of the key that `select` accepted last. */
@@ -36,10 +50,11 @@ export class KeyNames {
   select(bytes: Buffer, from: number, length: number): boolean {
     const tag = tagOf(bytes, from, length)
     if (tag === NO_TAG && isReceiptKey(bytes, from, length)) return false
-    this.db = tag === NO_TAG ? null : this.#databaseOf(tag)
+    const owner = this.#databaseOf(tag)
+    this.db = owner?.db ?? null
     if (this.#query.db !== null && this.db !== this.#query.db) return false
     this.#bytes = bytes
-    this.#from = this.db === null ? from : from + prefixLength(bytes, from)
+    this.#from = owner?.hasPrefix ? from + prefixLength(bytes, from) : from
     this.#end = from + length
     const wanted = this.#wanted
     if (this.#end - this.#from < wanted.length) return false

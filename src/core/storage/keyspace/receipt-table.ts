@@ -16,11 +16,10 @@ import {
 import {OP_RECEIPT} from '../../../record/op.ts'
 import {
   RECEIPT_HEAD_BYTES,
-  REPLY_LENGTH_BYTES,
   SESSION_ID_BYTES,
+  firstReplies,
   isOutside,
   readReceiptHead,
-  splitReplies,
   writeReceiptHead,
   type ReceiptHead,
 } from '../../../record/receipt.ts'
@@ -31,6 +30,8 @@ const TICK_MS = 100
 const TICK_SESSIONS = 1_000
 /** Shorter replies are bounded by the number of sessions, and longer ones by RECEIPT_REPLIES_BYTES_MAX. */
 const SHORT_BYTES_MAX = 256
+/** A session with more receipts finds them through a map. */
+const LISTED_MAX = 8
 
 export class Receipt {
   readonly session: RetrySession
@@ -59,12 +60,18 @@ export class RetrySession {
   /** On the table's clock. */
   usedAtMs = 0
   readonly receipts: Receipt[] = []
+  /** Null: it must be built again, or is not worth it. */
+  byBucket: Map<number, Receipt> | null = null
 
   constructor(key: string) {
     this.key = key
   }
 
   receiptIn(bucket: number): Receipt | null {
+    if (this.receipts.length > LISTED_MAX) {
+      this.byBucket ??= new Map(this.receipts.map((receipt) => [receipt.bucket, receipt]))
+      return this.byBucket.get(bucket) ?? null
+    }
     for (const receipt of this.receipts) if (receipt.bucket === bucket) return receipt
     return null
   }
@@ -118,7 +125,7 @@ export class ReceiptTable {
     session.usedAtMs = this.#clockMs - ageSeconds * 1000
     const receipt = session.receiptIn(bucket) ?? this.#enter(session, bucket)
     if (end < receipt.end) return
-    const continues = from > receipt.from && from <= receipt.end && receipt.replies !== '' && replies !== ''
+    const continues = from > receipt.from && receipt.replies !== '' && replies !== ''
     this.#setReplies(receipt, continues ? repliesBefore(receipt, from) + replies : replies)
     if (!continues) receipt.from = from
     receipt.end = end
@@ -207,12 +214,14 @@ export class ReceiptTable {
     if (next !== null) next.previous = receipt
     this.#first[bucket] = receipt
     session.receipts.push(receipt)
+    session.byBucket?.set(bucket, receipt)
     return receipt
   }
 
   /** Takes it from its bucket. The caller takes it from its session. */
   #unlink(receipt: Receipt): void {
     const {bucket, previous, next} = receipt
+    receipt.session.byBucket = null
     this.#empty(receipt)
     if (previous === null) this.#first[bucket] = next
     else previous.next = next
@@ -242,10 +251,5 @@ function userOf(key: string): string {
 }
 
 function repliesBefore({from, end, replies}: Receipt, position: number): string {
-  if (position === end) return replies
-  const kept = splitReplies(replies).slice(0, position - from)
-  return replies.slice(
-    0,
-    kept.reduce((sum, {length}) => sum + REPLY_LENGTH_BYTES + length, 0),
-  )
+  return position === end ? replies : firstReplies(replies, position - from)
 }

@@ -79,6 +79,9 @@ admin-port 9121
 data-dir /data/node
 replicas {{ .Values.bucketReplicas }}
 fsync {{ .Values.fsync }}
+{{- if ne (toString .Values.spreadDatabase) "" }}
+spread {{ .Values.spreadDatabase }}
+{{- end }}
 maxmemory {{ .Values.maxMemory }}
 maxmemory-policy {{ .Values.maxMemoryPolicy }}
 secret-file /etc/kv/auth/secret

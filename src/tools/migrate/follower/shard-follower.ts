@@ -60,6 +60,7 @@ export class ShardFollower {
   #progress: Pick<ShardReport, 'step' | 'done' | 'total'> = {step: 'connecting', done: 0, total: 0}
   #applied = 0
   #incomplete = 0
+  #crossing: ShardReport['crossing']
   #checked = ''
   /** --replace covers only the snapshot with which this run begins. */
   #mayShrink: boolean
@@ -83,6 +84,7 @@ export class ShardFollower {
       received: end,
       applied: this.#applied,
       incomplete: this.#incomplete,
+      crossing: this.#crossing,
       checked: this.#checked,
       problem: this.#problems.kv || this.#problems.source,
     }
@@ -234,8 +236,8 @@ export class ShardFollower {
       if (!this.#mayShrink) await refuseShrunk(target, this.#buckets, keys)
       await owner.untilCopying(signal)
     }
-    const tags = Object.values((await target.refresh()).databaseTags ?? {})
-    const where = {target, lanes, buckets: this.#buckets, databases, tags, mark: markAt(state, state.offset)}
+    const {databaseTags: tags = [], spread} = await target.refresh()
+    const where = {target, lanes, buckets: this.#buckets, databases, tags, spread, mark: markAt(state, state.offset)}
     const {libraries, aux, notes} = await loadSnapshot({
       ...where,
       path: spool.snapshotPath,
@@ -256,6 +258,7 @@ export class ShardFollower {
   async #replay(lanes: Lanes, signal: AbortSignal): Promise<never> {
     const [owner, spool, state] = [this.#owner, this.#spool, this.#spool.state!]
     const {databases} = owner
+    const {spread} = owner.target.state
     const hooks = {
       setTags: (tags: readonly number[]) => owner.setTags(tags),
       dropSubscribers: () => owner.dropSubscribers(),
@@ -263,10 +266,14 @@ export class ShardFollower {
       onApplied: (offset: number, incomplete: number) => {
         this.#applied = offset
         this.#incomplete = incomplete
+        this.#crossing = replay.crossing ?? this.#crossing
       },
     }
-    const replay = new StreamReplay({lanes, buckets: this.#buckets, databases, state, ...hooks}, spool.end)
-    const roundBytes = databases === 0 ? CLUSTER_ROUND_BYTES : DATABASE_ROUND_BYTES
+    const replay: StreamReplay = new StreamReplay(
+      {lanes, buckets: this.#buckets, databases, spread, state, ...hooks},
+      spool.end,
+    )
+    const roundBytes = databases === 0 || spread ? CLUSTER_ROUND_BYTES : DATABASE_ROUND_BYTES
     let next: {readonly checkpoint: Checkpoint; readonly at: number} = {
       checkpoint: state.checkpoint!,
       at: performance.now(),

@@ -6,6 +6,7 @@ import {RedisData} from '../../../redis-files/redis-data.ts'
 import {KeySizes, REQUEST_CHANGES} from '../../transfer/key-sizes.ts'
 import {requireRoom} from '../../cluster/target-room.ts'
 import {newId, type Target} from '../target.ts'
+import type {Spread} from '../../../base/spread.ts'
 import type {Findings} from '../../../redis-files/findings.ts'
 import type {Lanes} from '../lanes.ts'
 
@@ -21,6 +22,7 @@ export interface LoadOptions {
   /** As in `Migration`. */
   readonly databases: number
   readonly tags: readonly number[]
+  readonly spread?: Spread | null | undefined
   /** What the buckets have in the end. */
   readonly mark: string
   readonly signal: AbortSignal
@@ -31,11 +33,11 @@ export interface LoadOptions {
 
 /** Errors: E_UNSUPPORTED, E_TARGET, E_MIGRATION, those of `RedisData` and of `Lanes`. */
 export async function loadSnapshot(options: LoadOptions): Promise<Findings> {
-  const {lanes, buckets, databases, tags, signal, onProgress} = options
+  const {lanes, buckets, databases, tags, spread, signal, onProgress} = options
   const data = await RedisData.open(options.path, signal)
   try {
     // The source deletes a key when it expires there, and may prolong it before.
-    const reading = {isOfCluster: databases === 0, databaseTags: tags, expiredAt: -Infinity, signal}
+    const reading = {isOfCluster: databases === 0, databaseTags: tags, spread, expiredAt: -Infinity, signal}
     const tell = (share: number): undefined => void onProgress(Math.floor(share * data.size), data.size)
     const sizes = new KeySizes()
     const findings = await data.read({...reading, afterStep: (share) => tell(share / 4)}, sizes)
@@ -48,7 +50,7 @@ export async function loadSnapshot(options: LoadOptions): Promise<Findings> {
       const mark = `${load}/${++rounds}`
       return lanes.send(() => mark)
     }
-    const roundBytes = databases === 0 ? CLUSTER_ROUND_BYTES : DATABASE_ROUND_BYTES
+    const roundBytes = databases === 0 || spread ? CLUSTER_ROUND_BYTES : DATABASE_ROUND_BYTES
     const afterStep = (share: number): Promise<void> | undefined =>
       tell((1 + 3 * share) / 4) ?? (writer.pendingBytes < roundBytes ? undefined : send())
     await lanes.clear(buckets, load)

@@ -9,20 +9,25 @@
 import {keyBucket} from '../../../base/crc16.ts'
 import {tagBucket} from '../../../base/database-tag.ts'
 import {latin1} from '../../../base/latin1.ts'
+import {SPREAD_TAG, type Spread} from '../../../base/spread.ts'
+import {SPLIT_COMMANDS} from '../../../protocol/spread-rules.ts'
 import {keyPlaces, keysAt} from '../../../client/commands/key-positions.ts'
 import {BUCKET_COUNT, PUBLISH_BYTES_MAX} from '../../../constants.ts'
 import {KvError} from '../../../errors.ts'
 import {argumentsOf, isRewritten, rewritten} from '../../../redis-files/newer-commands.ts'
 import {BAD, COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {Lane, NO_TAG, type Lanes} from '../lanes.ts'
+import {CrossingGroups} from './crossing-groups.ts'
 import {OpenTransaction} from './open-transaction.ts'
 import {slotHasMoved, tooFewDatabases} from './snapshot-load.ts'
+import type {Crossing} from '../../../protocol/migration.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Checkpoint, SpoolState} from './spool.ts'
 
 const NAME_BYTES_MAX = 32
 const IGNORED = /^(ping|replconf|multi|exec)$/
 const SPECIAL = /^(select|flushall|flushdb|s?publish|swapdb|move|copy|function|script|eval|evalsha)$/
+const NO_KEY: Buffer = Buffer.alloc(0)
 const SENTINEL_CHANNEL = '__sentinel__:hello'
 
 /** The spool cannot bring the buckets up to date. The message says why. */
@@ -33,6 +38,7 @@ export interface ReplayOptions {
   readonly buckets: readonly number[]
   /** As in `Migration`. */
   readonly databases: number
+  readonly spread?: Spread | null | undefined
   readonly state: SpoolState
   /** These two must be fit to be repeated. */
   readonly setTags: (tags: readonly number[]) => Promise<void>
@@ -92,6 +98,7 @@ export class StreamReplay {
   readonly #changed: Map<number, number>
   /** By a command's name as it was sent. */
   readonly #kinds = new Map<string, {readonly name: string; readonly kind: 'ignored' | 'special' | 'plain'}>()
+  readonly #groups = new CrossingGroups()
   readonly #tagBuckets: number[] = []
 
   /** `lanes.marks` must be those in kv. `end`: of the spool. Throws NeedsSnapshot. */
@@ -109,6 +116,10 @@ export class StreamReplay {
       if (attempt !== state.attempt || !(had >= (this.#changed.get(bucket) ?? state.offset) && had <= end))
         throw new NeedsSnapshot(`bucket ${bucket} of kv does not match the follower's folder`)
     }
+  }
+
+  get crossing(): Crossing | undefined {
+    return this.#groups.crossing
   }
 
   get checkpoint(): Checkpoint {
@@ -141,12 +152,16 @@ export class StreamReplay {
         run.end()
         const waiting = this.#special(name, argumentsOf(request), end)
         if (waiting) await waiting
+      } else if (request.argc > 2 && SPLIT_COMMANDS.has(name) && this.#tagOf(this.#db) === SPREAD_TAG) {
+        run.end()
+        this.#split(name, argumentsOf(request), end)
       } else if (kind === 'plain') {
         const lane = this.#laneOf(name, request, end)
         if (isWhole) run.add(lane, at, decoder.used)
         else lane?.add(argumentsOf(request))
       }
       if (name === 'multi') this.#multiAt = this.#offset
+      if (kind === 'ignored') this.#groups.control(name)
       this.#offset = end
       if (name === 'multi' && (this.#open = OpenTransaction.of(bytes.subarray(decoder.used)))) break
     }
@@ -180,25 +195,36 @@ export class StreamReplay {
 
   /** Null: the command's bucket has it already. */
   #laneOf(name: string, request: Request, end: number): Lane | null {
-    return this.#options.databases > 0 ? this.#ofDatabase(this.#db, end) : this.#ofKey(name, request, end)
-  }
-
-  #ofKey(name: string, {argc, buf, off, len}: Request, end: number): Lane | null {
+    const tag = this.#tagOf(this.#db)
+    if (tag !== NO_TAG && tag !== SPREAD_TAG) return this.#ofBucket(this.#bucketOf(tag), tag, end)
+    const {argc, buf, off, len} = request
     const places = keyPlaces(name)
     const text = (i: number): string => latin1(buf, off[i]!, Math.min(len[i]!, NAME_BYTES_MAX))
     const first = places.first > 0 ? places.first : keysAt(places, argc, text)[0]
     if (first === undefined || first >= argc) throw cannotFollow(name)
-    return this.#ofBucket(keyBucket(buf, off[first]!, len[first]!), NO_TAG, end)
+    const bucket = keyBucket(buf, off[first]!, len[first]!)
+    if (tag === SPREAD_TAG) this.#groups.note(name, bucket)
+    return this.#ofBucket(bucket, tag, end)
   }
 
-  #ofDatabase(db: number, end: number): Lane | null {
-    return this.#ofBucket(this.#bucketOf(db), this.#tags[db] ?? db, end)
-  }
-
-  #bucketOf(db: number): number {
-    if (!(db < this.#options.databases)) throw tooFewDatabases(db)
+  /** NO_TAG if the source is a cluster. */
+  #tagOf(db: number): number {
+    const {databases, spread} = this.#options
+    if (databases === 0) return NO_TAG
+    if (!(db < databases)) throw tooFewDatabases(db)
     const tag = this.#tags[db] ?? db
+    return tag === spread?.tag ? SPREAD_TAG : tag
+  }
+
+  /** `key`: decides where the tag does not. */
+  #bucketOf(tag: number, key = NO_KEY): number {
+    if (tag === NO_TAG || tag === SPREAD_TAG) return keyBucket(key, 0, key.length)
     return (this.#tagBuckets[tag] ??= tagBucket(tag))
+  }
+
+  #ofDatabase(db: number, end: number, key = NO_KEY): Lane | null {
+    const tag = this.#tagOf(db)
+    return this.#ofBucket(this.#bucketOf(tag, key), tag, end)
   }
 
   #ofBucket(bucket: number, tag: number, end: number): Lane | null {
@@ -210,12 +236,13 @@ export class StreamReplay {
 
   /** For a command whose first argument is a key. */
   #add(args: Buffer[], end: number): undefined {
-    const key = args[1]!
-    const isOfCluster = this.#options.databases === 0
-    const lane = isOfCluster
-      ? this.#ofBucket(keyBucket(key, 0, key.length), NO_TAG, end)
-      : this.#ofDatabase(this.#db, end)
-    lane?.add(args)
+    this.#ofDatabase(this.#db, end, args[1])?.add(args)
+  }
+
+  /** For MSET, DEL and UNLINK in the spread database. */
+  #split(name: string, [word, ...rest]: Buffer[], end: number): void {
+    const step = name === 'mset' ? 2 : 1
+    for (let i = 0; i < rest.length; i += step) this.#add([word!, ...rest.slice(i, i + step)], end)
   }
 
   #special(name: string, args: Buffer[], end: number): Promise<void> | undefined {
@@ -255,7 +282,11 @@ export class StreamReplay {
   #flush(isOfAll: boolean, end: number): void {
     const {databases, buckets} = this.#options
     if (databases === 0) for (const bucket of buckets) this.#ofBucket(bucket, NO_TAG, end)?.add(['KVCLEAR'])
-    for (let db = 0; db < databases; db++) if (isOfAll || db === this.#db) this.#ofDatabase(db, end)?.add(['FLUSHDB'])
+    for (let db = 0; db < databases; db++) {
+      if (!isOfAll && db !== this.#db) continue
+      if (this.#tagOf(db) !== SPREAD_TAG) this.#ofDatabase(db, end)?.add(['FLUSHDB'])
+      else for (const bucket of buckets) this.#ofBucket(bucket, SPREAD_TAG, end)?.add(['DBFLUSH'])
+    }
   }
 
   /** Commands name tags, so no bucket has to wait. Clients use the agreed tags only after the cutover. */
@@ -272,18 +303,21 @@ export class StreamReplay {
    */
   async #transfer(what: {key: Buffer; to: Buffer; db: number; isMove: boolean}, end: number): Promise<void> {
     const {lanes} = this.#options
-    const [origin, destination] = [this.#bucketOf(this.#db), this.#bucketOf(what.db)]
+    const [origin, destination] = [
+      this.#bucketOf(this.#tagOf(this.#db), what.key),
+      this.#bucketOf(this.#tagOf(what.db), what.to),
+    ]
     if (this.#had[destination]! < end) {
       if (this.#had[origin]! >= end) throw new NeedsSnapshot('kv has lost a key that came from another database')
       await this.#drain()
-      const reading = new Lane().select(this.#tags[this.#db] ?? this.#db)
+      const reading = new Lane().select(this.#tagOf(this.#db))
       const [payload, at] = await lanes.read(origin, reading.add(['DUMP', what.key]).add(['PEXPIRETIME', what.key]))
       if (!Buffer.isBuffer(payload)) throw new NeedsSnapshot('kv lacks a key that the old server has moved')
       const restore = ['RESTORE', what.to, Math.max(0, Number(at)), payload, 'REPLACE', 'ABSTTL']
-      this.#ofDatabase(what.db, end)!.add(restore)
+      this.#ofDatabase(what.db, end, what.to)!.add(restore)
       if (origin !== destination) await this.#drain()
     } else this.#changed.set(destination, end)
-    if (what.isMove) this.#ofDatabase(this.#db, end)?.add(['DEL', what.key])
+    if (what.isMove) this.#ofDatabase(this.#db, end, what.key)?.add(['DEL', what.key])
   }
 }
 

@@ -69,6 +69,7 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
     removed: ['timeout'],
     added: [{name: 'timeout', value: '5', token: 'abcdef0123'}],
   },
+  spread: {version: 0, token: 'abcdef0123', spread: {tag: 0, databases: 16, phase: 'done'}},
   'database-events': {version: 0, token: 'abcdef0123', bits: 5},
   pin: {node: NODE, buckets: '1'},
   unpin: {},
@@ -98,8 +99,8 @@ describe.each(ENTRIES)('$type', (entry) => {
     for (const nonsense of NONSENSE) {
       // An empty list of groups is merely useless.
       const isValid = Array.isArray(value) && Array.isArray(nonsense) && nonsense.length === 0
-      const endsRestore = name === 'restore' && nonsense === null
-      if (!isValid && !endsRestore) expect(parseEntry(JSON.stringify({...entry, [name]: nonsense}))).toBeNull()
+      const endsIt = (name === 'restore' || name === 'spread') && nonsense === null
+      if (!isValid && !endsIt) expect(parseEntry(JSON.stringify({...entry, [name]: nonsense}))).toBeNull()
     }
   })
 })

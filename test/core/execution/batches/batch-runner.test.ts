@@ -50,8 +50,8 @@ class Master extends Stage {
     }
     const runner = new BatchRunner(this.engine, client.session, source, this.#unfinished)
     const end = (fields.first ?? 0) + lines.length
-    const header = {session: 'session-1234', batch: 1, attempt: 1, end, writeEnd: end, ...fields}
-    runner.begin(Object.assign(new BatchHeader(), header), BUCKET, user)
+    const header = {session: 'session-1234', batch: 1, attempt: 1, bucket: BUCKET, end, writeEnd: end, ...fields}
+    runner.begin(Object.assign(new BatchHeader(), header), user)
     for (const line of lines) {
       const verdict = runner.execute(request(...line.split(' ')), this.out)
       if (verdict === ELSEWHERE) this.out.simple(HANDED_BACK)

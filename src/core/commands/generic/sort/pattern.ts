@@ -4,6 +4,8 @@ import {KEY_BYTES_MAX} from '../../../../constants.ts'
 import {EVENT_MISS} from '../../../storage/changes/events.ts'
 import {TYPE_HASH, TYPE_STRING, typeOf} from '../../../storage/keyspace/node.ts'
 import {stringBytes} from '../../../storage/types/string/string-store.ts'
+import {nameRefusal} from '../../../execution/spread/buckets.ts'
+import type {Spread} from '../../../../base/spread.ts'
 import type {Context, CommandPort} from '../../../execution/context.ts'
 
 const ARROW = '->'
@@ -14,6 +16,8 @@ export class Pattern {
   readonly #bucket: number
   /** What has expired is judged by the time at which the command began. */
   readonly #now: number
+  /** Null unless the command is for the spread database. */
+  readonly #spread: Spread | null
   readonly #touches: boolean
   readonly #text: Buffer
   readonly #star: number
@@ -26,6 +30,7 @@ export class Pattern {
     this.isElement = c.is(i, '#')
     this.#engine = c.engine
     this.#bucket = c.bucket
+    this.#spread = c.database?.isSpread ? c.engine.databases.spread : null
     this.#now = c.expiredAt
     this.#touches = !c.session.isNoTouch
     this.#text = text
@@ -67,6 +72,11 @@ export class Pattern {
     const field = this.#end + ARROW.length
     if (typeOf(memory, node) !== TYPE_HASH || !hashes.get(node, text, field, text.length - field)) return null
     return hashes.expireAt > this.#now ? hashes.bytes.subarray(hashes.offset, hashes.offset + hashes.length) : null
+  }
+
+  /** Why the spread database has no keys with such names, or null. It is asked of a pattern that stays in the bucket, whose hash tag is fixed. */
+  get refusal(): string | null {
+    return this.#spread && nameRefusal(this.#spread, this.#text)
   }
 
   /** As `Context.lookupRead`, but a key whose time has come is left to expiry: the job may be in the middle of its own records. */

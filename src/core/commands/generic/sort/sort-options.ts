@@ -45,10 +45,12 @@ export function readSortOptions(c: Context, mayStore: boolean): SortOptions | nu
       options.by = new Pattern(c, ++i)
       if (!options.by.readsKeys) options.sorts = false
       else if (!options.by.staysInBucket) return refuse(c, denied('BY'))
+      else if (options.by.refusal !== null) return refuse(c, options.by.refusal)
       else if (!readsAllKeys(c)) return refuse(c, notPermitted('BY'))
     } else if (c.is(i, 'GET') && left >= 1) {
       const pattern = new Pattern(c, ++i)
       if (!pattern.isElement && !pattern.staysInBucket) return refuse(c, denied('GET'))
+      if (pattern.refusal !== null) return refuse(c, pattern.refusal)
       if (!readsAllKeys(c)) return refuse(c, notPermitted('GET'))
       options.gets.push(pattern)
     } else return refuse(c, ERR_SYNTAX)

@@ -1,10 +1,10 @@
 /** The commands of one KVAPPLY (apply.ts). If they take long, they go on in a hold, as a transaction does, so that the node keeps answering. */
-import {DATABASES_MAX} from '../../../../constants.ts'
+import {SPREAD_TAG} from '../../../../base/spread.ts'
 import {quoteBytes} from '../../../../resp/quote.ts'
 import {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import {BAD, COMPLETE, RequestDecoder} from '../../../../resp/request-decoder.ts'
 import {copyRequest, type Request} from '../../../../resp/request.ts'
-import {bucketOfKeys} from '../../../execution/admission.ts'
+import {bucketOfKeys} from '../../../execution/database/key-buckets.ts'
 import {
   CROSSES_DATABASES,
   IS_READ_ONLY,
@@ -14,8 +14,11 @@ import {
 } from '../../../execution/command/command.ts'
 import {Context} from '../../../execution/context.ts'
 import {NO_DATABASE, reachOf} from '../../../execution/database/indexes.ts'
+import {keysRefusal} from '../../../execution/spread/buckets.ts'
+import {keyCounter} from '../../../execution/spread/census.ts'
 import {tagKeys} from '../../../execution/database/tagging.ts'
 import {expireAt} from '../../../storage/keyspace/node.ts'
+import {hasTags} from '../../../storage/keyspace/tag-counts.ts'
 import {Session} from '../../../execution/session.ts'
 import type {Command} from '../../../execution/command/command.ts'
 import type {Rest} from '../../../execution/waiting/hold.ts'
@@ -145,13 +148,24 @@ export class Batch implements Rest {
     const command = engine.table.resolve(request)
     if (command === null) return this.#runWord()
     if (!command.acceptsArity(request.argc) || !this.#mayRun(command)) return 'kv cannot replay this command'
-    if (database !== null && command.spec.group !== 'pubsub') tagKeys(command, request, database.prefix)
-    else if (database === null && command.firstKey !== 0 && bucketOfKeys(command, request) !== c.bucket)
-      return 'a key is of another bucket'
+    const refusal =
+      command.firstKey === 0 || (database !== null && command.spec.group === 'pubsub') ? null : this.#enter(command)
+    if (refusal !== null) return refusal
     if (this.#expireInstead(command)) return null
     const start = out.pos
     engine.runInScript(c, command)
     return c.pending === null ? this.#takeReply(start) : null
+  }
+
+  /** Gives the keys their tag. Returns why they cannot be in this bucket, or null. */
+  #enter(command: Command): string | null {
+    const {engine, request, database, bucket} = this.#c
+    if (database === null) return bucketOfKeys(command, request) === bucket ? null : 'a key is of another bucket'
+    tagKeys(command, request, database.prefix)
+    if (!database.isSpread) return null
+    if (bucketOfKeys(command, request) !== bucket)
+      return 'its keys are in several buckets, which the spread database refuses'
+    return keysRefusal(engine.databases.spread, command, request)
   }
 
   /** The source sends the expiry of a key as its deletion. Subscribers on kv must still hear `expired`. */
@@ -171,7 +185,7 @@ export class Batch implements Rest {
     if (firstKey === 0 && database === null) return false
     if (this.isReadOnly) return (bits & IS_READ_ONLY) !== 0
     if ((bits & CROSSES_DATABASES) === 0)
-      return firstKey !== 0 || fullName === 'flushdb' || (bits & MAY_REPLICATE) !== 0
+      return firstKey !== 0 || fullName === (database?.isSpread ? 'dbflush' : 'flushdb') || (bits & MAY_REPLICATE) !== 0
     const reach = reachOf(command, request, engine.databases.count)
     return (bits & IS_WRITE) !== 0 && fullName === 'copy' && reach.every((index) => index === session.database)
   }
@@ -184,17 +198,19 @@ export class Batch implements Rest {
     else if (c.is(0, 'KVCOUNT') && this.isReadOnly) this.#countKeys()
     else if (c.is(0, 'KVTIME') && number > 0) c.now = number
     else if (c.is(0, 'KVTAG') && number === -1) c.session.database = NO_DATABASE
-    else if (c.is(0, 'KVTAG') && number >= 0 && number < DATABASES_MAX) {
+    else if (c.is(0, 'KVTAG') && number >= 0 && number < SPREAD_TAG + (databases.spread ? 1 : 0)) {
       c.session.database = databases.indexOf(number)
-      if (c.database!.bucket !== c.bucket) return 'that database is in another bucket'
+      if (number === SPREAD_TAG ? !c.database!.isSpread : c.database!.bucket !== c.bucket)
+        return 'that database is in another bucket'
     } else return 'kv has no such command'
     return null
   }
 
-  /** Without the mark, which a reading batch has found. */
+  /** Without the mark, which a reading batch has found. Only in the bucket of a tag is it counted as a receipt. */
   #countKeys(): void {
     const {keyspace, database, bucket, out} = this.#c
-    out.integer(database === null ? keyspace.bucketCount(bucket) - 1 : keyspace.tags.keys[database.tag]!)
+    if (database?.isSpread) out.integer(keyCounter(this.#c.engine)(bucket).keys - (hasTags(bucket) ? 0 : 1))
+    else out.integer(database === null ? keyspace.bucketCount(bucket) - 1 : keyspace.tags.keys[database.tag]!)
     this.count++
   }
 

@@ -42,12 +42,18 @@ function kvfollow(c: Context): void {
 }
 
 function stateOf({engine, now}: Context): FollowState {
-  const {migration, report, limit} = engine.following
+  const {migration, report, limit, crossing} = engine.following
   const fresh = <T>(heard: Heard<T> | null): T | null =>
     heard !== null && now - heard.at < FOLLOWER_SILENCE_MS ? heard.value : null
   const last = report?.value.failure === undefined ? fresh(report) : report.value
   const passing = engine.databases.forwarding?.passing ?? {clients: 0, waiting: 0}
-  return {migration, report: last?.follower === migration?.follower ? last : null, limit: fresh(limit), passing}
+  return {
+    migration,
+    report: last?.follower === migration?.follower ? last : null,
+    limit: fresh(limit),
+    passing,
+    ...(crossing && {crossing}),
+  }
 }
 
 function set(c: Context): void {

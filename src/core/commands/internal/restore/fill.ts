@@ -9,12 +9,14 @@
  * Records are absolute, so a request may be sent again after a failover. A late CLEAR does no harm either, because loading has a later revision.
  */
 import {NO_TAG} from '../../../../base/database-tag.ts'
+import {SPREAD_TAG} from '../../../../base/spread.ts'
 import {ERR_RESTORE_CHANGED, type Restore} from '../../../../protocol/restore.ts'
 import {requireAllKeys} from '../../../execution/acl/guard.ts'
 import {ERR_OUT_OF_MEMORY, ERR_SYNTAX, type Context} from '../../../execution/context.ts'
 import {startSteps} from '../../../execution/waiting/generator-job.ts'
 import {loadRecords, recordsProblem} from '../../generic/dump/load.ts'
 import {flushDatabases} from '../../database/flush.ts'
+import {flushSpreadBucket} from '../../database/spread/flush.ts'
 import {BucketDigest} from '../../../storage/keyspace/bucket-digest.ts'
 import type {Catalog} from '../../../cluster/catalog/catalog.ts'
 
@@ -46,7 +48,7 @@ export function kvfill(c: Context): void {
 }
 
 function giveDigest(c: Context, {into}: Restore): void {
-  const digest = new BucketDigest(c.keyspace, c.bucket, into?.tag ?? NO_TAG)
+  const digest = new BucketDigest(c.keyspace, c.bucket, into?.tag ?? NO_TAG, c.engine.databases.spread)
   startSteps(c, {isReadOnly: true, locksBucket: true}, function* (job) {
     while (!digest.isDone) yield digest.step(job.left)
     return (out) => out.bulkString(digest.text)
@@ -56,6 +58,7 @@ function giveDigest(c: Context, {into}: Restore): void {
 function clear(c: Context, {into}: Restore): void {
   const {databases} = c.engine
   if (into === null) c.effects.clear(c.bucket)
+  else if (into.tag === SPREAD_TAG) flushSpreadBucket(c)
   else flushDatabases(c, [databases.of(databases.indexOf(into.tag))])
   c.out.ok()
 }

@@ -23,7 +23,7 @@ export function merge(
   file: RecordedCatalog,
   token: string,
 ): {readonly added: RestoredCatalog; readonly outlook: RestoreOutlook} {
-  const {scripts, databaseTags = [], config} = file
+  const {scripts, databaseTags = [], spread, config} = file
   const libraries = file.libraries.filter(({source}) => !own.libraries.some((one) => one.source === source))
   checkTogether([...own.libraries, ...libraries])
 
@@ -45,7 +45,7 @@ export function merge(
   const databaseEvents = config?.databaseEvents ?? 0
   const hasEvents = formatEvents(databaseEvents) !== ''
   return {
-    added: {scripts, libraries, users, databaseTags, settings, databaseEvents},
+    added: {scripts, libraries, users, databaseTags, settings, databaseEvents, ...(spread && {spread})},
     outlook: {
       users: fileUsers.filter((user) => !isKept(user)).map(({name}) => name),
       keptUsers: fileUsers.filter(isKept).map(({name}) => name),

@@ -143,6 +143,7 @@ const ROWS: Readonly<Record<string, Setting>> = {
   ...flagged('maxAwayMs', (engine) => engine, 'maxAwayMs'),
   'lease-ms': integer((c) => c.engine, 'leaseMs', LEASE_MS_MIN, LEASE_MS_MAX),
   'on-unknown-outcome': oneOf((c) => c.engine.databases, 'onUnknownOutcome', ['error', 'close']),
+  'spread-transactions': oneOf((c) => c.engine.databases, 'spreadTransactions', ['refuse', 'split']),
   ...flagged('minReplicas', (engine) => engine, 'minReplicas'),
   requirepass: PASSWORD,
   'acl-pubsub-default': yesOrNo((c) => c.engine.users, 'grantsChannels', ['allchannels', 'resetchannels']),

@@ -40,8 +40,15 @@ export class OlderAttempts implements Attempts {
     return this.#lostCount > 0
   }
 
-  get database(): number {
-    return this.#outgoing.database
+  get bucket(): number {
+    return this.#outgoing.bucketIn(this.#dispatch.engine.databases)
+  }
+
+  /** Where a receipt key can be left now. Only the old server of a migration takes the spread database's requests in this protocol. */
+  get #database(): Database | null {
+    const {databases, roles} = this.#dispatch.engine
+    const database = databases.of(this.#outgoing.database)
+    return database.isSpread && !roles.isPassing ? null : database
   }
 
   /** Once the cluster has batches, later requests wait for them. Otherwise a connection that is never idle would not change over. */
@@ -53,19 +60,19 @@ export class OlderAttempts implements Attempts {
   finalError(): string | null {
     if (!this.isInDoubt) return this.#isSpent ? ERR_NO_MASTER : null
     // SWAPDB has taken the receipt key elsewhere.
-    return this.receiptIn === this.#dispatch.engine.databases.of(this.database) ? null : ERR_OUTCOME_UNKNOWN
+    return this.receiptIn === this.#database ? null : ERR_OUTCOME_UNKNOWN
   }
 
   begin(master: MasterStream, isWatchLost: boolean): void {
     const {session, exclusive} = this.#outgoing
+    if (this.receiptIn !== null) this.receiptIn = this.#database
     if (this.receiptIn === null) this.#outgoing.tellState(master)
     else master.tell(stateOf(session, exclusive?.isExcepted, this.#attempt(isWatchLost)), false)
   }
 
   #attempt(isWatchLost: boolean): Attempt {
-    const {name, engine, loop} = this.#dispatch
+    const {name, loop} = this.#dispatch
     const {session, exclusive, recalled} = this.#outgoing
-    this.receiptIn = engine.databases.of(this.database)
     return {
       client: `${name}:${session.id}`,
       request: this.#requestNumber,

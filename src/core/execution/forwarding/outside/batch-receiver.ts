@@ -4,6 +4,7 @@
  *
  *   this node is the master    the requests run here, as those from a tunnel do (batches/batch-runner.ts)
  *   another node is            the standalone port passes them on under the sender's header (passed-attempts.ts); the cluster port answers MOVED
+ *   the database is spread     a batch for several buckets is split, and its parts are passed on (spread/passed-parts.ts)
  *
  * An attempt takes one of these ways. When anything else happens, the rest of it is handed back, and the sender decides. This node neither repeats a request
  * nor puts back what it has popped: the sender may get the same element from the receipt.
@@ -16,12 +17,17 @@ import {isOutside} from '../../../../record/receipt.ts'
 import {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import {ROLE_DOWN, ROLE_FOREIGN} from '../../../cluster/replication/roles.ts'
 import {userOf} from '../../acl/guard.ts'
-import {bucketOfKeys} from '../../admission.ts'
+import {SPREAD_TAG} from '../../../../base/spread.ts'
 import {BatchRunner, type BatchSource} from '../../batches/batch-runner.ts'
 import {IS_ADMIN, MAY_REPLICATE, USES_DATABASE, mayWrite, type Command} from '../../command/command.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../../context.ts'
 import {NO_DATABASE} from '../../database/indexes.ts'
-import {isElsewhere, transactionDatabase} from '../../database/route.ts'
+import {bucketOfKeys} from '../../database/key-buckets.ts'
+import {isElsewhere} from '../../database/reach.ts'
+import {transactionDatabase} from '../../database/route.ts'
+import {MANY_BUCKETS, NO_BUCKET} from '../../session.ts'
+import {spreadBucketOf} from '../../spread/buckets.ts'
+import {PassedParts, bucketOfBatch} from '../spread/passed-parts.ts'
 import {untagged} from '../../database/tagging.ts'
 import {movedError} from '../../topology/route.ts'
 import {endTransaction} from '../../transaction/queue.ts'
@@ -53,7 +59,9 @@ export class BatchReceiver implements Router, BatchSource {
   /** Requests of the attempt that have not come yet. */
   #left = 0
   /** Null: its first request has not come. */
-  #way: 'here' | 'passed' | null = null
+  #way: 'here' | 'passed' | 'scattered' | null = null
+  /** Of the way `scattered`; null once no further request may join. */
+  #parts: PassedParts | null = null
   /** Its database, or on the cluster port its bucket. */
   #target = NONE
   /** The last request was one of a batch. */
@@ -119,7 +127,7 @@ export class BatchReceiver implements Router, BatchSource {
     }
     header.database = Math.max(0, this.#session.database)
     this.#left = header.end - header.first
-    this.#way = null
+    this.#way = this.#parts = null
     this.#attempt.reset()
     return DONE
   }
@@ -130,14 +138,30 @@ export class BatchReceiver implements Router, BatchSource {
     const target = this.#targetOf(command, request)
     if (this.#way === null && attempt.handBack === null) {
       if (target === NONE) return this.#runAlone(command, request, out)
-      this.#chooseWay(target)
+      this.#chooseWay(target, command!, request)
     }
     if (attempt.handBack === null && target === this.#target) {
       if (this.#way === 'here') return this.#runHere(request, out)
-      if (this.isWaiting || isElsewhere(this.#engine.roles, this.#bucket)) return this.#passOn(command!, request, out)
+      if (this.#parts !== null) return this.#scatter(this.#parts, command!, request, out)
+      if (this.#way === 'passed' && (this.isWaiting || isElsewhere(this.#engine.roles, this.#header.bucket)))
+        return this.#passOn(command!, request, out)
     }
+    this.#endScatter()
     // The replies that are due come first.
     return this.isWaiting ? this.#forwarder!.park() : this.#handBack('back', out)
+  }
+
+  /** A request that cannot join those before it ends the attempt. */
+  #scatter(parts: PassedParts, command: Command, request: Request, out: ReplyWriter): number {
+    parts.position = this.#header.end - this.#left
+    const verdict = this.#passOn(command, request, out)
+    if (verdict === PARKED ? this.isWaiting : this.#left === 1) this.#endScatter()
+    return verdict
+  }
+
+  #endScatter(): void {
+    this.#parts?.release()
+    this.#parts = null
   }
 
   #targetOf(command: Command | null, request: Request): number {
@@ -151,14 +175,13 @@ export class BatchReceiver implements Router, BatchSource {
     }
     if ((command.bits & USES_DATABASE) === 0 || !command.acceptsArity(request.argc)) return NONE
     if (isUnrepeatable(command, request)) return NONE
-    return session.database === NO_DATABASE ? Math.max(NONE, bucketOfKeys(command, request)) : session.database
+    if (session.database === NO_DATABASE) return Math.max(NONE, bucketOfKeys(command, request))
+    const isOfAll =
+      command.firstKey === 0 && this.#header.tag === SPREAD_TAG && spreadBucketOf(command, request) === NO_BUCKET
+    return isOfAll ? NONE : session.database
   }
 
-  get #bucket(): number {
-    return this.#forwarder === null ? this.#target : this.#engine.databases.withTag(this.#header.tag).bucket
-  }
-
-  #chooseWay(target: number): void {
+  #chooseWay(target: number, command: Command, request: Request): void {
     const header = this.#header
     const attempt = this.#attempt
     const {cluster, roles, databases, pause, isLoading} = this.#engine
@@ -173,9 +196,13 @@ export class BatchReceiver implements Router, BatchSource {
     if (pause.isRefusing) return attempt.end('back')
     if (header.attempt === 1 && header.tag !== databases.of(header.database).tag) return attempt.end('unserved')
     this.#isInBatch = true
-    this.#way = forwarder !== null && isElsewhere(roles, this.#bucket) ? 'passed' : 'here'
-    forwarder?.pass(attempt)
-    if (this.#way === 'here') this.#runner.begin(header, this.#bucket, userOf(this.#engine, this.#session).name)
+    header.bucket = forwarder === null ? target : bucketOfBatch(databases, header, this.#session, command, request)
+    if (header.bucket === MANY_BUCKETS) {
+      this.#way = 'scattered'
+      this.#parts = new PassedParts(this.#dispatch, attempt)
+    } else this.#way = forwarder !== null && isElsewhere(roles, header.bucket) ? 'passed' : 'here'
+    forwarder?.pass(attempt, this.#parts)
+    if (this.#way === 'here') this.#runner.begin(header, userOf(this.#engine, this.#session).name)
   }
 
   #runHere(request: Request, out: ReplyWriter): number {
@@ -184,7 +211,7 @@ export class BatchReceiver implements Router, BatchSource {
     if (verdict !== ELSEWHERE) return verdict
     if (this.#runner.isUnserved) return this.#handBack('unserved', out)
     const {roles, cluster} = this.#engine
-    const bucket = this.#bucket
+    const {bucket} = this.#header
     const isForeign = roles.role[bucket] === ROLE_FOREIGN || roles.role[bucket] === ROLE_DOWN
     if (isForeign && this.#forwarder === null) return this.#refuse(movedError(this.#engine, bucket, this.#session), out)
     this.#attempt.handedBack(isForeign ? 0 : (cluster?.master.promotedAt[bucket] ?? 0))
@@ -203,17 +230,15 @@ export class BatchReceiver implements Router, BatchSource {
     return true
   }
 
-  /** After SWAPDB, the tag of a batch in doubt belongs to another index. The batch goes to that one's master, which only looks for its receipt. */
+  /** The header says which master gets it. After SWAPDB that is not the master of the selected database, and it only looks for the receipt. */
   #passOn(command: Command, request: Request, out: ReplyWriter): number {
     const session = this.#session
-    const {database} = session
     const attempt = this.#attempt
     const start = out.pos
-    if (attempt.database !== this.#target && database !== this.#target) return this.#refuse(ERR_OUTCOME_UNKNOWN, out)
-    if (attempt.database !== this.#target) session.database = attempt.database
     attempt.mayBeRephrased = readsFromNow(command, request)
+    session.isPassingOn = true
     const verdict = this.#forwarder!.execute(request, out)
-    session.database = database
+    session.isPassingOn = false
     if (verdict !== DONE || this.isWaiting) return verdict
     // This node has refused it. An earlier attempt may not have been refused.
     attempt.end('back')

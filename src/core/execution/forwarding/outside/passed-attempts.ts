@@ -52,8 +52,8 @@ export class PassedAttempts implements Attempts {
     return reason === 'lost' || (this.header.attempt > 1 && reason !== 'unserved')
   }
 
-  get database(): number {
-    return this.#dispatch.engine.databases.indexOf(this.header.tag)
+  get bucket(): number {
+    return this.header.bucket
   }
 
   get sendable(): number {

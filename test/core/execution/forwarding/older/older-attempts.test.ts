@@ -13,7 +13,8 @@ import {NODE_LOOP} from '../../../../../src/node/runtime/event-loop.ts'
 import {ReplyWriter} from '../../../../../src/resp/reply-writer.ts'
 import {TestEngine} from '../../../support.ts'
 import type {ExclusiveRequest} from '../../../../../src/core/execution/forwarding/attempts.ts'
-import type {Sender} from '../../../../../src/core/execution/forwarding/dispatch.ts'
+import {SessionStreams} from '../../../../../src/core/execution/forwarding/session-streams.ts'
+import type {Dispatch} from '../../../../../src/core/execution/forwarding/dispatch.ts'
 import type {Stream} from '../../../../../src/core/execution/forwarding/stream.ts'
 
 const LOOKS_FOR_RECEIPT = '"isRecalled":true'
@@ -52,28 +53,26 @@ class Entry {
 
   constructor() {
     const ignore = (): void => undefined
-    const soon = (sender: Sender): void => void setImmediate(() => sender.send())
-    this.#sender = new BatchSender(
-      {
-        engine: this.#engine,
-        name: 'entry',
-        loop: NODE_LOOP,
-        retrySessions: new RetrySessions('0123456789abcdef', 'node'),
-        wakeSoon: () => undefined,
-        stamps: new Stamps(),
-        sendsBatches: false,
-        tunnelTo: () => this.master.tunnel,
-        wasTooBusy: () => this.isTooBusy,
-        soon,
-        later: soon,
-        confirmSoon: ignore,
-      },
-      {
-        session: new Session(1, 'client', 'entry', 0, true),
-        relay: (bytes, from, to) => (this.replies += bytes.toString('latin1', from, to)),
-        ...{relayPieces: ignore, push: ignore, executed: ignore, answered: ignore},
-      },
-    )
+    const dispatch: Dispatch = {
+      engine: this.#engine,
+      name: 'entry',
+      loop: NODE_LOOP,
+      retrySessions: new RetrySessions('0123456789abcdef', 'node'),
+      stamps: new Stamps(),
+      sendsBatches: false,
+      tunnelTo: () => this.master.tunnel,
+      tunnelsToOthers: () => [],
+      wasTooBusy: () => this.isTooBusy,
+      soon: (sender) => void setImmediate(() => sender.send()),
+      later: (sender) => void setImmediate(() => sender.send()),
+      ...{wakeSoon: ignore, confirmSoon: ignore, watchIdle: ignore},
+    }
+    const client = {
+      session: new Session(1, 'client', 'entry', 0, true),
+      relay: (bytes: Buffer, from: number, to: number) => (this.replies += bytes.toString('latin1', from, to)),
+      ...{relayPieces: ignore, push: ignore, executed: ignore, answered: ignore, reroute: ignore},
+    }
+    this.#sender = new BatchSender(dispatch, new SessionStreams(dispatch, client), client)
   }
 
   async send(...lines: string[]): Promise<void> {

@@ -1,12 +1,12 @@
 /** Commands without a single reply (MONITOR, SUBSCRIBE and related commands). Each gets its own connection, which is read until the user stops it. */
-import {formatAddress, type Address} from '../base/address.ts'
-import {ReplyDecoder} from '../client/protocol/decoder.ts'
-import {encodeRequest, type Argument} from '../client/protocol/encoder.ts'
-import {shakeHands} from '../client/connection/handshake.ts'
-import {openSocket} from '../client/connection/socket.ts'
-import {KvError} from '../errors.ts'
-import type {Reply} from '../client/protocol/reply.ts'
-import type {Access} from '../client/connection/access.ts'
+import {formatAddress, type Address} from '../../base/address.ts'
+import {ReplyDecoder} from '../../client/protocol/decoder.ts'
+import {encodeRequest, type Argument} from '../../client/protocol/encoder.ts'
+import {shakeHands} from '../../client/connection/handshake.ts'
+import {openSocket} from '../../client/connection/socket.ts'
+import {KvError} from '../../errors.ts'
+import type {Reply} from '../../client/protocol/reply.ts'
+import type {Access} from '../../client/connection/access.ts'
 
 const STREAMS: ReadonlySet<string> = new Set(['MONITOR', 'SUBSCRIBE', 'PSUBSCRIBE', 'SSUBSCRIBE'])
 
@@ -17,6 +17,8 @@ export function isStream(name: string): boolean {
 export interface StreamOptions {
   readonly address: Address
   readonly access: Access
+  /** Of a standalone port. */
+  readonly db?: number
   readonly words: readonly Argument[]
   /** Ends it, without an error. */
   readonly signal: AbortSignal
@@ -25,16 +27,11 @@ export interface StreamOptions {
 }
 
 /** Resolves when the signal ends it. Errors: those of the connection; E_CLOSED_MAYBE when the node closes it. */
-export async function streamReplies({address, access, words, signal, onReply}: StreamOptions): Promise<void> {
+export async function streamReplies({address, access, db, words, signal, onReply}: StreamOptions): Promise<void> {
   const socket = await openSocket(address, access)
   const ended = Promise.withResolvers<void>()
-  let answer: ((reply: Reply) => void) | undefined
-  const take = (reply: Reply): void => {
-    const waiting = answer
-    answer = undefined
-    if (waiting) waiting(reply)
-    else onReply(reply)
-  }
+  const waiting: ((reply: Reply) => void)[] = []
+  const take = (reply: Reply): void => (waiting.shift() ?? onReply)(reply)
   const decoder = new ReplyDecoder({onReply: take, onPush: (push) => onReply(push)})
   socket.on('data', (chunk) => {
     try {
@@ -51,10 +48,10 @@ export async function streamReplies({address, access, words, signal, onReply}: S
   signal.addEventListener('abort', stop, {once: true})
   const send = (args: readonly Argument[]): Promise<Reply> => {
     socket.write(encodeRequest(args))
-    return Promise.race([new Promise<Reply>((resolve) => (answer = resolve)), ended.promise.then(() => null)])
+    return Promise.race([new Promise<Reply>((resolve) => waiting.push(resolve)), ended.promise.then(() => null)])
   }
   try {
-    await shakeHands(send, access)
+    await shakeHands(send, {...access, db})
     if (!signal.aborted) socket.write(encodeRequest(words))
     await ended.promise
   } finally {

@@ -1,0 +1,78 @@
+/** `kv database list`. */
+import type {ChalkInstance} from 'chalk'
+import {BUCKET_COUNT} from '../../constants.ts'
+import {KvError} from '../../errors.ts'
+import {addressOf, memberById, type ClusterState} from '../../tools/cluster/cluster-state.ts'
+import {counted, formatBytes, formatCount} from '../../tools/text/units.ts'
+import {readClusterKeys} from '../keys/cluster-keys.ts'
+import {KeyMerger} from '../keys/key-totals.ts'
+import {renderTable, type Column} from '../output/table.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
+import type {DatabaseKind, DatabaseRow} from '../cluster/databases.ts'
+import type {Progress} from '../output/progress.ts'
+
+/** The fields of `--json`. */
+export interface DatabaseFacts {
+  readonly db: number
+  readonly kind: DatabaseKind
+  /** Null: not known. */
+  readonly keys: number | null
+  readonly bytes: number | null
+  /** Addresses of the nodes that hold it. Of an ordinary one the master is the first. */
+  readonly nodes: readonly string[]
+}
+
+const COLUMNS: readonly Column[] = [
+  {title: 'DATABASE'},
+  {title: 'KIND'},
+  {title: 'KEYS', align: 'right'},
+  {title: 'MEMORY', align: 'right'},
+  {title: 'NODES', rank: 1},
+]
+
+export function noDatabases(): KvError {
+  const hint = 'Start its nodes with `kv node start --standalone-port 6379`.'
+  return new KvError('E_NOT_FOUND', 'The cluster has no databases: no node has a standalone port.', hint)
+}
+
+/** Bytes by database. Errors: as `readClusterKeys`. */
+export async function memoryOfDatabases(
+  link: ClusterLink,
+  progress: Progress,
+  signal: AbortSignal,
+): Promise<Map<number, number>> {
+  const query = {prefix: '', db: null, separators: '', depth: 1, top: 1}
+  const merger = new KeyMerger(query.top)
+  const onProgress = (left: number): void =>
+    progress.update(() => `Measuring: ${formatCount(BUCKET_COUNT - left)} of ${counted(BUCKET_COUNT, 'bucket')}`)
+  await readClusterKeys({link, query, merger, sampleMs: 0, signal, onProgress})
+  return new Map(merger.totals.databases.flatMap(({db, bytes}) => (db === null ? [] : [[db, bytes]])))
+}
+
+export function describeDatabases(
+  state: ClusterState,
+  rows: readonly DatabaseRow[],
+  memory: ReadonlyMap<number, number> | null,
+): DatabaseFacts[] {
+  return rows.map(({db, kind, keys, master, replicas}) => {
+    const own = [master, ...replicas].flatMap((id) => memberById(state, id) ?? [])
+    const members = kind === 'spread' ? state.members.filter(({copies}) => copies > 0) : own
+    return {db, kind, keys, bytes: memory && (memory.get(db) ?? 0), nodes: members.map(addressOf)}
+  })
+}
+
+/** Empty ordinary databases but the first are only counted. */
+export function kindsTable(databases: readonly DatabaseFacts[], style: ChalkInstance, width: number): string {
+  const rows = databases
+    .filter(({db, kind, keys}) => db === 0 || kind !== 'ordinary' || keys !== 0)
+    .map(({db, kind, keys, bytes, nodes}) => [
+      `db${db}`,
+      kind,
+      keys === null ? '?' : formatCount(keys),
+      bytes === null ? '-' : formatBytes(bytes),
+      kind === 'spread' ? `all ${nodes.length}` : nodes.join(' ') || style.red('lost'),
+    ])
+  const empty = databases.length - rows.length
+  const table = renderTable(COLUMNS, rows, style.bold, width)
+  return empty === 0 ? table : `${table}\n${style.dim(`and ${counted(empty, 'empty database')}`)}`
+}

@@ -1,0 +1,193 @@
+/**
+ * The internal commands of the spread database (base/spread.ts). `kv database spread` sends these to the cluster port:
+ *
+ *   KVSPREAD index phase             takes the database to this phase, or with `none` gives up. A request that is sent again changes nothing
+ *   KVSPREADKEYS key COUNT           counts the old keys, whose bucket `key` names, once no write to them is under way
+ *   KVSPREADKEYS key CLEAR           deletes them all
+ *   KVSPREADKEYS key DROP            deletes this key
+ *   KVSPREADPUT key expiry payload   as RESTORE with REPLACE and ABSTTL
+ *
+ * Each works only in its phases. So a process that was frozen cannot overwrite what clients have written since another one finished.
+ */
+import {parseBuckets} from '../../../../base/bucket-ranges.ts'
+import {tagBucket} from '../../../../base/database-tag.ts'
+import {LEVEL_SPREAD, SPREAD_PHASES, spreadDatabase, type Spread, type SpreadPhase} from '../../../../base/spread.ts'
+import {isActive} from '../../../../protocol/migration.ts'
+import {requireAllKeys} from '../../../execution/acl/guard.ts'
+import {ERR_SYNTAX, type Context} from '../../../execution/context.ts'
+import {ERR_NO_SUCH_DATABASE} from '../../../execution/database/databases.ts'
+import {changeCatalog, newToken} from '../../../execution/script/catalog-change.ts'
+import {Refusal} from '../../../execution/script/shebang.ts'
+import {countHere} from '../../../execution/spread/census.ts'
+import {levelRefusal} from '../../../execution/topology/route.ts'
+import {NO_EXPIRY} from '../../../storage/keyspace/node.ts'
+import {startRestore} from '../../generic/dump/restore-job.ts'
+import {EXPIRE_AT_MAX_MS} from '../../generic/expire-time.ts'
+import {flushDatabases} from '../flush.ts'
+import {dbflush} from './flush.ts'
+import {dbscan} from './scan.ts'
+import type {Catalog} from '../../../cluster/catalog/catalog.ts'
+import type {ArgumentSpec, CommandSpec} from '../../../execution/command/command.ts'
+
+function kvspread(c: Context): void {
+  const {databases} = c.engine
+  const index = c.integer(1)
+  const phase = [...SPREAD_PHASES, 'none' as const].find((one) => c.is(2, one.toUpperCase()))
+  if (!requireAllKeys(c, 'write')) return
+  if (phase === undefined) return c.fail(ERR_SYNTAX)
+  if (!(index >= 0 && index < databases.count)) return c.fail(ERR_NO_SUCH_DATABASE)
+  const refusal = levelRefusal(c.engine, LEVEL_SPREAD)
+  if (refusal !== null) return c.fail(refusal)
+  const token = newToken(c)
+  try {
+    changeCatalog(c, (catalog) => {
+      const spread = nextSpread(catalog, index, phase, databases.count)
+      return spread === catalog.spread ? null : {type: 'spread', version: catalog.version, token, spread}
+    })
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error
+    c.fail(error.message)
+  }
+}
+
+/** The catalog's own if nothing is to change. Throws a Refusal. */
+function nextSpread(catalog: Catalog, index: number, phase: SpreadPhase | 'none', count: number): Spread | null {
+  const {spread, databaseTags, migration, restore} = catalog
+  if (spread === null) {
+    if (phase === 'none') return null
+    if (phase !== 'checking') throw new Refusal('ERR another process has given up spreading this database')
+    if (isActive(migration) || restore) throw new Refusal(`ERR a ${restore ? 'restore' : 'migration'} is under way`)
+    return {tag: databaseTags[index] ?? index, databases: Math.max(count, databaseTags.length), phase}
+  }
+  const other = spreadDatabase(catalog)
+  if (other !== index) throw new Refusal(`ERR database ${other} is spread already, and a cluster can have only one`)
+  const reached = SPREAD_PHASES.indexOf(spread.phase)
+  if (phase === 'none') {
+    if (reached < SPREAD_PHASES.indexOf('moving')) return null
+    throw new Refusal('ERR its old keys may be gone, so there is no way back')
+  }
+  if (SPREAD_PHASES.indexOf(phase) > reached + 1)
+    throw new Refusal(`ERR the database is still in the phase ${spread.phase}`)
+  return SPREAD_PHASES.indexOf(phase) <= reached ? spread : {...spread, phase}
+}
+
+/** False: the error is written. A node that has not reached the first phase yet will. */
+function isInPhase(c: Context, first: SpreadPhase, last: SpreadPhase): boolean {
+  const reached = SPREAD_PHASES.indexOf(c.engine.databases.spread?.phase as SpreadPhase)
+  if (c.database !== null) c.fail(`ERR ${c.command.fullName.toUpperCase()} is for the cluster port`)
+  else if (!requireAllKeys(c, 'write')) return false
+  else if (reached < SPREAD_PHASES.indexOf(first))
+    c.fail('TRYAGAIN This node has not heard of that phase of kv database spread')
+  else if (reached > SPREAD_PHASES.indexOf(last)) c.fail('ERR another process has gone on with spreading this database')
+  return !c.hasFailed
+}
+
+function kvspreadkeys(c: Context): void {
+  const {databases, gate} = c.engine
+  if (c.is(2, 'DROP')) return drop(c)
+  const clears = c.is(2, 'CLEAR')
+  if (!clears && !c.is(2, 'COUNT')) return c.fail(ERR_SYNTAX)
+  if (!isInPhase(c, clears ? 'cleaning' : 'checking', 'done')) return
+  const {tag, phase} = databases.spread!
+  if (phase === 'done' || tagBucket(tag) !== c.bucket) return c.out.integer(0)
+  c.out.integer(c.keyspace.tags.keys[tag]!)
+  if (clears) flushDatabases(c, [databases.withTag(tag)])
+  gate?.touch(c.bucket, true)
+}
+
+/** To clients the key stays, so they get no notification. */
+function drop(c: Context): void {
+  if (!isInPhase(c, 'copying', 'moving')) return
+  const node = c.peek(1)
+  if (node !== 0) c.effects.delete(c.bucket, node)
+  c.out.ok()
+}
+
+function kvspreadput(c: Context): void {
+  const at = c.integer(2)
+  if (!(at >= 0)) return c.fail(ERR_SYNTAX)
+  if (!isInPhase(c, 'copying', 'moving')) return
+  c.lookup(1)
+  startRestore(c, {until: at === 0 ? NO_EXPIRY : Math.min(at, EXPIRE_AT_MAX_MS), idle: -1, event: 'restore'})
+}
+
+/** DBCOUNT ranges 0|1: see execution/spread/census.ts. */
+function dbcount(c: Context): void {
+  const buckets = parseBuckets(c.copy(1).toString('latin1'))
+  if (buckets === null) c.fail(ERR_SYNTAX)
+  else c.out.simple(JSON.stringify(countHere(c.engine, buckets, c.integer(2) === 1)))
+}
+
+const text = (name: string): ArgumentSpec => ({name, type: 'string'})
+const SHARED = {group: 'server', since: '7.2.4'} as const
+
+export const SPREAD_COMMANDS: readonly CommandSpec[] = [
+  {
+    ...SHARED,
+    name: 'kvspread',
+    arity: 3,
+    flags: ['admin', 'no_multi', 'noscript', 'skip_slowlog'],
+    complexity: 'O(1)',
+    summary: 'Takes a database through the phases of kv database spread.',
+    args: [{name: 'index', type: 'integer'}, text('phase')],
+    run: kvspread,
+  },
+  {
+    ...SHARED,
+    name: 'kvspreadkeys',
+    arity: 3,
+    flags: ['write', 'admin', 'no_multi', 'noscript'],
+    keys: {first: 1, last: 1, step: 1, flags: ['RW', 'access', 'update']},
+    formsKeys: true,
+    level: LEVEL_SPREAD,
+    complexity: 'O(1)',
+    summary: 'Counts or deletes the old keys of a database for kv database spread: COUNT, CLEAR, DROP.',
+    args: [{name: 'key', type: 'key'}, text('step')],
+    run: kvspreadkeys,
+  },
+  {
+    ...SHARED,
+    name: 'kvspreadput',
+    arity: 4,
+    flags: ['write', 'denyoom', 'admin', 'no_multi', 'noscript'],
+    keys: {first: 1, last: 1, step: 1, flags: ['OW', 'update']},
+    level: LEVEL_SPREAD,
+    complexity: 'O(N) where N is the size of the value',
+    summary: 'Writes the copy of a key for kv database spread.',
+    args: [{name: 'key', type: 'key'}, {name: 'expiry', type: 'integer'}, text('payload')],
+    run: kvspreadput,
+  },
+  {
+    ...SHARED,
+    name: 'dbcount',
+    arity: 3,
+    flags: ['readonly', 'admin', 'no_multi', 'skip_slowlog'],
+    complexity: 'O(N) where N is the number of buckets',
+    summary: 'Between nodes: counts the keys of the spread database in the named buckets.',
+    args: [text('buckets'), {name: 'lists-filled', type: 'integer'}],
+    run: dbcount,
+  },
+  {
+    ...SHARED,
+    name: 'dbscan',
+    arity: -2,
+    flags: ['readonly', 'admin', 'no_multi'],
+    complexity: 'O(N) where N is the count',
+    summary: 'Between nodes: scans the buckets of the spread database that this node serves.',
+    args: [
+      {name: 'cursor', type: 'integer'},
+      {...text('option'), optional: true, multiple: true},
+    ],
+    run: dbscan,
+  },
+  {
+    ...SHARED,
+    name: 'dbflush',
+    arity: 1,
+    flags: ['write', 'admin', 'no_multi'],
+    level: LEVEL_SPREAD,
+    complexity: 'O(1)',
+    summary: 'Between nodes: deletes the keys of the spread database in one bucket.',
+    run: dbflush,
+  },
+]

@@ -1,0 +1,133 @@
+/** DBSIZE, SCAN, KEYS, RANDOMKEY, WAIT and WAITAOF on the spread database. The client's node asks the masters, and adds up their answers. */
+import {BUCKET_COUNT} from '../../../../constants.ts'
+import {ERR_NO_MASTER} from '../../../../protocol/kvbatch.ts'
+import {arrayElements, isErrorReply} from '../../../../resp/reply-elements.ts'
+import {bucketOfEachMaster, takeCensus} from '../../../execution/spread/census.ts'
+import {POSITIONS, spreadCursor} from '../../../execution/spread/cursor.ts'
+import {givenCursor, scanOptions} from '../../generic/scan-options.ts'
+import {epochOf} from './scan.ts'
+import type {Context} from '../../../execution/context.ts'
+import type {LateReply} from '../../../execution/waiting/waits.ts'
+
+/** Keys that one step of KEYS, and of RANDOMKEY, looks at. */
+const KEYS_COUNT = 4096
+const RANDOM_COUNT = 16
+
+/** Null: this engine can ask no master, and the error is written. */
+export function deferToMasters(c: Context): LateReply | null {
+  if (c.engine.databases.forwarding !== null) return c.defer()
+  c.fail(ERR_NO_MASTER)
+  return null
+}
+
+export function spreadSize(c: Context): void {
+  const answer = deferToMasters(c)
+  if (answer === null) return
+  takeCensus(c.engine, c.session.database, false, (census) =>
+    answer((out) => (typeof census === 'string' ? out.error(census) : out.integer(census.keys))),
+  )
+}
+
+/** One call asks master after master until COUNT is used up, so a small database comes in one reply, as from Redis. */
+export function spreadScan(c: Context): void {
+  const cursor = givenCursor(c, 1)
+  const options = Number.isNaN(cursor) ? null : scanOptions(c, 2)
+  const answer = options && deferToMasters(c)
+  if (!answer) return
+  const found: Buffer[] = []
+  const words = Array.from({length: c.argc - 2}, (_, i) => c.copy(2 + i))
+  walk(c, answer, words, {cursor, count: options.count}, (keys, next, left) => {
+    found.push(...keys)
+    if (next !== 0 && left > 0) return {cursor: next, count: left}
+    answer((out) => {
+      out.array(2)
+      out.bulkString(String(next))
+      out.array(found.length)
+      for (const key of found) out.raw(key)
+    })
+    return null
+  })
+}
+
+/** A scan returns a key twice if its bucket moves meanwhile, so the names are gathered in a set. */
+export function spreadKeys(c: Context): void {
+  const answer = deferToMasters(c)
+  if (answer === null) return
+  const names = new Set<string>()
+  walk(c, answer, ['MATCH', c.copy(1)], {cursor: 0, count: KEYS_COUNT}, (keys, next) => {
+    for (const key of keys) names.add(key.toString('latin1'))
+    if (next !== 0) return {cursor: next, count: KEYS_COUNT}
+    answer((out) => {
+      out.array(names.size)
+      for (const name of names) out.raw(Buffer.from(name, 'latin1'))
+    })
+    return null
+  })
+}
+
+/** It scans from a random place to the end, and then from the start, until it meets keys. */
+export function spreadRandomKey(c: Context): void {
+  const answer = deferToMasters(c)
+  if (answer === null) return
+  const below = (count: number): number => Math.floor(c.engine.chance() * count)
+  const bucket = below(BUCKET_COUNT)
+  let laps = 0
+  const cursor = spreadCursor(bucket, below(POSITIONS), epochOf(c, bucket))
+  walk(c, answer, [], {cursor, count: RANDOM_COUNT}, (keys, next) => {
+    if (keys.length === 0 && (next !== 0 || ++laps < 2)) return {cursor: next, count: RANDOM_COUNT}
+    answer((out) => (keys.length === 0 ? out.null() : out.raw(keys[below(keys.length)]!)))
+    return null
+  })
+}
+
+interface Step {
+  readonly cursor: number
+  readonly count: number
+}
+
+/** Sends DBSCAN after DBSCAN. `take` gets the reply of each, with its keys in RESP, and returns the next step or null. An error is the command's answer. */
+function walk(
+  {engine, session}: Context,
+  answer: LateReply,
+  options: readonly (string | Buffer)[],
+  first: Step,
+  take: (keys: readonly Buffer[], next: number, left: number) => Step | null,
+): void {
+  const step = ({cursor, count}: Step): void =>
+    engine.databases.forwarding!.ask(
+      session.database,
+      ['DBSCAN', `${cursor}`, ...options, 'COUNT', `${count}`],
+      (reply) => {
+        if (isErrorReply(reply)) return answer((out) => out.raw(reply))
+        const [next, keys, left] = arrayElements(reply)
+        const nextCursor = Number(next!.toString('latin1').split('\r\n')[1])
+        const again = take(arrayElements(keys!), nextCursor, Number(left!.toString('latin1', 1)))
+        if (again !== null && !session.isGone) step(again)
+      },
+    )
+  step(first)
+}
+
+/** For WAIT and WAITAOF: each master waits for its own buckets, and the lowest counts are the answer. False: this node is to do that for its buckets. */
+export function waitsOnMasters(c: Context): boolean {
+  const {engine, session} = c
+  const {forwarding} = engine.databases
+  if (!c.database?.isSpread || forwarding === null || session.entryNode !== '' || session.inTransaction) return false
+  const answer = c.defer()
+  const args = Array.from({length: c.argc}, (_, i) => c.copy(i))
+  const buckets = bucketOfEachMaster(engine)
+  const replies: Buffer[] = []
+  const take = (reply: Buffer): void => {
+    if (replies.push(reply) === buckets.length) answer((out) => out.raw(replies.find(isErrorReply) ?? lowest(replies)))
+  }
+  for (const bucket of buckets) forwarding.ask(session.database, args, take, bucket)
+  return true
+}
+
+/** The replies have one shape, and differ only in their integers. */
+function lowest(replies: readonly Buffer[]): Buffer {
+  const texts = replies.map((reply) => reply.toString('latin1'))
+  const counts = texts.map((text) => Array.from(text.matchAll(/:(\d+)/g), ([, digits]) => Number(digits)))
+  let i = -1
+  return Buffer.from(texts[0]!.replace(/:\d+/g, () => (i++, `:${Math.min(...counts.map((some) => some[i]!))}`)))
+}

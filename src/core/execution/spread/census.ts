@@ -1,0 +1,109 @@
+/**
+ * Counts the keys of the spread database. Each master is asked for named buckets, and says which of them it serves. The others are asked for again, so a
+ * bucket that moves meanwhile is counted exactly once.
+ */
+import {bucketsWhere, formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
+import {tagBucket} from '../../../base/database-tag.ts'
+import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
+import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
+import type {Spread} from '../../../base/spread.ts'
+import type {Databases} from '../database/databases.ts'
+import type {ClusterPort, DataPort} from '../ports.ts'
+
+const RETRY_MS = 10
+
+export type CensusEngine = DataPort & ClusterPort & {readonly databases: Databases}
+
+export interface Census {
+  keys: number
+  expiring: number
+  /** The buckets that have keys, if they were asked for. */
+  filled: number[]
+}
+
+/** A master's answer, which travels as JSON. Buckets are ranges. */
+interface Count {
+  readonly served: string
+  readonly keys: number
+  readonly expiring: number
+  readonly filled: string
+}
+
+/** The tags under which keys are stored that the spread database does not show. */
+export function hiddenTags({tag: own, databases, phase}: Spread): number[] {
+  return Array.from({length: databases}, (_, tag) => tag).filter((tag) => tag !== own || phase !== 'done')
+}
+
+/** Returns a function that counts the spread database's keys in a bucket, and those of them that expire. */
+export function keyCounter({keyspace, databases}: CensusEngine): (bucket: number) => {keys: number; expiring: number} {
+  const {tags} = keyspace
+  const hidden = Map.groupBy(databases.spread ? hiddenTags(databases.spread) : [], tagBucket)
+  return (bucket) => {
+    let keys = keyspace.visibleCount(bucket)
+    let expiring = keyspace.bucketExpiring(bucket) - tags.receiptCount(bucket)
+    for (const tag of hidden.get(bucket) ?? []) {
+      keys -= tags.keys[tag]!
+      expiring -= tags.expiring[tag]!
+    }
+    return {keys, expiring}
+  }
+}
+
+/** On a master. A bucket that is in a hold is left for later, because its changes may be undone. */
+export function countHere(engine: CensusEngine, buckets: readonly number[], listsFilled: boolean): Count {
+  const {keyspace, roles, parking} = engine
+  const served = buckets.filter((bucket) => roles.isServing(bucket) && !parking.holderOf(bucket))
+  const count = keyCounter(engine)
+  const sum: Census = {keys: 0, expiring: 0, filled: []}
+  for (const bucket of served) {
+    if (keyspace.bucketCount(bucket) === 0) continue
+    const {keys, expiring} = count(bucket)
+    sum.keys += keys
+    sum.expiring += expiring
+    if (listsFilled && keys > 0) sum.filled.push(bucket)
+  }
+  return {...sum, served: formatBuckets(served), filled: formatBuckets(sum.filled)}
+}
+
+/** `done` is called later, with the census or with the text of an error. `index`: of the spread database. */
+export function takeCensus(
+  engine: CensusEngine,
+  index: number,
+  listsFilled: boolean,
+  done: (result: Census | string) => void,
+): void {
+  const forwarding = engine.databases.forwarding!
+  const census: Census = {keys: 0, expiring: 0, filled: []}
+  const counted = new Set<number>()
+  const until = forwarding.loop.now() + DATABASE_PATIENCE_MS
+  const round = (left: readonly number[]): void => {
+    const byMaster = Map.groupBy(left, (bucket) => engine.cluster?.map.master[bucket])
+    let owed = byMaster.size
+    let error: string | null = null
+    const take = (reply: Buffer): void => {
+      const text = reply.toString('latin1', 1, reply.length - 2)
+      if (reply[0] === '-'.charCodeAt(0)) error ??= text
+      else add(JSON.parse(text) as Count)
+      if (--owed > 0) return
+      const rest = left.filter((bucket) => !counted.has(bucket))
+      if (error !== null || rest.length === 0) done(error ?? census)
+      else if (forwarding.loop.now() > until) done(ERR_NO_MASTER)
+      else forwarding.loop.after(RETRY_MS, () => round(rest))
+    }
+    for (const buckets of byMaster.values())
+      forwarding.ask(index, ['DBCOUNT', formatBuckets(buckets), String(Number(listsFilled))], take, buckets[0])
+  }
+  const add = ({served, keys, expiring, filled}: Count): void => {
+    for (const bucket of parseBuckets(served)!) counted.add(bucket)
+    census.keys += keys
+    census.expiring += expiring
+    census.filled.push(...parseBuckets(filled)!)
+  }
+  round(bucketsWhere(() => true))
+}
+
+/** A bucket of each master, by which a request reaches that master. */
+export function bucketOfEachMaster({cluster}: ClusterPort): number[] {
+  const master = cluster?.map.master
+  return master ? [...new Map(Array.from(master, (index, bucket) => [index, bucket])).values()] : [0]
+}

@@ -1,0 +1,302 @@
+/**
+ * The spread database of three nodes, as an ordinary client of one of them sees it.
+ *
+ * @module-tag ci
+ */
+import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'
+import {keyBucket} from '../../../../src/base/crc16.ts'
+import {tagBucket} from '../../../../src/base/database-tag.ts'
+import * as rules from '../../../../src/protocol/spread-rules.ts'
+import {DatabaseNodes, callOnce} from '../../../support/database-nodes.ts'
+import {plainReply, type PlainReply} from '../../../support/plain-reply.ts'
+import {waitFor} from '../../../support/wait.ts'
+import {connectTo, pipeline} from '../../live-node.ts'
+import type {Arg, RawConnection} from '../../../support/raw-connection.ts'
+
+type Line = string | readonly Arg[]
+
+const cluster = new DatabaseNodes()
+const NAMES = Array.from({length: 300}, (_, i) => `key:${i}`)
+/** A name without a tag in the bucket of database 1. */
+const NEIGHBOUR = Array.from({length: 100_000}, (_, i) => `n${i}`).find(
+  (name) => keyBucket(Buffer.from(name), 0, name.length) === tagBucket(1),
+)!
+let client: RawConnection
+
+const textOf = (reply: PlainReply): unknown =>
+  reply instanceof Error ? reply.message : Array.isArray(reply) ? reply.map(textOf) : reply
+
+async function send(connection: RawConnection, ...lines: Line[]): Promise<unknown[]> {
+  const requests = lines.map((line) => (typeof line === 'string' ? line.split(' ') : line))
+  return (await pipeline(connection, requests)).map((raw) => textOf(plainReply(raw)))
+}
+
+const call = async (line: Line, connection = client): Promise<unknown> => (await send(connection, line))[0]
+const fill = (): Promise<unknown> => call(['MSET', ...NAMES.flatMap((name) => [name, name])])
+
+async function open(node: number, ...setup: Line[]): Promise<RawConnection> {
+  const connection = await connectTo(cluster.nodes[node]!.standalone!.port)
+  await send(connection, ...setup)
+  return connection
+}
+
+async function scanAll(from = '0', ...options: Arg[]): Promise<string[]> {
+  const names: string[] = []
+  let cursor = from
+  do {
+    const [next, keys] = (await call(['SCAN', cursor, ...options])) as [string, string[]]
+    names.push(...keys)
+    cursor = next
+    expect(Number.isSafeInteger(Number(cursor))).toBe(true)
+  } while (cursor !== '0')
+  return names.sort()
+}
+
+/** Reads pushes until they have named all of these. */
+async function untilHeard(connection: RawConnection, names: readonly string[]): Promise<string> {
+  let heard = ''
+  while (!names.every((name) => heard.includes(name))) heard += (await connection.reply()).toString()
+  return heard
+}
+
+beforeAll(() => cluster.start(3, {spread: 0}), 60_000)
+afterAll(() => cluster.stop())
+beforeEach(async () => {
+  client = await open(1, 'FLUSHALL', 'CONFIG SET spread-transactions refuse')
+})
+
+describe('keys', () => {
+  test('both ports show the same key, and each node is master of some', async () => {
+    await fill()
+    const ask = (...args: Arg[]): Promise<string[]> =>
+      Promise.all(cluster.nodes.map(({address}) => callOnce(address.port, ...args)))
+    expect(await ask('GET', 'key:7')).toContain('$5\r\nkey:7\r\n')
+    expect((await ask('DBSIZE')).map((size) => Number(size.slice(1)) > 50)).toEqual([true, true, true])
+  })
+
+  test('a pipeline keeps the order of its replies, and of its requests for one key', async () => {
+    const lines = Array.from({length: 3_000}, (_, i) => (i % 500 === 0 ? 'PING' : `INCR n:${i % 7}`))
+    const counts = new Map<string, number>()
+    const wanted = lines.map((line) =>
+      line === 'PING' ? 'PONG' : String(counts.set(line, (counts.get(line) ?? 0) + 1).get(line)),
+    )
+    expect(await send(client, ...lines)).toEqual(wanted)
+  })
+
+  test('requests that arrive together with the SELECT of this database find their buckets', async () => {
+    const names = NAMES.slice(0, 12)
+    for (const node of [0, 1, 2]) {
+      const replies = await send(await open(node, 'SELECT 1'), 'SELECT 0', ...names.map((name) => `INCR ${name}`))
+      expect(replies).toEqual(['OK', ...names.map(() => String(node + 1))])
+    }
+  })
+
+  test('six commands work across buckets, in both protocols', async () => {
+    const lines = ['MSET a 1 b 2 c 3 a 4', 'MGET c x a b a', 'EXISTS a x a b', 'TOUCH a b x', 'DEL a a x', 'UNLINK b c']
+    const wanted = ['OK', ['3', null, '4', '2', '4'], '3', '2', '1', '2']
+    expect(await send(client, ...lines)).toEqual(wanted)
+    const newer = await open(0, 'HELLO 3')
+    expect(await send(newer, ...lines)).toEqual(wanted)
+    expect(await newer.call('MGET', 'a', 'b')).toBe('*2\r\n_\r\n_\r\n')
+  })
+
+  test('other requests over several buckets are refused with a hint, also in a pipeline', async () => {
+    const lines = [
+      'SET a 1',
+      'RENAME a b',
+      'MSETNX x 1 y 2',
+      'MSET x 1 y',
+      'BLPOP p q 1',
+      'MSETNX {t}x 1 {t}y 2',
+      'GET a',
+    ]
+    const arity = "ERR wrong number of arguments for 'mset' command"
+    const wanted = ['OK', rules.ERR_CROSSES, rules.ERR_CROSSES, arity, rules.ERR_CROSSES, '1', '1']
+    expect(await send(client, ...lines)).toEqual(wanted)
+  })
+
+  test('large values and long reads before a write keep their places', async () => {
+    const [large, long] = ['L'.repeat(3_000_000), 'l'.repeat(100_000)]
+    await send(client, ['MSET', 'a', large, 'b', long, 'c', long])
+    const replies = await send(client, 'MGET c a', 'GET b', 'SET b 1', 'GET c', 'SET c 2', 'MGET b c')
+    expect(replies).toEqual([[long, large], long, 'OK', long, 'OK', ['1', '2']])
+  })
+
+  test('a request may name 100,000 keys, and a million are refused at once', async () => {
+    const names = (count: number): string[] => Array.from({length: count}, (_, i) => `key:${i}`)
+    await fill()
+    expect(await call(['EXISTS', ...names(rules.SPLIT_KEYS_MAX)])).toBe('300')
+    expect(await send(client, 'GET a', ['MGET', ...names(1_000_000)])).toEqual([null, rules.ERR_TOO_MANY_KEYS])
+  })
+
+  test('a blocked client is served through another node, wherever its key is', async () => {
+    for (const name of NAMES.slice(0, 6)) {
+      const popped = call(`BLPOP ${name} 0`)
+      await call(`RPUSH ${name} job`, await open(2))
+      expect(await popped).toEqual([name, 'job'])
+    }
+  })
+})
+
+describe('the whole database', () => {
+  beforeEach(async () => {
+    await fill()
+    await send(client, `SET ${NEIGHBOUR} near EX 1000`, 'SELECT 1', 'MSET own 1 other 2', 'SELECT 0')
+  })
+  const all = [...NAMES, NEIGHBOUR].sort()
+
+  test('DBSIZE, KEYS, SCAN, RANDOMKEY and INFO cover all nodes, and no other database', async () => {
+    expect(await call('DBSIZE')).toBe('301')
+    expect(((await call('KEYS *')) as string[]).sort()).toEqual(all)
+    expect(await scanAll()).toEqual(all)
+    expect(await scanAll('0', 'MATCH', 'key:29?', 'TYPE', 'string')).toEqual(NAMES.slice(290))
+    const drawn = new Set(await send(client, ...new Array<string>(30).fill('RANDOMKEY')))
+    expect(drawn.size).toBeGreaterThan(10)
+    expect(all).toEqual(expect.arrayContaining([...drawn]))
+    expect(await call('INFO keyspace')).toMatch(/db0:keys=301,expires=1,.*\r\ndb1:keys=2,/)
+  })
+
+  test('a cursor of another kind starts again, and one that is no number is refused', async () => {
+    expect(await call('SCAN 0 MATCH key:7 COUNT 1000')).toEqual(['0', ['key:7']])
+    expect(await scanAll('123456789')).toEqual(all)
+    expect(await call('SCAN nope')).toBe('ERR invalid cursor')
+  })
+
+  test('FLUSHDB leaves the other databases, and theirs leaves this one', async () => {
+    const lines = ['SELECT 1', 'FLUSHDB', 'SET own 1', 'SELECT 0', 'DBSIZE', 'FLUSHDB', 'DBSIZE', 'RANDOMKEY']
+    const replies = await send(client, ...lines, 'SELECT 1', 'KEYS *')
+    expect(replies.slice(4)).toEqual(['301', 'OK', '0', null, 'OK', ['own']])
+  })
+
+  test('MOVE and SWAPDB work between it and an ordinary database', async () => {
+    const moves = ['MOVE key:1 1', 'SELECT 1', 'MOVE own 0', ['SET', '{1}x', '1'], 'MOVE {1}x 0']
+    expect(await send(client, ...moves)).toEqual(['1', 'OK', '1', 'OK', rules.reservedName(1)])
+    const swaps = ['SWAPDB 0 1', 'MGET own key:2', 'SELECT 0', 'MGET own key:1', 'SWAPDB 0 1']
+    expect(await send(client, ...swaps)).toEqual(['OK', ['1', 'key:2'], 'OK', [null, 'key:1'], 'OK'])
+  })
+
+  test('WAIT counts the replicas of all buckets', async () => {
+    expect(await call('WAIT 1 0')).toBe('1')
+  })
+})
+
+describe('transactions and scripts', () => {
+  test('those of one bucket run as ever, with WATCH', async () => {
+    const other = await open(2)
+    for (const tag of 'abcd') {
+      await send(client, `WATCH {${tag}}n`)
+      const lines = ['MULTI', `INCR {${tag}}n`, `INCR {${tag}}m`, 'EXEC']
+      expect((await send(other, ...lines)).at(-1)).toEqual(['1', '1'])
+      expect((await send(client, ...lines)).at(-1)).toBeNull()
+      expect(await call(['EVAL', `return redis.call('INCR', '{${tag}}m')`, 1, `{${tag}}n`])).toBe('2')
+    }
+  })
+
+  test('one over several buckets is refused whole, unless the setting splits it', async () => {
+    const lines = ['MULTI', 'MSET a 1 b 2', 'INCR a', 'PING', 'LPUSH b x', 'MGET b c a', 'EXEC']
+    expect((await send(client, ...lines, 'DBSIZE')).slice(-2)).toEqual([rules.ERR_TRANSACTION_CROSSES, '0'])
+    await call('CONFIG SET spread-transactions split')
+    expect((await send(client, ...lines)).at(-1)).toEqual([
+      'OK',
+      '2',
+      'PONG',
+      expect.stringMatching(/^WRONGTYPE/),
+      ['2', null, '2'],
+    ])
+    expect((await send(client, 'WATCH a', 'MULTI', 'INCR b', 'EXEC')).at(-1)).toBe(rules.ERR_CROSSES)
+    expect((await send(client, 'MULTI', 'INCR b', 'RENAME a c', 'EXEC', 'GET b')).slice(-2)).toEqual([
+      rules.ERR_CROSSES,
+      '2',
+    ])
+  })
+
+  test('they cannot reach other buckets, or all', async () => {
+    const script = (source: string, ...keys: string[]): Promise<unknown> => call(['EVAL', source, keys.length, ...keys])
+    expect(await script('return 7')).toBe('7')
+    expect(await script("return redis.call('GET', 'a')")).toContain('declare a key')
+    expect(await script("return redis.call('GET', 'b')", 'a')).toContain('same slot')
+    expect(await script("return redis.call('FLUSHDB')", 'a')).toContain('FLUSHDB cannot be part')
+    expect((await send(client, 'MULTI', 'KEYS *', 'EXEC')).at(-1)).toBe(rules.needsAllBuckets('keys'))
+  })
+})
+
+describe('the other databases', () => {
+  test('no request, script, transaction or pattern reaches their keys', async () => {
+    await send(client, 'SELECT 1', 'SET secret 1', 'SELECT 0', `RPUSH ${NEIGHBOUR} secret`)
+    const lines: Line[] = [
+      'GET {1}secret',
+      'MSET a 1 {1}secret 2',
+      'DEL a {1}secret',
+      ['EVAL', "return redis.call('GET', '{1}secret')", 1, NEIGHBOUR],
+      `SORT ${NEIGHBOUR} BY nosort GET {1}*`,
+      `SORT ${NEIGHBOUR} BY {1}*`,
+      `COPY ${NEIGHBOUR} {1}secret REPLACE`,
+    ]
+    for (const line of lines) expect((await send(client, 'GET b', line))[1]).toContain(rules.reservedName(1))
+    expect((await send(client, 'MULTI', 'DEL {1}secret', 'EXEC')).at(-1)).toContain('no key may begin with {1}')
+    await call(['EVAL', "redis.call('SELECT', 1) return redis.call('DEL', 'secret')", 1, NEIGHBOUR])
+    expect(await send(client, 'EXISTS a', 'SELECT 1', 'GET secret')).toEqual(['0', 'OK', '1'])
+  })
+
+  test('its own tag and higher numbers are ordinary names', async () => {
+    expect(await send(client, 'MSET {0}a 1 {16}a 2 {01}a 3', 'DBSIZE', 'KEYS {0}*')).toEqual(['OK', '3', ['{0}a']])
+  })
+
+  test('a user stays in its database and its keys', async () => {
+    await call('ACL SETUSER cache on nopass ~key:* +@all db=0')
+    await fill()
+    const user = await open(0, 'AUTH cache x')
+    const replies = await send(user, 'GET key:1', 'MGET key:2 key:3', 'DEL key:1 other', 'SELECT 1', 'GET key:1')
+    expect(replies).toEqual([
+      'key:1',
+      ['key:2', 'key:3'],
+      expect.stringMatching(/^NOPERM/),
+      expect.stringMatching(/^NOPERM/),
+      'key:1',
+    ])
+  })
+
+  test('a second one cannot be spread', async () => {
+    expect(await callOnce(cluster.nodes[0]!.address.port, 'KVSPREAD', 1, 'checking')).toContain('can have only one')
+  })
+})
+
+describe('listeners hear all nodes', () => {
+  const names = NAMES.slice(100, 130)
+  const write = (): Promise<unknown> => send(client, ...names.map((name) => `SET ${name} 1`))
+
+  test('keyspace notifications', async () => {
+    await call('CONFIG SET notify-keyspace-events KA')
+    const listener = await open(0, 'PSUBSCRIBE __keyspace@0__:*')
+    await waitFor('all nodes know', async () => (await call('PUBSUB NUMPAT')) === '1')
+    await send(client, 'SELECT 1', 'SET hidden 1', 'SELECT 0')
+    await write()
+    expect(
+      await untilHeard(
+        listener,
+        names.map((name) => `__keyspace@0__:${name}`),
+      ),
+    ).not.toContain('hidden')
+    await call(['CONFIG', 'SET', 'notify-keyspace-events', ''])
+  })
+
+  test('tracking of the keys that were read', async () => {
+    const cache = await open(0, 'HELLO 3', 'CLIENT TRACKING ON', ['MGET', ...names])
+    await write()
+    expect(await untilHeard(cache, names)).toContain('invalidate')
+  })
+
+  test.each([
+    ['MONITOR', ['MONITOR']],
+    ['BCAST', ['HELLO 3', 'CLIENT TRACKING ON BCAST PREFIX key:']],
+  ])('%s', async (_, setup) => {
+    const listener = await open(0, ...setup)
+    // It hears of another node's writes once that node knows of it.
+    await waitFor('it has heard of all', async () => {
+      await write()
+      await listener.tryBytes(100)
+      const heard = listener.takeAll().toString()
+      return names.every((name) => heard.includes(name))
+    })
+  })
+})

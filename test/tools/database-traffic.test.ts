@@ -1,0 +1,42 @@
+import {expect, test} from 'vitest'
+import {Traffic} from '../../src/tools/database/traffic.ts'
+
+/** Each line is `client word word ...`, for database 0. */
+function findingsOf(...lines: string[]): string[] {
+  const traffic = new Traffic(0, 16)
+  for (const line of lines) {
+    const [client, ...words] = line.split(' ')
+    traffic.take(`1700000000.000001 [0 ${client}] ${words.map((word) => `"${word}"`).join(' ')}`)
+  }
+  return traffic.findings.map(({effect, what, count}) => `${effect}: ${what} x${count}`)
+}
+
+test.each<[string[], string[]]>([
+  [['c GET a', 'c RENAME {t}a {t}b', 'c KEYS *', 'c GET {0}a', 'c GET {16}a'], []],
+  [
+    ['c MGET a b', 'c MGET a c', 'c RENAME a b'],
+    ['refused: RENAME over several buckets x1', 'not-atomic: MGET over several buckets x2'],
+  ],
+  [['c GET {3}a'], ["refused: GET of a key that begins with another database's tag x1"]],
+  [['c SORT a BY w_*'], ['refused: SORT over several buckets x1']],
+  [['c MULTI', 'd SET x 1', 'c SET {t}a 1', 'c SET {t}b 1', 'c EXEC'], []],
+  [
+    ['c MULTI', 'c SET a 1', 'c SET b 1', 'c EXEC'],
+    ['needs-setting: MULTI over several buckets, beginning with SET x1'],
+  ],
+  [['c WATCH a', 'c GET a', 'c MULTI', 'c SET b 1', 'c EXEC'], ['refused: WATCH and MULTI over several buckets x1']],
+  [['c WATCH a', 'c UNWATCH', 'c MULTI', 'c SET b 1', 'c EXEC'], []],
+  [['c MULTI', 'c DBSIZE', 'c EXEC'], ['refused: DBSIZE in a transaction or script x1']],
+  [['lua GET {t}b', 'c EVAL x 1 {t}a'], []],
+  [['lua GET b', 'c EVALSHA x 1 a', 'c EVALSHA x 1 a'], ['refused: EVALSHA over several buckets x1']],
+  [['lua GET b', 'c EVAL x 0'], ['refused: EVAL that uses keys and declares none x1']],
+])('%j', (lines, wanted) => expect(findingsOf(...lines)).toEqual(wanted))
+
+test('it reads escaped bytes, and skips other databases', () => {
+  const traffic = new Traffic(2, 16)
+  traffic.take('1.1 [2 [::1]:5] "RENAME" "a\\"\\xff" "b\\n"')
+  traffic.take('1.1 [0 [::1]:5] "RENAME" "a" "b"')
+  traffic.take('OK')
+  expect(traffic.requests).toBe(1)
+  expect(traffic.findings).toMatchObject([{keys: ['a"\xff', 'b\n'], client: '[::1]:5'}])
+})
