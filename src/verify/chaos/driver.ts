@@ -124,6 +124,8 @@ export interface DriverOptions {
   readonly hasLogNode: boolean
   /** Data nodes open a standalone port, and faults aim at the masters of the databases. */
   readonly isStandalone?: boolean
+  /** The first of them is spread. */
+  readonly isSpread?: boolean
   /** `kv proxy` processes stand before these ports. */
   readonly hasProxies?: boolean
   /** When a change is safe on the nodes' disks; their default if not given. */

@@ -27,6 +27,7 @@ export interface ChaosFlags extends AccessFlags {
   readonly replicas: number
   readonly 'log-node': boolean
   readonly standalone?: boolean
+  readonly spread?: boolean
   readonly proxy?: boolean
   readonly fsync?: FsyncMode | undefined
   readonly keys: string
@@ -91,6 +92,7 @@ export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => nu
     replicas: flags.replicas,
     hasLogNode: flags['log-node'],
     ...(flags.standalone && {isStandalone: true}),
+    ...(flags.spread && {isStandalone: true, isSpread: true}),
     ...(flags.proxy && {isStandalone: true, hasProxies: true}),
     fsync: flags.fsync,
     keys: positive('keys', amountOf('count', 'keys', flags.keys)),
@@ -125,10 +127,10 @@ function tlsFilesOf(flags: ChaosFlags): TlsFiles {
 
 function targetOf(flags: ChaosFlags): Target {
   const {driver, attach, 'on-fault': onFault, 'password-file': passwordFile, server, seeds} = flags
-  if ((flags.standalone || flags.proxy) && (driver !== 'kv' || attach !== undefined))
+  if ((flags.standalone || flags.proxy || flags.spread) && (driver !== 'kv' || attach !== undefined))
     throw new KvError(
       'E_USAGE',
-      `--${flags.proxy ? 'proxy' : 'standalone'} is for kv processes that the tester starts.`,
+      `--${flags.proxy ? 'proxy' : flags.spread ? 'spread' : 'standalone'} is for kv processes that the tester starts.`,
       'Leave out --driver and --attach.',
     )
   if (attach !== undefined) {
@@ -224,6 +226,7 @@ const REPEATED: readonly (keyof ChaosFlags)[] = [
     'replicas',
     'log-node',
     'standalone',
+    'spread',
     'proxy',
     'fsync',
     'keys',

@@ -18,20 +18,21 @@ export interface Moment {
   /** Links that deliver nothing, in either direction. */
   readonly cut: readonly (readonly [string, string])[]
   readonly voters: readonly string[]
-  /** By database: the nodes with an in-sync copy, the master first. */
-  readonly copies: ReadonlyMap<number, readonly string[]>
+  /** By unit: the nodes with an in-sync copy, the master first. */
+  readonly copies: Pick<ReadonlyMap<number, readonly string[]>, 'get'>
 }
 
 /** The way of a request. */
 export interface Route {
   readonly proxy: string
-  readonly database: number
+  /** Its database, or its bucket of the spread one (`unitOf`). */
+  readonly unit: number
 }
 
 /** True if a copy and a majority of voters all reach each other, and the proxy reaches one of these nodes. */
-export function mustServe(moment: Moment, {proxy, database}: Route): boolean {
+export function mustServe(moment: Moment, {proxy, unit}: Route): boolean {
   const {running, stopping, busy, full, voters} = moment
-  const copies = moment.copies.get(database) ?? []
+  const copies = moment.copies.get(unit) ?? []
   if (busy.includes(copies[0] ?? '')) return false
   return copies.some((copy) => {
     if (stopping.includes(copy)) return false
@@ -53,11 +54,19 @@ export function unservedMs(moments: readonly Moment[], route: Route, fromMs: num
 }
 
 /** True if, at some moment since this time, no node with a copy of the database was running. */
-export function hadNoCopy(moments: readonly Moment[], {database}: Route, fromMs: number): boolean {
+export function hadNoCopy(moments: readonly Moment[], {unit}: Route, fromMs: number): boolean {
   return moments.some(
     ({copies, running}, i) =>
-      (moments[i + 1]?.atMs ?? Infinity) > fromMs && !copies.get(database)?.some((copy) => running.includes(copy)),
+      (moments[i + 1]?.atMs ?? Infinity) > fromMs && !copies.get(unit)?.some((copy) => running.includes(copy)),
   )
+}
+
+/** True if, at some moment since this time, every running node with a copy of the database had a full disk. */
+export function hadNoDisk(moments: readonly Moment[], {unit}: Route, fromMs: number): boolean {
+  return moments.some(({copies, running, full}, i) => {
+    const live = copies.get(unit)?.filter((copy) => running.includes(copy)) ?? []
+    return (moments[i + 1]?.atMs ?? Infinity) > fromMs && live.length > 0 && live.every((copy) => full.includes(copy))
+  })
 }
 
 /** True if, at some moment since this time, a voter was down, stopping or busy, or a link was cut. */
@@ -68,10 +77,10 @@ export function hadFault(moments: readonly Moment[], fromMs: number): boolean {
 }
 
 /** How many nodes the tester has ended, suspended or cut off between these times, while they were master of the database. */
-export function lostMasters(moments: readonly Moment[], {database}: Route, fromMs: number, toMs: number): number {
+export function lostMasters(moments: readonly Moment[], {unit}: Route, fromMs: number, toMs: number): number {
   const lost = new Set<string>()
   for (const [i, moment] of moments.entries()) {
-    const master = moment.copies.get(database)?.[0]
+    const master = moment.copies.get(unit)?.[0]
     if (master === undefined || moment.atMs > toMs || (moments[i + 1]?.atMs ?? toMs) < fromMs) continue
     const reached = moment.voters.filter((name) => areLinked(moment, master, name))
     if (!moment.running.includes(master) || 2 * reached.length <= moment.voters.length) lost.add(master)

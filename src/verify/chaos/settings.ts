@@ -12,6 +12,8 @@ export interface Settings {
   readonly hasLogNode: boolean
   /** Clients use databases, through standalone ports. */
   readonly isStandalone?: boolean
+  /** The first of those databases is spread. */
+  readonly isSpread?: boolean
   /** They reach these ports through `kv proxy`. */
   readonly hasProxies?: boolean
   /** Undefined: the nodes' default; simulated clusters have all modes. */

@@ -24,6 +24,8 @@ const {values} = parseArgs({
     workers: {type: 'string', default: '1'},
     // Long scripts, long transactions and large values are part of the work.
     long: {type: 'boolean', default: false},
+    // Every seed has standalone clients and a spread database.
+    spread: {type: 'boolean', default: false},
     trace: {type: 'boolean', default: false},
     'until-found': {type: 'boolean', default: false},
     json: {type: 'boolean', default: false},
@@ -54,6 +56,7 @@ function runOne(seed: number, trace?: (line: string) => void): SimulationResult 
   return runSeed(seed, {
     seconds: Number(values.seconds),
     isLong: values.long,
+    ...(values.spread && {isMixed: false, isStandalone: true, isSpread: true}),
     ...nodes,
     ...clients,
     ...injectedBugs,
@@ -76,7 +79,7 @@ function add(result: SimulationResult): void {
     values[name] === undefined ? [] : [`--${name} ${values[name]}`],
   )
   console.log(
-    `  again: npm run sim -- --seeds 1 --start ${result.seed} ${same.join(' ')}${values.long ? ' --long' : ''} --trace`,
+    `  again: npm run sim -- --seeds 1 --start ${result.seed} ${same.join(' ')}${values.long ? ' --long' : ''}${values.spread ? ' --spread' : ''} --trace`,
   )
 }
 

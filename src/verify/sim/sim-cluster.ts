@@ -29,6 +29,8 @@ export interface SimulationOptions {
   readonly isLong?: boolean
   /** Clients use databases, through the standalone ports of arbitrary nodes. Not with `isMixed`: the first version has no databases. */
   readonly isStandalone?: boolean
+  /** With `isStandalone`: database 0 is spread. */
+  readonly isSpread?: boolean
   /** Kinds of operations, or all. */
   readonly kinds?: readonly Kind[]
   /** Ms between the operations of one client. */

@@ -22,11 +22,11 @@ import {SimJournal} from './world/sim-journal.ts'
 import {SimLog} from './world/sim-log.ts'
 import {SimNode} from './sim-node.ts'
 import {SimClient} from './sim-client.ts'
-import {StandaloneClient} from './standalone/standalone-client.ts'
+import {SPREAD, StandaloneClient} from './standalone/standalone-client.ts'
 import {StandaloneNode} from './standalone/standalone-node.ts'
 import {Versions} from './faults/versions.ts'
 import {WallClocks} from './world/wall-clocks.ts'
-import {DATABASE_BUCKETS} from '../workload/databases.ts'
+import {bucketsOfDatabases} from '../workload/databases.ts'
 import {KINDS} from '../workload/kinds.ts'
 import {Workload} from '../workload/workload.ts'
 import type {CheckerTotals} from '../checker/history.ts'
@@ -138,7 +138,9 @@ export class Simulation implements SimCluster {
     const makeClient = () => this.#standalone ?? new SimClient(this.schedule, random, () => this.running())
     const ttlSlackMs = (): number => TTL_SLACK_MS + wallClocks.slackMs
     const long = this.options.isLong ? LONG_WORK : undefined
-    const buckets = this.#standalone ? DATABASE_BUCKETS : undefined
+    const buckets = this.#standalone
+      ? (names: readonly string[]) => bucketsOfDatabases(names, this.options.isSpread)
+      : undefined
     const shape = {keys: counts, pace, ballast, ttlSlackMs, choice: 'even', long, buckets} as const
     return new Workload(clock, random, makeClient, this.checker, shape)
   }
@@ -226,9 +228,9 @@ export class Simulation implements SimCluster {
     this.memory.configure(node)
     load?.(node.engine)
     this.trace(`${id.slice(0, 4)} starts as ${node.incarnation}`)
-    const {replicas, fsync, level} = this.options
+    const {replicas, fsync, level, isSpread} = this.options
     const founding = {buckets: this.bucketsInPlay, level, ...(this.hasDisks && {fsync})}
-    if (isFounder) node.cluster.found(id, replicas, founding)
+    if (isFounder) node.cluster.found(id, replicas, {...founding, ...(isSpread && {catalog: SPREAD})})
     else node.cluster.join()
   }
 

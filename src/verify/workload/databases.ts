@@ -1,17 +1,26 @@
 /**
  * Places the workload's keys in databases, for clients of the standalone port. The workload gives hash tags to keys that it uses together. Here the tag only chooses the
  * database, and is removed from the name: `{pair:1}a` is sent as `(pair:1)a`, which a cluster port would refuse together with `(pair:1)b`.
+ * If the first database is spread, its keys keep their names.
  */
 import {keyBucket} from '../../base/crc16.ts'
 import {tagBucket, tagPrefix} from '../../base/database-tag.ts'
+import {SPREAD_TAG} from '../../base/spread.ts'
 import {TRANSFER, transferScript} from './scripts.ts'
 import type {Request} from './types.ts'
 
 /** The default one, and tags of both lengths. */
 export const DATABASES: readonly number[] = [0, 1, 15]
+export const SPREAD_DATABASE = 0
 const UNTAGGED_TRANSFER = transferScript('(', ')')
 
 export const DATABASE_BUCKETS: readonly number[] = DATABASES.map(tagBucket)
+
+/** How clients reach the keys. */
+export interface Ports {
+  readonly isStandalone?: boolean | undefined
+  readonly isSpread?: boolean | undefined
+}
 
 /** On the cluster port. */
 export function bucketOf(key: string): number {
@@ -27,10 +36,28 @@ export function withoutTags(request: Request): Request {
 }
 
 /** What the cluster port calls a key of the workload. */
-export function storedKey(key: string, isStandalone = false): string {
-  return isStandalone ? tagPrefix(databaseOf(key)) + withoutTag(key) : key
+export function storedKey(key: string, {isStandalone, isSpread}: Ports = {}): string {
+  const database = databaseOf(key)
+  return !isStandalone || (isSpread && database === SPREAD_DATABASE) ? key : tagPrefix(database) + withoutTag(key)
+}
+
+/** What fails over as one: the key's database, or in the spread one SPREAD_TAG plus its bucket. */
+export function unitOf(key: string, isSpread = false): number {
+  const database = databaseOf(key)
+  return isSpread && database === SPREAD_DATABASE ? SPREAD_TAG + bucketOf(key) : database
+}
+
+export function bucketOfUnit(unit: number): number {
+  return unit < SPREAD_TAG ? tagBucket(unit) : unit - SPREAD_TAG
 }
 
 function withoutTag(word: string): string {
   return word.replace(/^\{(.*?)\}/, '($1)')
+}
+
+/** The buckets of the databases, and with a spread one those of these keys too. */
+export function bucketsOfDatabases(keys: readonly string[], isSpread = false): readonly number[] {
+  return isSpread
+    ? [...new Set([...DATABASE_BUCKETS, ...keys.map((key) => bucketOfUnit(unitOf(key, true)))])]
+    : DATABASE_BUCKETS
 }

@@ -29,7 +29,7 @@ export interface WorkloadShape {
   /** Stands before each key. */
   readonly prefix?: string
   /** Where the keys are stored, if that is not in the buckets of their names. */
-  readonly buckets?: readonly number[] | undefined
+  readonly buckets?: ((keys: readonly string[]) => readonly number[]) | undefined
   /** Ms between a client's operations. */
   readonly pace: number
   /** Keeps to the pace however long answers take, as far as one operation after the other can. */
@@ -103,7 +103,9 @@ export class Workload {
     ).filter(({length}) => length > 0)
     this.keys = this.#byKind.flat()
     // A pair's two keys share the bucket of what stands in braces.
-    this.buckets = shape.buckets ?? [...new Set(this.keys.map(({key}) => bucketOf(key)))]
+    this.buckets = shape.buckets?.(this.keys.map(({key}) => key)) ?? [
+      ...new Set(this.keys.map(({key}) => bucketOf(key))),
+    ]
     this.#recorder = new Recorder(clock, sink)
     const values = new Values(valueBytes, long?.large)
     this.#operations = new Operations(clock, random, this.#recorder, values, {ballast, ttlSlackMs, long}, (ended) =>

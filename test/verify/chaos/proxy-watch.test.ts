@@ -32,6 +32,7 @@ const since = (agoMs: number, change: Partial<Moment> = {}): Moment => ({...CALM
 const UNKNOWN = {kind: 'error', text: `INCR: ${ERR_OUTCOME_UNKNOWN}`, waitedMs: 5_000} as const
 const DOWN = {kind: 'error', text: `GET: ${ERR_NO_MASTER}`, waitedMs: 5_000} as const
 const UNBLOCK = {...UNKNOWN, text: `CLIENT: ${ERR_OUTCOME_UNKNOWN}`, waitedMs: 200} as const
+const NO_DISK = {kind: 'error', text: 'SET: MISCONF Errors writing to the AOF file', waitedMs: 1} as const
 const CLOSED = {kind: 'closed', text: 'GET: closed', waitedMs: 1} as const
 const LATE = {kind: 'late', text: 'GET: no reply', waitedMs: 15_000} as const
 const TWO_MASTERS = [since(900, dead('n1')), since(400, {...dead('n1', 'n2'), copies: new Map([[0, ['n2', 'n3']]])})]
@@ -66,6 +67,7 @@ test.each<Case>([
   ['a timeout after a short outage', LATE, [since(15_000, dead('n1', 'n2')), since(10_000)]],
   ['an error of another kind in an outage', {...DOWN, text: 'GET: KVAGAIN'}, [since(6_000, dead('n1', 'n2'))]],
   ['an unknown outcome of CLIENT UNBLOCK without a fault', UNBLOCK, []],
+  ['a full disk while a replica has room', NO_DISK, [since(3_000, {full: ['n1']})]],
   ['an error while the master stops', DOWN, [since(6_000, {stopping: ['n1']})]],
   ['an error while a replica is busy', DOWN, [since(6_000, {...dead('n2'), busy: ['n2']})]],
   ['an error of a request that began after the first of two masters died', {...UNKNOWN, waitedMs: 300}, TWO_MASTERS],
@@ -85,6 +87,7 @@ test.each<[...Case, string]>([
   ['a timeout in a long outage', LATE, [since(15_000, dead('n1', 'n2'))], '5 s without'],
   ['two masters die', {...UNKNOWN, waitedMs: 1_000}, TWO_MASTERS, 'the request outlived two masters'],
   ['CLIENT UNBLOCK is in flight at a node that dies', UNBLOCK, [since(100, dead('n4'))], 'an administrative'],
+  ['the last copy has a full disk', NO_DISK, [since(3_000, {...dead('n2'), full: ['n1']})], 'no copy has room'],
   ['memory is full', {...DOWN, text: 'SET: OOM command not allowed'}, [], 'OOM'],
 ])('excused: %s', (_, trouble, moments, excuse) => {
   const {result, detail} = checkOf(trouble, moments)

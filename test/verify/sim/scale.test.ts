@@ -28,6 +28,15 @@ test('the map and the answer to CLUSTER SLOTS are those of a cluster with all bu
   expect(result.slotsBytes).toBeGreaterThan(result.nodes * 50)
 })
 
+test('a request to the spread database needs one round trip to each master, and one more for a replica', () => {
+  const {get, set, mget, tunnels, streams} = result.spread
+  expect(get).toBeGreaterThan(1)
+  expect(get).toBeLessThan(2)
+  expect(set).toBeGreaterThan(get + 1)
+  expect(mget).toBeCloseTo(4, 0)
+  expect({tunnels, streams}).toEqual({tunnels: 4, streams: 3})
+})
+
 test('the table has a column for each size, and all lines are aligned', () => {
   const lines = scaleTable([result, {...result, nodes: 1_000_000}]).split('\n')
   expect(lines[0]).toMatch(/^nodes +3 +1000000$/)

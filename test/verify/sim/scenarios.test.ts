@@ -24,6 +24,7 @@ import {outside} from './scenarios/outside.scenario.ts'
 import {ownFaults} from './scenarios/own-faults.scenario.ts'
 import {recover} from './scenarios/recover.scenario.ts'
 import {restart} from './scenarios/restart.scenario.ts'
+import {spread} from './scenarios/spread.scenario.ts'
 import {stalls} from './scenarios/stalls.scenario.ts'
 import {stops} from './scenarios/stops.scenario.ts'
 import {unsynced} from './scenarios/unsynced.scenario.ts'
@@ -48,6 +49,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   'planned stops': stops,
   'forwarded batches': batches,
   'batches of outside senders': outside,
+  'the spread database': spread,
   'heavy buckets': heavy,
   'full memory': memory,
   'most disks are gone': recover,
@@ -72,7 +74,7 @@ for (const [family, scenarios] of Object.entries(FAMILIES)) {
   if (chosen(scenarios).length === 0) continue
   describe(
     family,
-    {tags: [knownBugs, stops, memory, leases, batches, outside].includes(scenarios) ? ['ci'] : []},
+    {tags: [knownBugs, stops, memory, leases, batches, outside, spread].includes(scenarios) ? ['ci'] : []},
     () => {
       for (const scenario of chosen(scenarios)) {
         const {name, bug} = scenario

@@ -19,8 +19,9 @@ import {ClientError, isOutcomeUnknown} from '../../../client/errors.ts'
 import {bucketOf} from '../../../client/routing/key-bucket.ts'
 import {isError, isList, replyText} from '../../../client/protocol/reply.ts'
 import {parseMoved} from '../../../client/routing/slot-map.ts'
-import {databaseOf, withoutTags} from '../../workload/databases.ts'
+import {databaseOf, unitOf, withoutTags} from '../../workload/databases.ts'
 import {CHAOS_CONNECT_TIMEOUT_MS, CHAOS_PROXY_TIMEOUT_MS, CHAOS_REPLY_TIMEOUT_MS} from '../limits.ts'
+import {SPREAD_TAG} from '../../../base/spread.ts'
 import type {StandaloneWatch, Trouble} from './standalone-watch.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {Reply as WireReply} from '../../../client/protocol/reply.ts'
@@ -66,7 +67,7 @@ export interface ChaosClientOptions {
   /** It asks a node that did not answer again, about other buckets: there must be some who meet one that comes back. */
   readonly isStubborn?: boolean
   /** The addresses are standalone ports; this is told of every request that fails. */
-  readonly standalone?: Pick<StandaloneWatch, 'troubled'> | undefined
+  readonly standalone?: Pick<StandaloneWatch, 'troubled' | 'isSpread'> | undefined
   /** The addresses are proxies, so it also reports connections that fail or end between requests, and outwaits every fault. */
   readonly isProxied?: boolean | undefined
 }
@@ -104,6 +105,7 @@ export class ChaosClient implements WorkClient {
   readonly #cut = new WeakSet<Connection>()
   /** The bucket or database of the operation in flight. */
   #place = 0
+  #unit = 0
   #isClosed = false
 
   constructor(options: ChaosClientOptions) {
@@ -204,6 +206,7 @@ export class ChaosClient implements WorkClient {
   }
 
   #placeOf(key: string): number {
+    this.#unit = unitOf(key, this.#options.standalone?.isSpread)
     return this.#options.standalone ? databaseOf(key) : bucketOf(key)
   }
 
@@ -215,7 +218,7 @@ export class ChaosClient implements WorkClient {
   }
 
   #tell(kind: Trouble['kind'], text: string, address: Address, names: readonly unknown[], beganMs: number): void {
-    const trouble = {kind, text: `${names.join(' ')}: ${text}`, address, database: this.#place}
+    const trouble = {kind, text: `${names.join(' ')}: ${text}`, address, database: this.#place, unit: this.#unit}
     if (!this.#isClosed) this.#options.standalone?.troubled({...trouble, waitedMs: performance.now() - beganMs})
   }
 
@@ -276,7 +279,7 @@ export class ChaosClient implements WorkClient {
 
   /** Sends a round and judges what came back. */
   async #ask(connection: Connection, requests: readonly Request[], ahead?: Request): Promise<Answer | Elsewhere> {
-    const named = this.#options.standalone ? requests.map(withoutTags) : requests
+    const named = this.#options.standalone && this.#unit < SPREAD_TAG ? requests.map(withoutTags) : requests
     const sent = ahead ? [ahead, ...named] : named
     const beganMs = performance.now()
     const tell = (kind: Trouble['kind'], text: string): void =>

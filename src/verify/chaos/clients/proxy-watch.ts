@@ -7,7 +7,7 @@
  */
 import {DATABASE_PATIENCE_MS, RETURN_EVERYSEC_MS} from '../../../constants.ts'
 import {formatCount} from '../../../tools/text/units.ts'
-import {hadFault, hadNoCopy, lostMasters, unservedMs, type Route} from '../service.ts'
+import {hadFault, hadNoCopy, hadNoDisk, lostMasters, unservedMs, type Route} from '../service.ts'
 import {StandaloneWatch, type Trouble} from './standalone-watch.ts'
 import {Tally} from './tally.ts'
 import type {Driver} from '../driver.ts'
@@ -26,6 +26,7 @@ const EVENTS_MAX = 50
 
 type Excuse =
   | 'OOM'
+  | 'no copy has room on its disk'
   | '5 s without a master or a majority'
   | 'the wait for a newer copy'
   | 'the request outlived two masters'
@@ -39,8 +40,8 @@ export class ProxyWatch extends StandaloneWatch {
   readonly #unexcused = new Tally()
   readonly #excused = new Map<Excuse, number>()
 
-  constructor(driver: Watched, now: () => number, event: (text: string) => void) {
-    super(driver, now)
+  constructor(driver: Watched, now: () => number, event: (text: string) => void, isSpread = false) {
+    super(driver, now, isSpread)
     this.#driver = driver
     this.#now = now
     this.#event = event
@@ -49,7 +50,7 @@ export class ProxyWatch extends StandaloneWatch {
   override troubled(trouble: Trouble): void {
     const {address, database, waitedMs, text} = trouble
     const proxy = this.#driver.proxies?.find((one) => one.address.port === address.port)?.name ?? ''
-    const excuse = this.#excuseOf(trouble, {proxy, database})
+    const excuse = this.#excuseOf(trouble, {proxy, unit: trouble.unit ?? database})
     if (excuse !== null) return void this.#excused.set(excuse, (this.#excused.get(excuse) ?? 0) + 1)
     super.troubled(trouble)
     const what = `database ${database}, after ${formatCount(Math.round(waitedMs))} ms: ${text}`
@@ -70,21 +71,28 @@ export class ProxyWatch extends StandaloneWatch {
 
   #excuseOf({kind, text, waitedMs}: Trouble, route: Route): Excuse | null {
     if (kind === 'error' && text.includes(': OOM ')) return 'OOM'
-    if (kind === 'error' && !NO_MASTER.test(text)) return null
     const moments = this.#driver.moments ?? []
     const nowMs = this.#now()
+    if (text.includes(': MISCONF ') && hadNoDisk(moments, route, nowMs - RECOVERY_MS))
+      return 'no copy has room on its disk'
+    if (kind === 'error' && !NO_MASTER.test(text)) return null
     // A timeout needs an excuse for all but the last 5 s that the proxy may take to give up.
     const [spanMs, slackMs] =
       kind === 'late' ? [waitedMs, DATABASE_PATIENCE_MS + RECOVERY_MS] : [DATABASE_PATIENCE_MS, RECOVERY_MS]
     const outageMs = unservedMs(moments, route, nowMs - spanMs, nowMs)
     // The recovery from a power cut takes as long as the machine needs to read the logs.
-    const isRecovering = kind !== 'late' && this.silentMs(route.database, nowMs - spanMs) >= spanMs - IN_TRANSIT_MS
+    const isRecovering = kind !== 'late' && this.silentMs(route.unit, nowMs - spanMs) >= spanMs - IN_TRANSIT_MS
     if (outageMs > 0 && (outageMs >= spanMs - slackMs || isRecovering)) return '5 s without a master or a majority'
     // After all copies were down, the cluster waits on purpose for one that may have newer data.
-    const wasSilent = this.silentMs(route.database, nowMs - spanMs) >= spanMs - RECOVERY_MS
+    const wasSilent = this.silentMs(route.unit, nowMs - spanMs) >= spanMs - RECOVERY_MS
     if (wasSilent && hadNoCopy(moments, route, nowMs - spanMs - RETURN_EVERYSEC_MS - START_MS))
       return 'the wait for a newer copy'
-    if (text.startsWith('CLIENT: ERR outcome unknown') && hadFault(moments, nowMs - waitedMs - IN_TRANSIT_MS))
+    // A fault that has just begun is in no moment yet.
+    const isFaultNew = this.#driver.faults.some(({beganMs}) => beganMs > nowMs - IN_TRANSIT_MS)
+    if (
+      text.startsWith('CLIENT: ERR outcome unknown') &&
+      (isFaultNew || hadFault(moments, nowMs - waitedMs - IN_TRANSIT_MS))
+    )
       return 'an administrative command was in flight'
     const isSpent = kind === 'error' && lostMasters(moments, route, nowMs - waitedMs, nowMs) >= 2
     return isSpent ? 'the request outlived two masters' : null

@@ -4,7 +4,7 @@
  */
 import {formatAddress, type Address} from '../../../base/address.ts'
 import {counted, formatCount} from '../../../tools/text/units.ts'
-import {databaseOf} from '../../workload/databases.ts'
+import {databaseOf, unitOf} from '../../workload/databases.ts'
 import {median} from '../report/figures.ts'
 import {CHAOS_OUTAGE_MS} from '../limits.ts'
 import {Tally} from './tally.ts'
@@ -19,6 +19,8 @@ const PLANNED: ReadonlySet<FaultKind> = new Set(['move', 'join', 'leave', 'stop'
 const KILLS: ReadonlySet<FaultKind> = new Set(['kill', 'bounce', 'wipe'])
 /** A fault that ended so long ago may still be the cause of an error. */
 const AFTERMATH_MS = 5_000
+/** Longer than a client waits for a reply. */
+const GAPS_KEPT_MS = 30_000
 
 /** A request that got no good answer. */
 export interface Trouble {
@@ -26,8 +28,16 @@ export interface Trouble {
   readonly text: string
   readonly address: Address
   readonly database: number
+  /** As `unitOf` gives it. Default: the database. */
+  readonly unit?: number
   /** Since the request was sent. */
   readonly waitedMs: number
+}
+
+/** A time without an acknowledged write. */
+interface Gap {
+  readonly beganMs: number
+  readonly endedMs: number
 }
 
 interface Period {
@@ -36,28 +46,40 @@ interface Period {
 }
 
 export class StandaloneWatch {
+  readonly isSpread: boolean
   readonly #driver: Pick<Driver, 'faults' | 'places'>
   readonly #now: () => number
   readonly #redirects = new Tally()
   readonly #errors = new Tally()
   readonly #timeouts = new Tally()
-  /** By database: when its last write was acknowledged. */
-  readonly #writtenMs = new Map<number, number>()
-  /** Times in which a database acknowledged none. */
-  readonly #gaps: {readonly database: number; readonly beganMs: number; readonly endedMs: number}[] = []
+  /** By database, and by bucket of the spread one: when its last write was acknowledged, and its recent gaps. */
+  readonly #written = new Map<number, {atMs: number; gaps: Gap[]}>()
+  /** All gaps of whole databases. */
+  readonly #gaps: Gap[] = []
 
-  constructor(driver: Pick<Driver, 'faults' | 'places'>, now: () => number) {
+  constructor(driver: Pick<Driver, 'faults' | 'places'>, now: () => number, isSpread = false) {
+    this.isSpread = isSpread
     this.#driver = driver
     this.#now = now
   }
 
   ended({key, outcome, isRead, isWait}: Omit<Ended, 'span' | 'kind'>): void {
     if (outcome !== 'ok' || isRead || isWait) return
-    const database = databaseOf(key)
+    const [database, unit] = [databaseOf(key), unitOf(key, this.isSpread)]
+    const gap = this.#noteWrite(database)
+    if (gap) this.#gaps.push(gap)
+    if (unit !== database) this.#noteWrite(unit)
+  }
+
+  /** Returns the gap that this write ends, if it is long. */
+  #noteWrite(unit: number): Gap | null {
     const endedMs = this.#now()
-    const beganMs = this.#writtenMs.get(database) ?? endedMs
-    this.#writtenMs.set(database, endedMs)
-    if (endedMs - beganMs >= CHAOS_OUTAGE_MS) this.#gaps.push({database, beganMs, endedMs})
+    const written = this.#written.get(unit) ?? {atMs: endedMs, gaps: []}
+    const gap = endedMs - written.atMs >= CHAOS_OUTAGE_MS ? {beganMs: written.atMs, endedMs} : null
+    if (gap) written.gaps = [...written.gaps.filter((old) => old.endedMs > endedMs - GAPS_KEPT_MS), gap]
+    written.atMs = endedMs
+    this.#written.set(unit, written)
+    return gap
   }
 
   troubled({kind, text, address}: Trouble): void {
@@ -82,10 +104,10 @@ export class StandaloneWatch {
     return [hidden, this.#plannedCheck(), this.#gapCheck()]
   }
 
-  /** The longest time, since this one, in which the database has acknowledged no write. */
-  protected silentMs(database: number, fromMs: number): number {
-    const open = {beganMs: this.#writtenMs.get(database) ?? this.#now(), endedMs: this.#now()}
-    const gaps = [open, ...this.#gaps.filter((gap) => gap.database === database && gap.endedMs > fromMs)]
+  /** The longest time, since this one, in which the unit has acknowledged no write. */
+  protected silentMs(unit: number, fromMs: number): number {
+    const written = this.#written.get(unit)
+    const gaps = [{beganMs: written?.atMs ?? this.#now(), endedMs: this.#now()}, ...(written?.gaps ?? [])]
     return Math.max(...gaps.map(({beganMs, endedMs}) => endedMs - Math.max(beganMs, fromMs)))
   }
 

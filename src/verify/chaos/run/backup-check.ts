@@ -72,7 +72,7 @@ export async function backUpUnderLoad(
 async function answer(reads: Read[], fresh: KvDriver, options: DriverOptions): Promise<void> {
   const client = new ChaosClient({
     addresses: () => workAddresses(fresh),
-    standalone: options.isStandalone ? new StandaloneWatch(fresh, () => options.now()) : undefined,
+    standalone: options.isStandalone ? new StandaloneWatch(fresh, () => options.now(), options.isSpread) : undefined,
     access: fresh.access,
     random: new Prng(1),
     isStubborn: false,

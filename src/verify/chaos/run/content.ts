@@ -2,7 +2,7 @@
 import {Router} from '../../../client/routing/router.ts'
 import {isError, isList, replyText, type Reply} from '../../../client/protocol/reply.ts'
 import {pause} from '../deadline.ts'
-import {storedKey} from '../../workload/databases.ts'
+import {storedKey, type Ports} from '../../workload/databases.ts'
 import type {Address} from '../../../base/address.ts'
 import type {WorkKey} from '../../workload/workload.ts'
 import type {Access} from '../../../client/connection/access.ts'
@@ -19,12 +19,12 @@ export type Content = ReadonlyMap<string, string>
 export async function readContent(
   addresses: readonly Address[],
   keys: readonly WorkKey[],
-  {isStandalone = false, access}: {readonly isStandalone?: boolean | undefined; readonly access?: Access | undefined},
+  {access, ...ports}: Ports & {readonly access?: Access | undefined},
 ): Promise<Content> {
   let lastError: unknown
   for (let i = 0; i < TRIES; i++) {
     try {
-      return await readOnce(addresses, keys, isStandalone, access)
+      return await readOnce(addresses, keys, ports, access)
     } catch (error) {
       lastError = error
       await pause(PAUSE_MS)
@@ -36,13 +36,13 @@ export async function readContent(
 async function readOnce(
   addresses: readonly Address[],
   keys: readonly WorkKey[],
-  isStandalone: boolean,
+  ports: Ports,
   access: Access | undefined,
 ): Promise<Content> {
   const client = await Router.connect(addresses, {resp: 2, ...access})
   try {
     const requests = keys.flatMap(readingsOf).map(({name, key, request}) => {
-      const stored = storedKey(key, isStandalone)
+      const stored = storedKey(key, ports)
       return {name, key: stored, request: request.map((word) => (word === key ? stored : word))}
     })
     const content = new Map<string, string>()

@@ -1,7 +1,7 @@
 /** Collects evidence after a wrong answer, before the processes are stopped: each node's value of the key, and its view of the cluster. */
 import {Connection} from '../../../client/connection/connection.ts'
 import {isError, isList, replyText, type Reply} from '../../../client/protocol/reply.ts'
-import {storedKey} from '../../workload/databases.ts'
+import {storedKey, type Ports} from '../../workload/databases.ts'
 import type {Finding} from '../../checker/history.ts'
 import type {Driver, FaultRecord, Place} from '../driver.ts'
 
@@ -21,10 +21,10 @@ export interface ViolationEvidence {
 export async function gatherEvidence(
   driver: Driver,
   findings: readonly Finding[],
-  isStandalone = false,
+  ports: Ports = {},
 ): Promise<ViolationEvidence> {
   const keys = [...new Set(findings.slice(0, FINDINGS_LOOKED_AT).flatMap(storedKeys))].map((key) =>
-    storedKey(key, isStandalone),
+    storedKey(key, ports),
   )
   const values = await Promise.all(keys.map(async (key) => [key, await valuesOf(driver.places, key)] as const))
   return {

@@ -112,8 +112,8 @@ export class ChaosRun {
     })
     this.#random = new Prng(settings.seed)
     this.#meter = new Meter(() => driver.faults)
-    if (settings.hasProxies) this.#standalone = new ProxyWatch(driver, clock.now, options.events.add)
-    else if (settings.isStandalone) this.#standalone = new StandaloneWatch(driver, clock.now)
+    if (settings.hasProxies) this.#standalone = new ProxyWatch(driver, clock.now, options.events.add, settings.isSpread)
+    else if (settings.isStandalone) this.#standalone = new StandaloneWatch(driver, clock.now, settings.isSpread)
     this.#clockWatch = new ClockWatch(clock.now, clock.wallMs, CLOCK_STEP_MS)
     const shape = {
       keys: shareKeys(settings.keys, settings.work),
@@ -138,7 +138,8 @@ export class ChaosRun {
 
   /** Of the keys that are used most. */
   get hotBuckets(): readonly number[] {
-    return this.#standalone ? DATABASE_BUCKETS : this.#workload.hotBuckets
+    const {hotBuckets} = this.#workload
+    return this.#standalone ? [...DATABASE_BUCKETS, ...(this.#standalone.isSpread ? hotBuckets : [])] : hotBuckets
   }
 
   get status(): Status {
@@ -268,7 +269,7 @@ export class ChaosRun {
     const {driver, events} = this.#o
     events.add('an answer was wrong; faults stop, all processes are stopped where they are')
     this.#workload.stop()
-    this.#evidence = await gatherEvidence(driver, this.#findings, this.#o.settings.isStandalone)
+    this.#evidence = await gatherEvidence(driver, this.#findings, this.#o.settings)
     driver.freeze()
   }
 

@@ -120,12 +120,23 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
 }
 
 function driverOptions(settings: Settings, folder: string, clock: Clock, events: Events): DriverOptions {
-  const {nodes, replicas, hasLogNode, fsync, faults, plants, isStandalone = false, hasProxies = false} = settings
+  const {
+    nodes,
+    replicas,
+    hasLogNode,
+    fsync,
+    faults,
+    plants,
+    isStandalone = false,
+    isSpread = false,
+    hasProxies = false,
+  } = settings
   return {
     nodes,
     replicas,
     hasLogNode,
     isStandalone,
+    isSpread,
     hasProxies,
     fsync,
     faults,

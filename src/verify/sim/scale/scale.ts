@@ -1,7 +1,7 @@
 /**
  * Measures how the cluster map scales, on clusters of 3 to 100 simulated nodes with all 16,384 buckets. For each size it measures the virtual time (with a
  * network delay of 0.3 ms) to form, to balance after a join, to let a node leave, and to heal after a crash. It also measures the Raft bytes that this takes,
- * the size of the map, and the real time of CLUSTER SLOTS.
+ * the size of the map, the real time of CLUSTER SLOTS, and the traffic of a spread database.
  *
  * Each node starts as soon as the previous one is admitted. That is what an operator would do, and it keeps forming independent of chance.
  */
@@ -15,6 +15,7 @@ import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {Simulation} from '../simulation.ts'
 import {Stage} from '../stage.ts'
 import {looseType} from '../world/wire.ts'
+import {NO_TRAFFIC, measureTraffic, type Traffic} from './traffic.ts'
 import {Request} from '../../../resp/request.ts'
 import type {SimNode} from '../sim-node.ts'
 
@@ -49,6 +50,7 @@ export interface ScaleResult {
   /** CLUSTER SLOTS when the map has just changed, and when it has not; real ms, medians. */
   readonly slotsFreshMs: number
   readonly slotsCachedMs: number
+  readonly spread: Traffic
 }
 
 export interface ScaleOptions {
@@ -88,6 +90,8 @@ class Scale {
       keys: 4,
       kinds: ['register'],
       buckets: BUCKET_COUNT,
+      isStandalone: true,
+      isSpread: true,
     })
     this.#stage = new Stage(this.#sim)
     this.#sim.network.onSend = (_from, _to, packet) => {
@@ -101,6 +105,7 @@ class Scale {
     const form = this.#form()
     const idleBytesPerSecond = form.ms === Infinity ? 0 : this.#idle()
     const map = this.#readMap()
+    const spread = form.ms === Infinity ? NO_TRAFFIC : measureTraffic(this.#sim)
     const join = this.#after(
       form,
       () => stage.begin(nodes),
@@ -113,7 +118,7 @@ class Scale {
       () => undefined,
       () => this.#hasAllCopies(),
     )
-    return {nodes, form, join, leave, failover, heal, idleBytesPerSecond, ...map}
+    return {nodes, form, join, leave, failover, heal, idleBytesPerSecond, ...map, spread}
   }
 
   #leave(before: Phase): Phase {

@@ -1,4 +1,5 @@
 /** The results of scale.ts as an aligned table: a line for each figure, a column for each size. */
+import {MGET_KEYS} from './traffic.ts'
 import type {Phase, ScaleResult} from './scale.ts'
 
 type Row = readonly [name: string, value: (result: ScaleResult) => string]
@@ -23,6 +24,11 @@ const ROWS: readonly Row[] = [
   ['CLUSTER SLOTS, KB', ({slotsBytes}) => kilobytes(slotsBytes)],
   ['CLUSTER SLOTS after a change, real ms', ({slotsFreshMs}) => slotsFreshMs.toFixed(3)],
   ['CLUSTER SLOTS again, real ms', ({slotsCachedMs}) => slotsCachedMs.toFixed(3)],
+  ['spread: messages for a GET', ({spread}) => spread.get.toFixed(1)],
+  ['spread: messages for a SET', ({spread}) => spread.set.toFixed(1)],
+  [`spread: messages for an MGET of ${MGET_KEYS}`, ({spread}) => spread.mget.toFixed(1)],
+  ['spread: tunnels of a node', ({spread}) => String(spread.tunnels)],
+  ['spread: streams of a node, one client each', ({spread}) => String(spread.streams)],
   ...PHASES.map(([phase]): Row => [`${phase}: simulated in, real s`, (result) => seconds(result[phase].realMs)]),
 ]
 

@@ -59,6 +59,7 @@ export class SimLink implements TunnelLink {
     if (this.isOver || this.#isReset) return false
     if (this.isMute) return true
     const {far} = this
+    this.#world.network.tunnelPackets++
     this.#transmit(() => far.#owner.tunnels.packet(far, Buffer.from(packet)))
     return true
   }

@@ -6,7 +6,7 @@
 import {LEVEL_RECEIPTS} from '../../../base/feature-level.ts'
 import {CLOCK_DRIFT, DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
-import {withoutTags} from '../../workload/databases.ts'
+import {bucketOf, withoutTags} from '../../workload/databases.ts'
 import {NETWORK_MS, TIMEOUT_MS, encode, parseReplies} from '../sim-client.ts'
 import type {Finish, Reply, Request} from '../../workload/types.ts'
 import type {Schedule} from '../world/schedule.ts'
@@ -52,6 +52,10 @@ export class SimSocket implements Outlet {
     return this.#connection.session.id
   }
 
+  get isSpread(): boolean {
+    return this.node.engine.databases.of(this.#connection.session.database).isSpread
+  }
+
   ask(requests: readonly Request[], then: Finish): void {
     if (this.isDestroyed) return then('failed', [])
     let isOver = false
@@ -61,9 +65,9 @@ export class SimSocket implements Outlet {
       then(outcome, replies, this.node.id.slice(0, 4))
     }
     this.#schedule.after(TIMEOUT_MS, () => finish('unknown', []))
-    this.#asked.push({requests, finish, isExcused: this.#excuse()})
+    this.#asked.push({requests, finish, isExcused: this.#excuse(requests)})
     this.#owner.waiting.add(this)
-    if (this.#unsent.push(Buffer.concat(requests.map(withoutTags).map(encode))) > 1) return
+    if (this.#unsent.push(Buffer.concat((this.isSpread ? requests : requests.map(withoutTags)).map(encode))) > 1) return
     this.#schedule.after(NETWORK_MS, () => {
       const bytes = Buffer.concat(this.#unsent.splice(0))
       this.node.turn(() => this.#connection.receiveForwarded(bytes, 0, bytes.length))
@@ -71,16 +75,19 @@ export class SimSocket implements Outlet {
   }
 
   /** The exceptions: the cluster has no batches, no master was found in time, or the requests have outlived two masters or a busy one. */
-  #excuse(): () => boolean {
+  #excuse(requests: readonly Request[]): () => boolean {
     const {cluster, engine, tunnels} = this.node
     const {bucket} = engine.databases.of(this.#connection.session.database)
     const {level, epoch} = cluster.map
-    const [since, firstEpoch, {tooBusyCount}] = [this.#schedule.now, epoch[bucket]!, tunnels]
+    const firstEpochs = new Map(
+      (this.isSpread ? requests.flat().map(bucketOf) : [bucket]).map((one) => [one, epoch[one]!]),
+    )
+    const [since, {tooBusyCount}] = [this.#schedule.now, tunnels]
     return () =>
       level < LEVEL_RECEIPTS ||
       cluster.isGone ||
       this.#schedule.now - since >= DATABASE_PATIENCE_MS * (1 - CLOCK_DRIFT) ||
-      cluster.map.epoch[bucket]! >= firstEpoch + 2 ||
+      [...firstEpochs].some(([one, first]) => cluster.map.epoch[one]! >= first + 2) ||
       tunnels.tooBusyCount > tooBusyCount
   }
 

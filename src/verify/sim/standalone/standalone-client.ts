@@ -2,7 +2,8 @@
  * An application that uses the standalone ports of arbitrary nodes. As in ioredis, its operations share a few connections, so that they form pipelines, and
  * one that blocks or watches has its own. Nothing is ever retried.
  */
-import {databaseOf} from '../../workload/databases.ts'
+import {DATABASES_DEFAULT} from '../../../constants.ts'
+import {SPREAD_DATABASE, databaseOf} from '../../workload/databases.ts'
 import {SimSocket, type SocketOwner} from './sim-socket.ts'
 import {StandaloneNode} from './standalone-node.ts'
 import type {Prng} from '../../../base/prng.ts'
@@ -17,6 +18,13 @@ const RECONNECTS = 50
 const FOLLOWS_READ = 4
 const FOLLOWS_PROBE = 8
 const UNBLOCK_PAUSE_MS = 20
+
+/** The catalog of a new cluster with a spread database. */
+export const SPREAD = {
+  scripts: [],
+  libraries: [],
+  spread: {tag: SPREAD_DATABASE, databases: DATABASES_DEFAULT, phase: 'done'},
+} as const
 
 export class StandaloneClient implements WorkClient, SocketOwner {
   readonly schedule: Schedule
@@ -39,18 +47,19 @@ export class StandaloneClient implements WorkClient, SocketOwner {
     const socket = blocks ? this.#connect(key) : this.#share(key)
     if (!socket) return then('failed', [])
     if (this.#random.below(FOLLOWS_READ) === 0) socket.ask([['EXISTS', key]], () => undefined)
-    if (this.#random.below(FOLLOWS_PROBE) === 0) this.#probe(socket)
+    if (this.#random.below(FOLLOWS_PROBE) === 0) this.#probe(socket, key)
     socket.ask(requests, then)
     if (blocks) socket.retire()
   }
 
   /** The history checker takes pipelined operations for concurrent ones, so their order is checked here. */
-  #probe(socket: SimSocket): void {
+  #probe(socket: SimSocket, key: string): void {
+    const probe = socket.isSpread ? `{${/\{(.+?)\}/.exec(key)?.[1] ?? key}}probe` : 'probe'
     const value = String(++this.#probeCount)
     socket.ask(
       [
-        ['GET', 'probe'],
-        ['SET', 'probe', value],
+        ['GET', probe],
+        ['SET', probe, value],
       ],
       (_outcome, [read]) => {
         if (read === value) this.violated('a read has seen the write behind it in its pipeline')

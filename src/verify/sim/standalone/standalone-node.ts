@@ -77,6 +77,11 @@ export class StandaloneNode extends SimNode implements ConnectionOwner, LinkOwne
     return [...this.#connections.values()].filter(({session}) => session.entryNode === '')
   }
 
+  /** The streams that it serves for entry nodes. */
+  get streamCount(): number {
+    return this.#connections.size - this.#clients.length
+  }
+
   seal(session: Session): Barrier | null {
     const barrier = this.cluster.gate.seal(session, this.#loop.now())
     if (barrier !== null && this.#stallsNext) this.pause()

@@ -69,11 +69,12 @@ export class Route {
   /** A client of the entry node. */
   readonly client: Client
 
-  constructor(stage: Stage) {
+  /** `database`: the clients' own, if it is not the one in the route's bucket. */
+  constructor(stage: Stage, database?: number) {
     const {bucket, source, copies, others} = stage.cast()
     this.stage = stage
     this.bucket = bucket
-    this.database = [...Array(DATABASES_DEFAULT).keys()].findIndex((tag) => tagBucket(tag) === bucket)
+    this.database = database ?? [...Array(DATABASES_DEFAULT).keys()].findIndex((tag) => tagBucket(tag) === bucket)
     this.master = source
     this.replica = copies[0]!
     this.entry = others[0]!

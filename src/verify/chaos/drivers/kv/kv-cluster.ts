@@ -78,7 +78,7 @@ export class KvCluster implements FaultyCluster {
 
   /** Takes ports, opens the proxies, starts the guardian; no node runs yet. Errors: E_PORT_IN_USE, those of the disk. */
   async prepare(): Promise<void> {
-    const {nodes, hasLogNode, replicas, fsync, folder, plants, isStandalone} = this.#options
+    const {nodes, hasLogNode, replicas, fsync, folder, plants, isStandalone, isSpread} = this.#options
     await this.processes.begin()
     const ports = new Ports()
     const names = Array.from({length: nodes + SPARES}, (_, i) => `n${i + 1}`)
@@ -101,6 +101,7 @@ export class KvCluster implements FaultyCluster {
             ...{name, role: name === 'log' ? 'log' : 'data', isSpare: name !== 'log' && i >= nodes},
             ...{port, peerPort: port + PEER_OFFSET, folder, replicas, fsync, tls: this.tls},
             standalonePort: isStandalone && name !== 'log' ? await ports.take() : undefined,
+            isSpread: isSpread === true && name !== 'log',
             env: {...planting, KV_FAULT_LOG: this.#faultLog, KV_PEER_VIA: via.join(',')},
             now: () => this.#options.now(),
             crashed: (place, how) => this.#crashed(place, how),

@@ -7,6 +7,7 @@ import {ProcessPlace, type PlaceOptions, type StartProblem} from '../place.ts'
 import {PreloadControl} from './preload-control.ts'
 import {type Processes, type Running} from '../processes.ts'
 import {launcher} from '../../../../cli/framework/launcher.ts'
+import {SPREAD_DATABASE} from '../../../workload/databases.ts'
 import type {FsyncMode} from '../../../../base/fsync-mode.ts'
 import type {Prng} from '../../../../base/prng.ts'
 import type {Access} from '../../../../client/connection/access.ts'
@@ -30,6 +31,7 @@ export interface KvPlaceOptions extends PlaceOptions {
   readonly tls?: TlsFiles | undefined
   readonly peerPort: number
   readonly standalonePort?: number | undefined
+  readonly isSpread?: boolean
   readonly replicas: number
   /** Of the cluster that it founds; the default if not given. */
   readonly fsync?: FsyncMode | undefined
@@ -139,6 +141,7 @@ export class KvPlace extends ProcessPlace {
     const joining = others.length > 0 ? ['--join', others.map(formatAddress).join(',')] : []
     const ports = ['--host', this.address.host, '--port', String(port), '--peer-port', String(peerPort)]
     if (this.standalone) ports.push('--standalone-port', String(this.standalone.port))
+    if (this.#kv.isSpread) founding.push('--spread', String(SPREAD_DATABASE))
     return [...own, ...founding, ...ports, ...joining, '--log-level', 'info', '--json', '--stop-with-parent']
   }
 

@@ -1,6 +1,5 @@
 /** Records ten times a second what the tester is doing to the nodes and links, and where the newest cluster map has the voters and the databases. */
-import {tagBucket} from '../../../../base/database-tag.ts'
-import {DATABASES} from '../../../workload/databases.ts'
+import {bucketOfUnit} from '../../../workload/databases.ts'
 import {pause} from '../../deadline.ts'
 import {stateOf} from './kv-states.ts'
 import type {ClusterState} from '../../../../tools/cluster/cluster-state.ts'
@@ -50,7 +49,7 @@ export class MomentLog {
     this.#revision = revision
     this.#map = {
       voters: members.filter(({isVoter}) => isVoter).map(({slot}) => names.get(slot)!),
-      copies: new Map(DATABASES.map((database) => [database, copiesOf(tagBucket(database))])),
+      copies: {get: (unit) => copiesOf(bucketOfUnit(unit))},
     }
   }
 

@@ -21,7 +21,11 @@ export async function planMove(tools: KvFaultTools): Promise<FaultPlan | null> {
   const masters = cluster.isStandalone ? (await cluster.facts())?.databaseMasters : undefined
   const away = all.filter((bucket) => masters?.get(bucket) !== to.name)
   if (away.length === 0) return null
-  const buckets = drawSome(prng, away, 1 + prng.below(masters ? away.length : MOVE_BUCKETS_MAX)).sort((a, b) => a - b)
+  const buckets = drawSome(
+    prng,
+    away,
+    1 + prng.below(masters ? Math.min(away.length, MOVE_BUCKETS_MAX) : MOVE_BUCKETS_MAX),
+  ).sort((a, b) => a - b)
   return {
     places: [to.name],
     note: `${buckets.length} buckets to ${to.name}`,
