@@ -164,6 +164,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: [],
     load: async () => (await import('./standalone/faults.ts')).runCrowd,
   },
+  spread: {
+    about: "CPU of a spread database beside twemproxy before three Valkeys, and the busiest node's share",
+    flags: ['rounds', 'only'],
+    peer: 'Valkey',
+    load: async () => (await import('./standalone/spread.ts')).runSpread,
+  },
   proxy: {
     about: 'CPU and memory of `kv proxy`, beside twemproxy',
     flags: ['quick', 'rounds', 'only', 'before'],

@@ -14,7 +14,7 @@ export interface Way {
 }
 
 /** The ways take turns; the first round warms them up. Each figure is followed by its ratio to the first way's. */
-export function compare(ways: readonly Way[], rounds: number, measure: (way: Way) => number): Cell[] {
+export function compare<W extends Way>(ways: readonly W[], rounds: number, measure: (way: W) => number): Cell[] {
   const samples = Array.from({length: rounds + 1}, () => ways.map(measure)).slice(1)
   return ways.map((_, i) => {
     const ratio = median(samples.map((round) => round[i]! / round[0]!))
