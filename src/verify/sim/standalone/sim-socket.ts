@@ -23,6 +23,8 @@ export interface SocketOwner {
 interface Asked {
   readonly requests: readonly Request[]
   readonly finish: Finish
+  /** Virtual ms. */
+  readonly at: number
   /** True if the requests may get `outcome unknown` now. */
   readonly isExcused: () => boolean
 }
@@ -65,7 +67,7 @@ export class SimSocket implements Outlet {
       then(outcome, replies, this.node.id.slice(0, 4))
     }
     this.#schedule.after(TIMEOUT_MS, () => finish('unknown', []))
-    this.#asked.push({requests, finish, isExcused: this.#excuse(requests)})
+    this.#asked.push({requests, finish, at: this.#schedule.now, isExcused: this.#excuse(requests)})
     this.#owner.waiting.add(this)
     if (this.#unsent.push(Buffer.concat((this.isSpread ? requests : requests.map(withoutTags)).map(encode))) > 1) return
     this.#schedule.after(NETWORK_MS, () => {
@@ -82,7 +84,9 @@ export class SimSocket implements Outlet {
     const firstEpochs = new Map(
       (this.isSpread ? requests.flat().map(bucketOf) : [bucket]).map((one) => [one, epoch[one]!]),
     )
-    const [since, {tooBusyCount}] = [this.#schedule.now, tunnels]
+    // Requests that join others in their wait for a master are given up with them.
+    const since = this.#asked[0]?.at ?? this.#schedule.now
+    const {tooBusyCount} = tunnels
     return () =>
       level < LEVEL_RECEIPTS ||
       cluster.isGone ||
