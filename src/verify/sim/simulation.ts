@@ -367,8 +367,7 @@ export class Simulation implements SimCluster {
     this.advance(LAST_READS_MS, () => unread !== null)
     // A value may have expired before its clients were told of it: its end is noted a whole life after that.
     this.advance(this.workload.expiryNotedMs)
-    const waiting = this.#standalone?.waiting
-    if (waiting?.size) this.heal(() => (waiting.size > 0 ? `${waiting.size} standalone clients get no reply` : null))
+    this.#standalone?.awaitReplies((problem) => this.heal(problem))
     const map = this.newestMap()
     const lost = this.workload.buckets.some((bucket) => map?.master[bucket] === NO_NODE)
     if (unread === null) this.violated('the last reads were not answered')

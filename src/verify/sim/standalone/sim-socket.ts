@@ -54,6 +54,11 @@ export class SimSocket implements Outlet {
     return this.#connection.session.id
   }
 
+  /** Of its operations. */
+  get unansweredCount(): number {
+    return this.#asked.length
+  }
+
   get isSpread(): boolean {
     return this.node.engine.databases.of(this.#connection.session.database).isSpread
   }

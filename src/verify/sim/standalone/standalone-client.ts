@@ -52,6 +52,15 @@ export class StandaloneClient implements WorkClient, SocketOwner {
     if (blocks) socket.retire()
   }
 
+  /** `heal` waits for a limited time. Each reply gets that time, because the transactions of a pipeline wait for a lost database one after the other. */
+  awaitReplies(heal: (problem: () => string | null) => void): void {
+    const owed = (): number => [...this.waiting].reduce((sum, socket) => sum + socket.unansweredCount, 0)
+    for (let before = Infinity; owed() > 0 && owed() < before;) {
+      const now = (before = owed())
+      heal(() => (owed() < now ? null : `${this.waiting.size} standalone clients get no reply`))
+    }
+  }
+
   /** The history checker takes pipelined operations for concurrent ones, so their order is checked here. */
   #probe(socket: SimSocket, key: string): void {
     const probe = socket.isSpread ? `{${/\{(.+?)\}/.exec(key)?.[1] ?? key}}probe` : 'probe'
