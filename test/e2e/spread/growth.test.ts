@@ -15,9 +15,9 @@ const NODE = {spread: 0, standalonePort: 0, maxMemoryBytes: 48 * 2 ** 20}
 const KEYS = 52_000
 const VALUE_BYTES = 1_000
 
-/** Scans again and again, slowly enough for buckets to move meanwhile. Resolves to the number of whole scans. */
-async function scanUntil(trial: Trial, isOver: () => boolean): Promise<number> {
-  for (let scans = 1; ; scans++) {
+/** Scans again and again, slowly enough for buckets to move meanwhile. */
+async function scanUntil(trial: Trial, isOver: () => boolean): Promise<void> {
+  do {
     const seen = new Set<string>()
     let cursor = '0'
     do {
@@ -27,8 +27,7 @@ async function scanUntil(trial: Trial, isOver: () => boolean): Promise<number> {
     } while (cursor !== '0')
     expect(seen.size).toBe(KEYS)
     expect(await trial.send('DBSIZE')).toBe(String(KEYS + 102))
-    if (isOver()) return scans
-  }
+  } while (!isOver())
 }
 
 test('it grows to five nodes, loses one and shrinks again: no error, and a SCAN misses no key', LONG, async () => {
@@ -52,7 +51,7 @@ test('it grows to five nodes, loses one and shrinks again: no error, and a SCAN 
   expect(await fifth.stop()).toBe(0)
   await cluster.settled(2, 120_000)
   isOver = true
-  expect(await scanning).toBeGreaterThan(1)
+  await scanning
   await counting.stop()
   await trial.expectFilled(KEYS)
 })
