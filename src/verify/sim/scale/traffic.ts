@@ -17,9 +17,9 @@ export interface Traffic {
 export const NO_TRAFFIC: Traffic = {get: 0, set: 0, mget: 0, tunnels: 0, streams: 0}
 export const MGET_KEYS = 100
 
-/** Virtual ms. Whole seconds, so that each window has the same heartbeats. */
+/** Virtual ms. The cluster's heartbeats are about the same in each. */
 const WINDOW_MS = 2_000
-const REQUESTS = 200
+const REQUESTS = 500
 /** Times the number of nodes: so many keys leave out no master. */
 const KEYS_FOR_EACH_NODE = 20
 

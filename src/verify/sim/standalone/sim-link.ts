@@ -8,6 +8,8 @@ import type {Network} from '../world/network.ts'
 import type {Schedule} from '../world/schedule.ts'
 
 const RETRANSMIT_MS = 50
+/** A packet of this size has only a tunnel's heartbeat. */
+const CREDIT_BYTES = 8
 
 export interface LinkOwner {
   readonly id: string
@@ -59,7 +61,7 @@ export class SimLink implements TunnelLink {
     if (this.isOver || this.#isReset) return false
     if (this.isMute) return true
     const {far} = this
-    this.#world.network.tunnelPackets++
+    if (packet.length > CREDIT_BYTES) this.#world.network.tunnelPackets++
     this.#transmit(() => far.#owner.tunnels.packet(far, Buffer.from(packet)))
     return true
   }

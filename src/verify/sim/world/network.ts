@@ -50,7 +50,7 @@ export class Network {
   /** Virtual ms. */
   healedAt = 0
   packets = 0
-  /** Those of tunnels, which are not among `packets` (standalone/sim-link.ts). */
+  /** Those of tunnels without their heartbeats. They are not among `packets` (standalone/sim-link.ts). */
   tunnelPackets = 0
   bytes = 0
   /** Told of every packet that a process sends, and of every one that reaches another. */
