@@ -1,5 +1,6 @@
 /**
  * The spread database of three nodes beside a redis-server that is no cluster. With VALKEY_SERVER the reference is that program instead.
+ * Where Valkey and Redis disagree, as on hexadecimal numbers and the words of errors, kv must answer as one of them does.
  * A step may get CROSSSLOT if the same program refuses it as a cluster.
  *
  * @module-tag release
@@ -13,7 +14,6 @@ import {KNOWN_DIFFERENCES, judge} from './known-differences.ts'
 import {randomCommand} from './random-commands.ts'
 import {RANDOM_FAMILIES} from './random-families.ts'
 import {SEED, firstDifference} from './random-round.ts'
-import {FROM_VALKEY} from './several-nodes-differences.ts'
 import type {TestServer} from '../../support/server.ts'
 
 const VALKEY = process.env['VALKEY_SERVER']
@@ -30,12 +30,14 @@ const LIMITS: Readonly<Record<string, RegExp>> = {
 /** FLUSHALL empties one database after the other, so a cache is told several times to drop everything. */
 const LEFT_OUT = 'tracking-pushes: FLUSHALL'
 const cluster = new DatabaseNodes()
+let redis: TestServer
 let reference: TestServer
 let asCluster: TestServer
 let subject: TestServer
 
 beforeAllWith(['redis-server'], async () => {
-  reference = await startRedis({config: {'cluster-enabled': 'no'}, program: VALKEY})
+  redis = await startRedis({config: {'cluster-enabled': 'no'}})
+  reference = VALKEY ? await startRedis({config: {'cluster-enabled': 'no'}, program: VALKEY}) : redis
   asCluster = await startRedis({program: VALKEY})
   await cluster.start(3, {spread: 0})
   subject = {kind: 'kv', ...cluster.nodes[1]!.standalone!, pid: process.pid, stop: () => cluster.stop()}
@@ -43,12 +45,20 @@ beforeAllWith(['redis-server'], async () => {
 })
 
 afterAll(async () => {
-  await Promise.all([reference?.stop(), asCluster?.stop(), cluster.stop()])
+  await Promise.all([redis?.stop(), VALKEY && reference?.stop(), asCluster?.stop(), cluster.stop()])
 })
 
-async function differencesOf(server: TestServer, family: string): Promise<Difference[]> {
+async function differencesOf(server: TestServer, family: string, from = reference): Promise<Difference[]> {
   const sections = loadScript('scripts', family).sections.filter(({title}) => `${family}: ${title}` !== LEFT_OUT)
-  return (await compareServers(reference, server, {family, sections}, MODE)).filter(({want, got}) => want[0] !== got)
+  return (await compareServers(from, server, {family, sections}, MODE)).filter(({want, got}) => want[0] !== got)
+}
+
+/** The steps that kv answers unlike every reference. */
+async function ownDifferences(family: string): Promise<Difference[]> {
+  const found = await differencesOf(subject, family)
+  if (reference === redis || found.length === 0) return found
+  const unlikeRedis = await differencesOf(subject, family, redis)
+  return found.filter((one) => unlikeRedis.some(({section, line}) => section === one.section && line === one.line))
 }
 
 function crosses({got}: Difference): boolean {
@@ -56,7 +66,7 @@ function crosses({got}: Difference): boolean {
 }
 
 it.each(loadScripts('scripts'))('$family', async ({family}) => {
-  const found = await differencesOf(subject, family)
+  const found = await ownDifferences(family)
   const refused = found.some(crosses) ? (await differencesOf(asCluster, family)).filter(crosses) : []
   const limits = Object.entries(LIMITS).filter(([name]) => name.startsWith(`${family}: `))
   for (const [name, error] of limits)
@@ -64,11 +74,15 @@ it.each(loadScripts('scripts'))('$family', async ({family}) => {
   const others = found.filter(
     (one) => !(`${family}: ${one.section}` in LIMITS) && !(crosses(one) && refused.some(({line}) => line === one.line)),
   )
-  const {surprises} = judge(others, family, 2, [...KNOWN_DIFFERENCES, ...(VALKEY ? FROM_VALKEY : [])])
+  const {surprises} = judge(others, family, 2, KNOWN_DIFFERENCES)
   expect(surprises.map(describeDifference).join('\n\n')).toBe('')
 })
 
 it.each(Object.entries({all: randomCommand, ...RANDOM_FAMILIES}))('random commands: %s', async (_, make) => {
-  for (let round = 0; round < 6; round++)
-    expect(await firstDifference(reference, subject, round, make, `{tag${round}}`)).toBe('')
+  for (let round = 0; round < 6; round++) {
+    const unlike = (server: TestServer): Promise<string> =>
+      firstDifference(server, subject, round, make, `{tag${round}}`)
+    const found = await unlike(reference)
+    expect(found !== '' && reference !== redis ? await unlike(redis) : found).toBe('')
+  }
 })
