@@ -12,7 +12,7 @@
  *                                43    2   bucket
  *
  * It names no user and no node. The master adds the user that it knows for the connection, so one user cannot read another's receipts. A sender that splits a
- * batch by bucket gives each part a header with the same session and batch number, and positions of its own.
+ * batch by bucket gives each bucket a header with the same session and batch number, and positions of its own.
  */
 import {latin1, writeLatin1} from '../base/latin1.ts'
 import {SPREAD_TAG} from '../base/spread.ts'

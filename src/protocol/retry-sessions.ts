@@ -12,8 +12,8 @@ export interface BorrowedSession {
   batch: number
   /** The highest attempt of the batch so far. */
   attempt: number
-  /** The parts of the batch that still need the session. Each has a bucket of its own. */
-  parts: number
+  /** The buckets of the batch that still need the session. */
+  buckets: number
 }
 
 export class RetrySessions {
@@ -28,17 +28,17 @@ export class RetrySessions {
     this.#isOutside = place === 'outside'
   }
 
-  /** The session has a new batch number, and one part. */
+  /** The session has a new batch number, and one bucket. */
   borrow(): BorrowedSession {
     const session = this.#free.pop() ?? this.#create()
     session.batch++
-    session.attempt = session.parts = 1
+    session.attempt = session.buckets = 1
     return session
   }
 
-  /** Once for each part. */
+  /** Once for each bucket. */
   giveBack(session: BorrowedSession): void {
-    if (--session.parts === 0 && session.batch < BATCH_MAX) this.#free.push(session)
+    if (--session.buckets === 0 && session.batch < BATCH_MAX) this.#free.push(session)
   }
 
   #create(): BorrowedSession {
@@ -46,6 +46,6 @@ export class RetrySessions {
     id.write(this.#name, 'hex')
     id.writeUInt32LE(this.#count++, SESSION_ID_BYTES - NUMBER_BYTES)
     if (this.#isOutside) markOutside(id)
-    return {id: id.toString('latin1'), batch: 0, attempt: 0, parts: 0}
+    return {id: id.toString('latin1'), batch: 0, attempt: 0, buckets: 0}
   }
 }

@@ -42,7 +42,7 @@ test('RUN carries every field of the header', () => {
 test('a retry session is lent again when all its parts are back, with the next batch number', () => {
   const sessions = new RetrySessions(NAME, 'outside')
   const first = sessions.borrow()
-  first.parts++
+  first.buckets++
   first.attempt++
   sessions.giveBack(first)
   expect(sessions.borrow().id).not.toBe(first.id)

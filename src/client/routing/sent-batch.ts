@@ -88,7 +88,7 @@ export class SentBatch {
   begin({count, writeCount, stamp, tag, isBlocking = false}: BatchContent, nowMs: number, beside?: SentBatch): void {
     this.#release()
     const shared = beside === undefined ? null : beside.#session
-    if (shared !== null) shared.parts++
+    if (shared !== null) shared.buckets++
     this.#session = shared ?? this.#sessions.borrow()
     this.#id = this.#session.id
     this.#attempt = this.#first = 0

@@ -23,7 +23,7 @@ import {Forwarder, type ForwarderDispatch} from './forwarder.ts'
 import {ForwardedSession} from './forwarded-session.ts'
 import {NOTE_INVALIDATE, writeNote} from './protocol.ts'
 import {SessionStreams} from './session-streams.ts'
-import {PartPool} from './spread/part.ts'
+import {QueuePool} from './spread/bucket-queue.ts'
 import {Scatter, type ScatterClient} from './spread/scatter.ts'
 import {sameForEach} from './spread/split.ts'
 import {Stamps} from './stamps.ts'
@@ -58,7 +58,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly stamps = new Stamps()
   readonly switchPause: SwitchPause
   readonly tunnels: TunnelPool
-  readonly parts: PartPool = new PartPool(this)
+  readonly queues: QueuePool = new QueuePool(this)
   readonly listeners = new Set<Listening>()
   readonly #host: ForwardingHost
   readonly #idling = new Set<{closeIdle(): boolean}>()
@@ -246,7 +246,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     done: (reply: Buffer) => void,
   ): void {
     const {streams, client} = this.#ownSession(database, done)
-    const scatter = new Scatter(this, this.parts, streams, client)
+    const scatter = new Scatter(this, this.queues, streams, client)
     scatter.database = database
     scatter.addSplit(sameForEach(buckets, requestOf(...args)))
   }

@@ -34,8 +34,8 @@ import type {ClientConnection, ForwardingEngine, Router} from './host.ts'
 import type {ExclusiveRequest, Outgoing} from './attempts.ts'
 import type {Addressee} from './batch-sender.ts'
 import type {Dispatch} from './dispatch.ts'
-import type {PartPool} from './spread/part.ts'
-import type {PassedParts} from './spread/passed-parts.ts'
+import type {QueuePool} from './spread/bucket-queue.ts'
+import type {PassedPieces} from './spread/passed-pieces.ts'
 import type {PassedAttempts} from './outside/passed-attempts.ts'
 import type {SwitchPause} from './switch-pause.ts'
 import type {Request} from '../../../resp/request.ts'
@@ -46,7 +46,7 @@ const CHANGES_SESSION = /^(select|auth|hello|[ps]?(un)?subscribe|client\|(setnam
 
 export interface ForwarderDispatch extends Dispatch {
   readonly switchPause: SwitchPause
-  readonly parts: PartPool
+  readonly queues: QueuePool
   readonly listeners: Set<Listening>
   /** Has the master of the database execute this write exactly once. */
   putBack(database: number, args: readonly (string | Buffer)[]): void
@@ -62,7 +62,7 @@ export class Forwarder implements Router, Addressee {
   /** At most one of these two has unanswered requests. */
   readonly #sender: BatchSender
   #scatter: Scatter | null = null
-  #passedParts: PassedParts | null = null
+  #passedPieces: PassedPieces | null = null
   readonly #order: MessageOrder
   /** Undoes the last request that may block. */
   #putBack: PutBack | null = null
@@ -104,9 +104,9 @@ export class Forwarder implements Router, Addressee {
     return this.#sender
   }
 
-  /** The next requests are of this batch of another sender (outside/batch-receiver.ts); null: of none. `parts`: it is split by bucket. No request may be unanswered. */
-  pass(attempts: PassedAttempts | null, parts: PassedParts | null = null): void {
-    this.#passedParts = parts
+  /** The next requests are of this batch of another sender (outside/batch-receiver.ts); null: of none. `pieces`: it is split by bucket. No request may be unanswered. */
+  pass(attempts: PassedAttempts | null, pieces: PassedPieces | null = null): void {
+    this.#passedPieces = pieces
     this.#sender.passed = attempts
   }
 
@@ -161,7 +161,7 @@ export class Forwarder implements Router, Addressee {
     if (kind === 'blocking') this.#putBack = sender.passed === null ? putBackOf(lastCommand, request) : null
     else if (isUnrepeatable(lastCommand, request)) kind = 'unrepeatable'
     const bucket = this.#isSpread(session.database) ? spreadBucketOf(lastCommand, request) : NO_BUCKET
-    if (this.#passedParts !== null || bucket === MANY_BUCKETS || (bucket >= 0 && kind === 'other' && !isExcepted)) {
+    if (this.#passedPieces !== null || bucket === MANY_BUCKETS || (bucket >= 0 && kind === 'other' && !isExcepted)) {
       this.#beginScatter(session.database).add(lastCommand, request, bucket)
       return DONE
     }
@@ -173,7 +173,7 @@ export class Forwarder implements Router, Addressee {
   /** True if this node finds the buckets of the requests for this database. The header of another sender's batch says that by itself. */
   #isSpread(index: number): boolean {
     const {databases, roles} = this.#engine
-    if (this.#sender.passed !== null) return this.#passedParts !== null
+    if (this.#sender.passed !== null) return this.#passedPieces !== null
     return databases.of(index).isSpread && !roles.isPassing
   }
 
@@ -181,7 +181,7 @@ export class Forwarder implements Router, Addressee {
     const scatter = this.#needScatter()
     this.#sender.older.receiptIn = null
     scatter.database = database
-    scatter.passed = this.#passedParts
+    scatter.passed = this.#passedPieces
     return scatter
   }
 
@@ -291,7 +291,7 @@ export class Forwarder implements Router, Addressee {
 
   drain(then: () => void): void {
     this.#whenDrained = then
-    this.#passedParts?.release()
+    this.#passedPieces?.release()
     if (this.isBlocked) this.#recall(then)
   }
 
@@ -305,7 +305,7 @@ export class Forwarder implements Router, Addressee {
   }
 
   #needScatter(): Scatter {
-    return (this.#scatter ??= new Scatter(this.#dispatch, this.#dispatch.parts, this.#streams, this))
+    return (this.#scatter ??= new Scatter(this.#dispatch, this.#dispatch.queues, this.#streams, this))
   }
 
   relay(bytes: Buffer, from: number, to: number): void {

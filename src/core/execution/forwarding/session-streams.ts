@@ -53,8 +53,9 @@ export class SessionStreams implements MasterStreamOwner, Origin {
 
   borrow(isShared: boolean): BorrowedSession {
     if (!isShared || !this.#isSending) return this.#dispatch.retrySessions.borrow()
-    if (this.#shared === null || this.#shared.parts === 0) return (this.#shared = this.#dispatch.retrySessions.borrow())
-    this.#shared.parts++
+    if (this.#shared === null || this.#shared.buckets === 0)
+      return (this.#shared = this.#dispatch.retrySessions.borrow())
+    this.#shared.buckets++
     return this.#shared
   }
 

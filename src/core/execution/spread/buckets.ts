@@ -91,7 +91,7 @@ export function transactionRefusal(
   return spreadTransactions === 'split' ? null : rules.ERR_TRANSACTION_CROSSES
 }
 
-/** A command without keys runs with one of the parts, so it must not change the session. */
+/** A command without keys runs with one of the pieces, so it must not change the session. */
 function mayBeSplit(queued: QueuedCommand): boolean {
   const {command, request} = queued
   const {bits, fullName} = command

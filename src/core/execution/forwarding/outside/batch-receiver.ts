@@ -4,7 +4,7 @@
  *
  *   this node is the master    the requests run here, as those from a tunnel do (batches/batch-runner.ts)
  *   another node is            the standalone port passes them on under the sender's header (passed-attempts.ts); the cluster port answers MOVED
- *   the database is spread     a batch for several buckets is split, and its parts are passed on (spread/passed-parts.ts)
+ *   the database is spread     a batch for several buckets is split, and its pieces are passed on (spread/passed-pieces.ts)
  *
  * An attempt takes one of these ways. When anything else happens, the rest of it is handed back, and the sender decides. This node neither repeats a request
  * nor puts back what it has popped: the sender may get the same element from the receipt.
@@ -27,7 +27,7 @@ import {isElsewhere} from '../../database/reach.ts'
 import {transactionDatabase} from '../../database/route.ts'
 import {MANY_BUCKETS, NO_BUCKET} from '../../session.ts'
 import {spreadBucketOf} from '../../spread/buckets.ts'
-import {PassedParts, bucketOfBatch} from '../spread/passed-parts.ts'
+import {PassedPieces, bucketOfBatch} from '../spread/passed-pieces.ts'
 import {untagged} from '../../database/tagging.ts'
 import {movedError} from '../../topology/route.ts'
 import {endTransaction} from '../../transaction/queue.ts'
@@ -61,7 +61,7 @@ export class BatchReceiver implements Router, BatchSource {
   /** Null: its first request has not come. */
   #way: 'here' | 'passed' | 'scattered' | null = null
   /** Of the way `scattered`; null once no further request may join. */
-  #parts: PassedParts | null = null
+  #pieces: PassedPieces | null = null
   /** Its database, or on the cluster port its bucket. */
   #target = NONE
   /** The last request was one of a batch. */
@@ -127,7 +127,7 @@ export class BatchReceiver implements Router, BatchSource {
     }
     header.database = Math.max(0, this.#session.database)
     this.#left = header.end - header.first
-    this.#way = this.#parts = null
+    this.#way = this.#pieces = null
     this.#attempt.reset()
     return DONE
   }
@@ -142,7 +142,7 @@ export class BatchReceiver implements Router, BatchSource {
     }
     if (attempt.handBack === null && target === this.#target) {
       if (this.#way === 'here') return this.#runHere(request, out)
-      if (this.#parts !== null) return this.#scatter(this.#parts, command!, request, out)
+      if (this.#pieces !== null) return this.#scatter(this.#pieces, command!, request, out)
       if (this.#way === 'passed' && (this.isWaiting || isElsewhere(this.#engine.roles, this.#header.bucket)))
         return this.#passOn(command!, request, out)
     }
@@ -152,16 +152,16 @@ export class BatchReceiver implements Router, BatchSource {
   }
 
   /** A request that cannot join those before it ends the attempt. */
-  #scatter(parts: PassedParts, command: Command, request: Request, out: ReplyWriter): number {
-    parts.position = this.#header.end - this.#left
+  #scatter(pieces: PassedPieces, command: Command, request: Request, out: ReplyWriter): number {
+    pieces.position = this.#header.end - this.#left
     const verdict = this.#passOn(command, request, out)
     if (verdict === PARKED ? this.isWaiting : this.#left === 1) this.#endScatter()
     return verdict
   }
 
   #endScatter(): void {
-    this.#parts?.release()
-    this.#parts = null
+    this.#pieces?.release()
+    this.#pieces = null
   }
 
   #targetOf(command: Command | null, request: Request): number {
@@ -199,9 +199,9 @@ export class BatchReceiver implements Router, BatchSource {
     header.bucket = forwarder === null ? target : bucketOfBatch(databases, header, this.#session, command, request)
     if (header.bucket === MANY_BUCKETS) {
       this.#way = 'scattered'
-      this.#parts = new PassedParts(this.#dispatch, attempt)
+      this.#pieces = new PassedPieces(this.#dispatch, attempt)
     } else this.#way = forwarder !== null && isElsewhere(roles, header.bucket) ? 'passed' : 'here'
-    forwarder?.pass(attempt, this.#parts)
+    forwarder?.pass(attempt, this.#pieces)
     if (this.#way === 'here') this.#runner.begin(header, userOf(this.#engine, this.#session).name)
   }
 

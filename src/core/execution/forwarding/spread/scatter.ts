@@ -1,5 +1,5 @@
 /**
- * Forwards a session's requests to the spread database. Each bucket's requests go through a batch sender of their own (part.ts), and the replies are put
+ * Forwards a session's requests to the spread database. Each bucket's requests go through a batch sender of their own (bucket-queue.ts), and the replies are put
  * back in order. So the requests for one bucket run in order and once, and different buckets have no order among each other.
  *
  * Hot path: `npm run bench -- spread`.
@@ -11,29 +11,29 @@ import {MANY_BUCKETS} from '../../session.ts'
 import {firstKeyBucket, isSplit} from '../../spread/buckets.ts'
 import {isGathered} from '../../spread/gather.ts'
 import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../limits.ts'
-import {Slot, type Part, type PartOwner, type PartPool} from './part.ts'
+import {Slot, type BucketQueue, type QueueOwner, type QueuePool} from './bucket-queue.ts'
 import {splitRequest, type Split} from './split.ts'
 import type {Addressee} from '../batch-sender.ts'
 import type {Dispatch} from '../dispatch.ts'
 import type {SessionStreams} from '../session-streams.ts'
-import type {PassedParts} from './passed-parts.ts'
+import type {PassedPieces} from './passed-pieces.ts'
 
 /** A merged reply up to this size is copied into one piece. */
 const JOINED_BYTES_MAX = 256 * 1024
 
 export type ScatterClient = Pick<Addressee, 'relay' | 'relayPieces' | 'answered'>
 
-export class Scatter implements PartOwner {
+export class Scatter implements QueueOwner {
   /** The index of the database. It changes only while no request is unanswered. */
   database = 0
   /** Null: the requests are not those of another sender's batch. The same holds for it. */
-  passed: PassedParts | null = null
+  passed: PassedPieces | null = null
   readonly #dispatch: Dispatch
-  readonly #pool: PartPool
+  readonly #pool: QueuePool
   readonly #streams: SessionStreams
   readonly #client: ScatterClient
   /** By bucket. */
-  readonly #parts = new Map<number, Part>()
+  readonly #queues = new Map<number, BucketQueue>()
   /** The unanswered ones begin at `#next`. */
   readonly #slots: Slot[] = []
   #next = 0
@@ -42,7 +42,7 @@ export class Scatter implements PartOwner {
   /** The only request, while it is tried master by master (spread/gather.ts). */
   #gathered: {readonly command: Command; readonly request: Request} | null = null
 
-  constructor(dispatch: Dispatch, pool: PartPool, streams: SessionStreams, client: ScatterClient) {
+  constructor(dispatch: Dispatch, pool: QueuePool, streams: SessionStreams, client: ScatterClient) {
     this.#dispatch = dispatch
     this.#pool = pool
     this.#streams = streams
@@ -64,9 +64,9 @@ export class Scatter implements PartOwner {
     const last = request.argc - 1
     this.#bytes += request.off[last]! + request.len[last]! - request.off[0]!
     if (bucket === MANY_BUCKETS && isSplit(command)) return this.#addKeys(command, request)
-    const part = this.#partOf(bucket === MANY_BUCKETS ? firstKeyBucket(command, request) : bucket)
-    part.sender.unanswered.add(request)
-    this.#added(part, this.#open(1, null), 0, mayWrite(command))
+    const queue = this.#queueOf(bucket === MANY_BUCKETS ? firstKeyBucket(command, request) : bucket)
+    queue.sender.unanswered.add(request)
+    this.#added(queue, this.#open(1, null), 0, mayWrite(command))
   }
 
   #addKeys(command: Command, request: Request): void {
@@ -92,13 +92,13 @@ export class Scatter implements PartOwner {
     const slot = this.#open(pieces.length, merge)
     if (isTransaction) this.#bytes = Infinity
     for (const [i, {bucket, requests, isWrite}] of pieces.entries()) {
-      const part = this.#partOf(bucket)
-      const {sender} = part
+      const queue = this.#queueOf(bucket)
+      const {sender} = queue
       if (isTransaction) {
         sender.unanswered.addTransaction(requests)
         sender.exclusive = {kind: 'transaction', isExcepted: false, since: this.#dispatch.loop.now()}
       } else sender.unanswered.add(requests[0]!)
-      this.#added(part, slot, i, isWrite)
+      this.#added(queue, slot, i, isWrite)
     }
   }
 
@@ -113,36 +113,36 @@ export class Scatter implements PartOwner {
     return slot
   }
 
-  #partOf(bucket: number): Part {
-    let part = this.#parts.get(bucket)
-    if (part === undefined) {
-      this.#parts.set(bucket, (part = this.#pool.take(this.#streams, this)))
-      part.sender.database = this.database
-      part.sender.keyBucket = bucket
-      part.sender.isOneTry = this.#gathered !== null
+  #queueOf(bucket: number): BucketQueue {
+    let queue = this.#queues.get(bucket)
+    if (queue === undefined) {
+      this.#queues.set(bucket, (queue = this.#pool.take(this.#streams, this)))
+      queue.sender.database = this.database
+      queue.sender.keyBucket = bucket
+      queue.sender.isOneTry = this.#gathered !== null
     }
-    this.passed?.beforeRequest(part.sender)
-    return part
+    this.passed?.beforeRequest(queue.sender)
+    return queue
   }
 
-  #added(part: Part, slot: Slot, piece: number, isWrite: boolean): void {
-    const {sender} = part
-    part.expect(slot, piece)
+  #added(queue: BucketQueue, slot: Slot, piece: number, isWrite: boolean): void {
+    const {sender} = queue
+    queue.expect(slot, piece)
     if (isWrite) sender.unanswered.markWrite()
     if (this.passed === null) sender.plan()
     else this.passed.afterRequest(sender, isWrite)
   }
 
-  take(part: Part, slot: Slot, piece: number, reply: readonly Buffer[]): void {
+  take(queue: BucketQueue, slot: Slot, piece: number, reply: readonly Buffer[]): void {
     slot.replies[piece] = reply
     slot.owed--
-    this.passed?.note(part.sender, slot)
+    this.passed?.note(queue.sender, slot)
   }
 
-  answered(part: Part): void {
-    if (part.sender.unanswered.count === 0) {
-      this.#parts.delete(part.sender.keyBucket)
-      this.#pool.giveBack(part)
+  answered(queue: BucketQueue): void {
+    if (queue.sender.unanswered.count === 0) {
+      this.#queues.delete(queue.sender.keyBucket)
+      this.#pool.giveBack(queue)
     }
     this.flush()
   }
@@ -154,7 +154,7 @@ export class Scatter implements PartOwner {
       const slot = slots[this.#next]!
       if (this.#gathered !== null && this.#gathersAgain(slot)) return
       // Why it is handed back depends on what has become of the requests behind it.
-      if (slot.handBacks !== null && this.#parts.size > 0) return
+      if (slot.handBacks !== null && this.#queues.size > 0) return
       this.#relay(this.passed?.replyInstead(slots, this.#next) ?? replyOf(slot))
       slot.replies.length = 0
       this.#next++
@@ -170,10 +170,10 @@ export class Scatter implements PartOwner {
     else this.#client.relay(joined(reply), 0, bytes)
   }
 
-  /** Its parts are not used again: replies to them may be on their way. */
+  /** Its queues are not used again: replies to them may be on their way. */
   close(): void {
-    for (const {sender} of this.#parts.values()) sender.close()
-    this.#parts.clear()
+    for (const {sender} of this.#queues.values()) sender.close()
+    this.#queues.clear()
     this.#gathered = null
     this.#slots.length = this.#next = 0
   }

@@ -19,12 +19,12 @@ import type {Command} from '../../command/command.ts'
 import type {Databases} from '../../database/databases.ts'
 import type {BatchSender} from '../batch-sender.ts'
 import type {Dispatch} from '../dispatch.ts'
-import type {Slot} from './part.ts'
+import type {Slot} from './bucket-queue.ts'
 
 /** The first of these that any piece has is the sender's reason. */
 const GRAVEST = ['lost', 'off', 'stale', 'back'] as const
 
-export class PassedParts {
+export class PassedPieces {
   /** Of the request that is being added. */
   position = 0
   readonly #dispatch: Dispatch

@@ -6,7 +6,7 @@ import type {Dispatch} from '../dispatch.ts'
 import type {SessionStreams} from '../session-streams.ts'
 import type {Split} from './split.ts'
 
-/** So many idle parts are kept for all sessions together. */
+/** So many idle queues are kept for all sessions together. */
 const SPARE_MAX = 4096
 
 /** One request of the client, until its reply has left. */
@@ -28,22 +28,22 @@ export class Slot {
   }
 }
 
-export interface PartOwner {
-  /** The next piece of this part has its reply. */
-  take(part: Part, slot: Slot, piece: number, reply: readonly Buffer[]): void
-  /** The part's sender has let go of the pieces that were answered. */
-  answered(part: Part): void
+export interface QueueOwner {
+  /** The next piece of this queue has its reply. */
+  take(queue: BucketQueue, slot: Slot, piece: number, reply: readonly Buffer[]): void
+  /** The queue's sender has let go of the pieces that were answered. */
+  answered(queue: BucketQueue): void
 }
 
-export class Part implements Addressee {
+export class BucketQueue implements Addressee {
   readonly sender: BatchSender
-  owner: PartOwner
+  owner: QueueOwner
   /** Of each unanswered piece, from `#next` on: its slot, and its number there. */
   readonly #slots: Slot[] = []
   readonly #pieces: number[] = []
   #next = 0
 
-  constructor(dispatch: Dispatch, streams: SessionStreams, owner: PartOwner) {
+  constructor(dispatch: Dispatch, streams: SessionStreams, owner: QueueOwner) {
     this.owner = owner
     this.sender = new BatchSender(dispatch, streams, this)
   }
@@ -84,25 +84,25 @@ export class Part implements Addressee {
   }
 }
 
-/** A pipeline needs a part for nearly each request, and a new one costs more than the request. */
-export class PartPool {
+/** A pipeline needs a queue for nearly each request, and a new one costs more than the request. */
+export class QueuePool {
   readonly #dispatch: Dispatch
-  readonly #spare: Part[] = []
+  readonly #spare: BucketQueue[] = []
 
   constructor(dispatch: Dispatch) {
     this.#dispatch = dispatch
   }
 
-  take(streams: SessionStreams, owner: PartOwner): Part {
-    const part = this.#spare.pop() ?? new Part(this.#dispatch, streams, owner)
-    part.owner = owner
-    part.sender.streams = streams
-    return part
+  take(streams: SessionStreams, owner: QueueOwner): BucketQueue {
+    const queue = this.#spare.pop() ?? new BucketQueue(this.#dispatch, streams, owner)
+    queue.owner = owner
+    queue.sender.streams = streams
+    return queue
   }
 
   /** It has no unanswered request. */
-  giveBack(part: Part): void {
-    part.sender.passed = null
-    if (this.#spare.length < SPARE_MAX) this.#spare.push(part)
+  giveBack(queue: BucketQueue): void {
+    queue.sender.passed = null
+    if (this.#spare.length < SPARE_MAX) this.#spare.push(queue)
   }
 }
