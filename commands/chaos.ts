@@ -23,12 +23,19 @@ export default class Chaos extends BaseCommand {
     happened to prove anything. Ctrl-C heals the faults, stops everything and still writes the report. The evidence of
     a violation is kept in the report folder.
 
+    A long run need not be one sitting. --pause-after pauses it, and so does Ctrl-C if it is planned for more than 10
+    minutes. --resume continues it with the same nodes and data, and gives one verdict for all sittings.
+
     --driver sim tests simulated clusters, where a seed reproduces a run exactly. --driver redis tests a cluster of
     redis-server or valkey-server processes. --attach tests a running cluster. You then supply a command that stops and
     starts its nodes; kv calls it with the fault, begin or end, and host:port.
   `
   static override examples = [
     '<%= config.bin %> chaos --hours 6 --log-node',
+    {
+      description: 'Continue a paused run for two hours:',
+      command: '<%= config.bin %> chaos --resume kv-chaos --pause-after 2h',
+    },
     '<%= config.bin %> chaos --minutes 3 --faults kill,pause,partition --every 5s --seed 42',
     {description: 'Queues alone:', command: '<%= config.bin %> chaos --minutes 1 --work queue'},
     {description: 'With non-cluster clients:', command: '<%= config.bin %> chaos --standalone --minutes 20'},
@@ -100,6 +107,11 @@ export default class Chaos extends BaseCommand {
       helpValue: 'dir',
       description: 'Folder for the report; created if missing.',
     }),
+    'pause-after': Flags.string({
+      helpValue: 'time',
+      description: 'Pause the run when this sitting has lasted so long.',
+    }),
+    resume: Flags.string({helpValue: 'dir', description: 'Continue the paused run in this report folder.'}),
     driver: Flags.option({options: DRIVERS, default: 'kv' as const, description: 'The system to test.'})(),
     server: Flags.string({helpValue: 'path', description: 'With --driver redis: the server program.'}),
     attach: Flags.string({helpValue: 'host:port', description: 'Test the running cluster that this node belongs to.'}),
@@ -123,15 +135,24 @@ export default class Chaos extends BaseCommand {
       default: false,
       description: 'Continue after a wrong answer and count all violations, for systems that are known to lose data.',
     }),
-    yes: Flags.boolean({default: false, char: 'y', description: 'Kill processes left over from an earlier run.'}),
+    yes: Flags.boolean({
+      default: false,
+      char: 'y',
+      description: 'Kill processes left over from an earlier run, and delete a paused one.',
+    }),
   }
 
   async run(): Promise<unknown> {
-    const {flags} = await this.parse(Chaos)
+    const {flags, raw} = await this.parse(Chaos)
     outliveReader()
     // The tester brings the client, the checker and the simulator, which no other command should load.
-    const {planChaos, runChaos} = await import('../src/verify/chaos/main.ts')
-    const plan = planChaos({...flags, plants: flags.plant ?? []}, this.config.version)
+    const {planChaos, planResumed, runChaos} = await import('../src/verify/chaos/main.ts')
+    const {plant: plants = [], resume, ...rest} = flags
+    const all = {...rest, plants}
+    const typed = raw.flatMap((token) => (token.type === 'flag' ? token.flag.replace(/^plant$/, 'plants') : []))
+    const given = Object.fromEntries(Object.entries(all).filter(([name]) => typed.includes(name)))
+    const {version} = this.config
+    const plan = resume === undefined ? planChaos(all, version) : planResumed(resume, given, version)
     const {lines, json, exitCode} = await runChaos(plan, this.errorStyle)
     for (const line of lines) this.print(line)
     this.setExit(exitCode as (typeof EXIT)[keyof typeof EXIT])

@@ -45,6 +45,7 @@ export interface Place {
   /** `off`: was never started, or left. */
   readonly state: 'off' | 'starting' | 'up' | 'paused' | 'down' | 'stopping'
   readonly pid: number | null
+  readonly dataDir?: string
   /** As that of its driver. */
   readonly access?: Access | undefined
 }
@@ -133,6 +134,8 @@ export interface DriverOptions {
   readonly faults: readonly FaultKind[]
   /** Where data dirs, logs and pid files go. */
   readonly folder: string
+  /** The folder has the data dirs of an earlier sitting, whose nodes took these ports. */
+  readonly earlierPorts?: readonly number[] | undefined
   /** Injected bugs, for the nodes' KV_PLANT. */
   readonly plants: readonly string[]
   /** Monotonic ms since the run began. */

@@ -17,7 +17,7 @@ import {simRecord} from './simulated/sim-record.ts'
 import type {WrittenReport} from './report/write-report.ts'
 import type {RunRecord} from './run-record.ts'
 
-export {planChaos} from './plan.ts'
+export {planChaos, planResumed} from './plan.ts'
 
 export interface ChaosOutcome {
   /** For a person. */
@@ -123,5 +123,6 @@ function brief(record: RunRecord, {files, trouble}: WrittenReport): unknown {
     worstOutageMs,
     files,
     reportTrouble: trouble,
+    resume: record.resume,
   }
 }

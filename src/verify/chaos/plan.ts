@@ -3,10 +3,9 @@ import {parseAddress, type Address} from '../../base/address.ts'
 import {resolve} from 'node:path'
 import {isUrl} from '../../client/connection/server-url.ts'
 import type {TlsFiles} from './drivers/kv/kv-place.ts'
-import {readAccess, wantsTls, type AccessFlags} from '../../cli/connection/connect.ts'
+import {readAccess, wantsTls} from '../../cli/connection/connect.ts'
 import {requireAddress} from '../../tools/text/addresses.ts'
 import {amountOf} from '../../cli/framework/flags.ts'
-import {selfCommand, shellQuote} from '../../tools/text/shell-quote.ts'
 import {nearest} from '../../base/suggest.ts'
 import {typedList} from '../../tools/text/pasted-text.ts'
 import {DEFAULT_PORT, VALUE_BYTES_MAX} from '../../constants.ts'
@@ -15,41 +14,11 @@ import {ATTACHED_FAULTS} from './drivers/attached/attached-driver.ts'
 import {REDIS_FAULTS} from './drivers/redis/redis-driver.ts'
 import {allFaults, FAULT_KINDS, fitFaults, requireNodes} from './faults.ts'
 import {durationOf, parseFaults, parseWork, type Settings} from './settings.ts'
-import type {FsyncMode} from '../../base/fsync-mode.ts'
+import {commandOf, type ChaosFlags} from './flags.ts'
+import {readSavedRun} from './sittings/saved-run.ts'
+import type {SittingPlan} from './sittings/sitting.ts'
 import type {FaultKind} from './driver.ts'
 import type {Access} from '../../client/connection/access.ts'
-
-export interface ChaosFlags extends AccessFlags {
-  readonly hours?: string | undefined
-  readonly minutes?: string | undefined
-  readonly seconds?: string | undefined
-  readonly nodes: number
-  readonly replicas: number
-  readonly 'log-node': boolean
-  readonly standalone?: boolean
-  readonly spread?: boolean
-  readonly proxy?: boolean
-  readonly fsync?: FsyncMode | undefined
-  readonly keys: string
-  readonly work?: string | undefined
-  readonly clients: number
-  readonly rate: string
-  readonly 'value-size': string
-  readonly long?: boolean
-  readonly faults: string
-  readonly every: string
-  readonly seed?: number | undefined
-  readonly report: string
-  readonly driver: 'kv' | 'sim' | 'redis'
-  readonly server?: string | undefined
-  readonly attach?: string | undefined
-  readonly 'on-fault'?: string | undefined
-  readonly seeds?: number | undefined
-  readonly 'seed-seconds': number
-  readonly plants: readonly string[]
-  readonly 'keep-going': boolean
-  readonly yes: boolean
-}
 
 export type Target =
   | {readonly kind: 'kv'; readonly tls?: TlsFiles}
@@ -69,10 +38,17 @@ export interface ChaosPlan {
   readonly endsLeftovers: boolean
   readonly command: string
   readonly kvVersion: string
+  /** Undefined: it cannot be paused. */
+  readonly sitting?: SittingPlan | undefined
 }
 
 const DEFAULT_MS = 60_000
 const EVERY_MS_MIN = 500
+/** Ctrl-C pauses a run that is planned for longer, and ends any other. */
+const PAUSED_MS_MIN = 10 * 60_000
+/** These belong to one sitting. All other flags belong to the run. */
+const OF_SITTING: ReadonlySet<string> = new Set(['pause-after', 'yes', 'json'])
+
 /** Errors: E_USAGE. `random`: for a seed, if none is given. */
 export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => number = Math.random): ChaosPlan {
   const target = targetOf(flags)
@@ -111,7 +87,36 @@ export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => nu
     prefix: target.kind === 'attached' ? `kv-chaos:${seed}:${Date.now()}:` : 'chaos:',
   }
   const {report: folder, yes: endsLeftovers} = flags
-  return {target, settings, folder, endsLeftovers, command: commandOf(flags, seed), kvVersion}
+  const sitting = sittingOf({...flags, seed}, target, durationMs)
+  return {target, settings, folder, endsLeftovers, command: commandOf(flags, seed), kvVersion, sitting}
+}
+
+/** `given`: the flags that were typed. Errors: those of `readSavedRun`; E_USAGE. */
+export function planResumed(folder: string, given: Partial<ChaosFlags>, kvVersion: string): ChaosPlan {
+  const saved = readSavedRun(folder, kvVersion)
+  const own = {...saved.flags, report: folder}
+  for (const [name, value] of Object.entries(given)) {
+    if (OF_SITTING.has(name) || JSON.stringify(value) === JSON.stringify(own[name as keyof ChaosFlags])) continue
+    const message = `The run in ${folder} was not started with this --${name === 'plants' ? 'plant' : name}, and all its sittings test the same.`
+    throw new KvError('E_USAGE', message, `Leave it out. The run is: ${saved.record.command}`)
+  }
+  const flags = {...own, 'pause-after': given['pause-after'], yes: given.yes ?? false}
+  return {...planChaos(flags, kvVersion), sitting: {flags, pauseAfterMs: pauseAfterMs(flags), saved}}
+}
+
+function sittingOf(flags: ChaosFlags, target: Target, durationMs: number): SittingPlan | undefined {
+  const isAsked = flags['pause-after'] !== undefined
+  if (target.kind === 'kv' && flags.fsync !== 'no')
+    return isAsked || durationMs > PAUSED_MS_MIN
+      ? {flags, pauseAfterMs: pauseAfterMs(flags), saved: undefined}
+      : undefined
+  if (!isAsked) return undefined
+  const message = '--pause-after is for kv processes that the tester starts, and that keep their data on disk.'
+  throw new KvError('E_USAGE', message, 'Leave out --driver, --attach and --fsync no.')
+}
+
+function pauseAfterMs({'pause-after': text}: ChaosFlags): number {
+  return text === undefined ? Infinity : positive('pause-after', amountOf('milliseconds', 'pause-after', text))
 }
 
 /** Its own nodes, and its clients, all get this one certificate. */
@@ -206,64 +211,6 @@ function every(text: string): number {
 function positive(flag: string, value: number): number {
   if (value > 0) return value
   throw new KvError('E_USAGE', `--${flag} must be more than 0.`)
-}
-
-const REPEATED: readonly (keyof ChaosFlags)[] = [
-  ...([
-    'driver',
-    'server',
-    'attach',
-    'on-fault',
-    ...(['user', 'password-file', 'tls', 'ca', 'cert', 'cert-key'] as const),
-    'seeds',
-    'seed-seconds',
-    'hours',
-    'minutes',
-    'seconds',
-  ] as const),
-  ...([
-    'nodes',
-    'replicas',
-    'log-node',
-    'standalone',
-    'spread',
-    'proxy',
-    'fsync',
-    'keys',
-    'work',
-    'clients',
-    'rate',
-    'value-size',
-    'long',
-    'faults',
-    'every',
-    'report',
-  ] as const),
-  'keep-going',
-]
-/** Say nothing to simulated clusters, whose seeds decide. */
-const ONLY_SIM: ReadonlySet<string> = new Set([
-  'fsync',
-  'work',
-  'driver',
-  'seeds',
-  'seed-seconds',
-  'hours',
-  'minutes',
-  'seconds',
-  'report',
-])
-
-/** What to type to have the same again: every flag that was given, defaulted or drawn. */
-function commandOf(flags: ChaosFlags, seed: number): string {
-  const isSim = flags.driver === 'sim'
-  const words = REPEATED.flatMap((name) => {
-    const value = flags[name]
-    if (value === undefined || value === false || (isSim ? !ONLY_SIM.has(name) : name === 'seed-seconds')) return []
-    return value === true ? [`--${name}`] : [`--${name}`, shellQuote(String(value))]
-  })
-  const plants = flags.plants.flatMap((name) => ['--plant', shellQuote(name)])
-  return [selfCommand(), 'chaos', ...words, '--seed', String(seed), ...plants].join(' ')
 }
 
 /** For the message about a bug that nobody knows. Errors: E_USAGE. */

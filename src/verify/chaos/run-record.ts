@@ -36,6 +36,19 @@ export interface Check {
   readonly detail: string
   /** It is right, but took longer than its target. That is no violation. */
   readonly isSlow?: boolean
+  /** Something grows steadily. That is no violation either. */
+  readonly isGrowing?: boolean
+  /** The earlier sitting that made it, from 1. */
+  readonly sitting?: number
+}
+
+/** What one process used at one moment. 0: not known. */
+export interface Usage {
+  readonly name: string
+  readonly atMs: number
+  readonly memoryMb: number
+  readonly diskMb: number
+  readonly files: number
 }
 
 export interface RunRecord {
@@ -63,6 +76,12 @@ export interface RunRecord {
   readonly findings: readonly Finding[]
   /** Tester's own resident memory, MB, with the time of each sample, ms. */
   readonly memory: readonly (readonly [number, number])[]
+  /** Absent for simulated clusters, as is `sittings`. */
+  readonly usage?: readonly Usage[]
+  /** When the clients of each sitting began, and for how long they worked. */
+  readonly sittings?: readonly {readonly beganMs: number; readonly workedMs: number}[]
+  /** Of a paused run: the command that continues it. */
+  readonly resume?: string
   /** What was kept of the cluster when an answer was wrong. */
   readonly evidence?: unknown
   /** Events for people: joins, failovers, what the driver said. */

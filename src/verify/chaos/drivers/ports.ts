@@ -9,10 +9,24 @@ const FIRST = 23_000
 const LAST = 31_900
 
 export class Ports {
+  readonly taken: number[] = []
+  readonly #earlier: readonly number[] | undefined
   #next = FIRST + ((process.pid * 97) % (LAST - FIRST))
+
+  /** `earlier`: it gives these again, in their order. */
+  constructor(earlier?: readonly number[]) {
+    this.#earlier = earlier
+  }
 
   /** A port of which this and the one `offset` above it are free now. Errors: E_PORT_IN_USE if there is none. */
   async take(offset = 0): Promise<number> {
+    const earlier = this.#earlier?.[this.taken.length]
+    const port = earlier === undefined ? await this.#find(offset) : await requireFree(earlier, offset)
+    this.taken.push(port)
+    return port
+  }
+
+  async #find(offset: number): Promise<number> {
     for (let tries = FIRST; tries < LAST; tries++) {
       this.#next = this.#next >= LAST ? FIRST : this.#next + 1
       const port = this.#next
@@ -20,4 +34,12 @@ export class Ports {
     }
     throw new KvError('E_PORT_IN_USE', `No port between ${FIRST} and ${LAST} is free.`, 'Stop what listens there.')
   }
+}
+
+async function requireFree(port: number, offset: number): Promise<number> {
+  for (const one of [port, port + offset]) {
+    if (await isPortFree(one)) continue
+    throw new KvError('E_PORT_IN_USE', `The paused run needs port ${one}, which is in use.`, 'Stop what listens there.')
+  }
+  return port
 }

@@ -44,14 +44,11 @@ export interface ChartOptions {
   readonly series: readonly Series[]
   readonly bands: readonly Band[]
   readonly isLog?: boolean
-  /** For a column of the page. */
-  readonly isHalf?: boolean
   readonly format: (value: number) => string
 }
 
-export function chart({label, height, durationMs, series, bands, isLog, isHalf, format}: ChartOptions): Markup {
-  const width = isHalf === true ? WIDTH / 2 : WIDTH
-  const axis = {durationMs, right: width - RIGHT}
+export function chart({label, height, durationMs, series, bands, isLog, format}: ChartOptions): Markup {
+  const axis = {durationMs, right: WIDTH - RIGHT}
   const bottom = height - BOTTOM
   const values = series.flatMap(({points}) => points.map(([, value]) => value)).filter((value) => value > 0)
   const ticks = isLog === true ? decades(values) : steps(values)
@@ -62,7 +59,7 @@ export function chart({label, height, durationMs, series, bands, isLog, isHalf, 
 <text class="tick" x="${LEFT - 8}" y="${y}" dy="0.32em" text-anchor="end">${format(tick)}</text>`
   })
   const drawn = series.map((one) => drawSeries(one, axis, scale, bottom))
-  return markup`<svg class="chart ${isHalf === true ? 'half' : ''}" viewBox="0 0 ${width} ${height}" role="img" aria-label="${label}">
+  return markup`<svg class="chart" viewBox="0 0 ${WIDTH} ${height}" role="img" aria-label="${label}">
 <title>${label}</title>
 ${bands.map((band) => drawBand(band, axis, TOP, bottom - TOP))}
 ${lines}
@@ -90,6 +87,10 @@ ${bands.map((band) => drawBand(band, axis, y + 3, rowHeight - 6))}`
 ${drawn}
 ${timeAxis(axis, bottom)}
 </svg>`
+}
+
+export function legend(...entries: readonly (readonly [style: string, text: string])[]): Markup {
+  return markup`<div class="legend">${entries.map(([style, text]) => markup`<span><i class="dot ${style}"></i>${text}</span>`)}</div>`
 }
 
 function drawBand({fromMs, toMs, style, title}: Band, axis: Axis, y: number, height: number): Markup {

@@ -4,6 +4,7 @@ import {NO_JOBS, operationCount} from '../../checker/totals.ts'
 import {renderTable} from '../../../cli/output/table.ts'
 import {counted, formatCount} from '../../../tools/text/units.ts'
 import {timeFor} from '../faults.ts'
+import {claimOf} from './head.ts'
 import type {FaultRecord} from '../driver.ts'
 import type {WrittenReport} from './write-report.ts'
 import type {Check, RunRecord, Verdict} from '../run-record.ts'
@@ -29,12 +30,12 @@ export function leftOutLines({faults, leftOut}: Pick<Settings, 'faults' | 'leftO
 }
 
 export function conclusionLines(record: RunRecord, report: WrittenReport, style: ChalkInstance): string[] {
-  const {verdict, reasons, checks, command} = record
+  const {verdict, reasons, checks, command, resume} = record
   const colour = {pass: style.green, violation: style.red, void: style.yellow}[verdict]
   const rest = reasons.length > REASONS_MAX ? [`  and ${reasons.length - REASONS_MAX} more`] : []
   return [
     '',
-    `${colour.bold(HEADLINES[verdict])}  ${summary(record)}`,
+    `${colour.bold(resume === undefined ? HEADLINES[verdict] : 'PAUSED: no verdict yet')}  ${summary(record)}`,
     ...reasons.slice(0, REASONS_MAX).map((reason) => `  ${clip(reason)}`),
     ...rest,
     ...queueLines(record),
@@ -43,7 +44,7 @@ export function conclusionLines(record: RunRecord, report: WrittenReport, style:
     '',
     ...faultTable(record, style),
     ...(record.leftOut.length > 0 ? [`Left out, for lack of time: ${record.leftOut.join(', ')}.`] : []),
-    ...(verdict === 'pass' ? [] : [`Again: ${command}`]),
+    ...(verdict === 'pass' ? [] : [resume === undefined ? `Again: ${command}` : `Continue: ${resume}`]),
     ...report.files.map((file) => `Report: ${file}`),
     ...(report.trouble === undefined ? [] : [style.red(`No report: ${report.trouble}.`)]),
   ]
@@ -74,14 +75,16 @@ function clip(text: string): string {
   return text.length > REASON_CHARS ? `${text.slice(0, REASON_CHARS)}...` : text
 }
 
-function checkLine({what, result, detail, isSlow}: Check, style: ChalkInstance): string {
+function checkLine(check: Check, style: ChalkInstance): string {
+  const {result, detail, isSlow, isGrowing} = check
   const marks = {
     ok: style.green('ok     '),
     wrong: style.red('WRONG  '),
     skipped: style.yellow('skipped'),
     missed: style.yellow('missed '),
   }
-  return `  ${isSlow ? style.yellow('slow   ') : marks[result]}  ${what}${detail === '' ? '' : `: ${detail}`}`
+  const mark = isSlow ? style.yellow('slow   ') : isGrowing ? style.yellow('GROWS  ') : marks[result]
+  return `  ${mark}  ${claimOf(check)}${detail === '' ? '' : `: ${detail}`}`
 }
 
 /** Per kind: how often, and how long the worst key was away. */

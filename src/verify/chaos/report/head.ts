@@ -49,13 +49,17 @@ export function head(record: RunRecord): Markup {
   return markup`<header>
 <span class="verdict ${verdict}">${verdictText(verdict)}</span>
 <h1>${title}${wrong === 0 ? '' : `, ${plural(wrong, 'check')} wrong at the end`}</h1>
-<p class="soft">${record.systemVersion} tested by kv ${record.kvVersion} for ${duration(record.durationMs)}, begun ${startText(record.startedAt)}. ${record.machine}. Seed ${record.seed}.</p>
+<p class="soft">${record.systemVersion} tested by kv ${record.kvVersion} for ${duration(record.durationMs)}${inSittings(record)}, begun ${startText(record.startedAt)}. ${record.machine}. Seed ${record.seed}.</p>
 ${reasonList(verdict, reasons)}
-<p class="note">To run it again:</p>
-<pre>${record.command}</pre>
+<p class="note">${record.resume === undefined ? 'To run it again:' : 'To continue it:'}</p>
+<pre>${record.resume ?? record.command}</pre>
 <p class="note">As it was set: ${asked.join(', ')}</p>
 </header>
 ${cards(record)}`
+}
+
+function inSittings({sittings = []}: RunRecord): string {
+  return sittings.length < 2 ? '' : `, in sittings of ${sittings.map(({workedMs}) => duration(workedMs)).join(', ')}`
 }
 
 /** 2026-11-23 01:30 UTC */
@@ -105,12 +109,17 @@ ${done.map(checkItem)}</ul></section>
 </div>`
 }
 
+export function claimOf({what, sitting}: Check): string {
+  return sitting === undefined ? what : `sitting ${sitting}: ${what}`
+}
+
 function wasLookedAt({result}: Check): boolean {
   return result === 'ok' || result === 'wrong'
 }
 
-function checkItem({what, result, detail, isSlow}: Check): Markup {
-  return markup`<li class="${isSlow ? 'slow' : result}">${what} <span class="${result === 'wrong' ? 'wrong-text' : 'soft'}">${detail}</span></li>`
+function checkItem(check: Check): Markup {
+  const {result, detail, isSlow, isGrowing} = check
+  return markup`<li class="${isSlow || isGrowing ? 'slow' : result}">${claimOf(check)} <span class="${result === 'wrong' ? 'wrong-text' : 'soft'}">${detail}</span></li>`
 }
 
 function notChecked({totals, checks, faults, verdict, leftOut}: RunRecord): Markup[] {

@@ -4,8 +4,9 @@
  */
 import {head, scope, verdictText} from './head.ts'
 import {markup, Markup} from './markup.ts'
-import {faultTables, findings, logs, memory, operations, overTime} from './sections.ts'
+import {faultTables, findings, logs, operations, overTime} from './sections.ts'
 import {STYLE} from './style.ts'
+import {longOutages, usageCharts} from './usage.ts'
 import type {RunRecord} from '../run-record.ts'
 
 /** A whole HTML document; loads nothing. */
@@ -26,11 +27,10 @@ ${scope(record)}
 ${findings(record)}
 ${overTime(record)}
 ${faultTables(record)}
+${longOutages(record)}
+${usageCharts(record)}
 <h2>Statistics</h2>
-<div class="columns">
 ${operations(record)}
-${memory(record)}
-</div>
 ${logs(record)}
 </main></body>
 </html>

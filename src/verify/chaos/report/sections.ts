@@ -1,5 +1,5 @@
 /** The sections below the report's head: charts with the faults in the background, tables, findings and detailed lists. */
-import {chart, lanes} from './chart.ts'
+import {chart, lanes, legend} from './chart.ts'
 import {faultFigures, GROUP_NAMES, groupOf, PHASES} from './fault-figures.ts'
 import {clock, count, duration, plural} from './figures.ts'
 import {RULE_NAMES, ruleText} from './head.ts'
@@ -75,10 +75,6 @@ function latencyChart({samples, durationMs}: RunRecord, bands: readonly Band[]):
   })
 }
 
-function legend(...entries: readonly (readonly [style: string, text: string])[]): Markup {
-  return markup`<div class="legend">${entries.map(([style, text]) => markup`<span><i class="dot ${style}"></i>${text}</span>`)}</div>`
-}
-
 export function faultTables(record: RunRecord): Markup {
   const figures = faultFigures(record)
   if (figures.length === 0) return markup`<h2>Faults</h2><p class="note">No fault was made.</p>`
@@ -130,29 +126,6 @@ ${RULE_NAMES.map((rule) => markup`<tr><td>${ruleText(rule)}</td><td class="numbe
 ${fates.map(([name, value]) => markup`<tr><td>${name}</td><td class="number">${count(value)}</td><td class="number soft">${share(value)}</td></tr>`)}
 <tr><td>reads that were answered</td><td class="number">${count(totals.reads)}</td><td></td></tr>
 </table></div></section>`
-}
-
-export function memory({memory: points, durationMs}: RunRecord): Markup | null {
-  if (points.length < 2) return null
-  const series = [
-    {
-      name: 'tester',
-      style: 'blue',
-      join: 'mean' as const,
-      isFilled: true,
-      points: points.map(([mb, atMs]) => [atMs, mb] as const),
-    },
-  ]
-  const drawn = chart({
-    label: "The tester's memory",
-    height: 180,
-    isHalf: true,
-    durationMs,
-    bands: [],
-    series,
-    format: (mb) => `${count(mb)} MB`,
-  })
-  return markup`<section class="panel"><h3>The tester's own memory</h3><div class="scroll">${drawn}</div></section>`
 }
 
 /** More findings than this are in report.json only: nobody looks at so many pictures. */

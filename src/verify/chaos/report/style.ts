@@ -73,7 +73,6 @@ td.name { white-space: nowrap; }
 .legend { display: flex; flex-wrap: wrap; gap: 4px 18px; font-size: 13px; color: var(--soft); margin: 0 0 2px; }
 svg { display: block; }
 svg.chart { width: 100%; min-width: 720px; height: auto; }
-svg.chart.half { min-width: 300px; }
 svg text { font: 11.5px ui-monospace, SFMono-Regular, Menlo, Consolas, "DejaVu Sans Mono", monospace; fill: var(--ink); }
 svg .tick { fill: var(--soft); font-size: 11px; }
 svg .grid { stroke: var(--line); stroke-width: 1; }
@@ -81,7 +80,7 @@ svg .series { fill: none; stroke-width: 1.6; stroke-linejoin: round; stroke: cur
 svg .area { fill: currentColor; opacity: 0.12; }
 svg .band { fill: currentColor; opacity: 0.13; }
 svg.solid .band { opacity: 0.9; }
-.blue { color: var(--blue); } .orange { color: var(--orange); } .grey { color: var(--grey); } .red { color: var(--bad); }
+.ink { color: var(--ink); } .blue { color: var(--blue); } .orange { color: var(--orange); } .grey { color: var(--grey); } .red { color: var(--bad); }
 .g-processes { color: var(--processes); } .g-pauses { color: var(--pauses); } .g-network { color: var(--network); }
 .g-members { color: var(--members); } .g-datalog { color: var(--datalog); }
 .timeline .lane { fill: var(--soft); }

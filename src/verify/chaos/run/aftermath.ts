@@ -17,7 +17,7 @@ import {KvDriver} from '../drivers/kv/kv-driver.ts'
 import {setFsync} from '../../../cli/cluster/fsync.ts'
 import {takeBackup} from '../../../tools/backup/take-backup.ts'
 import type {Address} from '../../../base/address.ts'
-import type {Workload} from '../../workload/workload.ts'
+import type {WorkKey} from '../../workload/workload.ts'
 import type {DriverOptions} from '../driver.ts'
 import type {Check} from '../run-record.ts'
 import type {KvDriverOptions} from '../drivers/kv/kv-cluster.ts'
@@ -30,6 +30,7 @@ export const FRESH = {
   hasProxies: false,
   plants: [],
   faults: [],
+  earlierPorts: undefined,
   event: () => undefined,
 }
 const STEP_MS = 60_000
@@ -45,10 +46,9 @@ const COULD_NOT_LOOK: ReadonlySet<string> = new Set([
 export async function checkAftermath(
   driver: KvDriver,
   options: DriverOptions,
-  workload: Workload,
+  keys: readonly WorkKey[],
   signal: AbortSignal,
 ): Promise<Check[]> {
-  const keys = workload.stored
   const {logFolder, access, tls} = driver
   const read = (addresses: readonly Address[]): Promise<Content> => readContent(addresses, keys, {...options, access})
   let content: Content | undefined
@@ -131,7 +131,7 @@ export async function checked(what: string, look: () => Promise<string | null>):
   }
 }
 
-function compare(found: Content, expected: Content): string {
+export function compare(found: Content, expected: Content): string {
   const {count, first} = differences(expected, found)
   if (count > 0)
     throw new Error(`${formatCount(count)} of ${formatCount(expected.size)} keys differ: ${first.join('; ')}`)

@@ -3,12 +3,12 @@
  *
  *   starting -> loading -> running --time is over------------------> healing -> checking -> over
  *                            |  |--a wrong answer: faults stop, evidence is taken, processes are frozen --^
+ *                            |--a pause: heal, read all, stop the nodes (sittings/) -------------------^
  *                            |--Ctrl-C, or the checker died: heal -----------------------------------------^
  *
  * The driver owns the cluster and the judge owns the history, so this file only sequences the steps. The caller must close the driver, whatever the result.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {ClockWatch} from '../../../base/clock-watch.ts'
 import {Prng} from '../../../base/prng.ts'
 import {KvError} from '../../../errors.ts'
 import {shareKeys} from '../../workload/kinds.ts'
@@ -16,7 +16,11 @@ import {Workload} from '../../workload/workload.ts'
 import {ChaosClient} from '../clients/client.ts'
 import {endsWithin} from '../deadline.ts'
 import {DATABASE_BUCKETS} from '../../workload/databases.ts'
-import {freeBytes} from './free-bytes.ts'
+import {growthChecks} from './growth.ts'
+import {Sampler} from './sampler.ts'
+import {residentMb} from './usage-log.ts'
+import {joinRecords, workedMsOf} from '../sittings/join-records.ts'
+import {duration} from '../report/figures.ts'
 import {compareCopies, countCrashes, decided, healAll, readBack, seconds, type Ending} from './ending.ts'
 import {gatherEvidence, type ViolationEvidence} from './evidence.ts'
 import {Meter} from '../clients/meter.ts'
@@ -25,16 +29,15 @@ import {untilOver} from './overtime.ts'
 import {judgeRun} from './verdict.ts'
 import type {CheckerTotals, Finding} from '../../checker/history.ts'
 import type {Address} from '../../../base/address.ts'
-import type {Clock} from '../../workload/types.ts'
-import {workAddresses, type Driver} from '../driver.ts'
-import type {Events} from '../events.ts'
-import type {Judge, JudgeEvents} from '../clients/judge.ts'
+import {workAddresses} from '../driver.ts'
+import type {Judge} from '../clients/judge.ts'
 import type {Check, RunRecord} from '../run-record.ts'
+import type {RunOptions} from './run-options.ts'
 import type {Phase, Status} from './status.ts'
-import {shown, type Settings} from '../settings.ts'
+import {shown} from '../settings.ts'
 import {ProxyWatch} from '../clients/proxy-watch.ts'
 import {StandaloneWatch} from '../clients/standalone-watch.ts'
-import {BACKUP_NODE, CHAOS_DISK_FREE_BYTES_MIN, CHAOS_HEAL_TIMEOUT_MS, CHAOS_STEP_TIMEOUT_MS} from '../limits.ts'
+import {BACKUP_NODE, CHAOS_HEAL_TIMEOUT_MS, CHAOS_STEP_TIMEOUT_MS} from '../limits.ts'
 
 /** Just enough to outlast the first run of a script and the first slice of a transaction, and to be copied in steps. */
 const LONG_WORK = {oneIn: 100, loops: 10_000_000, reads: 3_000, large: {oneIn: 400, bytes: 5_000_000}}
@@ -45,50 +48,24 @@ const CHAOS_END_TIMEOUT_MS = 1_800_000
 export const CHECKER_BEHIND_MAX = 100_000
 /** Clocks of one machine differ, too: a node counts whole ms of its wall clock, and we go by the monotonic one. */
 const TTL_SLACK_MS = 20
-/** A wall clock that is set by so much is an event. */
-const CLOCK_STEP_MS = 100
-const SAMPLE_MS = 1_000
-const MEMORY_EVERY_SAMPLES = 10
 /** After Ctrl-C nobody wants to wait for long. */
 const HASTY_HEAL_MS = 10_000
 const IDLE_MS = 10_000
 const CLOSE_MS = 50
 /** One client in so many is stubborn. */
 const STUBBORN_ONE_IN = 4
+const PAUSED = 'paused'
 const INTERRUPTED = 'it was interrupted, so not all was checked'
-
-export interface RunOptions {
-  readonly driver: Driver
-  /** Starts the checker; called once. */
-  readonly makeJudge: (events: JudgeEvents) => Judge
-  readonly settings: Settings
-  readonly clock: Clock
-  readonly events: Events
-  /** Ctrl-C. */
-  readonly signal: AbortSignal
-  /** Where the cluster's files are: the run ends before the disk is full. */
-  readonly folder?: string
-  /** Fills the nodes before the first fault, and says at the end whether they kept their memory limits. */
-  readonly memory?: {fill(): Promise<void>; finish(): Promise<Check>}
-  /** What else is looked at at the end, while the cluster still runs, healed and without clients. It may stop nodes. */
-  readonly checks?: (workload: Workload) => Promise<readonly Check[]>
-  /** Runs after the faults, while clients work. What it returns runs when they have stopped. */
-  readonly backUp?: (workload: Workload) => Promise<() => Promise<Check>>
-  /** How long a step may take; for tests. */
-  readonly patienceMs?: number
-  readonly about: Pick<RunRecord, 'kvVersion' | 'machine' | 'command' | 'startedAt'>
-}
 
 export class ChaosRun {
   readonly #o: RunOptions
   readonly #judge: Judge
   readonly #meter: Meter
   readonly #standalone: StandaloneWatch | undefined
-  readonly #clockWatch: ClockWatch
+  readonly #sampler: Sampler
   readonly #workload: Workload
   readonly #clients = new Set<ChaosClient>()
   readonly #random: Prng
-  readonly #memory: [number, number][] = []
   readonly #checks: Check[] = []
   readonly #findings: Finding[] = []
   /** Resolves with the reason when clients shall not go on: '' if a wrong answer was found. */
@@ -100,24 +77,27 @@ export class ChaosRun {
   #cutShort = ''
   #workBeganMs = 0
   #workedMs = 0
+  #isPausing = false
   #wasBehind = false
   #areClientsClosed = false
 
   constructor(options: RunOptions) {
-    const {settings, driver, clock, signal, makeJudge} = options
+    const {settings, driver, clock, signal, makeJudge, sitting} = options
+    const earlierCount = sitting?.earlier?.sittings?.length ?? 0
     this.#o = options
     this.#judge = makeJudge({
       onFinding: (finding) => this.#found(finding),
       onFailure: (error) => this.#halt.resolve(`the checker died: ${error.message}`),
     })
-    this.#random = new Prng(settings.seed)
+    this.#random = new Prng(settings.seed + earlierCount)
     this.#meter = new Meter(() => driver.faults)
     if (settings.hasProxies) this.#standalone = new ProxyWatch(driver, clock.now, options.events.add, settings.isSpread)
     else if (settings.isStandalone) this.#standalone = new StandaloneWatch(driver, clock.now, settings.isSpread)
-    this.#clockWatch = new ClockWatch(clock.now, clock.wallMs, CLOCK_STEP_MS)
+    const sampled = (): void => this.#workload.advance()
+    this.#sampler = new Sampler({...options, meter: this.#meter, sampled, halt: this.#halt.resolve})
     const shape = {
       keys: shareKeys(settings.keys, settings.work),
-      prefix: settings.prefix,
+      prefix: settings.prefix + (earlierCount === 0 ? '' : `${earlierCount + 1}:`),
       pace: (1000 * settings.clients) / settings.rate,
       valueBytes: settings.valueBytes,
       long: settings.isLong ? LONG_WORK : undefined,
@@ -133,7 +113,18 @@ export class ChaosRun {
       this.#standalone?.ended(ended)
     })
     void this.#interrupted.promise.then(this.#halt.resolve)
-    signal.addEventListener('abort', () => this.#interrupted.resolve(INTERRUPTED), {once: true})
+    signal.addEventListener('abort', () => this.#interrupt(), {once: true})
+  }
+
+  #interrupt(): void {
+    const isWorking = this.#phase === 'running' && this.#workedMs === 0
+    if (this.#o.sitting && (isWorking || this.#isPausing)) this.#halt.resolve(PAUSED)
+    else this.#interrupted.resolve(INTERRUPTED)
+  }
+
+  /** Clients have begun to work. */
+  get hasWorked(): boolean {
+    return this.#workBeganMs > 0
   }
 
   /** Of the keys that are used most. */
@@ -143,12 +134,13 @@ export class ChaosRun {
   }
 
   get status(): Status {
-    const {clock, driver, settings} = this.#o
+    const {clock, driver, settings, sitting} = this.#o
     const judge = this.#judge
+    const workedMs = this.hasWorked ? this.#workedMs || clock.now() - this.#workBeganMs : 0
     return {
       phase: this.#phase,
       nowMs: clock.now(),
-      workedMs: this.#workBeganMs === 0 ? 0 : this.#workedMs || clock.now() - this.#workBeganMs,
+      workedMs: workedMsOf(sitting?.earlier) + workedMs,
       durationMs: settings.durationMs,
       places: driver.places,
       faults: driver.faults,
@@ -165,25 +157,23 @@ export class ChaosRun {
     this.#cutShort = await Promise.race([driver.start().then(() => '', whyNotUp), this.#halt.promise])
     if (this.#cutShort === '') {
       events.add('the cluster is up')
-      const sampling = setInterval(() => this.#sample(), SAMPLE_MS)
-      try {
-        await this.#work()
-      } finally {
-        clearInterval(sampling)
-        this.#sample()
-      }
+      this.#note(...((await this.#o.sitting?.checkEarlierKeys('beginning')) ?? []))
+      if (this.#checks.every(({result}) => result === 'ok')) await this.#sampler.during(() => this.#work())
     }
     return this.#conclude()
   }
 
   async #work(): Promise<void> {
-    const {clock, settings, driver, events} = this.#o
+    const {clock, settings, driver, events, sitting} = this.#o
     this.#enter('loading')
     await Promise.race([this.#load(), this.#halt.promise])
     this.#workBeganMs = clock.now()
     this.#enter('running')
     this.#workload.start(settings.clients)
-    const {faults: kinds, everyMs, durationMs} = settings
+    const {faults: kinds, everyMs} = settings
+    const durationMs = settings.durationMs - workedMsOf(sitting?.earlier)
+    if (sitting && sitting.pauseAfterMs < durationMs)
+      clock.after(sitting.pauseAfterMs, () => this.#halt.resolve(PAUSED))
     const untilMs = clock.now() + durationMs
     const nemesis = new Nemesis({
       driver,
@@ -198,9 +188,10 @@ export class ChaosRun {
     const overtime = {clock, durationMs, maxMs: this.#patienceMs, halt: this.#halt.promise, event: events.add}
     const why = await untilOver(nemesis, overtime)
     this.#workedMs = clock.now() - this.#workBeganMs
+    this.#isPausing = why === PAUSED
     await endsWithin(this.#patienceMs, nemesis.stop())
     if (this.#mustPreserve()) return this.#preserve()
-    if (why !== 'over') return this.#leaveEarly(why)
+    if (why !== 'over' && !this.#isPausing) return this.#leaveEarly(why)
     const ending = endsWithin(CHAOS_END_TIMEOUT_MS, this.#end()).then(
       (isOver) => (isOver ? '' : `it was still ${this.#phase} after ${seconds(CHAOS_END_TIMEOUT_MS)}`),
       (error: unknown) => `not all could be checked at the end: ${(error as Error).message}`,
@@ -221,13 +212,13 @@ export class ChaosRun {
   }
 
   async #end(): Promise<void> {
-    const {driver, settings, clock, checks} = this.#o
+    const {driver, settings, clock, checks, sitting} = this.#o
     const {prefix, replicas} = settings
     const makeClient = (first: Address | undefined): ChaosClient => this.#makeClient(first)
     const ending: Ending = {driver, workload: this.#workload, prefix, copies: replicas + 1, makeClient}
     this.#enter('healing')
     this.#note(...(await healAll(ending, Math.min(CHAOS_HEAL_TIMEOUT_MS, this.#patienceMs))))
-    const checkBackup = this.#isBroken() ? undefined : await this.#o.backUp?.(this.#workload)
+    const checkBackup = this.#isBroken() || this.#isPausing ? undefined : await this.#o.backUp?.(this.#workload)
     await this.#idle()
     if (checkBackup) this.#note(await checkBackup())
     if (this.#mustPreserve()) return this.#preserve()
@@ -238,8 +229,10 @@ export class ChaosRun {
     await new Promise<void>((resolve) => clock.after(this.#workload.expiryNotedMs, resolve))
     this.#workload.advance()
     if (this.#isBroken()) return
-    this.#note(await compareCopies(ending))
-    if (!this.#isBroken() && checks) this.#note(...(await checks(this.#workload)))
+    this.#note(await compareCopies(ending), ...((await sitting?.checkEarlierKeys('end')) ?? []))
+    if (this.#isBroken()) return
+    if (this.#isPausing) this.#note(await sitting!.pause(this.#workload.stored))
+    else if (checks) this.#note(...(await checks(this.#workload)))
   }
 
   /** What is seen after somebody had enough proves nothing: the clients are closed then. */
@@ -286,7 +279,7 @@ export class ChaosRun {
   }
 
   async #conclude(): Promise<RunRecord> {
-    const {settings, driver, clock, events, about} = this.#o
+    const {settings, driver, clock, events, about, sitting} = this.#o
     // What is under way has ended now: as unknown, if it was sent.
     this.#areClientsClosed = true
     for (const client of this.#clients) client.close()
@@ -294,12 +287,28 @@ export class ChaosRun {
     this.#workload.close()
     const {totals, findings} = await this.#judged()
     this.#checks.push(...(this.#standalone?.checks() ?? []), countCrashes(driver), decided(totals))
-    const {faults: kinds, rate} = settings
-    const proof = {findings, checks: this.#checks, totals, kinds, faults: driver.faults, rate}
-    const verdict = judgeRun({...proof, workedMs: this.#workedMs, cutShort: this.#cutShort})
     this.#enter('over')
+    const {usage} = this.#sampler
+    const seen = joinRecords(sitting?.earlier, {
+      ...{totals, samples: this.#meter.samples, faults: driver.faults, outages: this.#meter.outages},
+      ...{checks: this.#checks, memory: usage.ownMemory, usage: usage.rows, events: events.list},
+      sittings: [{beganMs: Math.round(this.#workBeganMs || clock.now()), workedMs: Math.round(this.#workedMs)}],
+    })
+    // Each sitting must prove enough by itself. Only the kinds of fault are counted over all.
+    const proof = {
+      findings,
+      checks: this.#checks,
+      totals,
+      faults: seen.faults,
+      rate: settings.rate,
+      workedMs: this.#workedMs,
+      cutShort: this.#cutShort,
+    }
+    const judged = judgeRun({...proof, kinds: this.#isPausing ? [] : settings.faults})
+    const isPaused = this.#isPausing && judged.verdict === 'pass'
+    const paused = `it is paused after ${duration(workedMsOf(seen))} of ${duration(settings.durationMs)}`
     return {
-      ...verdict,
+      ...judged,
       ...about,
       system: driver.name,
       systemVersion: driver.version,
@@ -307,14 +316,10 @@ export class ChaosRun {
       durationMs: Math.round(clock.now()),
       settings: shown(settings),
       leftOut: settings.leftOut,
-      totals,
-      samples: this.#meter.samples,
-      faults: driver.faults,
-      outages: this.#meter.outages,
-      checks: [...this.#checks],
+      ...seen,
+      checks: [...seen.checks, ...growthChecks(seen)],
       findings,
-      memory: this.#memory,
-      events: events.list,
+      ...(isPaused && {verdict: 'void', reasons: [paused], resume: sitting!.resumeCommand}),
       ...(this.#evidence && {evidence: this.#evidence}),
     }
   }
@@ -347,23 +352,6 @@ export class ChaosRun {
     this.#o.events.add(phase)
   }
 
-  #sample(): void {
-    const {clock, events} = this.#o
-    const stepMs = this.#clockWatch.look()
-    if (stepMs !== 0) events.add(`the wall clock was set ${stepMs > 0 ? 'forward' : 'back'} by ${Math.abs(stepMs)} ms`)
-    this.#meter.sample(clock.now())
-    this.#workload.advance()
-    if (this.#meter.samples.length % MEMORY_EVERY_SAMPLES !== 1) return
-    this.#memory.push([residentMb(), Math.round(clock.now())])
-    this.#lookAtDisk().catch((error: Error) => this.#o.events.add(`the disk cannot be looked at: ${error.message}`))
-  }
-
-  async #lookAtDisk(): Promise<void> {
-    const {folder} = this.#o
-    if (folder === undefined || (await freeBytes(folder)) >= CHAOS_DISK_FREE_BYTES_MIN) return
-    this.#halt.resolve(`the disk of ${folder} is almost full`)
-  }
-
   #makeClient(first: Address | undefined): ChaosClient {
     const {driver, events} = this.#o
     const client = new ChaosClient({
@@ -387,8 +375,4 @@ export class ChaosRun {
 function whyNotUp(error: unknown): string {
   if (!(error instanceof KvError) || (error.code !== 'E_INTERNAL' && error.code !== 'E_TIMEOUT')) throw error
   return `the cluster did not come up: ${error.message}`
-}
-
-function residentMb(): number {
-  return Math.round(process.memoryUsage.rss() / 2 ** 20)
 }

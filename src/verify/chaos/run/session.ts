@@ -1,9 +1,10 @@
 /**
  * `kv chaos` against real processes, from checking for an earlier run's leftovers to writing the report. No process that it starts outlives it. One Ctrl-C
- * heals, stops and still reports. A second one exits at once.
+ * heals, stops and still reports, or pauses a long run. A second one exits at once.
  *
  *   folder/report.json, report.html     the results
  *   folder/cluster/                     data dirs and logs of the nodes; kept if something was wrong
+ *   folder/saved/                       a paused run (sittings/saved-run.ts)
  */
 import {mkdir, rm} from 'node:fs/promises'
 import {availableParallelism, cpus, release, totalmem, type} from 'node:os'
@@ -21,6 +22,8 @@ import {Events} from '../events.ts'
 import {writeReport, type WrittenReport} from '../report/write-report.ts'
 import {freeBytes} from './free-bytes.ts'
 import {ChaosRun} from './run.ts'
+import {copySavedCluster, forgetSavedRun, hasSavedRun} from '../sittings/saved-run.ts'
+import {Sitting, resumeCommand, type SittingPlan} from '../sittings/sitting.ts'
 import type {Status} from './status.ts'
 import {CHAOS_DISK_FREE_BYTES_MIN} from '../limits.ts'
 import type {Driver, DriverOptions} from '../driver.ts'
@@ -36,11 +39,12 @@ export interface SessionPlan {
   readonly makeDriver: MakeDriver
   /** Of the report; made if missing. */
   readonly folder: string
-  /** Processes that an earlier run left are ended. */
+  /** Processes that an earlier run left are ended, and a paused run is deleted. */
   readonly endsLeftovers: boolean
   /** What was typed, with the seed. */
   readonly command: string
   readonly kvVersion: string
+  readonly sitting?: SittingPlan | undefined
 }
 
 export interface SessionUi {
@@ -60,17 +64,24 @@ export interface SessionOutcome {
   readonly report: WrittenReport
 }
 
-/** Errors: E_REFUSED (leftovers), E_REPORT, those of the driver's start. */
+const PAUSING =
+  'Stopping. It checks what was done, so that the run can continue later. A second Ctrl-C gives up this sitting.'
+
+/** Errors: E_REFUSED (leftovers, a paused run), E_REPORT, those of the driver's start. */
 export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<SessionOutcome> {
   const clusterFolder = join(plan.folder, 'cluster')
   await prepareFolder(plan, clusterFolder)
-  const clock = startClock()
+  const saved = plan.sitting?.saved
+  const clock = startClock(saved?.record.durationMs)
   const events = new Events(clock)
   const {settings} = plan
-  const options = driverOptions(settings, clusterFolder, clock, events)
+  const options = {...driverOptions(settings, clusterFolder, clock, events), earlierPorts: saved?.ports}
   let run: ChaosRun | undefined
   const driver = plan.makeDriver(options, () => run?.hotBuckets ?? [])
   const signals = new Signals(driver)
+  const sitting =
+    plan.sitting && driver instanceof KvDriver ? new Sitting(plan.sitting, driver, settings, plan.folder) : undefined
+  if (sitting) signals.signal.addEventListener('abort', () => ui.note(PAUSING), {once: true})
   let checker: CheckerClient | undefined
   try {
     run = new ChaosRun({
@@ -80,26 +91,36 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
       events,
       signal: signals.signal,
       folder: clusterFolder,
+      sitting,
       makeJudge: (told) => (checker = new CheckerClient(told)),
       ...(driver instanceof KvDriver && {
         backUp: (workload) => backUpUnderLoad(driver, options, workload, signals.signal),
         memory: driver.fullMemory(settings),
-        checks: (workload) => checkAftermath(driver, options, workload, signals.signal),
+        checks: ({stored}) =>
+          checkAftermath(driver, options, [...(sitting?.earlierKeys ?? []), ...stored], signals.signal),
       }),
       about: {
         kvVersion: plan.kvVersion,
         machine: machine(),
         command: plan.command,
-        startedAt: new Date().toISOString(),
+        startedAt: saved?.record.startedAt ?? new Date().toISOString(),
       },
     })
     const running = run
     ui.begun(() => running.status)
     const record = await running.run().catch(asOurs)
     ui.over()
+    // No later sitting may overrule a verdict.
+    if (record.verdict !== 'void') await forgetSavedRun(plan.folder)
+    if (record.resume !== undefined)
+      await sitting!.save(record, clusterFolder).catch((error: unknown) => {
+        throw folderError(plan.folder, error)
+      })
+    else if (saved && record.verdict === 'void')
+      ui.note(`This sitting does not count. Repeat it with: ${sitting!.resumeCommand}`)
     let report = await writeRecord(plan.folder, record)
     // The logs say why a cluster did not come up.
-    const isKept = record.verdict === 'violation' || (running.status.workedMs === 0 && !signals.signal.aborted)
+    const isKept = record.verdict === 'violation' || (!running.hasWorked && !signals.signal.aborted)
     if (ui.isWatched && record.findings.length > 0 && !signals.signal.aborted) {
       ui.note('The processes are stopped where they are. Ctrl-C ends them.')
       await signals.next()
@@ -159,7 +180,10 @@ export function machine(): string {
   return `${availableParallelism()} x ${model}, ${formatBytes(totalmem())}, ${type()} ${release()}, Node.js ${process.versions.node}`
 }
 
-async function prepareFolder({folder, endsLeftovers: isYes}: SessionPlan, clusterFolder: string): Promise<void> {
+async function prepareFolder(
+  {folder, endsLeftovers: isYes, sitting}: SessionPlan,
+  clusterFolder: string,
+): Promise<void> {
   const leftovers = findLeftovers(clusterFolder)
   if (leftovers.length > 0 && !isYes) {
     const names = leftovers.map(({name, pid}) => `${name} (${pid})`).join(', ')
@@ -169,10 +193,16 @@ async function prepareFolder({folder, endsLeftovers: isYes}: SessionPlan, cluste
       'With --yes they are ended first.',
     )
   }
+  const saved = sitting?.saved
+  if (!saved && !isYes && hasSavedRun(folder)) {
+    const hint = `Continue it with ${resumeCommand(folder)}, or add --yes to delete it, or name another folder with --report.`
+    throw new KvError('E_REFUSED', `${folder} has a paused run.`, hint)
+  }
   endLeftovers(clusterFolder)
   try {
     await rm(clusterFolder, {recursive: true, force: true})
     await mkdir(clusterFolder, {recursive: true})
+    await (saved ? copySavedCluster(folder, saved, clusterFolder) : forgetSavedRun(folder))
   } catch (error) {
     throw folderError(folder, error)
   }

@@ -63,6 +63,15 @@ export function makeRecord(change: Partial<RunRecord> = {}, minutes = 6, seed = 
       {length: 60},
       (_, i) => [180 + 3 * Math.sin(i) + random.below(4), (i * durationMs) / 60] as const,
     ),
+    usage: ['tester', 'n1', 'n2'].flatMap((name, n) =>
+      Array.from({length: 60}, (_, i) => ({
+        name,
+        atMs: (i * durationMs) / 60,
+        memoryMb: 150 + 9 * n + (i % 7),
+        diskMb: n * (i % 20),
+        files: 40 + n,
+      })),
+    ),
     events: [
       {atMs: 1_200, text: 'all 5 nodes are up'},
       {atMs: 63_000, text: 'n3 took over 3,277 buckets of n1 <after 812 ms>'},

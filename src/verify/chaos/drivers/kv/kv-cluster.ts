@@ -48,6 +48,7 @@ const REMOVE_TIMEOUT_MS = 60_000
 export class KvCluster implements FaultyCluster {
   readonly processes: Processes
   readonly network = new Network()
+  readonly ports: Ports
   readonly places: KvPlace[] = []
   readonly proxies: ProxyPlace[] = []
   /** It stays 2 s longer to tell clients where its buckets are; what matters comes first. */
@@ -59,11 +60,13 @@ export class KvCluster implements FaultyCluster {
   readonly #options: KvDriverOptions
   readonly #disturbances: Disturbances
   readonly #abort = new AbortController()
-  #hasFounded = false
+  #hasFounded: boolean
 
   constructor(options: KvDriverOptions) {
     this.#options = options
     this.processes = new Processes(options.folder)
+    this.ports = new Ports(options.earlierPorts)
+    this.#hasFounded = options.earlierPorts !== undefined
     this.#disturbances = new Disturbances(this.network, () => options.now(), CALM_MS)
   }
 
@@ -80,7 +83,7 @@ export class KvCluster implements FaultyCluster {
   async prepare(): Promise<void> {
     const {nodes, hasLogNode, replicas, fsync, folder, plants, isStandalone, isSpread} = this.#options
     await this.processes.begin()
-    const ports = new Ports()
+    const {ports} = this
     const names = Array.from({length: nodes + SPARES}, (_, i) => `n${i + 1}`)
     if (hasLogNode) names.push('log')
     const plan: {name: string; port: number}[] = []

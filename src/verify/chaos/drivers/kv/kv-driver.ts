@@ -14,6 +14,7 @@ import {accessBy, type TlsFiles} from './kv-place.ts'
 import {hashesOf, newestOf, statesOf} from './kv-states.ts'
 import {MomentLog} from './moment-log.ts'
 import {cutPower} from './power.ts'
+import {stopByCommand} from './stop-faults.ts'
 import {launcher} from '../../../../cli/framework/launcher.ts'
 import type {ClusterLink} from '../../../../tools/cluster/cluster-link.ts'
 import {withCluster} from '../../../../cli/connection/connect.ts'
@@ -72,6 +73,10 @@ export class KvDriver implements Driver {
     return [...this.#cluster.crashes, ...this.#cluster.faults]
   }
 
+  get ports(): readonly number[] {
+    return this.#cluster.ports.taken
+  }
+
   /** Folder of the data log; null without a log node. */
   get logFolder(): string | null {
     return this.#cluster.logFolder()
@@ -80,9 +85,10 @@ export class KvDriver implements Driver {
   async start(): Promise<void> {
     const cluster = this.#cluster
     await cluster.prepare()
-    const [first, ...others] = cluster.places.filter(({isSpare}) => !isSpare)
-    await cluster.start(first!)
-    await Promise.all(others.map((place) => cluster.start(place)))
+    const places = cluster.places.filter(({isSpare}) => !isSpare)
+    if (this.#options.earlierPorts) for (const place of places) place.adoptDataDir()
+    else await cluster.start(places.shift()!)
+    await Promise.all(places.map((place) => cluster.start(place)))
     await untilWell(
       () => this.ailments(),
       () => this.#options.now(),
@@ -186,11 +192,15 @@ export class KvDriver implements Driver {
   async stopAll(): Promise<string> {
     const log = this.#cluster.log
     const data = this.#cluster.dataPlaces.filter(({state}) => state === 'up')
-    for (const place of log?.state === 'up' ? [log, ...data] : data) {
-      const code = await place.stop()
-      if (code !== 0) throw new KvError('E_INTERNAL', `${place.name} ended its stop with exit code ${code ?? 'none'}.`)
-    }
+    for (const place of log?.state === 'up' ? [log, ...data] : data) requireGraceful(place, await place.stop())
     return data.at(-1)!.name
+  }
+
+  /** As `kv cluster stop`. Not while a fault is on. Errors: those of that command; E_INTERNAL if a node does not stop gracefully. */
+  async stopTogether(): Promise<void> {
+    const places = this.#cluster.places.filter(({state}) => state === 'up')
+    await stopByCommand(this.#cluster, places)
+    for (const place of places) requireGraceful(place, await place.stop())
   }
 
   /** Starts the node that was stopped last, alone: it goes on with what its savefile holds. Errors: as those of a start. */
@@ -200,6 +210,10 @@ export class KvDriver implements Driver {
     await place.start(() => [])
     return place.address
   }
+}
+
+function requireGraceful({name}: Place, code: number | null): void {
+  if (code !== 0) throw new KvError('E_INTERNAL', `${name} ended its stop with exit code ${code ?? 'none'}.`)
 }
 
 /** As package.json has it. */

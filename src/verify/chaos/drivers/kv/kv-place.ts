@@ -104,6 +104,12 @@ export class KvPlace extends ProcessPlace {
     return this.#preload.losePower(this.dataDir, prng)
   }
 
+  /** Its data dir is a copy of one from an earlier sitting. Errors: those of the disk. */
+  adoptDataDir(): void {
+    this.state = 'down'
+    this.#preload.noteSynced(this.dataDir)
+  }
+
   override wipe(): void {
     super.wipe()
     this.#preload.forgetFiles()

@@ -27,20 +27,28 @@ export interface Loss {
 
 /** Takes from all files in the folder what a power cut could take. `prng`: which part of what was not synced; null: all of it. Errors: the disk's. */
 export function losePower(dir: string, synced: Synced, prng: Prng | null): Loss {
-  const left = new Map<bigint, bigint>()
   let unsynced = 0
-  for (const entry of readdirSync(dir, {recursive: true, withFileTypes: true})) {
-    if (!entry.isFile()) continue
-    const path = join(entry.parentPath, entry.name)
-    const {ino, size} = lstatSync(path, {bigint: true})
+  for (const {path, ino, size} of filesIn(dir)) {
     const kept = synced.get(ino) ?? 0n
     if (size > kept) {
       unsynced += Number(size - kept)
       tear(path, Number(kept), Number(size), prng)
     }
-    left.set(ino, lstatSync(path, {bigint: true}).size)
   }
-  return {unsynced, left}
+  return {unsynced, left: sizesIn(dir)}
+}
+
+export function sizesIn(dir: string): Synced {
+  return new Map(filesIn(dir).map(({ino, size}) => [ino, size]))
+}
+
+function filesIn(dir: string): {readonly path: string; readonly ino: bigint; readonly size: bigint}[] {
+  const files = readdirSync(dir, {recursive: true, withFileTypes: true}).filter((entry) => entry.isFile())
+  return files.map(({parentPath, name}) => {
+    const path = join(parentPath, name)
+    const {ino, size} = lstatSync(path, {bigint: true})
+    return {path, ino, size}
+  })
 }
 
 function tear(path: string, synced: number, size: number, prng: Prng | null): void {

@@ -1,7 +1,7 @@
 /** The tester's side of preload.ts. It controls one process' clock, thread and disk, and reads its notes on synced files. */
 import {mkdirSync, renameSync, rmSync, writeFileSync} from 'node:fs'
 import {join, resolve} from 'node:path'
-import {losePower} from './power-loss.ts'
+import {losePower, sizesIn} from './power-loss.ts'
 import {readSynced, writeSynced} from './sync-notes.ts'
 import type {Prng} from '../../../../base/prng.ts'
 
@@ -67,6 +67,13 @@ export class PreloadControl {
     writeSynced(path, left)
     rmSync(ofThread, {force: true})
     return unsynced
+  }
+
+  /** All that is in `dataDir` counts as synced. */
+  noteSynced(dataDir: string): void {
+    mkdirSync(this.#folder, {recursive: true})
+    this.forgetFiles()
+    writeSynced(join(this.#folder, SYNCED_FILE), sizesIn(dataDir))
   }
 
   /** All files are removed: what is noted of them is not true of others. */

@@ -8,7 +8,7 @@ import {CHAOS_STEP_TIMEOUT_MS} from '../../limits.ts'
 import {drawTime, FAULT_MS_MAX, pick} from '../draws.ts'
 import {claim, orderlyEnd, seconds} from '../process-faults.ts'
 import type {FaultPlan} from '../fault-book.ts'
-import type {KvFaultTools} from './kv-cluster.ts'
+import type {KvCluster, KvFaultTools} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 
 /** The signals to all nodes arrive within this time. */
@@ -73,7 +73,7 @@ export async function planStopAll(tools: KvFaultTools): Promise<FaultPlan | null
     finish: async (wait) => {
       try {
         if (isBySignal) await Promise.all(places.map((place, i) => pause(delays[i]!).then(() => place.beginStop())))
-        else await stopByCommand(tools, places)
+        else await stopByCommand(cluster, places)
         await Promise.all(places.map((place) => orderlyEnd(tools, place)))
         await startInTurn(tools, places, lost, wait)
       } finally {
@@ -83,7 +83,7 @@ export async function planStopAll(tools: KvFaultTools): Promise<FaultPlan | null
   }
 }
 
-async function stopByCommand({cluster}: KvFaultTools, places: readonly KvPlace[]): Promise<void> {
+export async function stopByCommand(cluster: KvCluster, places: readonly KvPlace[]): Promise<void> {
   const state = await cluster.stateAt(places[0]!)
   for (const place of places) place.expectEnd(true)
   await stopCluster(state, places[0]!.access, CHAOS_STEP_TIMEOUT_MS).catch((error: unknown) => {

@@ -1,0 +1,65 @@
+/** What a run looks at once a second, and less often: its clients, the wall clock, its processes and the disk. */
+import {ClockWatch} from '../../../base/clock-watch.ts'
+import {CHAOS_DISK_FREE_BYTES_MIN} from '../limits.ts'
+import {freeBytes} from './free-bytes.ts'
+import {UsageLog} from './usage-log.ts'
+import type {Clock} from '../../workload/types.ts'
+import type {Meter} from '../clients/meter.ts'
+import type {Driver} from '../driver.ts'
+import type {Events} from '../events.ts'
+
+const SAMPLE_MS = 1_000
+const USAGE_EVERY_SAMPLES = 10
+/** A wall clock that is set by so much is an event. */
+const CLOCK_STEP_MS = 100
+
+export interface SamplerOptions {
+  readonly driver: Driver
+  readonly clock: Clock
+  readonly events: Events
+  readonly meter: Meter
+  /** Where the cluster's files are. */
+  readonly folder?: string | undefined
+  /** After each sample. */
+  sampled(): void
+  halt(why: string): void
+}
+
+export class Sampler {
+  readonly usage: UsageLog
+  readonly #o: SamplerOptions
+  readonly #clockWatch: ClockWatch
+
+  constructor(options: SamplerOptions) {
+    this.#o = options
+    this.usage = new UsageLog(options.driver)
+    this.#clockWatch = new ClockWatch(options.clock.now, options.clock.wallMs, CLOCK_STEP_MS)
+  }
+
+  async during(work: () => Promise<void>): Promise<void> {
+    const timer = setInterval(() => this.#sample(), SAMPLE_MS)
+    try {
+      await work()
+    } finally {
+      clearInterval(timer)
+      this.#sample()
+    }
+  }
+
+  #sample(): void {
+    const {clock, events, meter} = this.#o
+    const stepMs = this.#clockWatch.look()
+    if (stepMs !== 0) events.add(`the wall clock was set ${stepMs > 0 ? 'forward' : 'back'} by ${Math.abs(stepMs)} ms`)
+    meter.sample(clock.now())
+    this.#o.sampled()
+    if (meter.samples.length % USAGE_EVERY_SAMPLES !== 1) return
+    void this.usage.look(Math.round(clock.now()))
+    this.#lookAtDisk().catch((error: Error) => events.add(`the disk cannot be looked at: ${error.message}`))
+  }
+
+  async #lookAtDisk(): Promise<void> {
+    const {folder} = this.#o
+    if (folder === undefined || (await freeBytes(folder)) >= CHAOS_DISK_FREE_BYTES_MIN) return
+    this.#o.halt(`the disk of ${folder} is almost full`)
+  }
+}
