@@ -1,6 +1,6 @@
 /** A garbage collection on demand, in a process that was started without `--expose-gc`. */
 import {setFlagsFromString} from 'node:v8'
-import {runInNewContext} from 'node:vm'
+import {measureMemory, runInNewContext} from 'node:vm'
 
 let collect: (() => void) | null = null
 
@@ -12,4 +12,16 @@ export function collectGarbage(): void {
     collect = runInNewContext('gc') as () => void
   }
   collect()
+}
+
+/** Starts a collection that leaves the thread to its other work in between. V8 offers that only as a side effect of measuring the heap. */
+export function collectInSteps(): void {
+  // Node warns on stderr that the function is experimental, and stderr is a node's log.
+  const emitWarning = process.emitWarning.bind(process)
+  process.emitWarning = () => undefined
+  try {
+    measureMemory({execution: 'eager'}).catch(collectGarbage)
+  } finally {
+    process.emitWarning = emitWarning
+  }
 }

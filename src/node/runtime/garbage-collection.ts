@@ -1,8 +1,8 @@
 /**
  * Triggers a garbage collection when the keyspace and the connections have released enough buffers. Only a collection returns them to the system, and the
- * JavaScript heap is so small and quiet that one may otherwise be far off. It takes a few ms.
+ * JavaScript heap is so small and quiet that one may otherwise be far off. The collection runs in steps, since `gc()` would stop the node for 40 ms and more.
  */
-import {collectGarbage} from '../../threads/collect.ts'
+import {collectInSteps} from '../../threads/collect.ts'
 
 const DROPPED_BYTES_MIN = 64 * 1024 * 1024
 /** No more often than this, ms. */
@@ -31,6 +31,6 @@ export class Collector {
     if (bytes < DROPPED_BYTES_MIN) return
     this.#lastAt = now
     for (const dropper of this.#droppers) dropper.takeDroppedBytes()
-    collectGarbage()
+    collectInSteps()
   }
 }
