@@ -9,8 +9,8 @@
 const BYTES_MIN = 256 * 1024
 /** A node holds writes back long before this (core/cluster/replication/disk-window.ts). */
 const BYTES_MAX = 128 * 1024 * 1024
-/** A buffer shrinks to what it needed during this time. */
-const SHRINK_MS = 500
+/** A buffer shrinks to what it needed during this time. Pages that it takes again cost a fault each. */
+const SHRINK_MS = 10_000
 
 export class WriteBuffer {
   used = 0

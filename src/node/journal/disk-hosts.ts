@@ -4,7 +4,7 @@ import type {Engine} from '../../core/engine.ts'
 import type {ClusterDriverOptions} from '../cluster/driver-options.ts'
 
 /** A node's own log is not kept smaller than twice this. */
-const JOURNAL_BYTES_MIN = 64 * 1024 * 1024
+const JOURNAL_BYTES_MIN = 256 * 1024 * 1024
 
 export interface DiskOwner {
   readonly engine: Engine
