@@ -23,7 +23,7 @@
  * continues in the next frame) and `continuation` (the first record's group began in an earlier one). So a reader knows that a group is incomplete without
  * parsing any record.
  */
-import {crc32} from 'node:zlib'
+import {crc32Of} from './crc32.ts'
 import {joinCrc32} from './crc32-join.ts'
 import {RECORD_BATCH_BYTES_MAX, RECORD_BYTES_MAX} from '../constants.ts'
 import {RECORD_HEAD_BYTES, type Fault} from './layout.ts'
@@ -40,9 +40,6 @@ const FRAME_FLAGS = FRAME_CONTINUED | FRAME_CONTINUATION | FRAME_CHAINED
 const MAGIC = Buffer.from([0x4b, 0x56, 0x42, FRAME_VERSION])
 const HEAD_CRC_OFF = 20
 const CRC_OFF = 24
-
-/** Head bytes are checked in here: one native call without a new view. Nothing outlives a call. */
-const scratch = Buffer.alloc(HEAD_CRC_OFF)
 
 /** One valid frame in a buffer; offsets count from the buffer's start. */
 export interface Frame {
@@ -83,15 +80,14 @@ export function sealFrame(
   previous: number | null,
   recordsCrc: number | null = null,
 ): number {
-  scratch.set(MAGIC, 0)
-  scratch.writeUInt32LE(end - start - FRAME_HEAD_BYTES, 4)
-  scratch.writeUInt32LE(count, 8)
-  scratch.writeUInt32LE(previous ?? 0, 12)
-  scratch.writeUInt32LE(previous === null ? flags : flags | FRAME_CHAINED, 16)
-  const headCrc = crc32(scratch)
+  for (let i = 0; i < MAGIC.length; i++) buf[start + i] = MAGIC[i]!
+  buf.writeUInt32LE(end - start - FRAME_HEAD_BYTES, start + 4)
+  buf.writeUInt32LE(count, start + 8)
+  buf.writeUInt32LE(previous ?? 0, start + 12)
+  buf.writeUInt32LE(previous === null ? flags : flags | FRAME_CHAINED, start + 16)
+  const headCrc = crc32Of(buf, start, start + HEAD_CRC_OFF)
   const from = start + FRAME_HEAD_BYTES
-  const crc = recordsCrc === null ? crc32(buf.subarray(from, end), headCrc) : joinCrc32(headCrc, recordsCrc, end - from)
-  scratch.copy(buf, start)
+  const crc = recordsCrc === null ? crc32Of(buf, from, end, headCrc) : joinCrc32(headCrc, recordsCrc, end - from)
   buf.writeUInt32LE(headCrc, start + HEAD_CRC_OFF)
   buf.writeUInt32LE(crc, start + CRC_OFF)
   return crc
@@ -104,7 +100,7 @@ export function frameEnd(row: Buffer, start: number): number {
 
 /** As `crc32(frame, before)`, but from the CRCs in the sealed frame's head, without reading its records. */
 export function sumFrame(frame: Buffer, before: number): number {
-  const head = crc32(frame.subarray(0, FRAME_HEAD_BYTES), before)
+  const head = crc32Of(frame, 0, FRAME_HEAD_BYTES, before)
   // The frame's crc sums the records from headCrc on. CRC32 is linear, so the difference of the seeds carries over.
   const seeds = (head ^ frame.readUInt32LE(HEAD_CRC_OFF)) >>> 0
   return joinCrc32(seeds, frame.readUInt32LE(CRC_OFF), frame.length - FRAME_HEAD_BYTES)
@@ -151,17 +147,17 @@ export function readFrame(buf: Buffer, off: number, end: number, recordsCrc: num
   if (fault !== null) return fault
   if (end - off < FRAME_HEAD_BYTES) return {kind: 'need', bytes: FRAME_HEAD_BYTES - (end - off)}
 
-  buf.copy(scratch, 0, off, off + HEAD_CRC_OFF)
   const headCrc = buf.readUInt32LE(off + HEAD_CRC_OFF)
-  if (crc32(scratch) !== headCrc) return bad('head', off, 'the head of the batch does not match its CRC')
-  const length = scratch.readUInt32LE(4)
-  const count = scratch.readUInt32LE(8)
-  const flags = scratch.readUInt32LE(16)
-  const previous = scratch.readUInt32LE(12)
+  if (crc32Of(buf, off, off + HEAD_CRC_OFF) !== headCrc)
+    return bad('head', off, 'the head of the batch does not match its CRC')
+  const length = buf.readUInt32LE(off + 4)
+  const count = buf.readUInt32LE(off + 8)
+  const flags = buf.readUInt32LE(off + 16)
+  const named = buf.readUInt32LE(off + 12)
   const isChained = (flags & FRAME_CHAINED) !== 0
   // A right CRC over nonsense: not damage but a foreign or hostile writer.
   if ((flags & ~FRAME_FLAGS) !== 0) return bad('head', off + 16, 'the batch has flags of no meaning')
-  if (!isChained && previous !== 0) return bad('head', off + 12, 'the batch is not chained but names one before it')
+  if (!isChained && named !== 0) return bad('head', off + 12, 'the batch is not chained but names one before it')
   const lengthMax = count === 1 ? RECORD_BYTES_MAX : RECORD_BATCH_BYTES_MAX
   if (count === 0 || length < count * RECORD_HEAD_BYTES || length > lengthMax) {
     return bad('length', off + 4, `a batch of ${count} records cannot have ${length} bytes`)
@@ -173,13 +169,13 @@ export function readFrame(buf: Buffer, off: number, end: number, recordsCrc: num
   const crc = buf.readUInt32LE(off + CRC_OFF)
   const found =
     recordsCrc === null
-      ? crc32(buf.subarray(recordsOff, frameEnd), headCrc)
+      ? crc32Of(buf, recordsOff, frameEnd, headCrc)
       : joinCrc32(headCrc, recordsCrc, frameEnd - recordsOff)
   if (found !== crc) {
     return bad('crc', off, `the ${length} bytes of the batch do not match its CRC`)
   }
   const isContinued = (flags & FRAME_CONTINUED) !== 0
   const isContinuation = (flags & FRAME_CONTINUATION) !== 0
-  const frame = {start: off, end: frameEnd, recordsOff, count, crc, isContinued, isContinuation}
-  return {kind: 'ok', frame: {...frame, previous: isChained ? previous : null}}
+  const previous = isChained ? named : null
+  return {kind: 'ok', frame: {start: off, end: frameEnd, recordsOff, count, crc, isContinued, isContinuation, previous}}
 }

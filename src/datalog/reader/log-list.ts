@@ -53,10 +53,10 @@ async function infoOf(source: SegmentSource, isOpen: boolean): Promise<SegmentIn
   const table = new SegmentTable()
   table.begin(number, 0)
   for await (const item of scanSegment(source, 0, null)) {
-    if (item.kind !== 'block') continue
-    const {kind, body, offset, time} = item.block
-    if (kind === BLOCK_HEAD) table.begin(number, time)
-    if (kind < BLOCK_HEAD) table.take(kind, body, offset, time)
+    for (const {kind, body, offset, time} of item.kind === 'blocks' ? item.blocks : []) {
+      if (kind === BLOCK_HEAD) table.begin(number, time)
+      if (kind < BLOCK_HEAD) table.take(kind, body, offset, time)
+    }
   }
   const {created, from, to, blocks, records, imageRecords, images, gaps} = table
   const counted = {created, from, to, blocks, records, imageRecords, images, gaps}

@@ -40,7 +40,7 @@ const LOG_FOLLOW_POLL_MS = 50
 export async function openLogReader(
   dir: string,
   {fs = nodeLogFileSystem}: {fs?: LogFileSystem} = {},
-): Promise<LogReader> {
+): Promise<FolderReader> {
   try {
     const names = await listSegments(dir, fs)
     if (names.length === 0) throw noLog(dir)
@@ -124,6 +124,15 @@ export class FolderReader implements LogReader {
   }
 
   async *entries(options: ReadOptions = {}): AsyncGenerator<LoggedEntry, void> {
+    for await (const run of this.runs(options))
+      for (const entry of run) {
+        if (options.follow?.aborted) return
+        yield entry
+      }
+  }
+
+  /** The same, several at a time: far cheaper where entries are small. */
+  async *runs(options: ReadOptions = {}): AsyncGenerator<readonly LoggedEntry[], void> {
     const names = await this.#list()
     let number = options.from?.segment ?? names[0]?.number ?? 1
     // Told before anything is read: who applies entries should not find out in the middle.
@@ -189,7 +198,7 @@ export class FolderReader implements LogReader {
     onDamage({segment: first, file: join(this.#dir, segmentStem(first) + PLAIN_SUFFIX), offset: 0, words})
   }
 
-  async *#segment(name: SegmentName, crc: number | null, options: ReadOptions): AsyncGenerator<LoggedEntry, Ending> {
+  async *#segment(name: SegmentName, crc: number | null, options: ReadOptions): AsyncGenerator<LoggedEntry[], Ending> {
     const source = await openListed(this.#dir, name, this.#fs).catch((error: unknown) => {
       throw logError(this.#dir, error)
     })
@@ -228,7 +237,7 @@ class SegmentReader {
     this.#from = options.from?.segment === source.name.number ? options.from.offset : 0
   }
 
-  async *read(crc: number | null): AsyncGenerator<LoggedEntry, Ending> {
+  async *read(crc: number | null): AsyncGenerator<LoggedEntry[], Ending> {
     const {foot, name} = this.#source
     const range = this.#range()
     if (range === null) return {kind: 'sealed', crc: foot!.crc}
@@ -244,15 +253,11 @@ class SegmentReader {
           if (item.isSealed) return {kind: 'sealed', crc: foot?.crc ?? previous}
           at = item.offset
         } else {
-          const {block} = item
-          previous = block.crc
-          if (block.offset > range.last) return {kind: 'sealed', crc: foot!.crc}
-          if (block.kind >= BLOCK_HEAD) this.#check(block)
-          else if (block.time > (this.#options.until ?? Infinity) || this.#options.follow?.aborted)
-            return {kind: 'done'}
-          else if (block.offset >= this.#from) {
-            yield {kind: block.kind, body: block.body, segment: name.number, offset: block.offset, time: block.time}
-          }
+          previous = item.blocks.at(-1)!.crc
+          const run: LoggedEntry[] = []
+          const ending = this.#take(item.blocks, range.last, run)
+          if (run.length > 0) yield run
+          if (ending !== null) return ending
         }
       }
       if (await this.#folder.hasLater(name.number)) {
@@ -266,6 +271,20 @@ class SegmentReader {
         return {kind: 'done'}
       }
     }
+  }
+
+  /** Adds the wanted entries to `run`. Null: more may follow. */
+  #take(blocks: readonly Block[], lastOffset: number, run: LoggedEntry[]): Ending | null {
+    const {foot, name} = this.#source
+    const {until = Infinity, follow} = this.#options
+    for (const block of blocks) {
+      const {kind, body, offset, time} = block
+      if (offset > lastOffset) return {kind: 'sealed', crc: foot!.crc}
+      if (kind >= BLOCK_HEAD) this.#check(block)
+      else if (time > until || follow?.aborted) return {kind: 'done'}
+      else if (offset >= this.#from) run.push({kind, body, segment: name.number, offset, time})
+    }
+    return null
   }
 
   /** The offset of the block that `from` names, itself or by the byte behind its first; 0: it names none. */

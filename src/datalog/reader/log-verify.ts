@@ -145,8 +145,8 @@ class Verification {
     this.#counts.begin(name.number, 0)
     try {
       for await (const item of scanSegment(source, 0, this.#crc)) {
-        this.#place = {...this.#place, offset: item.kind === 'block' ? item.block.offset : item.offset}
-        if (item.kind === 'block') this.#block(item.block, source)
+        if (item.kind !== 'blocks') this.#place = {...this.#place, offset: item.offset}
+        if (item.kind === 'blocks') for (const block of item.blocks) this.#block(block, source)
         else if (item.kind === 'damage') this.#damage(item)
         else this.#end(item, source, isLast)
         onBytes(this.#place.offset)
@@ -173,6 +173,7 @@ class Verification {
 
   #block(block: Block, source: SegmentSource): void {
     const {kind, body, offset, end, time} = block
+    this.#place = {...this.#place, offset}
     this.#crc = block.crc
     if (kind > BLOCK_HEAD && kind !== BLOCK_FOOT) return
     if (kind < BLOCK_HEAD) {

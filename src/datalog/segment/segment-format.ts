@@ -49,8 +49,8 @@
  *
  * The head of a block and bytes 0..75 of HEAD and FOOT keep their layout in all later formats, so that an older kv can report "newer" instead of "damaged".
  */
-import {crc32} from 'node:zlib'
 import {assert} from '../../base/assert.ts'
+import {crc32Of} from '../../record/crc32.ts'
 import {joinCrc32} from '../../record/crc32-join.ts'
 import {LEVEL_PACKED_PARTS, LEVEL_RECEIPTS} from '../../base/feature-level.ts'
 import {KV_VERSION, LOG_ENTRY_BYTES_MAX, TIME_MS_MAX} from '../../constants.ts'
@@ -124,7 +124,6 @@ export interface SummedBody {
 
 const head = Buffer.allocUnsafeSlow(BLOCK_HEAD_BYTES).fill(0)
 const headView = new DataView(head.buffer)
-const summedPart = head.subarray(0, HEAD_CRC_OFF)
 head.set(MAGIC, 0)
 
 export function writeUint48(view: DataView, at: number, value: number): void {
@@ -143,8 +142,8 @@ export function encodeBlockHead(place: BlockPlace, body: Buffer | SummedBody): {
   headView.setUint32(20, place.previous, true)
   writeUint48(headView, 24, place.offset)
   writeUint48(headView, 30, place.synced)
-  const headCrc = crc32(summedPart)
-  const crc = Buffer.isBuffer(body) ? crc32(body, headCrc) : joinCrc32(headCrc, body.crc, body.length)
+  const headCrc = crc32Of(head, 0, HEAD_CRC_OFF)
+  const crc = Buffer.isBuffer(body) ? crc32Of(body, 0, body.length, headCrc) : joinCrc32(headCrc, body.crc, body.length)
   headView.setUint32(HEAD_CRC_OFF, headCrc, true)
   headView.setUint32(HEAD_CRC_OFF + 4, crc, true)
   return {head, crc}
@@ -163,12 +162,10 @@ function isKind(kind: number): boolean {
  */
 export function readBlock(buf: Buffer, off: number, base: number, segment: number): BlockVerdict {
   const have = buf.length - off
-  const magic = buf.subarray(off, off + MAGIC.length)
-  if (!magic.equals(MAGIC.subarray(0, magic.length))) return bad('no block begins here')
+  for (let i = 0; i < MAGIC.length && i < have; i++) if (buf[off + i] !== MAGIC[i]) return bad('no block begins here')
   if (have < BLOCK_HEAD_BYTES) return {kind: 'need', bytes: BLOCK_HEAD_BYTES - have}
   const headCrc = buf.readUInt32LE(off + HEAD_CRC_OFF)
-  if (crc32(buf.subarray(off, off + HEAD_CRC_OFF)) !== headCrc)
-    return bad('the head of the block does not match its CRC')
+  if (crc32Of(buf, off, off + HEAD_CRC_OFF) !== headCrc) return bad('the head of the block does not match its CRC')
   const offset = buf.readUIntLE(off + 24, 6)
   if (buf.readUInt32LE(off + 16) !== segment || offset !== base + off)
     return bad('the block is of another place in the log')
@@ -183,7 +180,8 @@ export function readBlock(buf: Buffer, off: number, base: number, segment: numbe
   const end = offset + BLOCK_HEAD_BYTES + length
   const crc = buf.readUInt32LE(off + HEAD_CRC_OFF + 4)
   const body = buf.subarray(bodyOff, bodyOff + length)
-  if (crc32(body, headCrc) !== crc) return bad(`the ${length} bytes of the block do not match its CRC`, end)
+  if (crc32Of(body, 0, length, headCrc) !== crc)
+    return bad(`the ${length} bytes of the block do not match its CRC`, end)
   const previous = buf.readUInt32LE(off + 20)
   return {kind: 'ok', block: {kind, time, offset, end, previous, synced: buf.readUIntLE(off + 30, 6), crc, body}}
 }
@@ -193,7 +191,7 @@ export function findBlockHead(buf: Buffer, from: number, base: number, segment: 
   for (let at = buf.indexOf(MAGIC, from); at >= 0; at = buf.indexOf(MAGIC, at + 1)) {
     if (buf.length - at < BLOCK_HEAD_BYTES) return -1
     const isHere = buf.readUInt32LE(at + 16) === segment && buf.readUIntLE(at + 24, 6) === base + at
-    if (isHere && crc32(buf.subarray(at, at + HEAD_CRC_OFF)) === buf.readUInt32LE(at + HEAD_CRC_OFF)) return at
+    if (isHere && crc32Of(buf, at, at + HEAD_CRC_OFF) === buf.readUInt32LE(at + HEAD_CRC_OFF)) return at
   }
   return -1
 }

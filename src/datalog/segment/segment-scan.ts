@@ -2,17 +2,28 @@
  * Scans the blocks of a segment, skips damage, and finds where the segment ends. Unreadable bytes at the end of an unsealed segment are a torn tail, unless a
  * later block calls them durable (`synced` in segment-format.ts). Then they are damage, as anywhere else.
  */
-import {BLOCK_FOOT, BLOCK_HEAD_BYTES, findBlockHead, readBlock, syncedOf, type Block} from './segment-format.ts'
+import {
+  BLOCK_FOOT,
+  BLOCK_HEAD,
+  BLOCK_HEAD_BYTES,
+  findBlockHead,
+  readBlock,
+  syncedOf,
+  type Block,
+} from './segment-format.ts'
 import {LOG_READ_BYTES} from '../limits.ts'
 import type {SegmentSource} from './segment-files.ts'
 
 export type Scanned =
-  | {readonly kind: 'block'; readonly block: Block}
+  /** Entries that follow each other, or one block of another kind. Each step of a generator costs more than a small block. */
+  | {readonly kind: 'blocks'; readonly blocks: readonly Block[]}
   /** Between these offsets there is no whole block; or, if they are equal, the block there does not follow the one before it. */
   | {readonly kind: 'damage'; readonly offset: number; readonly end: number; readonly words: string}
   /** The last thing told. `torn`: what is wrong with the bytes from `offset` on that are not whole; null: there are none. */
   | {readonly kind: 'end'; readonly offset: number; readonly isSealed: boolean; readonly torn: string | null}
 
+/** So many blocks still die young. */
+const RUN_BLOCKS_MAX = 256
 const NOTHING: Buffer = Buffer.alloc(0)
 
 /** Large enough for nearly all blocks. Pages that are not used take no memory. */
@@ -20,7 +31,7 @@ export function scanBuffer(): Buffer {
   return Buffer.allocUnsafeSlow(2 * LOG_READ_BYTES)
 }
 
-/** `start`: offset of a block. `previous`: crc of the block before it, if that is known. `scratch`: from `scanBuffer`; with it a block is valid until the next. */
+/** `start`: offset of a block. `previous`: crc of the block before it, if that is known. `scratch`: from `scanBuffer`; with it blocks are valid until the next step. */
 export async function* scanSegment(
   source: SegmentSource,
   start: number,
@@ -37,13 +48,14 @@ export async function* scanSegment(
       const {block} = verdict
       const isNext = previous === null || block.previous === previous
       if (!isNext) yield {kind: 'damage', offset, end: offset, words: 'the block does not follow the one before it'}
-      yield {kind: 'block', block}
+      const blocks = runFrom(block, buf, base, source.name.number)
+      yield {kind: 'blocks', blocks}
       if (block.kind === BLOCK_FOOT) {
         yield* endBehindFoot(source, block)
         return
       }
-      previous = block.crc
-      at = block.end - base
+      previous = blocks.at(-1)!.crc
+      at = blocks.at(-1)!.end - base
       continue
     }
     if (verdict.kind === 'need') {
@@ -77,6 +89,17 @@ export async function* scanSegment(
     at = 0
     previous = null
   }
+}
+
+/** The block, and if it is an entry, the entries that follow it in the buffer. */
+function runFrom(first: Block, buf: Buffer, base: number, segment: number): Block[] {
+  const blocks = [first]
+  for (let last = first; first.kind < BLOCK_HEAD && blocks.length < RUN_BLOCKS_MAX;) {
+    const verdict = readBlock(buf, last.end - base, base, segment)
+    if (verdict.kind !== 'ok' || verdict.block.kind >= BLOCK_HEAD || verdict.block.previous !== last.crc) break
+    blocks.push((last = verdict.block))
+  }
+  return blocks
 }
 
 async function* endBehindFoot(source: SegmentSource, foot: Block): AsyncGenerator<Scanned, void> {

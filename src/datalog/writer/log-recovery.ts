@@ -109,7 +109,7 @@ class OpenSegment {
     let torn: string | null = null
     for await (const item of scanSegment(this.#source, 0, crcBefore, scanBuffer())) {
       if (item.kind === 'damage') throw refusal(name, item.offset, item.words)
-      if (item.kind === 'block') this.#take(item.block)
+      if (item.kind === 'blocks') for (const block of item.blocks) this.#take(block)
       else ({offset: size, torn} = item)
     }
     const last = this.#last!

@@ -117,11 +117,12 @@ export class JournalFolder implements JournalSink {
     const reader = await openLogReader(this.dir)
     const meter = await ReadingMeter.of(this.dir, Math.min(...firstSegments))
     this.loading = meter
-    for await (const {kind, body, segment, offset} of reader.entries({from: meter.start, reusesBuffer: true})) {
-      meter.at(segment, offset)
-      const words = content.take(kind, body, segment)
-      if (words !== null) throw damaged({segment, file: this.dir, offset, words})
-    }
+    for await (const run of reader.runs({from: meter.start, reusesBuffer: true}))
+      for (const {kind, body, segment, offset} of run) {
+        meter.at(segment, offset)
+        const words = content.take(kind, body, segment)
+        if (words !== null) throw damaged({segment, file: this.dir, offset, words})
+      }
     this.whole = content.end()
     this.loading = null
     this.#log.info({dir: this.dir, keys: engine.keyspace.keyCount, buckets: this.whole.length}, 'data read from disk')

@@ -10,9 +10,9 @@
  * The head has its own check. Otherwise a damaged length would make the reader wait for bytes that never come, and swallow later frames. The layout of the head
  * and of the hello's first bytes is the same in every protocol version, so that an older node can still be told why it is refused.
  */
-import {crc32} from 'node:zlib'
 import {assert} from '../../base/assert.ts'
 import {PEER_PACKET_BYTES_MAX} from '../../constants.ts'
+import {crc32Of} from '../../record/crc32.ts'
 import {PEER_BLOCK_BYTES, PEER_CONTROL_BYTES_MAX} from './limits.ts'
 
 export const PEER_FRAME_HEAD_BYTES = 12
@@ -37,18 +37,14 @@ const CHECKED_BYTES = 5
 export const SMALL_FRAME_BYTES = 5 * PEER_BLOCK_BYTES
 const NOTHING = Buffer.alloc(0)
 
-/** The checked part of a head, copied here because crc32 wants a buffer of its own. */
-const scratch = Buffer.alloc(CHECKED_BYTES)
-
 /** Writes the head of a frame with this payload at `off`. */
 export function writeFrameHead(target: Buffer, off: number, type: FrameType, payload: Buffer): void {
   assert(payload.length <= bytesMaxOf(type), 'a frame keeps to its limit')
-  scratch.writeUInt32LE(payload.length, 0)
-  scratch[4] = type
-  const headCrc = crc32(scratch)
-  scratch.copy(target, off)
+  target.writeUInt32LE(payload.length, off)
+  target[off + 4] = type
+  const headCrc = crc32Of(target, off, off + CHECKED_BYTES)
   target.writeUIntLE(headCrc & 0xff_ffff, off + 5, 3)
-  target.writeUInt32LE(crc32(payload, headCrc), off + 8)
+  target.writeUInt32LE(crc32Of(payload, 0, payload.length, headCrc), off + 8)
 }
 
 /** A whole frame. */
@@ -107,7 +103,7 @@ export class FrameReader {
         if (end <= length) {
           const payload = Buffer.allocUnsafe(this.#need - PEER_FRAME_HEAD_BYTES)
           chunk.copy(payload, 0, off + PEER_FRAME_HEAD_BYTES, end)
-          this.#crc = crc32(payload, this.#crc)
+          this.#crc = crc32Of(payload, 0, payload.length, this.#crc)
           const verdict = this.#finish(payload)
           if (verdict !== true) return verdict
           off = end
@@ -123,11 +119,10 @@ export class FrameReader {
 
   /** Judges the head at `off`; `#need`, `#type` and the CRCs are then those of its frame. */
   #readHead(buf: Buffer, off: number): string | null {
-    buf.copy(scratch, 0, off, off + CHECKED_BYTES)
-    const headCrc = crc32(scratch)
+    const headCrc = crc32Of(buf, off, off + CHECKED_BYTES)
     if (buf.readUIntLE(off + 5, 3) !== (headCrc & 0xff_ffff)) return 'bytes that are not a frame'
     const length = buf.readUInt32LE(off)
-    const type = scratch[4]!
+    const type = buf[off + 4]!
     if (!TYPES.has(type)) return `a frame of the unknown type ${type}`
     if (type === FRAME.packet && !this.takesPackets) return 'a packet before the hello was over'
     if (length > bytesMaxOf(type)) return `a frame of ${length} bytes, more than the limit of ${bytesMaxOf(type)}`
@@ -146,7 +141,7 @@ export class FrameReader {
     chunk.copy(this.#partial, this.#held, off, off + taken)
     // The sum goes along, so that the last piece of a large packet does not stop the loop for all of it.
     const payloadFrom = Math.max(this.#held, PEER_FRAME_HEAD_BYTES)
-    if (payloadFrom < held) this.#crc = crc32(this.#partial.subarray(payloadFrom, held), this.#crc)
+    if (payloadFrom < held) this.#crc = crc32Of(this.#partial, payloadFrom, held, this.#crc)
     this.#held = held
     return off + taken
   }
