@@ -79,7 +79,7 @@ export class JournalImages {
 
   /** Writes about `budget` records, and more while it is behind. */
   work(budget: number): void {
-    this.#round(budget)
+    for (let left = budget; left > 0; left -= STEP_BUDGET) this.#round(Math.min(left, STEP_BUDGET))
     for (let round = 1; round < ROUNDS_MAX && this.isBehind && this.hasWork; round++) this.#round(budget)
   }
 

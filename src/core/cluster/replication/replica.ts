@@ -34,6 +34,8 @@ import type {ParkedWork} from '../clients.ts'
 const NO_SOURCE = 255
 /** Applying gets a larger budget than copying, because the clients of a promoted replica wait for it. */
 const APPLY_FACTOR = 5
+/** So does the log while clients are told LOADING: short steps help nobody then. */
+const LOADING_FACTOR = 20
 
 export interface ReplicaHost {
   /** A newer epoch of this bucket is known: whatever this node thought to be in it, it is not any more. */
@@ -126,7 +128,7 @@ export class Replica {
   /** Applies large messages and writes snapshots to this node's log. True if there is more to do at once. */
   work(budget: number): boolean {
     if (this.applier.hasWork) this.applier.work(budget * APPLY_FACTOR)
-    return (this.journal?.work(budget) ?? false) || this.applier.hasWork
+    return (this.journal?.work(this.isLoading ? budget * LOADING_FACTOR : budget) ?? false) || this.applier.hasWork
   }
 
   /** This node becomes master, with the copy that it has; false if it has none (rule R8). */

@@ -68,6 +68,8 @@ const FAIR_SPREAD = 2
 const FAIR_TRIES = 200
 
 export class Dict {
+  /** What `#warm` has read, so that the reads are not optimized away. */
+  touched = 0
   readonly #memory: Memory
   readonly #seed: number
   /** What a line held that is being taken apart. */
@@ -229,11 +231,23 @@ export class Dict {
   /** Calls `visit` for the nodes of one slot; it must not change the table. */
   visit(d: number, slot: number, visit: (node: number) => void): void {
     for (let line = this.#load(d, slot); line !== 0; line = word(this.#memory, line, L_NEXT)) {
+      this.#warm(line)
       for (let i = 0; i < LINE_NODES; i++) {
         const node = word(this.#memory, line, i)
         if (node === 0) return
         visit(node)
       }
+    }
+  }
+
+  /** Reads the first cache lines of a line's nodes, so that the processor waits for all of them at once (prefetch.ts). */
+  #warm(line: number): void {
+    const memory = this.#memory
+    for (let i = 0, used = usedPlaces(memory, line); i < used; i++) {
+      const node = word(memory, line, i)
+      const words = memory.words[node >>> PAGE_SHIFT]!
+      const at = (node & GRANULE_MASK) << 1
+      if (at + 32 < words.length) this.touched |= words[at]! | words[at + 16]! | words[at + 32]!
     }
   }
 
@@ -308,6 +322,7 @@ export class Dict {
       for (let line = this.#load(d, last); line !== 0;) {
         const next = word(memory, line, L_NEXT)
         const used = usedPlaces(memory, line)
+        this.#warm(line)
         for (let i = 0; i < used; i++) release(word(memory, line, i))
         freed += used
         this.#freeLine(d, line)
