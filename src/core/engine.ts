@@ -156,6 +156,8 @@ export class Engine {
   maxAwayMs = AWAY_MS
   /** While this node is the Raft leader, it moves the cluster to leases of this length. */
   leaseMs = LEASE_MS_DEFAULT
+  /** See cluster/peer/group-commit.ts. */
+  hasGroupCommit = false
   /** Why this node cannot write what its cluster agrees on, and what to do; '' = it can. It has no vote meanwhile. */
   diskProblem = ''
   /** Nodes of work that a job does before its session must wait for the rest. */

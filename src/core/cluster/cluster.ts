@@ -312,9 +312,10 @@ export class Cluster {
     this.flush(this.#now)
   }
 
-  /** Hands on what the turn has changed, so that the host can write it down before it answers. */
-  record(): void {
-    this.sets.flush()
+  /** Hands on what the turn has changed, so that the host can write it down before it answers. With `now`, group commit may keep what no reply depends on yet. */
+  record(now?: number): void {
+    const bytes = now !== undefined && this.#engine.hasGroupCommit ? this.sets.delayableBytes : 0
+    if (!this.gate.groupCommit.gathers(bytes, now ?? 0)) this.sets.flush()
     this.journal?.flush()
   }
 
@@ -323,7 +324,7 @@ export class Cluster {
     this.#advance(now)
     this.master.pump(this.#now)
     this.catalogDuty.flush()
-    this.record()
+    this.record(this.#now)
     this.eviction.flush(this.#now)
     if (this.replica.hasWork || this.#engine.parking.hasWork) this.#engine.host.requestWork()
     for (const link of this.links.all) link.endTurn(this.#now)

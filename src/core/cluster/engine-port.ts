@@ -55,6 +55,7 @@ export interface ClusterEngine {
   readonly diskProblem: string
   readonly maxAwayMs: number
   readonly leaseMs: number
+  readonly hasGroupCommit: boolean
   /** The cluster sets it. From then on replies wait until the copies have what they speak of. */
   gate: Gate | null
   /** The map has changed: its databases, users and settings take effect. */

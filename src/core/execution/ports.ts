@@ -119,6 +119,7 @@ export interface ServerPort {
   minReplicas: number
   maxAwayMs: number
   leaseMs: number
+  hasGroupCommit: boolean
   unpause(): void
   leave(session: Session): void
 }

@@ -9,6 +9,7 @@
  * Hot path: measured by `npm run bench`.
  */
 import {SYNC_WINDOW_BYTES} from '../../constants.ts'
+import {GROUP_COMMIT_MS} from '../../core/cluster/peer/group-commit.ts'
 import {DelayedSessions, type FindConnection} from '../clients/delayed-sessions.ts'
 import {Turn, type TurnListener} from '../clients/turn.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
@@ -28,7 +29,7 @@ export interface TurnEndParts {
   readonly net: Pick<PeerNet, 'cork' | 'uncork'>
   readonly journal: Pick<JournalFolder, 'writeNow'> | null
   readonly find: FindConnection
-  cluster(): Pick<Cluster, 'journal' | 'receive' | 'flush' | 'record'> | null
+  cluster(): Pick<Cluster, 'journal' | 'receive' | 'flush' | 'record' | 'gate'> | null
 }
 
 /** A packet, or the news that a connection has begun or ended. */
@@ -40,6 +41,7 @@ export class TurnEnd implements TurnListener {
   readonly #parts: TurnEndParts
   #arrivals: Arrival[] = []
   #waitingBytes = 0
+  #gathering: NodeJS.Timeout | null = null
   /** Sessions that are released now leave with this turn. */
   #isFlushing = false
 
@@ -121,6 +123,15 @@ export class TurnEnd implements TurnListener {
     net.cork()
     this.#parts.cluster()?.flush(clock.now())
     net.uncork()
+    this.#awaitGroup()
+  }
+
+  #awaitGroup(): void {
+    if (this.#gathering !== null || !this.#parts.cluster()?.gate.groupCommit.isGathering) return
+    this.#gathering = setTimeout(() => {
+      this.#gathering = null
+      this.soon()
+    }, GROUP_COMMIT_MS)
   }
 
   /** Before replies leave: what they say is on its way to the disk, so that the death of this process does not lose it. */
@@ -128,7 +139,7 @@ export class TurnEnd implements TurnListener {
     const cluster = this.#parts.cluster()
     if (!cluster?.journal?.isOn) return
     if (cluster.journal.mode === 'always') return this.#flush()
-    cluster.record()
+    cluster.record(this.#parts.clock.now())
     this.#parts.journal?.writeNow()
   }
 }

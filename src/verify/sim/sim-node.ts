@@ -5,6 +5,7 @@
 import {BareHost} from '../../threads/bare-host.ts'
 import {Cluster} from '../../core/cluster/cluster.ts'
 import {PARKED, WAITING} from '../../core/execution/context.ts'
+import {GROUP_COMMIT_MS} from '../../core/cluster/peer/group-commit.ts'
 import {Engine} from '../../core/engine.ts'
 import {Session} from '../../core/execution/session.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
@@ -51,6 +52,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   resumedAt = 0
   /** Inputs it has had: between two of them nothing about it changes. */
   turns = 0
+  #isGathering = false
 
   constructor(options: SimNodeOptions) {
     super()
@@ -376,7 +378,11 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   }
 
   protected endTurn(): void {
-    if (!this.#isDead) this.cluster.flush(this.#clock())
+    if (this.#isDead) return
+    this.cluster.flush(this.#clock())
+    if (this.#isGathering || !this.cluster.gate.groupCommit.isGathering) return
+    this.#isGathering = true
+    this.#o.schedule.after(GROUP_COMMIT_MS, () => this.#enter(() => (this.#isGathering = false)))
   }
 
   #clock(): number {

@@ -2,15 +2,27 @@
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
 import {APPLY_STEP_BYTES, APPLY_WAITING_BYTES_MAX, TurnEnd} from '../../../src/node/cluster/turn-end.ts'
+import {GroupCommit} from '../../../src/core/cluster/peer/group-commit.ts'
+import {waitFor} from '../../support/wait.ts'
+import type {Gate} from '../../../src/core/cluster/replication/gate.ts'
 import type {FsyncMode} from '../../../src/base/fsync-mode.ts'
 import type {Journal} from '../../../src/core/cluster/replication/journal.ts'
 import type {Turn} from '../../../src/node/clients/turn.ts'
 
-function make(mode: FsyncMode = 'everysec'): {end: TurnEnd; turn: Turn; steps: string[]} {
+function make(
+  mode: FsyncMode = 'everysec',
+  groupCommit = new GroupCommit(),
+): {end: TurnEnd; turn: Turn; steps: string[]} {
   const steps: string[] = []
   const note = (step: string) => (): void => void steps.push(step)
   const journal = {mode, isOn: true} as Journal
-  const cluster = {journal, receive: note('apply'), flush: note('flush'), record: () => undefined}
+  const cluster = {
+    journal,
+    receive: note('apply'),
+    flush: note('flush'),
+    record: () => undefined,
+    gate: {groupCommit} as Gate,
+  }
   const end = new TurnEnd({
     engine: {setTime: () => undefined},
     clock: {now: () => 0},
@@ -40,6 +52,16 @@ test('a master sends to its replicas, then writes its log, and only then replies
   end.soon()
   await nextTurn()
   expect([...new Set(steps)]).toEqual(['flush', 'send', 'log', 'reply'])
+})
+
+test('records that wait for their group get another turn, though nothing else happens', async () => {
+  const groupCommit = Object.assign(new GroupCommit(), {isGathering: true})
+  const {end, steps} = make('everysec', groupCommit)
+  end.soon()
+  await nextTurn()
+  groupCommit.isGathering = false
+  steps.length = 0
+  await waitFor('the next flush', () => steps.includes('flush'))
 })
 
 test('large packets are applied one a turn, but what waits is bounded', async () => {

@@ -11,6 +11,7 @@
  * clients know that the outcome is unknown.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
+import {GroupCommit} from '../peer/group-commit.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {ReplicaSets} from './replica-sets.ts'
 import type {Request} from '../../../resp/request.ts'
@@ -39,6 +40,7 @@ export interface GateHost {
 }
 
 export class Gate {
+  readonly groupCommit = new GroupCommit()
   readonly #effects: Effects
   readonly #sets: ReplicaSets
   readonly #host: GateHost
@@ -138,6 +140,7 @@ export class Gate {
     this.#buckets = []
     this.#ticket = 0
     this.#barriers.push(barrier)
+    this.groupCommit.waits(session, now)
     if (unproven.length > 0) this.#hasUnproven = true
     return barrier
   }
@@ -203,6 +206,7 @@ export class Gate {
 
   /** The session is gone. */
   forget(session: Client): void {
+    this.groupCommit.forget(session)
     if (this.#barriers.length > 0) this.#gone.add(session)
   }
 

@@ -137,6 +137,14 @@ export class ReplicaSets {
     return missing <= (this.acksMajority ? set.required.length / 2 : 0)
   }
 
+  /** Of records that may wait (peer/group-commit.ts); Infinity if a reply may leave before some of them. All sets wait or none, because they share the ticket. */
+  get delayableBytes(): number {
+    let bytes = 0
+    for (const {writer, required} of this.#sets.values())
+      if (writer.pendingBytes > 0) bytes += required.length === 0 ? Infinity : writer.pendingBytes
+    return bytes
+  }
+
   /** Hands the turn's records to the links; they leave with the links' next flush. */
   flush(): void {
     if (this.#late.size > 0) this.#assignLate()

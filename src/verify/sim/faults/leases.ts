@@ -26,9 +26,12 @@ export function injectFirewall(sim: SimCluster, node: SimNode, random: Prng): bo
   return true
 }
 
-/** Each node gets its own `lease-ms`, so that the next election changes the lease again. */
+/** Each node gets its own `lease-ms`, so that the next election changes the lease again. Those with another than the default also use group commit. */
 export function injectLeaseChange(sim: SimCluster, random: Prng): boolean {
-  for (const {engine} of sim.running()) engine.leaseMs = LEASES_MS[random.below(LEASES_MS.length)]!
+  for (const {engine} of sim.running()) {
+    engine.leaseMs = LEASES_MS[random.below(LEASES_MS.length)]!
+    engine.hasGroupCommit = engine.leaseMs !== LEASE_MS_DEFAULT
+  }
   sim.trace('fault: the nodes want other leases')
   return true
 }

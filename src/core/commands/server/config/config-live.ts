@@ -142,6 +142,7 @@ const ROWS: Readonly<Record<string, Setting>> = {
   'enable-debug-command': DEBUG,
   ...flagged('maxAwayMs', (engine) => engine, 'maxAwayMs'),
   'lease-ms': integer((c) => c.engine, 'leaseMs', LEASE_MS_MIN, LEASE_MS_MAX),
+  'group-commit': yesOrNo((c) => c.engine, 'hasGroupCommit'),
   'on-unknown-outcome': oneOf((c) => c.engine.databases, 'onUnknownOutcome', ['error', 'close']),
   'spread-transactions': oneOf((c) => c.engine.databases, 'spreadTransactions', ['refuse', 'split']),
   ...flagged('minReplicas', (engine) => engine, 'minReplicas'),
