@@ -60,12 +60,14 @@ export function redisBenchmark(
   keys: number,
   command: readonly string[],
   clients = 50,
+  program = 'redis-benchmark',
 ): void {
   const load = `-p ${port} -c ${clients} -n ${requests} -r ${keys} -P ${pipeline} --csv`.split(' ')
-  const args = ['-c', LOAD_CORE, 'redis-benchmark', ...load, ...command]
+  const args = ['-c', LOAD_CORE, program, ...load, ...command]
   const {status, stderr} = spawnSync('taskset', args, {encoding: 'utf8', timeout: 120_000})
-  if (status === NOT_FOUND) throw new UsageError('redis-benchmark is missing. Install the package redis-tools.')
-  if (status !== 0) throw new Error(`redis-benchmark failed: ${stderr}`)
+  if (status === NOT_FOUND)
+    throw new UsageError(`${program} is missing. Install the package redis-tools, or valkey-server.`)
+  if (status !== 0) throw new Error(`${program} failed: ${stderr}`)
 }
 
 /** Of an even number the mean of the two in the middle: the larger one alone would be the worst of two rounds. NaN for none. */

@@ -77,24 +77,26 @@ async function calls(servers: readonly Server[], rounds: number): Promise<void> 
   }
 }
 
-/** From the first job that is added to the last that is done. */
-async function jobsPerSecond({port}: Server): Promise<number> {
+/** Returns the jobs a second, from the first that is added to the last that is done. */
+export async function runJobs(port: number, count: number): Promise<number> {
   const options = {connection: {host: '127.0.0.1', port}, prefix: '{bench}'}
   const queue = new Queue('jobs', options)
   const worker = new Worker('jobs', async () => 'done', {...options, concurrency: 50})
   await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()])
-  let left = JOBS
+  let left = count
   const done = new Promise((resolve, reject) =>
     worker.on('completed', () => --left === 0 && resolve(null)).on('error', reject),
   )
   const began = performance.now()
-  for (let added = 0; added < JOBS; added += 100) {
-    await queue.addBulk(Array.from({length: 100}, (_, i) => ({name: 'mail', data: {to: added + i}})))
+  for (let added = 0; added < count; added += 100) {
+    await queue.addBulk(
+      Array.from({length: Math.min(100, count - added)}, (_, i) => ({name: 'mail', data: {to: added + i}})),
+    )
   }
   await done
   const tookMs = performance.now() - began
   await Promise.all([worker.close(), queue.close()])
-  return (JOBS * 1000) / tookMs
+  return (count * 1000) / tookMs
 }
 
 /** How long the scripts take, and the longest that another client waits meanwhile; ms. */
@@ -140,7 +142,9 @@ export function runCalls({rounds = ROUNDS}: PartOptions): Promise<void> {
 }
 
 export function runQueue({rounds = ROUNDS}: PartOptions): Promise<void> {
-  return withRedisAndKv((servers) => compare('bullmq, jobs a second', '>= 0.8', servers, rounds, jobsPerSecond))
+  return withRedisAndKv((servers) =>
+    compare('bullmq, jobs a second', '>= 0.8', servers, rounds, ({port}) => runJobs(port, JOBS)),
+  )
 }
 
 export function runLimits({rounds = ROUNDS}: PartOptions): Promise<void> {

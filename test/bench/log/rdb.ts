@@ -15,6 +15,16 @@ import type {PartOptions} from '../options.ts'
 /** The file has about so many bytes for one key of each of the three kinds. */
 const BYTES_PER_ROUND = 1420
 
+/** Has a peer write dump.rdb in the folder. */
+export function saveRdb(peer: Program, folder: string, fill: (port: number) => Promise<void>): Promise<void> {
+  return withServers(async (start) => {
+    const {port} = await start(peer, {flags: ['--dir', folder]})
+    await fill(port)
+    await ask(port, 'BGSAVE')
+    await waitFor('it is saved', async () => (await ask(port, 'INFO')).includes('rdb_bgsave_in_progress:0'), PATIENCE)
+  })
+}
+
 async function makeFile(folder: string, bytes: number): Promise<number> {
   const values = new Values()
   const kinds: MakeRequest[] = [
@@ -23,22 +33,24 @@ async function makeFile(folder: string, bytes: number): Promise<number> {
     () => ['SET', values.token(1000)],
   ]
   const count = Math.ceil(bytes / BYTES_PER_ROUND)
-  await withServers(async (start) => {
-    const {port} = await start(requirePeer('Valkey'), {flags: ['--dir', folder]})
+  await saveRdb(requirePeer('Valkey'), folder, async (port) => {
     for (const [kind, make] of kinds.entries())
       await bulkLoad(
         port,
         make,
         keysUpTo(count, (i) => `${kind}${keyOf(i)}`),
       )
-    await ask(port, 'BGSAVE')
-    await waitFor('it is saved', async () => (await ask(port, 'INFO')).includes('rdb_bgsave_in_progress:0'), PATIENCE)
   })
   return kinds.length * count
 }
 
 /** Seconds until the server has all keys. */
-function timeOf(program: Program, options: ServerOptions, keys: number, imported?: string): Promise<number> {
+export function secondsToLoad(
+  program: Program,
+  options: ServerOptions,
+  keys: number,
+  imported?: string,
+): Promise<number> {
   return withServers(async (start) => {
     let beganMs = performance.now()
     const {port, clusterPort} = await start(program, {...options, cores: BOTH_CORES})
@@ -57,10 +69,10 @@ export async function runRdb({isQuick, bytes = isQuick ? 1e7 : 2e9, rounds = 1, 
   const keys = await makeFile(folder.path, bytes)
   const load = ['--load', path]
   const ways = Object.entries({
-    'Valkey starts from it': () => timeOf(requirePeer('Valkey'), {flags: ['--dir', folder.path]}, keys),
-    'kv node start --load': () => timeOf(kvProgram(), {flags: load}, keys),
-    'the same with a data dir': () => timeOf(kvProgram(), {flags: load, hasLog: true}, keys),
-    'kv import, into a node with a data dir': () => timeOf(kvProgram(), {hasLog: true}, keys, path),
+    'Valkey starts from it': () => secondsToLoad(requirePeer('Valkey'), {flags: ['--dir', folder.path]}, keys),
+    'kv node start --load': () => secondsToLoad(kvProgram(), {flags: load}, keys),
+    'the same with a data dir': () => secondsToLoad(kvProgram(), {flags: load, hasLog: true}, keys),
+    'kv import, into a node with a data dir': () => secondsToLoad(kvProgram(), {hasLog: true}, keys, path),
   }).filter(([name], i) => i === 0 || only.test(name))
   const times = ways.map((): number[] => [])
   for (let round = 0; round < rounds; round++) for (const [i, [, run]] of ways.entries()) times[i]!.push(await run())

@@ -87,7 +87,7 @@ const ONE_IN_FLIGHT: readonly Case[] = [
 ]
 
 /** kv: three nodes, with the master of database 0 first. A peer: a master and its asynchronous replica. */
-async function startReplicated(start: typeof Server.start, program: Program): Promise<Server[]> {
+export async function startReplicated(start: typeof Server.start, program: Program): Promise<Server[]> {
   if (program.isKv) {
     // The cluster forms faster on both cores.
     const nodes = await startKvCluster(start, program, Array(3).fill({cores: BOTH_CORES}), 1)
@@ -167,7 +167,4 @@ export const CPU_SECTIONS = [
   cpuSection({...IN_MEMORY_SETUP, name: 'CPU with the log', hasLog: true}, WITH_LOG),
   cpuSection(IN_MEMORY_SETUP, IN_MEMORY),
   cpuSection({...IN_MEMORY_SETUP, name: 'CPU in memory, one in flight', pipeline: 1}, ONE_IN_FLIGHT),
-  cpuSection(REPLICATED_SETUP, [
-    {name: 'SET with one replica, one in flight', wanted: 1.5, command: SET, requests: 8_000, warmUpRounds: 7},
-  ]),
 ]

@@ -96,14 +96,12 @@ async function settle(server: Server, disk: DiskWatch, set: DataSet, run: Run): 
   }
 }
 
-async function restart(server: Server, keys: number): Promise<number> {
+export async function restart(server: Server, keys: number): Promise<number> {
   // A peer's child process would survive the kill, and take the core.
   if (!server.program.isKv) await waitFor('the rewrite ends', async () => !(await server.isRewriting()), PATIENCE)
   const seconds = await server.restart(['TYPE', keyOf(keys - 1)])
   const count = Number((await ask(server.port, 'DBSIZE')).slice(1))
   if (count !== keys) throw new Error(`${server.name} has ${count} of ${keys} keys after its restart.`)
-  // What it does after a restart would slow the next server's.
-  await server.stop()
   return seconds
 }
 
@@ -126,7 +124,11 @@ function sectionOf(set: DataSet): Section {
     report('data dir', last)
     report('peak disk', peak)
     const seconds: number[] = []
-    for (const server of wants('restart') ? servers : []) seconds.push(await restart(server, run.keys))
+    for (const server of wants('restart') ? servers : []) {
+      seconds.push(await restart(server, run.keys))
+      // What it does after a restart would slow the next server's.
+      await server.stop()
+    }
     report('restart', seconds)
   }
   return {

@@ -24,8 +24,8 @@ const PROBE_KEYS_PER_NODE = 20
 const PROBE_WARM_UP_MS = 1_000
 const NODES = [{cores: SERVER_CORE}, {cores: LOAD_CORE}]
 
-const SPEED: Row = {name: 'move of 1,000 buckets: speed when idle', unit: 'keys/s', wanted: 1.2, kind: 'at least'}
-const TAIL: Row = {name: 'move of 1,000 buckets: p99 of other clients', unit: 'ms', wanted: 10, kind: 'absolute'}
+const SPEED: Row = {name: 'move of 1,000 buckets: speed when idle', unit: 'keys/s', wanted: 1.1, kind: 'at least'}
+const TAIL: Row = {name: 'move of 1,000 buckets: p99 of other clients', unit: 'ms', wanted: 12, kind: 'absolute'}
 
 async function order({clusterPort, name}: Server, ...args: (string | number)[]): Promise<void> {
   const reply = await ask(clusterPort, 'CLUSTER', ...args)

@@ -5,7 +5,9 @@ import {programsOf, type Program} from '../programs.ts'
 import {figure, machineLine, markdownTable} from '../report.ts'
 import {CPU_SECTIONS} from './cpu.ts'
 import {DATA_SECTIONS} from './data.ts'
+import {LOADING_SECTIONS} from './loading.ts'
 import {MOVE_SECTION} from './move.ts'
+import {REPLICATED_SECTION} from './replicated.ts'
 import type {Row, Run, Section} from './row.ts'
 
 const KEYS = 1_000_000
@@ -80,5 +82,8 @@ export async function printSections(all: readonly Section[], options: PartOption
 }
 
 export function runTable(options: PartOptions): Promise<void> {
-  return printSections([...DATA_SECTIONS, ...CPU_SECTIONS, MOVE_SECTION], options)
+  return printSections(
+    [...DATA_SECTIONS, ...LOADING_SECTIONS, ...CPU_SECTIONS, REPLICATED_SECTION, MOVE_SECTION],
+    options,
+  )
 }
