@@ -7,6 +7,7 @@
 #
 # Applications in this project connect to proxy:6379, which hides the failure of any node, or to kv:6379.
 # Those on the machine connect to the proxy at 127.0.0.1:6382, or to a node at 6379, 6380 or 6381.
+# `docker compose --profile log up` adds a data-log node.
 name: kv
 
 x-node: &node
@@ -65,11 +66,33 @@ services:
       KV_PASSWORD: ${KV_PASSWORD:?write it to .env}
     healthcheck: *ready
     ports: ['127.0.0.1:6382:6379']
+  log:
+    image: kv:0.8.0
+    pull_policy: never
+    profiles: [log]
+    command:
+      - log
+      - start
+      - --dir=/data/log
+      - --host=0.0.0.0
+      - --announce=log
+      - --join=kv1:7379,kv2:7379,kv3:7379
+      - --admin-port=9121
+      - --password-file=/run/secrets/password
+      - --secret-file=/run/secrets/secret
+      - --keep-days=7
+      - --compress
+    restart: unless-stopped
+    secrets: [password, secret]
+    healthcheck: *ready
+    volumes: ['log:/data']
 
 volumes:
+  log:
   kv1:
   kv2:
   kv3:
 
 secrets:
+  password: {environment: KV_PASSWORD}
   secret: {environment: KV_SECRET}

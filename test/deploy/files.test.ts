@@ -2,6 +2,7 @@
 import {writeFileSync} from 'node:fs'
 import {expect, test} from 'vitest'
 import {KV_VERSION} from '../../src/constants.ts'
+import {kv} from '../cli/kv-command.ts'
 import {connectTo} from '../node/live-node.ts'
 import {run} from '../support/child.ts'
 import {nodeBinary, REPO_ROOT} from '../support/paths.ts'
@@ -29,6 +30,28 @@ async function expectOneCluster(nodes: readonly Pick<Started, 'standalonePort'>[
   }
 }
 
+/** systemd accepts the unit. Returns the arguments of its start line, for the instance `main`. */
+async function verifiedLine(name: string, variables: Readonly<Record<string, string>> = {}): Promise<string[]> {
+  const unit = deployed(name)
+  const instance = name.replace('@', '@main')
+  const path = `${folderWith({})}/${instance}`
+  writeFileSync(path, unit.replace('/usr/bin/kv', `${REPO_ROOT}bin/kv`))
+  const {exit, stdout, stderr} = await run('systemd-analyze', ['verify', '--man=no', '--generators=no', path])
+  expect([exit, `${stdout}${stderr}`.split('\n').filter((line) => line.includes(instance))]).toEqual([0, []])
+  const values: Record<string, string> = {...variables, CREDENTIALS_DIRECTORY: '/run/credentials'}
+  const line = /^ExecStart=\S+ (.*)$/m.exec(unit)![1]!.replaceAll('%i', 'main')
+  return line.replace(/\$\{?(\w+)\}?/g, (_, variable: string) => values[variable]!).split(' ')
+}
+
+/** The data log has what `expectOneCluster` wrote. */
+async function expectLogged(dir: string): Promise<void> {
+  await waitFor(
+    'the log has the key',
+    async () => (await kv(['log', 'tail', dir, '--key', '{0}n'])).stdout.includes('{0}n'),
+    {timeoutMs: 60_000, intervalMs: 500},
+  )
+}
+
 test('the files name this version', () => {
   for (const name of ['compose.yaml', 'kubernetes.yaml', 'proxy-sidecar.yaml', 'Dockerfile'])
     expect(new Set(deployed(name).match(/kv:\d+\.\d+\.\d+/g))).toEqual(new Set([`kv:${KV_VERSION}`]))
@@ -52,10 +75,10 @@ test('the unit stops with one SIGTERM, waits for the handover, and keeps trying 
 })
 
 test("Compose's services form a cluster", {tags: ['ci']}, async () => {
-  const config = ['--file', `${DEPLOY}/compose.yaml`, 'config', '--format', 'json']
+  const config = ['--file', `${DEPLOY}/compose.yaml`, '--profile', 'log', 'config', '--format', 'json']
   const {stdout, stderr} = await run('docker-compose', config, {env: {KV_PASSWORD: 'the password', KV_SECRET: 's'}})
   expect(stderr).toBe('')
-  const {proxy, ...services} = (JSON.parse(stdout) as {services: Record<string, Service>}).services
+  const {proxy, log, ...services} = (JSON.parse(stdout) as {services: Record<string, Service>}).services
   const machines = await Machines.named(Object.keys(services))
   const nodes = await machines.start(
     Object.entries(services).map(([name, {command, environment, secrets, volumes, ports}]) => {
@@ -73,6 +96,11 @@ test("Compose's services form a cluster", {tags: ['ci']}, async () => {
     ...nodes,
     {standalonePort: await machines.startProxy({args: proxy!.command, env, files: {}})},
   ])
+  const files = Object.fromEntries(
+    log!.secrets.map(({target}) => [target, target.endsWith('password') ? 'the password' : 's']),
+  )
+  await machines.startLog({args: log!.command, env: {}, files})
+  await expectLogged(machines.pathOn('log', `${log!.volumes[0]!.target}/log`))
   const [{adminPort, values}] = nodes as [Started]
   const check = services['kv1']!.healthcheck.test.slice(2).map((word) =>
     word.replace(`:${values['admin-port']}/`, `:${adminPort}/`),
@@ -81,32 +109,28 @@ test("Compose's services form a cluster", {tags: ['ci']}, async () => {
   await waitFor('the health check passes', async () => (await run(nodeBinary(), check)).exit === 0, {intervalMs: 500})
 })
 
-test('systemd accepts the unit, and three machines with it form a cluster', {tags: ['ci']}, async () => {
-  const unit = deployed('kv@.service')
-  const path = `${folderWith({})}/kv@main.service`
-  writeFileSync(path, unit.replace('/usr/bin/kv', `${REPO_ROOT}bin/kv`))
-  const {exit, stdout, stderr} = await run('systemd-analyze', ['verify', '--man=no', '--generators=no', path])
-  expect([exit, `${stdout}${stderr}`.match(/^.*kv@.*$/gm)]).toEqual([0, null])
-  const line = /^ExecStart=\S+ (.*)$/m.exec(unit)![1]!
-  const args = line.replaceAll('%i', 'main').replaceAll('${CREDENTIALS_DIRECTORY}', '/run/credentials').split(' ')
-  const credentials = [...unit.matchAll(/^LoadCredential=(\w+):/gm)].map(
-    ([, name]) => [`/run/credentials/${name}`, `the ${name}`] as const,
-  )
-  const files = {'/etc/kv/main.conf': deployed('kv.conf'), ...Object.fromEntries(credentials)}
-  const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3']
-  await expectOneCluster(await (await Machines.named(hosts)).start(hosts.map(() => ({args, env: {}, files}))))
-})
+test(
+  'systemd accepts the units, and three machines with them form a cluster that a fourth logs',
+  {tags: ['ci']},
+  async () => {
+    const unit = deployed('kv@.service')
+    const args = await verifiedLine('kv@.service')
+    const credentials = [...unit.matchAll(/^LoadCredential=(\w+):/gm)].map(
+      ([, name]) => [`/run/credentials/${name}`, `the ${name}`] as const,
+    )
+    const files = {'/etc/kv/main.conf': deployed('kv.conf'), ...Object.fromEntries(credentials)}
+    const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3']
+    const machines = await Machines.named(hosts)
+    await expectOneCluster(await machines.start(hosts.map(() => ({args, env: {}, files}))))
+    const FLAGS = /^Environment="FLAGS=(.*)"$/m.exec(deployed('kv-log.service'))![1]!
+    const variables = {HOST: '10.0.0.4', JOIN: hosts.map((host) => `${host}:7379`).join(), FLAGS}
+    await machines.startLog({args: await verifiedLine('kv-log.service', variables), env: {}, files})
+    await expectLogged(machines.pathOn('log', '/var/lib/kv-log'))
+  },
+)
 
 test("systemd accepts the proxy's unit, and its line starts before any node does", {tags: ['ci']}, async () => {
-  const unit = deployed('kv-proxy.service')
-  const path = `${folderWith({})}/kv-proxy.service`
-  writeFileSync(path, unit.replace('/usr/bin/kv', `${REPO_ROOT}bin/kv`))
-  const {exit, stdout, stderr} = await run('systemd-analyze', ['verify', '--man=no', '--generators=no', path])
-  expect([exit, `${stdout}${stderr}`.match(/^.*kv-proxy.*$/gm)]).toEqual([0, null])
-  const args = /^ExecStart=\S+ (.*)$/m
-    .exec(unit)![1]!
-    .replace('${CREDENTIALS_DIRECTORY}', '/run/credentials')
-    .split(' ')
+  const args = await verifiedLine('kv-proxy.service')
   const files = {'/run/credentials/password': 'the password', '/run/kv-proxy/': ''}
   const env = {KV_NODE: `127.0.0.1:${await freePort()}`}
   expect(await (await Machines.named([])).startProxy({args, env, files})).toBeGreaterThan(0)

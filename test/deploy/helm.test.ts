@@ -20,6 +20,7 @@ const EVERYTHING = [
   ...['tls.secretName=tls', 'users.secretName=users', 'sentinel.enabled=true', 'sentinel.masterName=shop'],
   ...['backup.enabled=true', 'backup.keep=2', 'config=slowlog-max-len 7', 'storage.className=fast'],
   ...['proxy.enabled=true', 'proxy.tlsSecretName=proxy-tls', 'proxy.onUnknownOutcome=close'],
+  ...['dataLog.enabled=true', 'dataLog.ack=sync', 'dataLog.keepBytes=40gb'],
 ].join()
 const AUTH = {'secret/kv': {password: 'the password', secret: 'the secret'}}
 const PODS = ['kv-0', 'kv-1', 'kv-2']
@@ -34,8 +35,8 @@ async function render(values = 'nodes=3'): Promise<Resource[]> {
   return parseYaml(await helm('template', 'kv', CHART, '--namespace', 'shop', '--set', values))
 }
 
-function ofKind(resources: readonly Resource[], kind: string): Resource {
-  return resources.find((one) => one.kind === kind)!
+function ofKind(resources: readonly Resource[], kind: string, isOfLog = false): Resource {
+  return resources.find((one) => one.kind === kind && one.metadata.name.endsWith('-log') === isOfLog)!
 }
 
 test('an API server accepts all objects, and a pod reads its zone from it', {tags: ['ci']}, async () => {
@@ -59,7 +60,8 @@ test('an API server accepts all objects, and a pod reads its zone from it', {tag
   for (const resource of [zoned, ...others].flat()) await create(resource, 'dryRun=All')
   // A StatefulSet's pods are checked only when they are created.
   const [nodes, backups] = [ofKind(zoned, 'StatefulSet').spec, ofKind(zoned, 'CronJob').spec.jobTemplate.spec]
-  for (const {metadata, spec} of [nodes.template, backups.template, ofKind(zoned, 'Deployment').spec.template]) {
+  const beside = [ofKind(zoned, 'Deployment'), ofKind(zoned, 'StatefulSet', true)].map(({spec}) => spec.template)
+  for (const {metadata, spec} of [nodes.template, backups.template, ...beside]) {
     const volumes = [...spec.volumes, {name: 'data', emptyDir: {}}]
     await create(
       {apiVersion: 'v1', kind: 'Pod', metadata: {...metadata, name: 'p'}, spec: {...spec, volumes}},
@@ -85,7 +87,7 @@ test('an API server accepts all objects, and a pod reads its zone from it', {tag
 })
 
 test(
-  "the chart's pods form a cluster with TLS, users and Sentinel, and its job backs it up",
+  "the chart's pods form a cluster with TLS, users and Sentinel, its log node logs it, and its job backs it up",
   {tags: ['ci']},
   async () => {
     const resources = await render(EVERYTHING)
@@ -127,6 +129,13 @@ test(
       {env},
     )
     expect(master.stdout, master.stderr).toContain('127.0.0.1')
+
+    const logPod = ofKind(resources, 'StatefulSet', true).spec.template.spec
+    const logLine = lineOf(logPod, logPod.containers[0]!, contents, {'metadata.name': 'kv-log-0'})
+    await machines.startLog(logLine)
+    const inLogPod = {env: machines.place('log', logLine).env}
+    expect(await kv(['cluster', 'check', '--wait'], inLogPod)).toMatchObject({exit: 0})
+    expect((await kv(['keys', machines.pathOn('log', '/data/log')], inLogPod)).stdout).toContain('1 key')
 
     const job = ofKind(resources, 'CronJob').spec.jobTemplate.spec.template.spec
     const line = lineOf(job, job.containers[0]!, contents, {})

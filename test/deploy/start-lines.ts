@@ -15,7 +15,8 @@ import {waitFor} from '../support/wait.ts'
 import type {ConfigReport} from '../../src/cli/config/check-config.ts'
 
 export const DEPLOY = `${REPO_ROOT}src/deploy`
-const ROOTS = /(?<![\w/.-])\/(etc\/kv|data|backups|run\/secrets|run\/credentials|run\/kv-proxy|var\/lib\/kv)\b/g
+const ROOTS =
+  /(?<![\w/.-])\/(etc\/kv|data|backups|run\/secrets|run\/credentials|run\/kv-proxy|var\/lib\/kv-log|var\/lib\/kv)\b/g
 const PORT_FLAGS = ['standalone-port', 'sentinel-port', 'replica-port', 'admin-port']
 
 export function deployed(name: string): string {
@@ -72,16 +73,25 @@ export class Machines {
   }
 
   /** Starts a line of `kv proxy`, and resolves to its port. */
-  async startProxy(line: Line): Promise<number> {
-    const {args, env} = this.place('proxy', line)
-    const own = {host: '127.0.0.1', port: 0, 'admin-host': '127.0.0.1', 'admin-port': 0}
+  startProxy(line: Line): Promise<number> {
+    return this.#startBeside('proxy', line, {})
+  }
+
+  /** Starts a line of `kv log start`, and resolves to its port when it has joined. */
+  startLog(line: Line): Promise<number> {
+    return this.#startBeside('log', line, {announce: '127.0.0.1'})
+  }
+
+  async #startBeside(machine: string, line: Line, more: Readonly<Record<string, string>>): Promise<number> {
+    const {args, env} = this.place(machine, line)
+    const own = {host: '127.0.0.1', port: 0, 'admin-host': '127.0.0.1', 'admin-port': 0, ...more}
     const isOwn = (word = ''): boolean => word.slice(2).split('=')[0]! in own
     const kept = args.filter((word, at) => !isOwn(word) && !(isOwn(args[at - 1]) && !args[at - 1]!.includes('=')))
     const child = startKv([...kept, ...Object.entries(own).map(([flag, value]) => `--${flag}=${value}`), '--json'], {
       env,
     })
     onTestFinished(async () => void (child.process.kill('SIGKILL'), await child.exited))
-    await waitFor('the proxy starts', () => child.stdout().includes('\n'))
+    await waitFor(`the ${machine} starts`, () => child.stdout().includes('\n'))
     expect(child.stdout(), child.stderr()).toContain('"started"')
     return (JSON.parse(child.stdout()) as {port: number}).port
   }

@@ -10,7 +10,7 @@ image:
 
 # The number of pods. Three or more survive the loss of any one.
 nodes: 3
-# Replicas of each bucket, and when a write reaches the disks. Both count only when the cluster is created.
+# Replicas of each bucket, and when a write reaches the disks. Both count only when the cluster is created; later, use `kv cluster replicas` and `kv cluster fsync`.
 bucketReplicas: 1
 fsync: everysec
 # The number of the database that is spread over all nodes, such as 0. It too counts only then; later, use `kv database spread`.
@@ -62,6 +62,19 @@ proxy:
   onUnknownOutcome: ''
   resources:
     requests: {cpu: 250m, memory: 128Mi}
+
+# A data-log node, which keeps every change of the cluster on a volume of its own.
+dataLog:
+  enabled: false
+  # With sync, writes wait for its disk.
+  ack: async
+  # Older files are deleted, and so are those above keepBytes, a size such as 40gb. The node stops when its volume is full.
+  keepDays: 7
+  keepBytes: ''
+  size: 50Gi
+  className: ''
+  resources:
+    requests: {cpu: 250m, memory: 256Mi}
 
 zones:
   # A label of the Kubernetes nodes, such as topology.kubernetes.io/zone. Pods and the copies of each bucket are spread over its values.

@@ -37,6 +37,11 @@ app.kubernetes.io/component: node
 app.kubernetes.io/component: proxy
 {{- end }}
 
+{{- define "kv.logLabels" -}}
+{{ include "kv.labels" . }}
+app.kubernetes.io/component: log
+{{- end }}
+
 {{- define "kv.podSettings" -}}
 # Otherwise Kubernetes sets KV_* variables for each service whose name starts with kv.
 enableServiceLinks: false

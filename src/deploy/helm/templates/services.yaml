@@ -8,7 +8,8 @@ spec:
   clusterIP: None
   # Nodes must find each other before they are ready.
   publishNotReadyAddresses: true
-  selector: {{- include "kv.nodeLabels" . | nindent 4 }}
+  # The data-log node needs a name in the same domain, which the nodes' certificate covers.
+  selector: {{- include (ternary "kv.labels" "kv.nodeLabels" .Values.dataLog.enabled) . | nindent 4 }}
   ports:
     - {name: cluster, port: 7379}
     - {name: peer, port: 17379}
