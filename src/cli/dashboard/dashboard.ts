@@ -1,5 +1,6 @@
 /** Joins the observer of a cluster and the server of the page. */
 import {KvError} from '../../errors.ts'
+import {KeyCounter} from './key-counter.ts'
 import {Observer} from './observer.ts'
 import {PageServer} from './page-server.ts'
 import type {ConnectFlags} from '../connection/connect.ts'
@@ -28,10 +29,12 @@ export async function startDashboard({flags, port, isLazy, signal}: DashboardOpt
   const observer = new Observer(flags)
   const wanted = Promise.withResolvers<void>()
   let last: Frame | null = null
-  const server = new PageServer(() => {
+  const keys = new KeyCounter(flags, signal)
+  const firstFrame = (): Frame | null => {
     wanted.resolve()
     return last && {...last, samples: observer.samples}
-  })
+  }
+  const server = new PageServer(firstFrame, () => keys.count())
   const url = await server.listen(port ?? DASHBOARD_PORT).catch((error: unknown) => {
     if (port === undefined && error instanceof KvError) return server.listen(0)
     throw error

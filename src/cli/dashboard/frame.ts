@@ -3,6 +3,8 @@ import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 
 /** The charts reach 15 minutes back. */
 export const SAMPLES_MAX = 900
+/** A request for the keys must have this header. A browser lets no other site send it, so no other site can make the masters read all their keys. */
+export const KEYS_HEADER = 'x-count-keys'
 
 export interface FrameNode {
   readonly id: string
@@ -21,6 +23,12 @@ export interface FrameNode {
   readonly memoryMaxBytes: number | null
   readonly keys: number | null
   readonly clients: number | null
+  /** Of one core. */
+  readonly cpuShare: number | null
+  /** Of its log; null also if it has none. */
+  readonly diskBytes: number | null
+  /** Sent to its replicas and not acknowledged yet. */
+  readonly replicationLagBytes: number | null
 }
 
 export interface Verdict {
@@ -70,8 +78,34 @@ export interface Sample {
   readonly memoryBytes: number | null
 }
 
+/** `time`: Unix ms of the last one that succeeded; null: the history has none. `hasFailed`: a later one did not. */
+export interface LastBackup {
+  readonly time: number | null
+  readonly hasFailed: boolean
+}
+
+export interface PrefixRow {
+  readonly name: string
+  readonly keys: number
+  readonly bytes: number
+  readonly bytesWithoutTtl: number
+}
+
+/** The answer to the page's request for `keys`, unless that is a string that says why there is none. */
+export interface KeysView {
+  /** Unix ms. */
+  readonly time: number
+  readonly total: PrefixRow
+  readonly missingBuckets: number
+  readonly prefixes: readonly PrefixRow[]
+  readonly largest: readonly {readonly name: string; readonly type: string; readonly bytes: number}[]
+  readonly hottest: readonly {readonly name: string; readonly requestsPerSecond: number}[]
+}
+
 export interface Frame {
   readonly clusterId: string
+  /** Null: the events cannot be read. */
+  readonly backup: LastBackup | null
   readonly verdict: Verdict
   readonly nodes: readonly FrameNode[]
   readonly buckets: Buckets

@@ -6,6 +6,7 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'
+import {WAS_WRITTEN} from '../../protocol/backup.ts'
 import {checkMembers} from '../check/cluster-health.ts'
 import {healthOf, shownCommand} from '../cluster/cluster-report.ts'
 import {addressOf, memberById, type ClusterState} from '../../tools/cluster/cluster-state.ts'
@@ -15,7 +16,7 @@ import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 import {HistoryReader} from '../../tools/cluster/history.ts'
 import {nextModel, type TopModel, type TopNode} from '../top/model.ts'
 import {ClusterPoller} from '../top/snapshot.ts'
-import {SAMPLES_MAX, type Frame, type FrameNode, type Sample, type Verdict} from './frame.ts'
+import {SAMPLES_MAX, type Frame, type FrameNode, type LastBackup, type Sample, type Verdict} from './frame.ts'
 import {readSlowLog} from './slow-log.ts'
 import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 import type {Problem} from '../check/problem.ts'
@@ -27,6 +28,7 @@ const DETAILS_MS = 5_000
 /** After a change, a frame waits so long for new details. */
 const DETAILS_WAIT_MS = 250
 const EVENTS_MAX = 100
+const NO_BACKUP: LastBackup = {time: null, hasFailed: false}
 /** The charts leave these out. Otherwise those of an idle cluster would show the dashboard itself. */
 const OWN_COMMANDS = /^(info|latency|slowlog|cluster|config|client|hello|auth|time|select|dbsize)(\||$)/
 
@@ -45,6 +47,7 @@ export class Observer {
   #model: TopModel | null = null
   #events: readonly HistoryEvent[] = []
   #eventsProblem = ''
+  #backup = NO_BACKUP
   #details: Details = {problems: [], notes: [], databases: undefined, slowLog: []}
   /** When the details were last asked for, and the statuses of the nodes at that time. */
   #detailed = {atMs: Number.NEGATIVE_INFINITY, statuses: ''}
@@ -81,7 +84,10 @@ export class Observer {
       return {atMs: performance.now(), time: Date.now(), state: null, error: error.message, nodes: new Map()}
     })
     const model = nextModel(this.#model, snapshot)
-    if (snapshot.state?.clusterId && snapshot.state.clusterId !== this.#model?.state?.clusterId) this.#events = []
+    if (snapshot.state?.clusterId && snapshot.state.clusterId !== this.#model?.state?.clusterId) {
+      this.#events = []
+      this.#backup = NO_BACKUP
+    }
     this.#model = model
     if (snapshot.state) await Promise.all([this.#readEvents(), this.#renewDetails(snapshot.state, model.nodes)])
     const sample = sampleOf(snapshot.time, model.nodes)
@@ -89,6 +95,7 @@ export class Observer {
     const {state} = model
     return {
       clusterId: state?.clusterId ?? '',
+      backup: this.#eventsProblem === '' && state ? this.#backup : null,
       verdict: snapshot.state
         ? this.#verdictOf(snapshot.state)
         : {health: 'unreachable', problems: [], notes: [snapshot.error!]},
@@ -110,7 +117,10 @@ export class Observer {
 
   async #readEvents(): Promise<void> {
     try {
-      const events = [...(await this.#history.next()).reverse(), ...this.#events]
+      const news = await this.#history.next()
+      for (const {time, text} of news.filter(({kind}) => kind === 'backup'))
+        this.#backup = text.includes(WAS_WRITTEN) ? {time, hasFailed: false} : {...this.#backup, hasFailed: true}
+      const events = [...news.reverse(), ...this.#events]
       this.#events = events.sort((a, b) => b.time - a.time).slice(0, EVENTS_MAX)
       this.#eventsProblem = ''
     } catch (error) {
@@ -169,7 +179,8 @@ function requestsOf({opsPerSecond, commands}: TopNode): number | null {
 function nodeOf(node: TopNode, state: ClusterState): FrameNode {
   const {id, address, role, status, masters, copies, p99Us, memoryBytes, memoryMaxBytes, keys, clients} = node
   const statistics = {requestsPerSecond: requestsOf(node), p99Us, memoryBytes, memoryMaxBytes, keys, clients}
-  return {id, address, slot: memberById(state, id)!.slot, role, status, masters, copies, ...statistics}
+  const load = {cpuShare: node.cpuShare, diskBytes: node.diskBytes, replicationLagBytes: node.replicationLagBytes}
+  return {id, address, slot: memberById(state, id)!.slot, role, status, masters, copies, ...statistics, ...load}
 }
 
 function sampleOf(time: number, nodes: readonly TopNode[]): Sample {

@@ -1,5 +1,5 @@
 /**
- * The dashboard's HTTP server: the page's files, and a stream of frames (server-sent events). It only reads, and listens only on 127.0.0.1.
+ * The dashboard's HTTP server: the page's files, a stream of frames (server-sent events), and the keys on request. It only reads, and listens only on 127.0.0.1.
  *
  * A web site can point its own name at 127.0.0.1 and then read what answers there (DNS rebinding). So a request must name this machine in its Host header. The
  * port is not compared, because an SSH tunnel changes it.
@@ -13,7 +13,7 @@ import {describeErrno, errnoCode} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
 import {launcher} from '../framework/launcher.ts'
 import type {AddressInfo} from 'node:net'
-import type {Frame} from './frame.ts'
+import {KEYS_HEADER, type Frame, type KeysView} from './frame.ts'
 
 const HOST = '127.0.0.1'
 const OWN_HOST = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/i
@@ -48,9 +48,11 @@ export class PageServer {
   readonly #server = createServer((request, response) => void this.#answer(request, response))
   readonly #streams = new Set<ServerResponse>()
   readonly #onOpen: () => Frame | null
+  readonly #countKeys: () => Promise<KeysView | string>
 
   /** `onOpen`: a page has connected. It returns that page's first frame, or null if there is none yet. */
-  constructor(onOpen: () => Frame | null) {
+  constructor(onOpen: () => Frame | null, countKeys: () => Promise<KeysView | string>) {
+    this.#countKeys = countKeys
     this.#onOpen = onOpen
     this.#server.maxConnections = CONNECTIONS_MAX
   }
@@ -90,6 +92,8 @@ export class PageServer {
       return answer(405, 'text/plain', 'The dashboard is read-only.\n', {Allow: 'GET, HEAD'})
     const path = url.split('?')[0]!
     if (path === '/stream' && method === 'GET') return this.#openStream(response)
+    if (path === '/keys' && KEYS_HEADER in headers)
+      return answer(200, 'application/json', JSON.stringify(await this.#countKeys()))
     const [type, find] = FILES.get(path) ?? []
     if (!type || !find) return answer(404, 'text/plain', 'There is no such page.\n')
     try {

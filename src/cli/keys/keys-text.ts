@@ -90,7 +90,7 @@ function rateText(perSecond: number): string {
 }
 
 /** Quoted and escaped as the console does it, unless it is a plain word. */
-function nameText(name: string): string {
+export function nameText(name: string): string {
   const quoted = quoteBytes(Buffer.from(name, 'latin1'))
   const chars = [...(/^"[^\s\\]+"$/.test(quoted) ? quoted.slice(1, -1) : quoted)]
   return chars.length > NAME_CHARS_MAX ? `${chars.slice(0, NAME_CHARS_MAX - 3).join('')}...` : chars.join('')

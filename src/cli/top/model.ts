@@ -27,6 +27,10 @@ export interface TopNode {
   readonly memoryBytes: number | null
   readonly memoryMaxBytes: number | null
   readonly clients: number | null
+  /** Of one core. */
+  readonly cpuShare: number | null
+  /** Of its log; null also if it has none. */
+  readonly diskBytes: number | null
   readonly keys: number | null
   /** Sent to its copies and not acknowledged yet. */
   readonly replicationLagBytes: number | null
@@ -89,11 +93,11 @@ function nodeOf(state: ClusterState, member: MemberState, before: TopModel | nul
   }
 }
 
-const NO_RATES = {opsPerSecond: null, p50Us: null, p99Us: null, commands: []} as const
+const NO_RATES = {opsPerSecond: null, p50Us: null, p99Us: null, cpuShare: null, commands: []} as const
 const UNKNOWN = {
   ...NO_RATES,
   ...{memoryBytes: null, memoryMaxBytes: null, clients: null, keys: null, replicationLagBytes: null},
-  ...{logLagBytes: null, logLagSeconds: null, uptimeSeconds: null, version: null},
+  ...{logLagBytes: null, logLagSeconds: null, uptimeSeconds: null, version: null, diskBytes: null},
 } as const
 
 function figuresOf({figures}: NodeWords) {
@@ -103,6 +107,7 @@ function figuresOf({figures}: NodeWords) {
     memoryMaxBytes: number('maxmemory'),
     clients: number('connected_clients'),
     keys: keysOf(figures),
+    diskBytes: figures.has('aof_current_size') ? number('aof_current_size') : null,
     replicationLagBytes: number('kv_unacknowledged_bytes'),
     logLagBytes: logLag(figures, 'lag_bytes'),
     logLagSeconds: logLag(figures, 'lag_seconds'),
@@ -113,6 +118,8 @@ function figuresOf({figures}: NodeWords) {
 
 function ratesOf(last: NodeWords, words: NodeWords, seconds: number) {
   const total = ({figures}: NodeWords): number => Number(figures.get('total_commands_processed') ?? 0)
+  const cpu = ({figures}: NodeWords): number =>
+    Number(figures.get('used_cpu_sys') ?? 0) + Number(figures.get('used_cpu_user') ?? 0)
   const grown = new Map<number, number>()
   for (const [bound, count] of words.durations) {
     const more = growth(last.durations.get(bound) ?? 0, count)
@@ -120,6 +127,7 @@ function ratesOf(last: NodeWords, words: NodeWords, seconds: number) {
   }
   return {
     opsPerSecond: growth(total(last), total(words)) / seconds,
+    cpuShare: growth(cpu(last), cpu(words)) / seconds,
     p50Us: percentile(grown, 0.5),
     p99Us: percentile(grown, 0.99),
     commands: commandRates(last, words, seconds),

@@ -84,6 +84,11 @@ test('the page shows a kill within 2 s, the recovery, an outage, and names as te
   await client.call('EVAL', 'for i = 1, 1e7 do end', 1, MARKUP)
   await page.shows('#slow-log', /<b>name<\/b>/)
   expect(await browser.textOf('#slow-log')).toContain(MARKUP)
+  await client.call('SET', MARKUP, 'v'.repeat(10_000))
+  await browser.evaluate('document.querySelector("#count-keys").click()')
+  await page.shows('#keys-summary', /^1,001 keys in/)
+  expect(await browser.textOf('#keys')).toMatch(/key:\*\s+1,000[^]*<script>document/)
+  expect(await browser.textOf('#backup')).toBe('no backup yet')
   expect(await browser.evaluate('document.querySelectorAll("main script, main img, main b").length')).toBe(0)
 
   const shownMs = await page.timeKill(victim)
@@ -110,7 +115,10 @@ test('the page shows a kill within 2 s, the recovery, an outage, and names as te
 
 test('the page fits 30 nodes, and one that is down is the first in the list', async () => {
   needsPrograms('chromium')
-  const server = new PageServer(() => null)
+  const server = new PageServer(
+    () => null,
+    () => Promise.resolve('There is no cluster.'),
+  )
   const timer = setInterval(() => server.send(largeFrame(30, 20)), 200)
   onTestFinished(() => {
     clearInterval(timer)

@@ -11,7 +11,9 @@ import {expect, onTestFinished, test} from 'vitest'
 import {startDashboard} from '../../../src/cli/dashboard/dashboard.ts'
 import {connectTo, HOST, liveNode} from '../../node/live-node.ts'
 import {waitFor} from '../../support/wait.ts'
-import type {Frame} from '../../../src/cli/dashboard/frame.ts'
+import {tempDir} from '../../support/temp.ts'
+import {kv} from '../kv-command.ts'
+import {KEYS_HEADER, type Frame} from '../../../src/cli/dashboard/frame.ts'
 
 async function dashboardOf(nodePort: number, port = 0): Promise<string> {
   const closing = new AbortController()
@@ -48,17 +50,19 @@ test('it serves the page and all that the page names, only under its own name an
     expect(await statusOf('stream', {headers: {host}}), host).toBe(403)
   expect(await statusOf('', {method: 'POST'})).toBe(405)
   expect(await statusOf('package.json')).toBe(404)
+  expect(await statusOf('keys')).toBe(404)
   await expect(dashboardOf(node.address.port, Number(new URL(url).port))).rejects.toMatchObject({code: 'E_PORT_IN_USE'})
 })
 
 test('its frames describe the cluster, and say so when no node answers', async () => {
-  const node = await liveNode({standalonePort: 0})
+  const node = await liveNode({standalonePort: 0, dataDir: tempDir('dashboard').path})
   const client = await connectTo(node.standalone!.port)
   await client.call('CONFIG', 'SET', 'slowlog-log-slower-than', 0)
   await client.call('SET', '<script>', 'v')
   await client.call('CONFIG', 'SET', 'slowlog-log-slower-than', -1)
   const frames: Frame[] = []
-  const stream = await get(`${await dashboardOf(node.address.port)}stream`)
+  const url = await dashboardOf(node.address.port)
+  const stream = await get(`${url}stream`)
   const lines = createInterface(stream).on('error', () => undefined)
   lines.on('line', (line) => line.startsWith('data: ') && frames.push(JSON.parse(line.slice(6)) as Frame))
   const frame = await waitFor('a full frame', () =>
@@ -71,6 +75,15 @@ test('its frames describe the cluster, and say so when no node answers', async (
     slowLog: expect.arrayContaining([expect.objectContaining({command: 'SET <script> v'})]),
     events: expect.arrayContaining([expect.objectContaining({kind: 'node-joined'})]),
   })
+  expect(frame.backup).toEqual({time: null, hasFailed: false})
+  const view = JSON.parse(await text(await get(`${url}keys`, {headers: {[KEYS_HEADER]: 'yes'}}))) as unknown
+  expect(view).toMatchObject({total: {keys: 1}, largest: [{name: '<script>', type: 'string'}]})
+  const beganAt = Date.now()
+  await kv(['backup', `${tempDir('dashboard').path}/kv.backup`, '--node', `${HOST}:${node.address.port}`])
+  const later = await waitFor('the backup', () => frames.find(({backup}) => backup?.time))
+  expect(later.backup!.time).toBeGreaterThanOrEqual(beganAt)
+  const [{cpuShare, diskBytes, replicationLagBytes}] = later.nodes as [Frame['nodes'][number]]
+  expect([cpuShare! > 0, diskBytes! > 0, replicationLagBytes]).toEqual([true, true, 0])
   await node.stop('the test')
   const down = await waitFor('the outage', () => frames.find(({verdict}) => verdict.health === 'unreachable'))
   expect(down.nodes).toMatchObject([{status: 'silent'}])

@@ -21,6 +21,7 @@ export function largeFrame(count: number, downSlot: number): Frame {
   const problem = {text: `${down} is down. Start it again, or remove it.`, command: `kv node remove ${down}`}
   return {
     clusterId: 'c'.repeat(40),
+    backup: {time: time - 3_600_000, hasFailed: true},
     verdict: {health: 'at risk', problems: [problem], notes: []},
     nodes,
     buckets: {ranges, wantedCopies: 2},
@@ -49,6 +50,7 @@ function nodeAt(slot: number, isDown: boolean, ranges: Frame['buckets']['ranges'
     status: isDown ? 'down' : 'up',
     ...{requestsPerSecond: said(masters * 200), p99Us: said(128), keys: said(masters * 20_000), clients: said(1_200)},
     ...{memoryBytes: said(((masters + replicas) / 100) * GB), memoryMaxBytes: said(16 * GB)},
+    ...{cpuShare: said(0.62), diskBytes: said(14 * GB), replicationLagBytes: said(12_400)},
   }
 }
 

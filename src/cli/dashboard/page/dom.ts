@@ -4,7 +4,7 @@ export type Content = Node | string
 
 export interface Column<Row> {
   readonly title: string
-  /** Classes of style.css: `number`, `text` (it wraps), `minor` and `wide` (a smaller screen drops it). */
+  /** Classes of style.css: `number`, `text` (it wraps), and `extra`, `minor` and `wide` (ever smaller screens drop it). */
   readonly style?: string
   readonly cell: (row: Row) => Content | readonly Content[]
 }

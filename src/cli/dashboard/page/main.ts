@@ -4,7 +4,8 @@ import {BucketMap} from './bucket-map.ts'
 import {makeCharts} from './charts.ts'
 import {show} from './dom.ts'
 import {clockText} from './format.ts'
-import {showDisconnected, showTables, showVerdict} from './panels.ts'
+import {offerKeys} from './keys.ts'
+import {showBackup, showDisconnected, showTables, showVerdict} from './panels.ts'
 
 const ID_CHARS = 8
 
@@ -18,11 +19,13 @@ function showFrame(frame: Frame): void {
   show('cluster', frame.clusterId && `cluster ${frame.clusterId.slice(0, ID_CHARS)}`)
   show('updated', `updated ${clockText(samples.at(-1)!.time)}`)
   showVerdict(frame)
+  showBackup(frame)
   showTables(frame)
   map.update(frame)
   updateCharts(samples, typeof frame.events === 'string' ? [] : frame.events)
 }
 
+offerKeys()
 const stream = new EventSource('stream')
 stream.addEventListener('message', ({data}: MessageEvent<string>) => showFrame(JSON.parse(data) as Frame))
 stream.addEventListener('error', showDisconnected)

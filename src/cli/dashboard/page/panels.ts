@@ -1,6 +1,6 @@
 /** The parts of the page that are text: the verdict and the tables. */
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {counted, formatBytes, formatCount} from '../../../tools/text/units.ts'
+import {counted, formatBytes, formatCount, formatUptime} from '../../../tools/text/units.ts'
 import {byId, element, show, table, type Column, type Content} from './dom.ts'
 import {known, latencyText, nodeColour, timeText, toneOf} from './format.ts'
 import type {HistoryEvent} from '../../../base/monitoring/cluster-event.ts'
@@ -30,11 +30,18 @@ const NODE_COLUMNS: readonly Column<FrameNode>[] = [
   {title: 'Status', cell: ({status}) => badge(...STATUS[status])},
   {title: 'Role', style: 'minor', cell: ({role}) => muted(role)},
   {title: 'Master of', style: 'number wide', cell: ({masters}) => formatCount(masters)},
-  {title: 'Replica of', style: 'number minor', cell: ({masters, copies}) => formatCount(copies - masters)},
+  {title: 'Replica of', style: 'number extra', cell: ({masters, copies}) => formatCount(copies - masters)},
   {title: 'Keys', style: 'number wide', cell: ({keys}) => known(keys, formatCount)},
-  {title: 'Clients', style: 'number minor', cell: ({clients}) => known(clients, formatCount)},
+  {title: 'Clients', style: 'number extra', cell: ({clients}) => known(clients, formatCount)},
   {title: 'Requests/s', style: 'number wide', cell: ({requestsPerSecond}) => known(requestsPerSecond, formatCount)},
   {title: 'p99', style: 'number minor', cell: ({p99Us}) => known(p99Us, latencyText)},
+  {
+    title: 'CPU',
+    style: 'number minor',
+    cell: ({cpuShare}) => known(cpuShare, (share) => `${Math.round(100 * share)} %`),
+  },
+  {title: 'Lag', style: 'number minor', cell: ({replicationLagBytes}) => known(replicationLagBytes, formatBytes)},
+  {title: 'Disk', style: 'number minor', cell: ({diskBytes}) => known(diskBytes, formatBytes)},
   {title: 'Memory', style: 'number', cell: memoryOf},
 ]
 const DATABASE_COLUMNS: readonly Column<FrameDatabase>[] = [
@@ -72,6 +79,15 @@ export function showTables({nodes, databases, moves, events, slowLog}: Frame): v
   show('moves', table(MOVE_COLUMNS, moves, 'No bucket is moving.'))
   show('events', table(EVENT_COLUMNS, events, 'No events yet.'))
   show('slow-log', table(SLOW_COLUMNS, slowLog, 'No request was slow.'))
+}
+
+export function showBackup({backup, samples}: Frame): void {
+  if (backup === null) return show('backup')
+  const age =
+    backup.time === null
+      ? 'no backup yet'
+      : `last backup ${formatUptime(Math.max(0, samples.at(-1)!.time - backup.time) / 1_000)} ago`
+  show('backup', backup.hasFailed ? badge(`${age}; the latest has failed`, 'bad') : muted(age))
 }
 
 export function showVerdict({verdict: {health, problems, notes}, nodes, buckets}: Frame): void {
