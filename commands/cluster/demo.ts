@@ -118,7 +118,7 @@ export default class ClusterDemo extends BaseCommand {
       this.#show(demo, lines, replicas, {dashboard, proxy: proxyLine(demo.nodes, self)}, true)
       const stops = demo.nodes.map(({address}) => `${self} node stop ${shellAddress(address)} --yes`)
       this.print(
-        `It keeps running without this terminal; its log is ${demo.logFile}. To end it:\n\n${indent(stops.join('\n'))}\n`,
+        `It keeps running without this terminal; its output is in ${demo.logFile}. To end it:\n\n${indent(stops.join('\n'))}\n`,
       )
       return {...demoJson(demo, lines, logDir), logFile: demo.logFile}
     }

@@ -12,7 +12,7 @@ import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 export default class ClusterFsync extends BaseCommand {
   static override summary = 'Show or set when writes reach the disk.'
   static override description = prose`
-    The mode applies to the whole cluster. The command returns when every node's log has all its data. With always, no acknowledged write is lost, even
+    The mode applies to the whole cluster. The command returns when every node's journal has all its data. With always, no acknowledged write is lost, even
     if all nodes fail together. With everysec, none is lost while one copy survives; if all fail at once, at most the last second. With no, a node
     restarts empty.
   `

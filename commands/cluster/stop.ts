@@ -13,7 +13,7 @@ import {EXIT} from '../../src/errors.ts'
 export default class ClusterStop extends BaseCommand {
   static override summary = 'Stop all nodes, with every copy on its disk.'
   static override description = prose`
-    All nodes refuse new writes, finish the ones under way, sync their logs and exit. No data moves. Start them again in any
+    All nodes refuse new writes, finish the ones under way, sync their journals and exit. No data moves. Start them again in any
     order, with the same flags. With one replica and three voters, the cluster survives the loss of any one disk meanwhile.
 
     Every node needs a data dir, and the cluster must keep logs. Otherwise the command refuses (exit code 6). It exits 7 if

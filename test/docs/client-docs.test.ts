@@ -14,6 +14,8 @@ import {CLIENT_LIBRARY_REPLY_TIMEOUT_MS, CLIENT_OPERATION_TIMEOUT_MS} from '../.
 import type {TestServer} from '../support/server.ts'
 
 const MANUAL = readFileSync(`${REPO_ROOT}src/docs/client.md`, 'utf8')
+/** What the page says of the examples that do not connect by themselves. */
+const CONNECTED = "import {connect} from '@kvdev/kv/client'\nawait using client = await connect('127.0.0.1:7379')\n"
 const EXAMPLES = [...MANUAL.matchAll(/^## (.*)$|^```ts\n([^]*?)^```$/gm)]
   .reduce<{title: string; code: string}[]>(
     (found, [, title, code]) => {
@@ -24,6 +26,7 @@ const EXAMPLES = [...MANUAL.matchAll(/^## (.*)$|^```ts\n([^]*?)^```$/gm)]
     [{title: 'The client library', code: ''}],
   )
   .filter(({code}) => code !== '')
+  .map(({title, code}) => ({title, code: code.startsWith('import ') ? code : CONNECTED + code}))
 const dir = tempDir('docs')
 let server: TestServer
 

@@ -26,10 +26,20 @@ test('the tables of the wire page are what `npm run docs` makes', () => {
 
 const PAGES = projectFiles().filter((path) => path.endsWith('.md'))
 
+function anchorsOf(text: string): string[] {
+  return [...text.matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
+    title!
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  )
+}
+
 test.each(PAGES)('links in %s lead somewhere', (path) => {
-  const links = [...page(path).matchAll(/\]\(([^)#\s]+)(?:#([\w-]+))?\)/g)]
-  const lost = links
-    .filter(([, target]) => !/^https?:/.test(target!))
-    .filter(([, target]) => !existsSync(join(REPO_ROOT, dirname(path), target!)))
+  const links = [...page(path).matchAll(/\]\((?!https?:)([^)#\s]*)(?:#([\w-]+))?\)/g)]
+  const lost = links.filter(([, target, anchor]) => {
+    const file = target === '' ? path : join(dirname(path), target!)
+    return !existsSync(REPO_ROOT + file) || (anchor !== undefined && !anchorsOf(page(file)).includes(anchor))
+  })
   expect(lost.map(([whole]) => whole)).toEqual([])
 })

@@ -39,7 +39,7 @@ interface ManifestCommand {
 
 const HEAD = `# Commands
 
-Generated from the code by \`npm run docs\`; \`kv COMMAND --help\` shows the same. A bucket is a Redis hash slot. In every command:
+Generated from the code by \`npm run docs\`; \`kv COMMAND --help\` shows the same. In every command:
 
 - stdout is data, stderr is progress, warnings and errors. There is no colour or animation in a pipe, or under \`NO_COLOR\` or \`TERM=dumb\`. kv never prompts without a terminal.
 - \`--json\` prints one document, or one object per line for a stream. Field names are stable. An error is \`{"error": {"code", "exitCode", "message", "hint"}}\` ([codes](errors.md)).
@@ -100,7 +100,17 @@ export function commandsPage(): string {
     '',
     ...tableOf(access.map(flagRow)),
   ].join('\n')
-  return [HEAD, common, ...shown.sort((a, b) => (a.id < b.id ? -1 : 1)).map(commandSection)].join('\n')
+  shown.sort((a, b) => (a.id < b.id ? -1 : 1))
+  return [
+    HEAD,
+    common,
+    ['## Index', '', ...tableOf(shown.map(indexRow))].join('\n'),
+    ...shown.map(commandSection),
+  ].join('\n')
+}
+
+function indexRow({id, summary}: ManifestCommand): string[] {
+  return [`[kv ${id.replaceAll(':', ' ')}](#kv-${id.replaceAll(':', '-')})`, summary]
 }
 
 function isOfAccess({helpGroup}: Flag): boolean {
