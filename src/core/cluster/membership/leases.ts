@@ -15,9 +15,10 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 /** Leases stay long for so long after a node has reported a slow round trip. */
 export const SLOW_TRIP_KEPT_MS = 10_000
 
-/** After a longer round trip even the longest lease has ended. A node counts as silent when it has reported such trips for so long. */
-const TRIP_MS_MAX = LEASE_MS_MAX - 100
-const TOO_SLOW_MS = 300
+/** While a majority has answered a round within this time, the leader's own links are good. */
+const QUORUM_FRESH_MS = 300
+/** The least that such a leader grants of the longest lease. A node to which a refusal takes longer stays late. */
+export const REFUSAL_MS = LEASE_MS_MAX - QUORUM_FRESH_MS
 
 export interface Grant {
   /** 0 = none. */
@@ -36,8 +37,8 @@ export class Leases {
   /** Of those that were reported since the last look at the terms. */
   #longestTripMs = 0
   #slowAt = Number.NEGATIVE_INFINITY
-  /** By node id. */
-  readonly #tooSlowSince = new Map<string, number>()
+  /** By node id; minus infinity once it is hopeless. */
+  readonly #lateSince = new Map<string, number>()
 
   constructor(electedAt: number) {
     this.#electedAt = electedAt
@@ -47,15 +48,25 @@ export class Leases {
     this.#grantedUntil.set(id, Math.max(this.#grantedUntil.get(id) ?? 0, until))
   }
 
-  /**
-   * A node's requests for a lease take so long. False: no lease would reach it in time, so the request does not count. That is never said unless a majority
-   * has answered a recent round, at `quorumAt`, because otherwise the slow link may be the leader's.
-   */
-  noteTrip(id: string, tripMs: number, quorumAt: number, now: number): boolean {
+  /** A node's requests for a lease take so long. */
+  noteTrip(tripMs: number): void {
     this.#longestTripMs = Math.max(this.#longestTripMs, tripMs)
-    if (tripMs <= TRIP_MS_MAX || now - quorumAt > LEASE_MS_MAX / 2) this.#tooSlowSince.delete(id)
-    else if (!this.#tooSlowSince.has(id)) this.#tooSlowSince.set(id, now)
-    return now - (this.#tooSlowSince.get(id) ?? now) < TOO_SLOW_MS
+  }
+
+  /**
+   * Call it for each request. True: the node has been late for a whole lease (own-lease.ts), so the request does not count. That time begins again
+   * unless a majority has answered a recent round, at `quorumAt`, because otherwise the slow link may be the leader's.
+   */
+  isHopeless(id: string, isLate: boolean, quorumAt: number, now: number): boolean {
+    const since = this.#lateSince.get(id) ?? now
+    const wasHopeless = since === Number.NEGATIVE_INFINITY
+    if (!isLate || (!wasHopeless && now - quorumAt > QUORUM_FRESH_MS)) {
+      this.#lateSince.delete(id)
+      return false
+    }
+    const isHopeless = now - since >= LEASE_MS_MAX
+    this.#lateSince.set(id, isHopeless ? Number.NEGATIVE_INFINITY : since)
+    return isHopeless
   }
 
   /** True while a lease from this leader may run. */

@@ -4,9 +4,8 @@
  *
  *   JOIN (id, incarnation, addresses, password or none, what is on the disk)   -> JOIN_REPLY, and the entry `joined` or `returned`
  *   HELD (the positions of the copies that were loaded from disk)               -> the entry `recovered`
- *   LEASE (when it was requested, how long earlier ones took)   -> GRANT (its duration from then; valid once the log is applied up to its index)
+ *   LEASE (when it was requested, how the earlier ones fared) -> GRANT (its duration from then; valid once the log is applied up to its index)
  */
-import {CLOCK_DRIFT, HEARTBEAT_MS} from '../../../constants.ts'
 import {
   MESSAGE_GRANT,
   MESSAGE_HELD,
@@ -19,6 +18,7 @@ import {
 import {parseEntry} from '../map/entry.ts'
 import {PasswordWish} from '../map/password.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
+import {OwnLease} from './own-lease.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Leader} from './leader.ts'
 import type {Grant} from './leases.ts'
@@ -34,12 +34,6 @@ import type {Member, MemberInfo} from '../map/member.ts'
 /** How often a process that came back with its disk says what is on it. */
 const HELD_MS = 500
 const JOIN_MS = 200
-/** A node asks so often within one lease, and at least at every heartbeat. */
-const RENEWALS = 6
-/** The round trip that a node reports is the shortest of so long a time, so that one stall does not look like a slow link. */
-const TRIP_WINDOW_MS = 250
-
-const NO_GRANT: Grant = {durationMs: 0, index: 0, problem: 'down'}
 
 export interface MembershipContext {
   readonly self: MemberInfo
@@ -71,23 +65,17 @@ export class Membership {
   #isJoining = false
   /** It asks to be relieved of everything and taken out of the map. */
   isLeaving = false
-  #leaseAskedAt = Number.NEGATIVE_INFINITY
   #askedAt = Number.NEGATIVE_INFINITY
   #chance = ''
   #heldAt = Number.NEGATIVE_INFINITY
-  /** A lease that counts when the log is applied up to its index. */
-  #pendingLease = {index: 0, until: Number.NEGATIVE_INFINITY}
-  /** Time that has passed beside `now`: a lease is asked for and measured with it. */
-  #sleptMs = 0
-  #tripMs = 0
-  #trips = {since: Number.NEGATIVE_INFINITY, shortestMs: 0}
-  #hasGivenUpLease = false
+  readonly #lease: OwnLease
   /** Why the cluster does not let this node in, or ''. */
   problem = ''
   readonly password = new PasswordWish()
 
   constructor(context: MembershipContext) {
     this.#c = context
+    this.#lease = new OwnLease(context)
   }
 
   /** Asks to be let in, by whoever is connected, until it is. */
@@ -99,7 +87,7 @@ export class Membership {
   admitted(): void {
     this.#isJoining = false
     if (this.#c.hasPassword()) this.password.note(true)
-    this.#leaseAskedAt = Number.NEGATIVE_INFINITY
+    this.#lease.askAtOnce()
   }
 
   tick(): void {
@@ -119,23 +107,18 @@ export class Membership {
    * once; what it owes to others' leases it still waits for by `now`.
    */
   slept(ms: number): void {
-    this.#c.gate.leaseUntil -= ms
+    this.#lease.slept(ms)
     this.#c.leader()?.slept(this.#c.now())
-    this.#sleptMs += ms
-    this.#pendingLease.until -= ms
-    this.#leaseAskedAt = Number.NEGATIVE_INFINITY
   }
 
   /** This process answers no more reads. */
   giveUpLease(): void {
-    this.#hasGivenUpLease = true
-    this.#c.gate.leaseUntil = Number.NEGATIVE_INFINITY
+    this.#lease.giveUp()
   }
 
   /** More of the log is applied. */
   applied(): void {
-    const {index, until} = this.#pendingLease
-    if (index <= this.#c.appliedIndex()) this.#takeLease(until, index)
+    this.#lease.applied()
   }
 
   /** The leader grants to itself, too, by the same rules. */
@@ -147,7 +130,7 @@ export class Membership {
     if (raft.committedConfig.voters.length === 1) raft.tick(this.#c.now())
     const now = this.#c.now()
     const grant = this.#c.leader()?.grant(self.id, self.incarnation, now)
-    if (grant && grant.durationMs > 0) this.#takeLease(now + grant.durationMs * (1 - CLOCK_DRIFT), grant.index)
+    if (grant && grant.durationMs > 0) this.#lease.take(now, grant)
   }
 
   /** A loose message about this. */
@@ -178,9 +161,12 @@ export class Membership {
     const leader = this.#c.leader()
     if (!leader || !asked || typeof asked['incarnation'] !== 'string') return
     const now = this.#c.now()
-    const isInTime = leader.leases.noteTrip(link.peerId, Number(asked['tripMs']) || 0, this.#c.raft().quorumAt, now)
+    const {quorumAt, commitIndex} = this.#c.raft()
+    leader.leases.noteTrip(Number(asked['tripMs']) || 0)
+    const isHopeless = leader.leases.isHopeless(link.peerId, asked['isLate'] === true, quorumAt, now)
     // It is answered all the same, so that it learns when its link is fast again.
-    const grant = isInTime ? leader.grant(link.peerId, asked['incarnation'], now) : NO_GRANT
+    const refusal: Grant = {durationMs: 0, index: commitIndex, problem: 'down'}
+    const grant = isHopeless ? refusal : leader.grant(link.peerId, asked['incarnation'], now)
     sendJson(link, MESSAGE_GRANT, {sentAt: asked['sentAt'], ...grant})
   }
 
@@ -189,19 +175,9 @@ export class Membership {
     if (!grant) return
     const {sentAt, durationMs, index, problem} = grant
     if (typeof sentAt !== 'number' || typeof durationMs !== 'number' || typeof index !== 'number') return
-    this.#noteTrip(this.#c.now() + this.#sleptMs - sentAt)
     // One who leads no more, or does not know all yet, may not have heard that we joined.
     if (problem === 'removed' && this.#c.isAdmitted() && index >= this.#c.appliedIndex()) return this.#c.removed()
-    if (durationMs > 0) this.#takeLease(sentAt + durationMs * (1 - CLOCK_DRIFT) - this.#sleptMs, index)
-  }
-
-  #noteTrip(tripMs: number): void {
-    const now = this.#c.now()
-    const trips = this.#trips
-    trips.shortestMs = Math.min(trips.shortestMs, tripMs)
-    if (now - trips.since < TRIP_WINDOW_MS) return
-    this.#tripMs = Math.round(trips.shortestMs)
-    this.#trips = {since: now, shortestMs: tripMs}
+    this.#lease.answered(sentAt, {durationMs, index})
   }
 
   #joinAsked(link: Link, body: Buffer): void {
@@ -234,28 +210,15 @@ export class Membership {
   }
 
   #askForLease(): void {
-    const now = this.#c.now()
-    const renewMs = Math.min(HEARTBEAT_MS, this.#c.map().lease.grantMs / RENEWALS)
-    if (!this.#c.isAdmitted() || now - this.#leaseAskedAt < renewMs) return
-    this.#leaseAskedAt = now
+    const due = this.#c.isAdmitted() ? this.#lease.nextRequest(this.#c.map().lease.grantMs) : null
+    if (!due) return
     const {links, self} = this.#c
     const raft = this.#c.raft()
     if (raft.role === 'leader') return this.renewOwn()
-    const request = {sentAt: now + this.#sleptMs, incarnation: self.incarnation, tripMs: this.#tripMs}
+    const request = {...due, incarnation: self.incarnation}
     if (raft.leader !== null) return sendJson(links.connectedTo(raft.leader), MESSAGE_LEASE, request)
     // Whoever leads answers. One that was removed while it was cut off hears of no leader any more, and only so of its removal.
     for (const link of links.all) sendJson(link, MESSAGE_LEASE, request)
-  }
-
-  #takeLease(until: number, index: number): void {
-    const {gate} = this.#c
-    if (index > this.#c.appliedIndex()) {
-      this.#pendingLease = {index, until}
-      return
-    }
-    if (until <= gate.leaseUntil || this.#hasGivenUpLease) return
-    gate.leaseUntil = until
-    gate.progress(this.#c.now())
   }
 
   #askForMembership(): void {

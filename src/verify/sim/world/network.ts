@@ -44,8 +44,8 @@ export class Network {
   readonly #held: {readonly from: Endpoint; readonly to: string; readonly packet: Buffer}[] = []
   readonly #lastAt = new Map<string, number>()
   faults: NetworkFaults = {loss: 0, duplicate: 0, slow: 0, delay: 0.3, slowDelay: 0}
-  /** By node id: so many ms more take the packets from it and to it. */
-  readonly delays = new Map<string, number>()
+  /** By node id: so many ms more take the packets from it, and those to it. */
+  readonly delays = new Map<string, {readonly fromMs: number; readonly toMs: number}>()
   holdsBack = false
   /** Virtual ms. */
   healedAt = 0
@@ -142,7 +142,7 @@ export class Network {
   }
 
   #deliver(from: Endpoint, to: string, packet: Buffer): void {
-    const at = this.drawArrival() + (this.delays.get(from.id) ?? 0) + (this.delays.get(to) ?? 0)
+    const at = this.drawArrival() + (this.delays.get(from.id)?.fromMs ?? 0) + (this.delays.get(to)?.toMs ?? 0)
     // In order, as TCP does it, unless this is the time for disorder.
     const key = `${from.id}>${to}`
     const ordered = this.faults.slow > 0 ? at : Math.max(at, this.#lastAt.get(key) ?? 0)

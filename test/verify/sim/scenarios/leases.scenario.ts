@@ -12,6 +12,8 @@ import type {Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
 const FAILOVER_MS = LEASE_MS_DEFAULT + 100
 /** No silent node is declared down sooner: its last request may be one heartbeat old. */
 const SILENCE_MS = FAILURE_TIMEOUT_MS - 100
+/** How long packets wait on a link that snapshots have filled. */
+const QUEUED_MS = 4_000
 const ROLES = ['a follower', 'the leader'] as const
 
 /** A node in this role, and a bucket of the workload that it is master of. */
@@ -48,7 +50,7 @@ function failsOver(stage: Stage, {i, bucket}: {i: number; bucket: number}, withi
 /** As a link that fills up: so slowly that the node is never silent. */
 function* slowDown(stage: Stage, i: number): Script {
   for (let ms = 25; ms <= 0.6 * LEASE_MS_MAX; ms += 25) {
-    stage.sim.network.delays.set(stage.node(i).id, ms)
+    stage.sim.network.delays.set(stage.node(i).id, {fromMs: ms, toMs: ms})
     yield stage.wait(100)
   }
 }
@@ -246,6 +248,18 @@ export const leases: readonly Scenario[] = [
       yield* holds(stage, 'it stays down', () => stage.member(slow.i)!.isDown, 3 * LEASE_MS_MAX)
       delays.clear()
       yield stage.must('it is back', () => !stage.member(slow.i)!.isDown, SERVED_MS)
+    },
+  },
+  {
+    name: 'a master whose requests arrive at once, and whose answers wait for seconds, is replaced',
+    *script(stage) {
+      const {delays} = stage.sim.network
+      const slow = masterIn(stage, 'a follower')
+      delays.set(stage.node(slow.i).id, {fromMs: 0, toMs: QUEUED_MS})
+      yield failsOver(stage, slow, 3 * LEASE_MS_MAX)
+      yield* holds(stage, 'it stays down', () => stage.member(slow.i)!.isDown, QUEUED_MS)
+      delays.clear()
+      yield stage.must('it is back', () => !stage.member(slow.i)!.isDown, QUEUED_MS + SERVED_MS)
     },
   },
   {
