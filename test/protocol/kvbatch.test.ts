@@ -39,7 +39,7 @@ test('RUN carries every field of the header', () => {
   expect(read).toEqual(header)
 })
 
-test('a retry session is lent again when all its parts are back, with the next batch number', () => {
+test('a retry session is lent again when all its buckets are back, with the next batch number', () => {
   const sessions = new RetrySessions(NAME, 'outside')
   const first = sessions.borrow()
   first.buckets++
@@ -47,7 +47,7 @@ test('a retry session is lent again when all its parts are back, with the next b
   sessions.giveBack(first)
   expect(sessions.borrow().id).not.toBe(first.id)
   sessions.giveBack(first)
-  expect(sessions.borrow()).toEqual({id: first.id, batch: 2, attempt: 1, parts: 1})
+  expect(sessions.borrow()).toEqual({id: first.id, batch: 2, attempt: 1, buckets: 1})
 })
 
 test('a session whose batch numbers are used up is not lent again', () => {

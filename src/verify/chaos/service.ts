@@ -76,16 +76,20 @@ export function hadFault(moments: readonly Moment[], fromMs: number): boolean {
   return moments.some((moment, i) => (moments[i + 1]?.atMs ?? Infinity) > fromMs && !isCalm(moment))
 }
 
-/** How many nodes the tester has ended, suspended or cut off between these times, while they were master of the database. */
+/** How often the tester has ended, suspended or cut off the master of the database between these times. A node that came back meanwhile counts again. */
 export function lostMasters(moments: readonly Moment[], {unit}: Route, fromMs: number, toMs: number): number {
   const lost = new Set<string>()
+  let count = 0
   for (const [i, moment] of moments.entries()) {
     const master = moment.copies.get(unit)?.[0]
     if (master === undefined || moment.atMs > toMs || (moments[i + 1]?.atMs ?? toMs) < fromMs) continue
     const reached = moment.voters.filter((name) => areLinked(moment, master, name))
-    if (!moment.running.includes(master) || 2 * reached.length <= moment.voters.length) lost.add(master)
+    const isLost = !moment.running.includes(master) || 2 * reached.length <= moment.voters.length
+    if (isLost && !lost.has(master)) count++
+    if (isLost) lost.add(master)
+    else lost.delete(master)
   }
-  return lost.size
+  return count
 }
 
 function areLinked({cut}: Moment, a: string, b: string): boolean {

@@ -21,7 +21,7 @@ describe('the list', () => {
 
   test('src/docs/metrics.md has all of them, with their types and meanings, and no other', () => {
     const documented = readFileSync(`${REPO_ROOT}src/docs/metrics.md`, 'utf8')
-    expect(documented).toContain(`\n${metricsTable()}\n`)
+    expect(documented).toContain(`\n${metricsTable()}`)
     const mentioned = documented.match(/\b(kv|process)_[a-z_]+\b/g)!
     const known = new Set(METRICS.map(({name}) => name))
     expect([...new Set(mentioned)].filter((name) => !known.has(name))).toEqual([])

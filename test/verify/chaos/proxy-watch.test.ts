@@ -86,6 +86,12 @@ test.each<[...Case, string]>([
   ['the master is busy', DOWN, [since(5_000, {...dead('n1'), busy: ['n1']})], '5 s without'],
   ['a timeout in a long outage', LATE, [since(15_000, dead('n1', 'n2'))], '5 s without'],
   ['two masters die', {...UNKNOWN, waitedMs: 1_000}, TWO_MASTERS, 'the request outlived two masters'],
+  [
+    'the master restarts and is then cut off',
+    UNKNOWN,
+    [since(6_000, dead('n1')), since(3_500), since(2_000, cutOff('n1'))],
+    'the request outlived two masters',
+  ],
   ['CLIENT UNBLOCK is in flight at a node that dies', UNBLOCK, [since(100, dead('n4'))], 'an administrative'],
   ['the last copy has a full disk', NO_DISK, [since(3_000, {...dead('n2'), full: ['n1']})], 'no copy has room'],
   ['memory is full', {...DOWN, text: 'SET: OOM command not allowed'}, [], 'OOM'],

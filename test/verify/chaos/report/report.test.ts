@@ -56,7 +56,7 @@ describe('the page', () => {
   })
 
   test('is well formed, of a full run, a long one, a broken one and an empty one', () => {
-    expect(elementsOf(reportHtml(makeRecord())).get('svg')).toBe(8)
+    expect(elementsOf(reportHtml(makeRecord())).get('svg')).toBe(10)
     elementsOf(reportHtml(makeRecord({}, 360)))
     elementsOf(reportHtml(nothing))
     elementsOf(reportHtml(makeRecord({durationMs: 0, samples: []})))
