@@ -18,6 +18,8 @@ export interface KeyHead {
 }
 
 export interface FileSink extends ValueSink {
+  /** The file says that so many keys without an expiry follow. Nothing has checked that. */
+  expect?(db: number, keys: number): void
   /** The key's value comes between these two calls. */
   beginKey(head: KeyHead): void
   endKey(): void
@@ -123,7 +125,7 @@ export class RdbFileReader {
       case rdb.OPCODE_IDLE:
         return this.#skipLengths(1)
       case rdb.OPCODE_RESIZE:
-        return this.#skipLengths(2)
+        return this.#readCounts()
       case rdb.OPCODE_SLOT_INFO:
         // Valkey says the same in such a field.
         sink.aux('slot-info', Buffer.alloc(0))
@@ -136,6 +138,11 @@ export class RdbFileReader {
       default:
         throw new rdb.RdbError('unsupported', 'it has functions in the form of a release candidate of Redis 7.0')
     }
+  }
+
+  #readCounts(): void {
+    const [keys, expiring] = [this.#input.length(), this.#input.length()]
+    this.#sink.expect?.(this.#head.db, keys - expiring)
   }
 
   #skipLengths(count: number): void {

@@ -20,6 +20,8 @@ export interface KeySink {
    * an EXPIRE_AT. `isFirst`: another key begins.
    */
   write(change: Change, isFirst: boolean): void
+  /** About so many keys of this bucket follow. */
+  expect?(bucket: number, keys: number): void
 }
 
 export interface Naming extends DatabaseLayout {
@@ -95,6 +97,12 @@ export class KeyReader extends ChangeSink implements FileSink {
     const what = isOfCluster ? 'keys outside database 0, with --cluster-keys' : `databases above ${DATABASES_MAX - 1}`
     this.findings.noteUnsupported(what, {name: name.view(), db})
     return null
+  }
+
+  expect(db: number, keys: number): void {
+    if (this.redirect !== null || this.#options.isOfCluster || db >= DATABASES_MAX) return
+    const tag = tagOfDatabase(this.#options, db)
+    if (tag !== SPREAD_TAG) this.#sink.expect?.(tagBucket(tag), keys)
   }
 
   beginKey(head: KeyHead): void {

@@ -3,14 +3,34 @@ import type {Effects} from '../core/storage/changes/effects.ts'
 import type {Change} from '../record/codec.ts'
 import type {KeySink} from './key-reader.ts'
 
+/** A damaged count takes at most 27 MB. */
+const EXPECTED_MAX = 2 ** 26
+
 export class KeyspaceSink implements KeySink {
   /** Keys that came again. */
   replaced = 0
   readonly #effects: Effects
   #hash = 0
+  /** The bucket whose index may be larger than its keys need; -1: none. */
+  #enlarged = -1
 
   constructor(effects: Effects) {
     this.#effects = effects
+  }
+
+  /** An index that grows key by key reads each key several times, which is a fifth of the time for parsing. */
+  expect(bucket: number, keys: number): void {
+    this.trim()
+    const {keyspace} = this.#effects
+    keyspace.dict.reserve(keyspace.table(bucket), Math.min(keys, EXPECTED_MAX))
+    this.#enlarged = bucket
+  }
+
+  /** Call it after each file: fewer keys may have come than were expected. */
+  trim(): void {
+    const {keyspace} = this.#effects
+    if (this.#enlarged >= 0) keyspace.dict.trim(keyspace.table(this.#enlarged))
+    this.#enlarged = -1
   }
 
   write(change: Change, isFirst: boolean): void {

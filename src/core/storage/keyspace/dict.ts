@@ -195,6 +195,17 @@ export class Dict {
     this.#put(d, this.#slotOf(d, hash), node, tagOf(hash))
   }
 
+  /** Makes the slots for so many nodes at once. Call `trim` before anything but `find`, `insert` and `remove` uses the table. */
+  reserve(d: number, count: number): void {
+    while (this.slots(d) * LOAD_MAX < count) this.#splitSlot(d)
+  }
+
+  /** Gives back the slots that `reserve` made in vain. */
+  trim(d: number): void {
+    while (this.slots(d) > 1 && this.count(d) < this.slots(d) * LOAD_MIN) this.#mergeSlot(d)
+    if (this.slots(d) > 0 && this.count(d) === 0) this.#freeTable(d)
+  }
+
   /** Takes the node out; its block stays. */
   remove(d: number, node: number): void {
     const memory = this.#memory
