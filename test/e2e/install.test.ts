@@ -1,5 +1,5 @@
 /**
- * kv as somebody has it who never saw this checkout: packed, and from a git URL, each installed into an empty folder. There it runs a cluster and its tester, and
+ * kv as somebody has it who never saw this checkout: packed, and from a git URL, each installed into an empty folder. There it runs a cluster, the demo, the proxy and the tester, and
  * programs in TypeScript, as ES module and as CommonJS use the client library.
  *
  * @module-tag release
@@ -8,6 +8,7 @@ import {mkdirSync, readdirSync, symlinkSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {afterAll, beforeAll, describe, expect, test} from 'vitest'
 import {run, startChild, type Child, type Finished} from '../support/child.ts'
+import {callOnce} from '../support/database-nodes.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
@@ -90,6 +91,23 @@ function testsOf(name: 'packed' | 'git', source: () => Promise<string>): void {
     for (const file of ['esm.mjs', 'common.cjs']) {
       expect(await run('node', [file], {cwd: folder})).toEqual({exit: 0, stdout: 'v\n', stderr: ''})
     }
+  })
+
+  test('runs the demo, and a proxy in front of it', options, async () => {
+    const start = (...args: string[]): Child => {
+      nodes.push(startChild(join(folder, 'node_modules/.bin/kv'), args, {cwd: folder}))
+      return nodes.at(-1)!
+    }
+    const [port, proxyPort] = [await freePort(), await freePort()]
+    const demo = start('cluster', 'demo', '--port', String(port), '--json')
+    await waitFor('the demo is ready', () => demo.stdout().includes('\n'))
+    const {proxyUrl} = JSON.parse(demo.stdout()) as {proxyUrl: string}
+    expect(await callOnce(Number(new URL(proxyUrl).port), 'SET', 'k', 'v')).toBe('+OK\r\n')
+
+    const proxy = start('proxy', '--node', `127.0.0.1:${port}`, '--port', String(proxyPort))
+    const read = await waitFor('the proxy answers', () => callOnce(proxyPort, 'GET', 'k').catch(() => undefined))
+    expect(read).toBe('$1\r\nv\r\n')
+    expect([await proxy.stop(20_000), await demo.stop(20_000)]).toEqual([0, 0])
   })
 
   // Both have the same files, by now: what takes long is looked at in one of them.

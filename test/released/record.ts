@@ -71,7 +71,7 @@ function recordEntries(): void {
     applied.get(this)?.push([result.changed, structuredClone(entry)])
     return result
   }
-  const runs = [{}, {nodes: 5, replicas: 2, log: 'sync'}, {log: 'async'}, {nodes: 6}, {buckets: 16_384, seconds: 6}] as const // prettier-ignore
+  const runs = [{}, {nodes: 5, replicas: 2, log: 'sync'}, {log: 'async'}, {nodes: 6}, {buckets: 16_384, seconds: 6}, {isMixed: false, isStandalone: true, isSpread: true}] as const // prettier-ignore
   const records = runs.map((options, i) => {
     applied.clear()
     runSeed(11 + i, {seconds: 25, ...options})
