@@ -1,6 +1,5 @@
 /** Implements the engine's `Host` with real sockets, the ticker, the process and the savefile. */
 import {randomBytes} from 'node:crypto'
-import {machine, release, totalmem, type} from 'node:os'
 import type {Address} from '../base/address.ts'
 import type {
   Host,
@@ -18,6 +17,7 @@ import type {Session} from '../core/execution/session.ts'
 import {EXIT} from '../errors.ts'
 import {logFault} from './fault-log.ts'
 import {memoryUse} from './runtime/memory-use.ts'
+import {SYSTEM, cpuFacts, memoryFacts} from './runtime/process-facts.ts'
 import {isExposed} from './security/exposure.ts'
 import {SaveTimes} from './savefile/save-times.ts'
 import {Threads} from '../threads/threads.ts'
@@ -226,9 +226,6 @@ export class EngineHost implements Host {
   facts(): HostFacts {
     const {server, ticker, saver, dumper, journal} = this.#live
     const {certificates} = server
-    const memory = memoryUse()
-    const cpu = process.cpuUsage()
-    const threadCpu = threadCpuUsage()
     return {
       processId: process.pid,
       runId: this.#runId,
@@ -243,14 +240,9 @@ export class EngineHost implements Host {
       ...(certificates && {tls: {isOnly: certificates.settings.isOnly, expiresAt: certificates.expiresAt}}),
       othersAt: this.#othersAt,
       startedAt: this.#startedAt,
-      system: `${type()} ${release()} ${machine()}`,
-      systemBytes: totalmem(),
-      residentBytes: memory.rss,
-      heapBytes: memory.heapUsed,
-      cpuUserUs: cpu.user,
-      cpuSystemUs: cpu.system,
-      cpuUserThreadUs: threadCpu.user,
-      cpuSystemThreadUs: threadCpu.system,
+      system: SYSTEM,
+      memory: memoryFacts,
+      cpu: cpuFacts,
       connectionsReceived: server.received,
       connectionsRejected: server.rejected,
       connectionsTooSlow: server.tooSlow,

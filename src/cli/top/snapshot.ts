@@ -75,11 +75,10 @@ export class ClusterPoller {
     if (member.isDown) return 'down'
     try {
       const connection = await this.#connectionTo(state, member)
-      const [info, histogram] = await Promise.all([
-        connection.send(['INFO', 'all']),
-        connection.send(['LATENCY', 'HISTOGRAM']),
-      ])
+      // One after the other: a node times a pipeline as one request, and its slow log would blame the last command.
+      const info = await connection.send(['INFO', 'all'])
       if (isError(info)) return info.text
+      const histogram = await connection.send(['LATENCY', 'HISTOGRAM'])
       return {figures: parseFigures(replyText(info) ?? ''), durations: durationsOf(histogram, this.#isTimed)}
     } catch (error) {
       this.#connections.get(member.id)?.close()

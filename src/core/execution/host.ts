@@ -48,15 +48,10 @@ export interface HostFacts {
   readonly startedAt: number
   /** Name, release and machine of the operating system. */
   readonly system: string
-  /** Memory of the machine. */
-  readonly systemBytes: number
-  readonly residentBytes: number
-  readonly heapBytes: number
-  readonly cpuUserUs: number
-  readonly cpuSystemUs: number
-  /** The part of it that the engine's thread took. */
-  readonly cpuUserThreadUs: number
-  readonly cpuSystemThreadUs: number
+  /** These two cost system calls, so they are read only on demand. `systemBytes` is the memory of the machine. */
+  memory(): {readonly systemBytes: number; readonly residentBytes: number; readonly heapBytes: number}
+  /** In microseconds: of the process, and the part of it that the engine's thread took. */
+  cpu(): Readonly<Record<'process' | 'thread', {readonly user: number; readonly system: number}>>
   readonly connectionsReceived: number
   readonly connectionsRejected: number
   /** Clients that were cut off because they did not read. */

@@ -146,7 +146,7 @@ const DATA_METRICS: readonly Metric[] = [
     ({engine}) => engine.keyspace.memory.stats().extentBytes,
   ),
   gauge('kv_memory_max_bytes', 'Limit for keys and values; 0: none.', ({engine}) => engine.eviction.maxBytes),
-  gauge('kv_heap_used_bytes', 'JavaScript heap in use.', ({facts}) => facts.heapBytes),
+  gauge('kv_heap_used_bytes', 'JavaScript heap in use.', ({facts}) => facts.memory().heapBytes),
 ]
 
 const SAVEFILE_METRICS: readonly Metric[] = [
@@ -204,12 +204,11 @@ const LOOP_METRICS: readonly Metric[] = [
 ]
 
 const PROCESS_METRICS: readonly Metric[] = [
-  counter(
-    'process_cpu_seconds_total',
-    'CPU time of the process.',
-    ({facts}) => (facts.cpuUserUs + facts.cpuSystemUs) * US,
-  ),
-  gauge('process_resident_memory_bytes', 'Resident memory of the process.', ({facts}) => facts.residentBytes),
+  counter('process_cpu_seconds_total', 'CPU time of the process.', ({facts}) => {
+    const {user, system} = facts.cpu().process
+    return (user + system) * US
+  }),
+  gauge('process_resident_memory_bytes', 'Resident memory of the process.', ({facts}) => facts.memory().residentBytes),
   gauge('process_start_time_seconds', 'When the process started, Unix time.', ({facts}) => facts.startedAt / 1000),
   gauge('process_open_fds', 'Open file descriptors.', () => fileDescriptors()?.open ?? null),
   gauge('process_max_fds', 'File descriptors that may be open.', () => fileDescriptors()?.max ?? null),

@@ -31,7 +31,7 @@ function percent(part: number, whole: number): string {
 export function memory(c: Context): readonly Field[] {
   const {keyspace, eviction, defrag, stats} = c.engine
   const {usedBytes, pageBytes, extentBytes} = keyspace.memory.stats()
-  const {residentBytes, heapBytes, systemBytes} = c.engine.host.facts()
+  const {residentBytes, heapBytes, systemBytes} = c.engine.host.facts().memory()
   const peak = Math.max(stats.usedBytesPeak, usedBytes)
   let clientBytes = 0
   for (const {owedBytes, queuedBytes} of c.engine.host.sessions()) clientBytes += owedBytes + queuedBytes

@@ -128,15 +128,15 @@ function replication(c: Context): readonly Field[] {
 }
 
 function cpu(c: Context): readonly Field[] {
-  const facts = c.engine.host.facts()
+  const {process: whole, thread} = c.engine.host.facts().cpu()
   const seconds = (us: number): string => (us / 1e6).toFixed(6)
   return [
-    ['used_cpu_sys', seconds(facts.cpuSystemUs)],
-    ['used_cpu_user', seconds(facts.cpuUserUs)],
+    ['used_cpu_sys', seconds(whole.system)],
+    ['used_cpu_user', seconds(whole.user)],
     ['used_cpu_sys_children', seconds(0)],
     ['used_cpu_user_children', seconds(0)],
-    ['used_cpu_sys_main_thread', seconds(facts.cpuSystemThreadUs)],
-    ['used_cpu_user_main_thread', seconds(facts.cpuUserThreadUs)],
+    ['used_cpu_sys_main_thread', seconds(thread.system)],
+    ['used_cpu_user_main_thread', seconds(thread.user)],
   ]
 }
 

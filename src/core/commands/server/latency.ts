@@ -57,7 +57,8 @@ function eventText({name, samples, maxMs, latest}: LatencyEvent, now: number): s
 
 function histogram(c: Context): void {
   const commands = c.argc === 2 ? [...c.engine.table.byName.values()] : wantedCommands(c)
-  const known = commands.flatMap(({family}) => family).filter(({latency}) => latency !== null)
+  const known: Command[] = []
+  for (const {family} of commands) for (const command of family) if (command.latency !== null) known.push(command)
   c.out.map(known.length)
   for (const {fullName, latency} of known) {
     const rows = latency!.cumulative()

@@ -24,7 +24,7 @@ function usage(c: Context): void {
 
 function memoryStats(c: Context): void {
   const {usedBytes, pageBytes, extentBytes} = c.keyspace.memory.stats()
-  const facts = c.engine.host.facts()
+  const {residentBytes, heapBytes} = c.engine.host.facts().memory()
   const fields: readonly [string, number][] = [
     ['total.allocated', usedBytes],
     ['keys.count', c.keyspace.visibleKeys],
@@ -33,8 +33,8 @@ function memoryStats(c: Context): void {
     ['allocator.allocated', usedBytes],
     ['allocator.active', pageBytes],
     ['allocator.resident', extentBytes],
-    ['process.resident', facts.residentBytes],
-    ['heap.used', facts.heapBytes],
+    ['process.resident', residentBytes],
+    ['heap.used', heapBytes],
   ]
   c.out.map(fields.length + 1)
   for (const [name, value] of fields) {

@@ -110,14 +110,7 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
     ui.begun(() => running.status)
     const record = await running.run().catch(asOurs)
     ui.over()
-    // No later sitting may overrule a verdict.
-    if (record.verdict !== 'void') await forgetSavedRun(plan.folder)
-    if (record.resume !== undefined)
-      await sitting!.save(record, clusterFolder).catch((error: unknown) => {
-        throw folderError(plan.folder, error)
-      })
-    else if (saved && record.verdict === 'void')
-      ui.note(`This sitting does not count. Repeat it with: ${sitting!.resumeCommand}`)
+    await endSitting(plan, sitting, record, ui)
     let report = await writeRecord(plan.folder, record)
     // The logs say why a cluster did not come up.
     const isKept = record.verdict === 'violation' || (!running.hasWorked && !signals.signal.aborted)
@@ -138,6 +131,23 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
     await checker?.end()
     signals.close()
   }
+}
+
+/** Saves a run that is paused, and forgets one that has its verdict. Errors: E_REPORT. */
+async function endSitting(
+  plan: SessionPlan,
+  sitting: Sitting | undefined,
+  record: RunRecord,
+  ui: SessionUi,
+): Promise<void> {
+  // No later sitting may overrule a verdict.
+  if (record.verdict !== 'void') await forgetSavedRun(plan.folder)
+  if (record.resume !== undefined)
+    await sitting!.save(record, join(plan.folder, 'cluster')).catch((error: unknown) => {
+      throw folderError(plan.folder, error)
+    })
+  else if (plan.sitting?.saved && record.verdict === 'void')
+    ui.note(`This sitting does not count. Repeat it with: ${sitting!.resumeCommand}`)
 }
 
 function driverOptions(settings: Settings, folder: string, clock: Clock, events: Events): DriverOptions {
