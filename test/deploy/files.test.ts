@@ -47,8 +47,8 @@ async function verifiedLine(name: string, variables: Readonly<Record<string, str
 async function expectLogged(dir: string): Promise<void> {
   await waitFor(
     'the log has the key',
-    async () => (await kv(['log', 'tail', dir, '--key', '{0}n'])).stdout.includes('{0}n'),
-    {timeoutMs: 60_000, intervalMs: 500},
+    async () => /"op":"set"/.test((await kv(['log', 'tail', dir, '--key', 'n', '--images', '--json'])).stdout),
+    {intervalMs: 500},
   )
 }
 

@@ -67,7 +67,7 @@ test.each([
   ['light, narrow', false, 500, []],
 ] as const)('%s: everything is in its place and can be read', async (_, isDark, width, flags) => {
   const measured = await measure(reportHtml(makeRecord()), `--window-size=${width},900`, ...flags)
-  expect(measured).toMatchObject({isDark, pictures: 8, empty: 0, clipped: []})
+  expect(measured).toMatchObject({isDark, pictures: 10, empty: 0, clipped: []})
   expect(measured.width).toBeLessThanOrEqual(measured.windowWidth)
   expect(measured.height).toBeGreaterThan(1_500)
   expect(measured.faintest.contrast, measured.faintest.text).toBeGreaterThanOrEqual(4.5)
