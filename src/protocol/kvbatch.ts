@@ -2,7 +2,7 @@
  * KVBATCH, with which a sender outside the cluster has its requests run once: `kv proxy` and the client library (client/routing/sent-batch.ts). Both client
  * ports have it. A node before 0.8 would refuse the header and run the requests behind it, so a sender asks HELLO first, on every connection.
  *
- *   KVBATCH HELLO          `+<state> <stamp> <error or close>`; see `Hello`. It needs no login, and a node that is loading answers LOADING
+ *   KVBATCH HELLO          `+<state> <stamp> <error or close>`; see `Hello`. It needs no login, and a node that is loading or has no cluster map answers LOADING
  *   KVBATCH NODES          an array with `[id, host, standalone port, state, [databases that it is master of]]` for each node; see `NodeState`
  *   KVBATCH RUN <header>   no reply, also inside MULTI. The next `end - first` requests are the batch (batch-header.ts)
  *

@@ -1,15 +1,19 @@
 /** KVBATCH, which `kv proxy` and the client library call (protocol/kvbatch.ts). The batches themselves never reach a handler: see forwarding/outside/batch-receiver.ts. */
 import {ERR_NO_MASTER, helloText, type NodeState} from '../../../protocol/kvbatch.ts'
+import {isWaiting} from '../../execution/topology/bucket-health.ts'
 import {selfOf} from '../../execution/topology/view.ts'
 import {newcomer, type Member} from '../../cluster/map/member.ts'
 import {helpReply} from '../shared/help.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
-function hello({engine, session, out}: Context): void {
+function hello(c: Context): void {
+  const {engine, session, out} = c
   const {databases, roles, cluster} = engine
   const {forwarding, onUnknownOutcome} = databases
   const state = forwarding?.sendsBatches ? 'on' : roles.isPassing ? 'passing' : 'older'
+  // It may not know the feature level yet. `older` would make the sender give up its batches in doubt, and send writes without a header.
+  if (state === 'older' && isWaiting(engine)) return c.fail('LOADING This node has not joined its cluster yet')
   forwarding?.takeBatches(session)
   out.simple(helloText({state, stamp: cluster?.appliedIndex ?? 0, onUnknownOutcome}))
 }

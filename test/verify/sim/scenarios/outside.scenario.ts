@@ -1,11 +1,12 @@
 /** The batch of a sender outside the cluster runs once, whether the sender loses its own node or the master behind it. */
 import {LEVEL_RECEIPTS} from '../../../../src/base/feature-level.ts'
-import {ERR_SPENT, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
+import {ERR_SPENT, ERR_OUTCOME_UNKNOWN, HELLO_REQUEST} from '../../../../src/protocol/kvbatch.ts'
 import {encode} from '../../../../src/verify/sim/sim-client.ts'
 import {JOBS, LARGE, LONG, OPTIONS, SHORT, type Case} from './batches.scenario.ts'
 import {Route, SETTLE_MS, type Lines} from './route.ts'
-import {Sender} from './sender.ts'
+import {Line, Sender} from './sender.ts'
 import {AWAY_MS} from './words.ts'
+import type {StandaloneNode} from '../../../../src/verify/sim/standalone/standalone-node.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
 
@@ -233,6 +234,18 @@ const OF_PLACE: Readonly<Record<string, (stage: Stage, place: Place) => Script>>
   'SWAPDB comes after an attempt that has not run': (stage, place) => swapBetweenAttempts(stage, place, false),
 }
 
+/** As a node with a new disk is while the cluster has no leader. */
+function* helloBeforeJoin(stage: Stage): Script {
+  const joiner = stage.sim.ids.length
+  stage.begin(joiner)
+  const line = new Line(stage.node(joiner) as StandaloneNode, 0)
+  line.write(HELLO_REQUEST)
+  yield stage.until('the node has answered', () => line.replies.length === 1)
+  const [reply] = line.replies
+  yield stage.must('it says LOADING', () => reply instanceof Error && reply.message.startsWith('LOADING'), 0)
+  line.destroy()
+}
+
 export const outside: readonly Scenario[] = [
   {name: 'a transaction that only publishes is not sent twice', options: OPTIONS, script: publishInDoubt},
   {name: 'the request of a sender does not run at a third master', options: OPTIONS, script: twoMastersDie},
@@ -241,6 +254,7 @@ export const outside: readonly Scenario[] = [
     options: OPTIONS,
     script: transactionThroughStoppingNode,
   },
+  {name: 'a node without a cluster map does not call its cluster older', options: OPTIONS, script: helloBeforeJoin},
   {name: 'below level 8 no batch runs', options: {...OPTIONS, level: LEVEL_RECEIPTS - 1}, script: belowLevel},
   ...Object.entries(OF_PLACE).flatMap(([name, script]) =>
     PLACES.map((place) => ({
