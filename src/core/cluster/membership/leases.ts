@@ -55,12 +55,12 @@ export class Leases {
 
   /**
    * Call it for each request. True: the node has been late for a whole lease (own-lease.ts), so the request does not count. That time begins again
-   * unless a majority has answered a recent round, at `quorumAt`, because otherwise the slow link may be the leader's.
+   * unless a majority has answered a recent round, at `quorumAt`, because otherwise the slow link may be the leader's. A node that is master of nothing needs no lease.
    */
-  isHopeless(id: string, isLate: boolean, quorumAt: number, now: number): boolean {
+  isHopeless(id: string, isLate: boolean, quorumAt: number, map: ClusterMap, now: number): boolean {
     const since = this.#lateSince.get(id) ?? now
     const wasHopeless = since === Number.NEGATIVE_INFINITY
-    if (!isLate || (!wasHopeless && now - quorumAt > QUORUM_FRESH_MS)) {
+    if (!isLate || (!wasHopeless && (now - quorumAt > QUORUM_FRESH_MS || !isMaster(map, id)))) {
       this.#lateSince.delete(id)
       return false
     }
@@ -92,4 +92,9 @@ export class Leases {
     const haveOldOnesEnded = now >= this.#seen.at + waitMs + LEASE_MARGIN_MS
     return waitMs > grantMs && haveOldOnesEnded ? {grantMs, waitMs: grantMs} : null
   }
+}
+
+function isMaster(map: ClusterMap, id: string): boolean {
+  const member = map.member(id)
+  return member !== null && map.master.includes(member.index)
 }

@@ -163,7 +163,7 @@ export class Membership {
     const now = this.#c.now()
     const {quorumAt, commitIndex} = this.#c.raft()
     leader.leases.noteTrip(Number(asked['tripMs']) || 0)
-    const isHopeless = leader.leases.isHopeless(link.peerId, asked['isLate'] === true, quorumAt, now)
+    const isHopeless = leader.leases.isHopeless(link.peerId, asked['isLate'] === true, quorumAt, this.#c.map(), now)
     // It is answered all the same, so that it learns when its link is fast again.
     const refusal: Grant = {durationMs: 0, index: commitIndex, problem: 'down'}
     const grant = isHopeless ? refusal : leader.grant(link.peerId, asked['incarnation'], now)
