@@ -85,6 +85,9 @@ export const PEER_BACKOFF_MS_MIN = 50
 /** After all copies of a bucket died, one that may lack the last second waits so long for one that may have it. */
 export const RETURN_EVERYSEC_MS = 10_000
 
+/** After so long a journal that could not be written is opened again. */
+export const DISK_RETRY_MS = 1_000
+
 /** So long requests wait for their database to have a master that can be reached; then CLUSTERDOWN. */
 export const DATABASE_PATIENCE_MS = 5_000
 /** How long a node knows that a forwarded request has run, and how long it keeps the reply. A running entry node asks for it within seconds. */

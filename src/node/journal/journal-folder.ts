@@ -13,7 +13,7 @@
 import {readFile, rename, rm, stat, statfs} from 'node:fs/promises'
 import {dirname, join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
-import {KV_VERSION} from '../../constants.ts'
+import {DISK_RETRY_MS, KV_VERSION} from '../../constants.ts'
 import {JournalContent} from '../../core/cluster/replication/journal-content.ts'
 import {clusterOfLog, openLogReader} from '../../datalog/reader/log-reader.ts'
 import {openLogWriter, type FolderWriter} from '../../datalog/writer/log-writer.ts'
@@ -36,9 +36,7 @@ import {LOG_FOLDER} from '../../datalog/rebuild/open-content.ts'
 import type {NodeLog} from '../log.ts'
 import type {JournalSink} from '../../record/log-entry.ts'
 
-/** After so long a folder that could not be written is opened again. */
-const DISK_RETRY_MS = 1_000
-/** ... if its disk has so much room: else the first entries would fill it again. */
+/** A folder that could not be written is opened again only if its disk has so much room: else the first entries would fill it again. */
 const DISK_ROOM_BYTES = 4 * 1024 * 1024
 const LIVES = 'lives.json'
 const OF_ANOTHER =

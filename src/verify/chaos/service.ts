@@ -69,13 +69,6 @@ export function hadNoDisk(moments: readonly Moment[], {unit}: Route, fromMs: num
   })
 }
 
-/** True if, at some moment since this time, a voter was down, stopping or busy, or a link was cut. */
-export function hadFault(moments: readonly Moment[], fromMs: number): boolean {
-  const isCalm = ({running, voters, stopping, busy, cut}: Moment): boolean =>
-    voters.every((name) => running.includes(name)) && stopping.length + busy.length + cut.length === 0
-  return moments.some((moment, i) => (moments[i + 1]?.atMs ?? Infinity) > fromMs && !isCalm(moment))
-}
-
 /** How often the tester has ended, suspended or cut off the master of the database between these times. A node that came back meanwhile counts again. */
 export function lostMasters(moments: readonly Moment[], {unit}: Route, fromMs: number, toMs: number): number {
   const lost = new Set<string>()

@@ -41,7 +41,10 @@ type Case = [string, Omit<Trouble, 'address' | 'database'>, Moment[]]
 
 function checkOf(trouble: Case[1], moments: Moment[], ...writtenAgoMs: number[]): Check {
   let nowMs = 0
-  const driver = {faults: [], places: [], proxies, moments: [CALM, ...moments]}
+  const faults = moments.map(
+    ({atMs}) => ({kind: 'kill', places: [], beganMs: atMs, endedMs: null, note: '', error: ''}) as const,
+  )
+  const driver = {faults, places: [], proxies, moments: [CALM, ...moments]}
   const watch = new ProxyWatch(
     driver,
     () => nowMs,
@@ -93,6 +96,7 @@ test.each<[...Case, string]>([
     'the request outlived two masters',
   ],
   ['CLIENT UNBLOCK is in flight at a node that dies', UNBLOCK, [since(100, dead('n4'))], 'an administrative'],
+  ['CLIENT UNBLOCK is in flight on a slow link', UNBLOCK, [since(3_000)], 'an administrative'],
   ['the last copy has a full disk', NO_DISK, [since(3_000, {...dead('n2'), full: ['n1']})], 'no copy has room'],
   ['memory is full', {...DOWN, text: 'SET: OOM command not allowed'}, [], 'OOM'],
 ])('excused: %s', (_, trouble, moments, excuse) => {

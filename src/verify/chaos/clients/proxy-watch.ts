@@ -5,9 +5,9 @@
  * The other exceptions need no excuse here. The workload neither subscribes nor sends MOVE, COPY, MIGRATE or PUBLISH, its replies are too small to be
  * discarded, and the tester kills no proxy.
  */
-import {DATABASE_PATIENCE_MS, RETURN_EVERYSEC_MS} from '../../../constants.ts'
+import {DATABASE_PATIENCE_MS, DISK_RETRY_MS, RETURN_EVERYSEC_MS} from '../../../constants.ts'
 import {formatCount} from '../../../tools/text/units.ts'
-import {hadFault, hadNoCopy, hadNoDisk, lostMasters, unservedMs, type Route} from '../service.ts'
+import {hadNoCopy, hadNoDisk, lostMasters, unservedMs, type Route} from '../service.ts'
 import {StandaloneWatch, type Trouble} from './standalone-watch.ts'
 import {Tally} from './tally.ts'
 import type {Driver} from '../driver.ts'
@@ -73,7 +73,7 @@ export class ProxyWatch extends StandaloneWatch {
     if (kind === 'error' && text.includes(': OOM ')) return 'OOM'
     const moments = this.#driver.moments ?? []
     const nowMs = this.#now()
-    if (text.includes(': MISCONF ') && hadNoDisk(moments, route, nowMs - RECOVERY_MS))
+    if (text.includes(': MISCONF ') && hadNoDisk(moments, route, nowMs - DISK_RETRY_MS - RECOVERY_MS))
       return 'no copy has room on its disk'
     if (kind === 'error' && !NO_MASTER.test(text)) return null
     // A timeout needs an excuse for all but the last 5 s that the proxy may take to give up.
@@ -87,13 +87,9 @@ export class ProxyWatch extends StandaloneWatch {
     const wasSilent = this.silentMs(route.unit, nowMs - spanMs) >= spanMs - RECOVERY_MS
     if (wasSilent && hadNoCopy(moments, route, nowMs - spanMs - RETURN_EVERYSEC_MS - START_MS))
       return 'the wait for a newer copy'
-    // A fault that has just begun is in no moment yet.
-    const isFaultNew = this.#driver.faults.some(({beganMs}) => beganMs > nowMs - IN_TRANSIT_MS)
-    if (
-      text.startsWith('CLIENT: ERR outcome unknown') &&
-      (isFaultNew || hadFault(moments, nowMs - waitedMs - IN_TRANSIT_MS))
-    )
-      return 'an administrative command was in flight'
+    const fromMs = nowMs - waitedMs - IN_TRANSIT_MS
+    const hadFault = this.#driver.faults.some(({endedMs}) => (endedMs ?? Infinity) > fromMs)
+    if (hadFault && text.startsWith('CLIENT: ERR outcome unknown')) return 'an administrative command was in flight'
     const isSpent = kind === 'error' && lostMasters(moments, route, nowMs - waitedMs, nowMs) >= 2
     return isSpent ? 'the request outlived two masters' : null
   }
