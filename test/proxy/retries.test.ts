@@ -2,6 +2,7 @@
 import {describe, expect, test} from 'vitest'
 import {DATABASE_PATIENCE_MS, RECEIPT_MS} from '../../src/constants.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../src/protocol/kvbatch.ts'
+import {DOUBT_PATIENCE_MS} from '../../src/proxy/limits.ts'
 import {Rig} from './rig.ts'
 
 const UNKNOWN = `-${ERR_OUTCOME_UNKNOWN}`
@@ -153,7 +154,7 @@ describe('an unknown outcome', () => {
     rig.send('INCR d')
     rig.setHealth('refuses')
     rig.node.die()
-    rig.pass(DATABASE_PATIENCE_MS - 100)
+    rig.pass(DOUBT_PATIENCE_MS - 100)
     expect(rig.read()).toBe('')
     rig.pass(200)
     expect(rig.read()).toBe([UNKNOWN, UNKNOWN, NO_MASTER, NO_MASTER].join('|'))
@@ -161,6 +162,19 @@ describe('an unknown outcome', () => {
     rig.send('INCR e')
     rig.node.greet()
     expect([rig.node.got(), rig.node.header.attempt]).toEqual([['RUN', 'INCR e'], 1])
+  })
+
+  test('a write that may have run gets its reply after an outage that others give up in', () => {
+    const rig = Rig.connected()
+    rig.send('INCR a')
+    rig.setHealth('refuses')
+    rig.node.die()
+    rig.pass(DATABASE_PATIENCE_MS + 2_000)
+    rig.setHealth('answers')
+    rig.pass(200)
+    rig.node.greet()
+    rig.node.say(':1')
+    expect(rig.read()).toBe(':1')
   })
 
   test('time in which the proxy is frozen does not count, until the receipt may be gone', () => {

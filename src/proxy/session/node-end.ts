@@ -72,12 +72,13 @@ export class NodeEnd implements UplinkOwner {
   /** True if the connection is ready for a new flight. Nothing may be in flight. */
   connect(): boolean {
     const {uplink} = this
-    const {transaction, subscriptions, settings, owner} = this.#talk
+    const {flight, transaction, subscriptions, settings, owner} = this.#talk
     const {nowMs} = this.#host.clock
     if (uplink.link?.isSpent) uplink.leave()
     if (owner.isOver) return false
     if (this.#queuedAtMs !== null) this.#patience.excuse(nowMs - this.#queuedAtMs)
     this.#queuedAtMs = null
+    if (flight.isInDoubt) this.#patience.extend()
     if (this.#patience.isOver(nowMs)) return this.#giveUp()
     if (!this.#patience.mayTry(nowMs)) return this.#tryLater()
     if (uplink.isBusy) return false

@@ -1,5 +1,6 @@
 /** How long a session's requests have got nowhere, and when they may be tried again. All times are the clock's `nowMs`. */
 import {DATABASE_PATIENCE_MS} from '../../constants.ts'
+import {DOUBT_PATIENCE_MS} from '../limits.ts'
 
 /** A reset connection, a stale stamp and a wrong tag are each fixed by the next attempt. */
 const TRIES_AT_ONCE = 3
@@ -13,6 +14,7 @@ export class Patience {
   failures = 0
   #sinceMs = 0
   #nextTryMs = 0
+  #limitMs = DATABASE_PATIENCE_MS
 
   /** `sinceMs`: when the wait began, if this is its first failure. */
   fail(nowMs: number, sinceMs = nowMs): void {
@@ -26,8 +28,14 @@ export class Patience {
     this.#sinceMs += ms
   }
 
+  /** The requests may have run. It lasts until their reply. */
+  extend(): void {
+    this.#limitMs = DOUBT_PATIENCE_MS
+  }
+
   reset(): void {
     this.failures = 0
+    this.#limitMs = DATABASE_PATIENCE_MS
   }
 
   waitedMs(nowMs: number): number {
@@ -35,7 +43,7 @@ export class Patience {
   }
 
   isOver(nowMs: number): boolean {
-    return this.waitedMs(nowMs) >= DATABASE_PATIENCE_MS
+    return this.waitedMs(nowMs) >= this.#limitMs
   }
 
   mayTry(nowMs: number): boolean {
