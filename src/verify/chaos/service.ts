@@ -11,7 +11,7 @@ export interface Moment {
   readonly running: readonly string[]
   /** Those of them that were told to stop. They vote, and their copies do not count. */
   readonly stopping: readonly string[]
-  /** Nodes whose thread the tester keeps busy. The cluster waits for such a master on purpose. */
+  /** Nodes whose thread the tester keeps busy. They do not vote, and the cluster waits for such a master on purpose. */
   readonly busy: readonly string[]
   /** Nodes whose disk is full. They do not vote. */
   readonly full: readonly string[]
@@ -38,7 +38,9 @@ export function mustServe(moment: Moment, {proxy, unit}: Route): boolean {
     if (stopping.includes(copy)) return false
     const group = running.filter((name) => areLinked(moment, copy, name))
     const isConnected = group.includes(copy) && group.every((a) => group.every((b) => areLinked(moment, a, b)))
-    const hasMajority = 2 * voters.filter((name) => group.includes(name) && !full.includes(name)).length > voters.length
+    const hasMajority =
+      2 * voters.filter((name) => group.includes(name) && !full.includes(name) && !busy.includes(name)).length >
+      voters.length
     return isConnected && hasMajority && group.some((name) => areLinked(moment, proxy, name))
   })
 }

@@ -86,6 +86,7 @@ test.each<[...Case, string]>([
   ['the proxy reaches no node', CLOSED, [since(5_000, {cut: NODES.map((name) => ['p1', name])})], '5 s without'],
   ['the last copy stops', DOWN, [since(5_000, {...dead('n2'), stopping: ['n1']})], '5 s without'],
   ['too few voters can write', DOWN, [since(5_000, {...dead('n4', 'n5'), full: ['n3']})], '5 s without'],
+  ['too few voters are free to vote', DOWN, [since(5_000, {...dead('n4', 'n5'), busy: ['n3']})], '5 s without'],
   ['the master is busy', DOWN, [since(5_000, {...dead('n1'), busy: ['n1']})], '5 s without'],
   ['a timeout in a long outage', LATE, [since(15_000, dead('n1', 'n2'))], '5 s without'],
   ['two masters die', {...UNKNOWN, waitedMs: 1_000}, TWO_MASTERS, 'the request outlived two masters'],
