@@ -166,7 +166,8 @@ export class BatchAttempts implements Attempts {
     if (this.#dispatch.engine.cluster?.map.injectedBugs.has('forward-twice')) return
     const count = Math.max(unanswered.sentCount, this.#loss?.count ?? 0)
     const isTooBusy = this.#loss?.isTooBusy || this.#dispatch.wasTooBusy(tunnel)
-    if (exclusive?.kind !== 'blocking') this.#loss = {count, isTooBusy}
+    // A node without a lease may be reading failovers in its log that happened long before the request.
+    if (exclusive?.kind !== 'blocking' && !this.#dispatch.engine.roles.isCutOff) this.#loss = {count, isTooBusy}
     if (this.#session !== null) this.#doubtCount = Math.max(0, this.#writeEnd - this.#first)
     else if (exclusive?.kind === 'unrepeatable') this.#doubtCount = 1
   }
