@@ -99,12 +99,7 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
         checks: ({stored}) =>
           checkAftermath(driver, options, [...(sitting?.earlierKeys ?? []), ...stored], signals.signal),
       }),
-      about: {
-        kvVersion: plan.kvVersion,
-        machine: machine(),
-        command: plan.command,
-        startedAt: saved?.record.startedAt ?? new Date().toISOString(),
-      },
+      about: aboutRun(plan),
     })
     const running = run
     ui.begun(() => running.status)
@@ -131,6 +126,15 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
     await checker?.end()
     signals.close()
   }
+}
+
+function aboutRun({
+  kvVersion,
+  command,
+  sitting,
+}: SessionPlan): Pick<RunRecord, 'kvVersion' | 'machine' | 'command' | 'startedAt'> {
+  const startedAt = sitting?.saved?.record.startedAt ?? new Date().toISOString()
+  return {kvVersion, machine: machine(), command, startedAt}
 }
 
 /** Saves a run that is paused, and forgets one that has its verdict. Errors: E_REPORT. */
