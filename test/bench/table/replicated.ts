@@ -39,7 +39,8 @@ function isKv(group: Group): boolean {
 function waitingSets(group: Group, count: number, node = 0): undefined {
   if (isKv(group)) return void redisBenchmark(group[node]!.port, count, 1, KEYS, SET)
   const program = join(dirname(requirePeer('Valkey').path), 'valkey-benchmark')
-  redisBenchmark(group[0]!.port, count, 1, KEYS, ['--', ...SET, ';', ...WAIT], 50, program)
+  // It counts each of the two commands as a request.
+  redisBenchmark(group[0]!.port, 2 * count, 1, KEYS, ['--', ...SET, ';', ...WAIT], 50, program)
 }
 
 function pacedSets(group: Group, count: number): Promise<void> {
