@@ -130,7 +130,8 @@ export class StandaloneNode extends SimNode implements ConnectionOwner, LinkOwne
   // ---- the host of the engine and the cluster; each session is known either here or to the cluster port
 
   override sessions(): Iterable<Session> {
-    return this.#clients.map(({session}) => session)
+    // The base class asks while it restores a snapshot of the map, before these fields exist.
+    return #connections in this ? this.#clients.map(({session}) => session) : []
   }
 
   override complete(session: Session, write: (out: ReplyWriter) => void): void {
