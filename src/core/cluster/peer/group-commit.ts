@@ -24,7 +24,7 @@ export class GroupCommit {
     this.#last = session
   }
 
-  /** A client that connects anew for each request is alone, too. */
+  /** A client that reconnects for each request is alone, too. */
   forget(session: object): void {
     if (this.#last === session) this.#last = null
   }

@@ -15,7 +15,7 @@ export function workedMsOf(record: Pick<RunRecord, 'sittings'> | undefined): num
 export function joinRecords(earlier: RunRecord | undefined, own: Seen): Seen {
   if (earlier === undefined) return own
   const {sittings = [], usage = []} = earlier
-  // Growth is judged anew, over all sittings.
+  // Growth is judged again, over all sittings.
   const checks = earlier.checks
     .filter(({what}) => what !== STEADY)
     .map((check) => ({sitting: sittings.length, ...check}))

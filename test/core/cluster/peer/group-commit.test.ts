@@ -17,7 +17,7 @@ function batches(clients: readonly object[], bytes = 100, leaves = false): numbe
 
 test('several clients share one batch a millisecond', () => expect(batches([{}, {}, {}])).toBe(10))
 
-test('a lone client never waits, even if it connects anew each time', () => {
+test('a lone client never waits, even if it reconnects each time', () => {
   expect(batches([{}])).toBe(40)
   expect(batches([{}, {}], 100, true)).toBe(40)
 })
