@@ -208,7 +208,8 @@ export class CellChecker implements RuleChecker {
     const tried = new Map<string, Way[]>()
     let count = 0
     const left = [...cell.ways]
-    for (let way = left.pop(); way !== undefined; way = left.pop()) {
+    while (left.length > 0) {
+      const way = withReads(cell, left.pop()!)
       if (!isNew(tried, way)) continue
       if (++count > this.#waysMax) return null
       if ((way.done & goal) !== 0) {
@@ -271,6 +272,15 @@ export class CellChecker implements RuleChecker {
 function found(cell: Cell): void {
   cell.ways = [...cell.lost!.values].map((value) => ({done: 0, value, spent: []}))
   cell.lost = null
+}
+
+/** A read changes nothing, so each open read of the current value may as well happen now. Otherwise every one of them would double the ways. */
+function withReads(cell: Cell, way: Way): Way {
+  let {done} = way
+  for (const [bit, operation] of cell.open.entries()) {
+    if (operation?.kind === 'read' && operation.value === way.value) done |= 1 << bit
+  }
+  return done === way.done ? way : {...way, done}
 }
 
 /** The way after the operation happened; null if it cannot have, at this moment. */

@@ -67,6 +67,13 @@ describe('cells', () => {
     expect(check(make('cell', ...crowd, ...later), 50).findings[0]!.reason).toContain('only x can')
   })
 
+  test('many reads that wait for a failover do not lengthen the search', () => {
+    const reads = Array.from({length: 25}, (_, i): Line => ['read', i % 2 === 0 ? 'a' : 'b', 10 + i, 100 + i])
+    const start: Line[] = [['write', 'a', 1, 2], ['write', 'b', 3, 99], ...reads]
+    expect(check(make('cell', ...start), 50).totals).toMatchObject({undecided: 0, findings: 0})
+    expect(faultOf('cell', ...start, ['read', 'a', 200, 201])).toContain('only b can')
+  })
+
   test('more operations at once than can be followed are undecided too', () => {
     const crowd = Array.from({length: 40}, (_, i): Line => ['write', `v${i}`, i, 100 + i])
     expect(check(make('cell', ...crowd)).totals.undecided).toBe(1)
