@@ -55,12 +55,24 @@ export function unservedMs(moments: readonly Moment[], route: Route, fromMs: num
   return sum
 }
 
-/** True if, at some moment since this time, no node with a copy of the database was running. */
-export function hadNoCopy(moments: readonly Moment[], {unit}: Route, fromMs: number): boolean {
-  return moments.some(
-    ({copies, running}, i) =>
-      (moments[i + 1]?.atMs ?? Infinity) > fromMs && !copies.get(unit)?.some((copy) => running.includes(copy)),
-  )
+/** True if an outage in which no node with a copy of the database was running ended after this time. A copy that is back still needs a majority. */
+export function hadNoCopy(moments: readonly Moment[], route: Route, fromMs: number): boolean {
+  let isOut = false
+  return moments.some((moment, i) => {
+    const isRunning = moment.copies.get(route.unit)?.some((copy) => moment.running.includes(copy))
+    isOut = !isRunning || (isOut && !mustServe(moment, route))
+    return isOut && (moments[i + 1]?.atMs ?? Infinity) > fromMs
+  })
+}
+
+/** How many nodes the tester has been stopping, or has ended or suspended, since this time. */
+export function lostNodes(moments: readonly Moment[], fromMs: number): number {
+  const names = moments.flatMap(({running, stopping}, i) => {
+    const next = moments[i + 1]
+    if (next === undefined) return stopping
+    return next.atMs > fromMs ? [...stopping, ...running.filter((name) => !next.running.includes(name))] : []
+  })
+  return new Set(names).size
 }
 
 /** True if, at some moment since this time, every running node with a copy of the database had a full disk. */

@@ -31,6 +31,7 @@ const since = (agoMs: number, change: Partial<Moment> = {}): Moment => ({...CALM
 
 const UNKNOWN = {kind: 'error', text: `INCR: ${ERR_OUTCOME_UNKNOWN}`, waitedMs: 5_000} as const
 const DOWN = {kind: 'error', text: `GET: ${ERR_NO_MASTER}`, waitedMs: 5_000} as const
+const LOST_READ = {...UNKNOWN, text: `GET: ${ERR_OUTCOME_UNKNOWN}`, waitedMs: 60} as const
 const UNBLOCK = {...UNKNOWN, text: `CLIENT: ${ERR_OUTCOME_UNKNOWN}`, waitedMs: 200} as const
 const NO_DISK = {kind: 'error', text: 'SET: MISCONF Errors writing to the AOF file', waitedMs: 1} as const
 const CLOSED = {kind: 'closed', text: 'GET: closed', waitedMs: 1} as const
@@ -69,6 +70,12 @@ test.each<Case>([
   ['an error 3 s after the majority came back', DOWN, [since(15_000, dead('n3', 'n4', 'n5')), since(3_000)]],
   ['a timeout after a short outage', LATE, [since(15_000, dead('n1', 'n2')), since(10_000)]],
   ['an error of another kind in an outage', {...DOWN, text: 'GET: KVAGAIN'}, [since(6_000, dead('n1', 'n2'))]],
+  [
+    'an unknown outcome of a read when one node dies',
+    LOST_READ,
+    [since(2_000, dead('n4')), since(50, dead('n4', 'n5'))],
+  ],
+  ['an unknown outcome of a write when two other nodes die', {...UNKNOWN, waitedMs: 60}, [since(50, dead('n4', 'n5'))]],
   ['an unknown outcome of CLIENT UNBLOCK without a fault', UNBLOCK, []],
   ['a full disk while a replica has room', NO_DISK, [since(3_000, {full: ['n1']})]],
   ['an error while the master stops', DOWN, [since(6_000, {stopping: ['n1']})]],
@@ -96,6 +103,8 @@ test.each<[...Case, string]>([
     [since(6_000, dead('n1')), since(3_500), since(2_000, cutOff('n1'))],
     'the request outlived two masters',
   ],
+  ['two nodes die under a read', LOST_READ, [since(50, dead('n4', 'n5'))], 'a read outlived two nodes'],
+  ['the cluster stops under a read', LOST_READ, [since(600, {stopping: NODES})], 'a read outlived two nodes'],
   ['CLIENT UNBLOCK is in flight at a node that dies', UNBLOCK, [since(100, dead('n4'))], 'an administrative'],
   ['CLIENT UNBLOCK is in flight on a slow link', UNBLOCK, [since(3_000)], 'an administrative'],
   ['the last copy has a full disk', NO_DISK, [since(3_000, {...dead('n2'), full: ['n1']})], 'no copy has room'],
@@ -118,6 +127,12 @@ test('after all copies were down, the excuse lasts for the election and 10 s mor
   expect(checkOf(DOWN, outage(19_000), 25_000).detail).toContain('1 excused: the wait for a newer copy')
   expect(checkOf(DOWN, outage(19_000), 1_000).result).toBe('wrong')
   expect(checkOf(DOWN, outage(21_000), 25_000).result).toBe('wrong')
+})
+
+test('the wait for a newer copy begins when the first copy has a majority', () => {
+  const outage = [since(28_000, dead(...NODES)), since(26_000, dead('n1', 'n3', 'n4', 'n5')), since(19_000, dead('n1'))]
+  expect(checkOf(DOWN, outage, 29_000).detail).toContain('1 excused: the wait for a newer copy')
+  expect(checkOf(DOWN, outage.slice(1), 29_000).result).toBe('wrong')
 })
 
 test('a request that has waited through that outage is excused although others have just been served', () => {

@@ -7,7 +7,8 @@
  */
 import {DATABASE_PATIENCE_MS, DISK_RETRY_MS, RETURN_EVERYSEC_MS} from '../../../constants.ts'
 import {formatCount} from '../../../tools/text/units.ts'
-import {hadNoCopy, hadNoDisk, lostMasters, unservedMs, type Route} from '../service.ts'
+import {READS} from '../../workload/sender.ts'
+import {hadNoCopy, hadNoDisk, lostMasters, lostNodes, unservedMs, type Route} from '../service.ts'
 import {StandaloneWatch, type Trouble} from './standalone-watch.ts'
 import {Tally} from './tally.ts'
 import type {Driver} from '../driver.ts'
@@ -30,6 +31,7 @@ type Excuse =
   | '5 s without a master or a majority'
   | 'the wait for a newer copy'
   | 'the request outlived two masters'
+  | 'a read outlived two nodes'
   | 'an administrative command was in flight'
 type Watched = Pick<Driver, 'faults' | 'places' | 'proxies' | 'moments'>
 
@@ -90,7 +92,14 @@ export class ProxyWatch extends StandaloneWatch {
     const fromMs = nowMs - waitedMs - IN_TRANSIT_MS
     const hadFault = this.#driver.faults.some(({endedMs}) => (endedMs ?? Infinity) > fromMs)
     if (hadFault && text.startsWith('CLIENT: ERR outcome unknown')) return 'an administrative command was in flight'
+    if (isLostRead(text) && lostNodes(moments, fromMs) >= 2) return 'a read outlived two nodes'
     const isSpent = kind === 'error' && lostMasters(moments, route, nowMs - waitedMs, nowMs) >= 2
     return isSpent ? 'the request outlived two masters' : null
   }
+}
+
+/** `text` begins with the names of the commands that were sent. */
+function isLostRead(text: string): boolean {
+  const [names = '', error] = text.split(': ')
+  return error === 'ERR outcome unknown' && names.split(' ').every((name) => name === 'SELECT' || READS.test(name))
 }
