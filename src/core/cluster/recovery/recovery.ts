@@ -5,16 +5,17 @@
  *
  * The most advanced copy wins. With `always`, any in-sync copy has every acknowledged change, and the leader waits for the others only to avoid copying them
  * again. With `everysec`, a missing node may have up to a second more, so the leader waits longer. It also waits while a node is making progress reading its
- * log. A returned copy that is behind the winner leaves the in-sync set, because it could otherwise be promoted next.
+ * log, but not for one that an empty node has replaced. A returned copy that is behind the winner leaves the in-sync set, because it could otherwise be
+ * promoted next.
  */
 import {BUCKET_COUNT, RETURN_EVERYSEC_MS} from '../../../constants.ts'
 import {LEVEL_BEHIND, levelNeeded} from '../map/entry.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
+import {sameAddress, type Member, type MemberInfo} from '../map/member.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Position} from '../peer/message.ts'
-import type {Member, MemberInfo} from '../map/member.ts'
 
 /** After all copies of a bucket died, one that is back with everything waits so long for the others: they are spared a new copy. */
 export const RETURN_ALWAYS_MS = 1_000
@@ -75,7 +76,7 @@ export class Recovery {
     const isBack = (member: Member | null): member is Member =>
       member?.isRecovering === true && isHeard(member) && this.#held.has(member.incarnation)
     const back = map.members.filter(isBack)
-    this.awaited = missingCopies(map, back)
+    this.awaited = missingCopies(map, back).filter((member) => !isReplaced(map, member, isHeard))
     if (back.length === 0 || (this.awaited.length > 0 && this.#isWorthWaiting(map, now - this.#since, now))) return null
     const promoted = new Map<number, number[]>(back.map(({index}) => [index, []]))
     const behind = new Map<number, number[]>(back.map(({index}) => [index, []]))
@@ -130,6 +131,13 @@ function missingCopies({inSync, members}: ClusterMap, back: readonly Member[]): 
     for (let i = start; i < end; i++) shares[inSync[i]!]! |= isTheirs
   }
   return members.filter((member) => member !== null).filter(({index}) => shares[index] === 1 && isBack[index] === 0)
+}
+
+/** An empty node runs at its address, so its disk is lost. One that has copies may only have got the address, as pods do. */
+function isReplaced({members, inSync}: ClusterMap, missing: Member, isHeard: (member: Member) => boolean): boolean {
+  return members.some(
+    (other) => other !== null && sameAddress(other, missing) && isHeard(other) && !inSync.includes(other.index),
+  )
 }
 
 function isFurther(a: Position | undefined, b: Position | undefined): boolean {
