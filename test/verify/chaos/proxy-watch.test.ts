@@ -20,7 +20,7 @@ const CALM: Moment = {
   full: [],
   cut: [],
   voters: NODES,
-  copies: new Map([[0, ['n1', 'n2']]]),
+  copies: new Map([0, 1].map((unit) => [unit, ['n1', 'n2']])),
 }
 
 const dead = (...names: string[]): Partial<Moment> => ({running: NODES.filter((name) => !names.includes(name))})
@@ -127,6 +127,11 @@ test('after all copies were down, the excuse lasts for the election and 10 s mor
   expect(checkOf(DOWN, outage(19_000), 25_000).detail).toContain('1 excused: the wait for a newer copy')
   expect(checkOf(DOWN, outage(19_000), 1_000).result).toBe('wrong')
   expect(checkOf(DOWN, outage(21_000), 25_000).result).toBe('wrong')
+})
+
+test('a bucket that nobody writes counts as silent', () => {
+  const outage = [since(25_000, dead('n1', 'n2')), since(14_000)]
+  expect(checkOf({...DOWN, unit: 1}, outage).detail).toContain('1 excused: the wait for a newer copy')
 })
 
 test('the wait for a newer copy begins when the first copy has a majority', () => {

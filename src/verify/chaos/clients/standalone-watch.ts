@@ -107,7 +107,7 @@ export class StandaloneWatch {
   /** The longest time, since this one, in which the unit has acknowledged no write. */
   protected silentMs(unit: number, fromMs: number): number {
     const written = this.#written.get(unit)
-    const gaps = [{beganMs: written?.atMs ?? this.#now(), endedMs: this.#now()}, ...(written?.gaps ?? [])]
+    const gaps = [{beganMs: written?.atMs ?? fromMs, endedMs: this.#now()}, ...(written?.gaps ?? [])]
     return Math.max(...gaps.map(({beganMs, endedMs}) => endedMs - Math.max(beganMs, fromMs)))
   }
 
