@@ -15,6 +15,8 @@ export interface Moment {
   readonly busy: readonly string[]
   /** Nodes whose disk is full. They do not vote. */
   readonly full: readonly string[]
+  /** Nodes whose links carry a few bytes at a time. They may not keep up with the Raft log, and so get no lease: the others must do without them. */
+  readonly throttled: readonly string[]
   /** Links that deliver nothing, in either direction. */
   readonly cut: readonly (readonly [string, string])[]
   readonly voters: readonly string[]
@@ -31,7 +33,8 @@ export interface Route {
 
 /** True if a copy and a majority of voters all reach each other, and the proxy reaches one of these nodes. */
 export function mustServe(moment: Moment, {proxy, unit}: Route): boolean {
-  const {running, stopping, busy, full, voters} = moment
+  const {stopping, busy, full, throttled, voters} = moment
+  const running = moment.running.filter((name) => !throttled.includes(name))
   const copies = moment.copies.get(unit) ?? []
   if (busy.includes(copies[0] ?? '')) return false
   return copies.some((copy) => {

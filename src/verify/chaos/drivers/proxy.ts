@@ -127,6 +127,15 @@ export class Network {
     return [...this.#links.values()].filter(({isHeld}) => isHeld).map(({name}) => name)
   }
 
+  /** The nodes that a dribble is aimed at: those that all of its links have in common. */
+  throttledNames(): string[] {
+    const byEffect = Map.groupBy(this.#links.values(), ({dribble}) => dribble)
+    byEffect.delete(null)
+    return [...byEffect.values()].flatMap((links) =>
+      links[0]!.name.filter((end) => links.every(({name}) => name.includes(end))),
+    )
+  }
+
   /** Connections that are put through or wait for that. */
   get callCount(): number {
     return this.#calls.size

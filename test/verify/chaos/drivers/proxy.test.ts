@@ -2,7 +2,8 @@
 import {once} from 'node:events'
 import {connect, createServer, type AddressInfo, type Socket} from 'node:net'
 import {expect, onTestFinished, test} from 'vitest'
-import {Network, PIPE_BYTES_MAX} from '../../../../src/verify/chaos/drivers/proxy.ts'
+import {linksBetween} from '../../../../src/verify/chaos/drivers/draws.ts'
+import {Network, PIPE_BYTES_MAX, type LinkName} from '../../../../src/verify/chaos/drivers/proxy.ts'
 import {sleep, waitFor} from '../../../support/wait.ts'
 
 const HOST = '127.0.0.1'
@@ -163,4 +164,16 @@ test('who dials one that does not listen is turned away', async () => {
   const dialler = await dial()
   await waitFor('it is turned away', () => dialler.isClosed)
   await waitFor('nothing is left', () => network.callCount === 0)
+})
+
+test('a dribble throttles the node that all of its links share, or both ends of one link', () => {
+  const network = new Network()
+  const dribble = (links: readonly LinkName[]): (() => void) =>
+    network.lay({kind: 'dribble', bytes: 3, everyMs: 2}, links)
+  network.lay({kind: 'slow', delayMs: 5}, linksBetween(['b'], ['c']))
+  const end = dribble(linksBetween(['a'], ['b', 'c']))
+  expect(network.throttledNames()).toEqual(['a'])
+  end()
+  dribble(linksBetween(['b'], ['c']))
+  expect(network.throttledNames().sort()).toEqual(['b', 'c'])
 })

@@ -60,7 +60,8 @@ export class MomentLog {
     const stopping = places.filter(({state}) => state === 'stopping').map(({name}) => name)
     const busy = places.filter(({isOccupied}) => isOccupied).map(({name}) => name)
     const full = places.filter(({isDiskFull}) => isDiskFull).map(({name}) => name)
-    this.moments.push({atMs, running, stopping, busy, full, cut: network.heldLinks(), ...this.#map})
+    const [cut, throttled] = [network.heldLinks(), network.throttledNames()]
+    this.moments.push({atMs, running, stopping, busy, full, throttled, cut, ...this.#map})
     while (this.moments[0]!.atMs < atMs - KEPT_MS) this.moments.shift()
   }
 }
