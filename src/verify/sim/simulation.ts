@@ -116,7 +116,9 @@ export class Simulation implements SimCluster {
     this.disk = new Disk(this.schedule, this.random.fork())
     const random = this.random.fork()
     const [running, violated] = [this.running.bind(this), this.violated.bind(this)]
-    this.#standalone = options.isStandalone ? new StandaloneClient(this.schedule, random, running, violated) : null
+    this.#standalone = options.isStandalone
+      ? new StandaloneClient(this.schedule, random, running, violated, options.isSpread)
+      : null
     this.workload = this.#makeWorkload(random)
     this.invariants = new Invariants(
       this.workload.buckets,

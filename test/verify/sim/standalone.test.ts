@@ -32,3 +32,7 @@ test.each([2, 3])('moves cause standalone clients no error: seed %i', {tags: ['r
   expect(faults['move']).toBeGreaterThan(0)
   expect(operations).toMatchObject({failed: 0, unknown: 0})
 })
+
+test('a client of a node that has just started sends the keys of the spread database', {tags: ['release']}, () => {
+  expect(runSeed(338, {seconds: 10, clients: 40, isLong: false}).violations).toEqual([])
+})

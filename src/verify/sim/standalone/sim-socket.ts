@@ -17,6 +17,8 @@ export interface SocketOwner {
   readonly schedule: Schedule
   /** Those that wait for replies, also after their operations have timed out. */
   readonly waiting: Set<SimSocket>
+  /** The database that the cluster was founded with as spread, if any. */
+  readonly spreadDatabase?: number | undefined
   violated(text: string): void
 }
 
@@ -59,8 +61,11 @@ export class SimSocket implements Outlet {
     return this.#asked.length
   }
 
+  /** A node that has just started does not know it yet. */
   get isSpread(): boolean {
-    return this.node.engine.databases.of(this.#connection.session.database).isSpread
+    const {database} = this.#connection.session
+    const {cluster, engine} = this.node
+    return cluster.isAdmitted ? engine.databases.of(database).isSpread : database === this.#owner.spreadDatabase
   }
 
   ask(requests: readonly Request[], then: Finish): void {

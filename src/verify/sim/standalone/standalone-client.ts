@@ -33,9 +33,17 @@ export class StandaloneClient implements WorkClient, SocketOwner {
   readonly #shared = new Map<number, SimSocket>()
   readonly violated: (text: string) => void
   readonly waiting = new Set<SimSocket>()
+  readonly spreadDatabase: number | undefined
   #probeCount = 0
 
-  constructor(schedule: Schedule, random: Prng, nodes: () => readonly SimNode[], violated: (text: string) => void) {
+  constructor(
+    schedule: Schedule,
+    random: Prng,
+    nodes: () => readonly SimNode[],
+    violated: (text: string) => void,
+    isSpread = false,
+  ) {
+    this.spreadDatabase = isSpread ? SPREAD_DATABASE : undefined
     this.violated = violated
     this.schedule = schedule
     this.#random = random
