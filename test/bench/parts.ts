@@ -122,6 +122,11 @@ export const PARTS: Readonly<Record<string, Part>> = {
     peer: 'Redis',
     load: async () => (await import('./cluster/failover.ts')).runFailover,
   },
+  'cluster busy': {
+    about: 'failovers and elections on an overloaded machine, beside another checkout',
+    flags: ['quick', 'before'],
+    load: async () => (await import('./cluster/busy.ts')).runBusy,
+  },
   'cluster hot-move': {
     about: 'the move of a bucket that is written at full speed',
     flags: ['quick', 'rounds'],
