@@ -19,13 +19,14 @@ import {connectTo, fill, HOST, isAtRest, liveNode, nodeChild, type NodeChild} fr
 const READ_MS = RETURN_EVERYSEC_MS + 4_000
 
 /** In this process reading a log takes so long, a little for each entry. */
-const {entries} = FolderReader.prototype
-vi.spyOn(FolderReader.prototype, 'entries').mockImplementation(async function* (this: FolderReader, options) {
+const {runs} = FolderReader.prototype
+vi.spyOn(FolderReader.prototype, 'runs').mockImplementation(async function* (this: FolderReader, options) {
   const all: LoggedEntry[] = []
-  for await (const entry of entries.call(this, options)) all.push({...entry, body: Buffer.from(entry.body)})
+  for await (const run of runs.call(this, options))
+    for (const entry of run) all.push({...entry, body: Buffer.from(entry.body)})
   for (const entry of all) {
     await sleep(READ_MS / all.length)
-    yield entry
+    yield [entry]
   }
 })
 
