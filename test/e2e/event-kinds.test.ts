@@ -105,6 +105,8 @@ async function fillDisks(witness: Witness, data: Node, log: Node): Promise<void>
   log.faults.isDiskFull = true
   await witness.kv('exec', 'SET', 'a', '1')
   await witness.sees({kind: 'disk', node: log.address, cause: 'failed'})
+  // It reports its disk while it is still up.
+  await witness.sees({kind: 'node-down', node: log.address})
   await witness.kv('node', 'remove', log.address, '--yes')
   await witness.sees({kind: 'node-left', node: log.address, cause: 'removed'})
 }
