@@ -3,9 +3,10 @@
 Ends at SIGTERM: reads every key once more and prints, as its last line, {"ok", "errors", "wrongReads", "isOver": true}. Until then such a
 line without isOver says from time to time how far it is.
 
-All options have their defaults, except the one that guarantees.md asks for. A pipeline of redis-py 4.3 does not read the slots again when it cannot
-connect, so by default it fails on any slot that it has not used while the stopping node redirected. A single command whose connection fails is tried
-5 times on the same node, 0.25 s apart, then the slots are read again, three times over. There is no timeout on sockets, and no MULTI in a cluster.
+All options have their defaults, except the one that clients.md asks for. A pipeline of redis-py 4.3 does not read the slots again when it cannot
+connect, with Valkey as with kv. So it fails on a slot that moved after its last MOVED, unless it uses that slot while the stopping node redirects.
+For that reason each pipeline has the same keys. A single command whose connection fails is tried 5 times on the same node, 0.25 s apart, then the
+slots are read again, three times over. There is no timeout on sockets, and no MULTI in a cluster.
 """
 import json
 import logging
@@ -20,6 +21,7 @@ from redis.cluster import ClusterNode, RedisCluster
 logging.disable(logging.CRITICAL)
 
 KEYS = 40
+PIPELINE_KEYS = 12
 PAUSE_S = 0.004
 PROGRESS_S = 0.5
 
@@ -106,9 +108,9 @@ def read_map(i):
     read(key, cluster.hget(key, "f"))
 
 
-def pipeline(i):
+def pipeline(_):
     """Over several buckets and nodes, which redis-py allows."""
-    keys = [f"{owner}:p{j % KEYS}" for j in range(i, i + 4)]
+    keys = [f"{owner}:p{j}" for j in range(PIPELINE_KEYS)]
     values = [begin(key) for key in keys]
     pipe = cluster.pipeline()
     for key, value in zip(keys, values):
