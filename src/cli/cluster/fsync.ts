@@ -41,7 +41,7 @@ export function setFsync({link, mode, timeoutMs, signal}: FsyncOptions): Promise
     text:
       behind.length === 0
         ? `The cluster has not agreed on ${mode}.`
-        : `The mode is ${mode}, but the log is not complete on ${behind.join(', ')}.`,
+        : `The mode is ${mode}, but the journal is not complete on ${behind.join(', ')}.`,
     hint: 'Check with `kv cluster check`, then run this again.',
   })
   return untilState(link, {timeoutMs, signal, standing}, async (state) => {

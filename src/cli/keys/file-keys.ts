@@ -31,7 +31,11 @@ async function read({path, query, merger, signal, onProgress, onSkipped}: FileKe
   const [first, ...others] = await pathsIn(path)
   // Their replicas would be counted twice.
   if (others.length > 0)
-    throw new KvError('E_USAGE', `${path} holds the logs of several cores.`, `Name one: kv keys ${shellQuote(first!)}`)
+    throw new KvError(
+      'E_USAGE',
+      `${path} holds the journals of several cores.`,
+      `Name one: kv keys ${shellQuote(first!)}`,
+    )
   const content = await openContent(first!, {
     skipsUnsupported: true,
     onFindings: (found) => found.unsupportedLines().forEach(onSkipped),

@@ -81,7 +81,7 @@ export function reportLines({sources, missing, unfinished, stale = []}: SourcesR
   else {
     lines.push(style.red(`${subject} only ${formatCount(BUCKET_COUNT - missing.length)} of ${all} buckets.`))
     lines.push(`Missing: ${shortRanges(formatBuckets(missing))}.`)
-    lines.push("A node's log or savefile has only that node's buckets: name those of all nodes together.")
+    lines.push("A node's journal or savefile has only that node's buckets: name those of all nodes together.")
     if (stale.length > 0)
       lines.push(
         `For ${formatCount(stale.length)} of them there is a stale copy, which --load takes with --accept-loss.`,

@@ -114,8 +114,8 @@ export function logLag(figures: Figures, field: 'lag_bytes' | 'lag_seconds'): nu
 }
 
 function diskText(figures: Figures): string {
-  if (!figures.has('aof_current_size')) return 'it keeps no log of its own'
-  const size = `${formatBytes(numberOf(figures, 'aof_current_size'))} in its log`
+  if (!figures.has('aof_current_size')) return 'it keeps no journal'
+  const size = `${formatBytes(numberOf(figures, 'aof_current_size'))} in its journal`
   if (figures.get('aof_last_write_status') === 'err') return `${size}, which cannot be written: see kv cluster check`
   return figures.get('aof_rewrite_in_progress') === '1' ? `${size}; snapshots are being written` : size
 }

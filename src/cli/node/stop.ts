@@ -100,7 +100,7 @@ async function isLogBehind(connection: Connection): Promise<boolean> {
 }
 
 function stillLogging(address: Address): KvError {
-  const text = `${formatAddress(address)} still writes its data to its log, and was not asked to stop.`
+  const text = `${formatAddress(address)} still writes its data to its journal, and was not asked to stop.`
   return new KvError('E_TIMEOUT', text, 'Run this again, or give it longer with --timeout.')
 }
 
@@ -139,8 +139,8 @@ function lossRefusal(address: Address, keys: number, figures: Figures): KvError 
   const what = keys === 1 ? '1 key' : `${formatCount(keys)} keys`
   const why =
     figures.get('aof_enabled') === '1'
-      ? 'cannot write its log: stopping it loses their last changes'
-      : 'keeps neither a log nor a savefile: stopping it loses them'
+      ? 'cannot write its journal: stopping it loses their last changes'
+      : 'keeps neither a journal nor a savefile: stopping it loses them'
   const text = `${formatAddress(address)} holds ${what} and ${why}.`
   return new KvError('E_REFUSED', text, 'Add --yes to stop it anyway.')
 }

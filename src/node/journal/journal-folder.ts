@@ -40,9 +40,9 @@ import type {JournalSink} from '../../record/log-entry.ts'
 const DISK_ROOM_BYTES = 4 * 1024 * 1024
 const LIVES = 'lives.json'
 const OF_ANOTHER =
-  'this log belongs to a cluster that the node is not a member of, and was set aside; to restore that cluster, start a node with an empty --data-dir and name the logs of all its nodes with --load'
+  'this journal belongs to a cluster that the node is not a member of, and was set aside; to restore that cluster, start a node with an empty --data-dir and name the journals of all its nodes with --load'
 const OF_THE_PAST =
-  'the cluster had too few copies when this node left it, so its stale log was set aside; it is deleted when all buckets have their copies'
+  'the cluster had too few copies when this node left it, so its stale journal was set aside; it is deleted when all buckets have their copies'
 
 /** What the node's last life knew of its cluster. */
 export interface JournalPast {
@@ -154,7 +154,8 @@ export class JournalFolder implements JournalSink {
   rewrite(): string | null {
     const [writer, host] = [this.#writer, this.#host]
     if (this.#rewrites.currentS >= 0) return 'ERR Background append only file rewriting already in progress'
-    if (!writer || !host) return `ERR the log of this node cannot be written: ${this.#problem || 'it is not open yet'}`
+    if (!writer || !host)
+      return `ERR the journal of this node cannot be written: ${this.#problem || 'it is not open yet'}`
     this.#isUpkeepOk = true
     const problem = (): string => {
       if (writer !== this.#writer) return this.#problem || 'the disk has failed meanwhile'
@@ -163,10 +164,10 @@ export class JournalFolder implements JournalSink {
     }
     const rewritten = rewriteJournal(this.dir, writer, {...host, problem}).then(() => this.#meter.look())
     this.#rewrites.of(rewritten).then(
-      () => this.#log.info({dir: this.dir, bytes: this.#meter.bytes}, 'the log was rewritten'),
+      () => this.#log.info({dir: this.dir, bytes: this.#meter.bytes}, 'the journal was rewritten'),
       (error: unknown) => {
         this.#isUpkeepOk = false
-        this.#log.warn({dir: this.dir, error: String(error)}, 'the log was not rewritten; nothing is lost')
+        this.#log.warn({dir: this.dir, error: String(error)}, 'the journal was not rewritten; nothing is lost')
       },
     )
     return null

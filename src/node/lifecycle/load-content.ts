@@ -165,6 +165,6 @@ function refuseMissing(path: string, missing: readonly number[], sources: readon
   throw new KvError(
     'E_USAGE',
     `${path} has no complete snapshot of ${missing.length} buckets (${which}), so their data is unknown.`,
-    `A node's log or savefile has only that node's buckets. Name those of the other nodes too: --load ${path} PATH...${rest}`,
+    `A node's journal or savefile has only that node's buckets. Name those of the other nodes too: --load ${path} PATH...${rest}`,
   )
 }

@@ -136,6 +136,6 @@ function lossRemarks(missing: number[], unfinished: number[], {paths, acceptsLos
   const remarks = [...say(missing, 'no complete snapshot'), ...say(unfinished, 'only an older state')]
   if (remarks.length === 0 || acceptsLoss) return remarks
   const hint =
-    "A node's log or savefile has only that node's buckets: name those of all nodes. To go on without that data, add --accept-loss."
+    "A node's journal or savefile has only that node's buckets: name those of all nodes. To go on without that data, add --accept-loss."
   throw new KvError('E_USAGE', `${remarks.join(' ')} Nothing was written.`, hint)
 }

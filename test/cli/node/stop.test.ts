@@ -115,7 +115,7 @@ describe('kv node stop', () => {
     const refused = await kv(['node', 'stop', address])
     expect(refused).toMatchObject({exit: 6, stdout: ''})
     expect(refused.stderr).toBe(
-      `kv: ${address} holds 2 keys and keeps neither a log nor a savefile: stopping it loses them. Add --yes to stop it anyway.\n`,
+      `kv: ${address} holds 2 keys and keeps neither a journal nor a savefile: stopping it loses them. Add --yes to stop it anyway.\n`,
     )
     const stopped = await kv(['node', 'stop', address, '--yes', '--json'])
     expect(stopped.exit).toBe(0)

@@ -58,7 +58,7 @@ function makeStage(hasSavefile = true): Stage {
     save: hasSavefile ? save : null,
     isLogged: () => state.unlogged === 0,
     isLogBehind: () => (state.unlogged ?? 0) > 0,
-    logLack: () => (state.unlogged ? `the log lacks ${state.unlogged} buckets` : ''),
+    logLack: () => (state.unlogged ? `the journal lacks ${state.unlogged} buckets` : ''),
     hasSaved: () => state.hasSaved,
     cancelSave: () => {
       say('cancel save')
@@ -84,12 +84,12 @@ const until = async (isTrue: () => boolean): Promise<void> => {
 const BEGINNING = ['log: shutting down', 'stop listening', 'hold']
 const END = ['refuse', 'end clients', 'cut clients', 'finish with 0 clients', 'log: stopped']
 
-describe('a stop while the log lacks buckets', () => {
+describe('a stop while the journal lacks buckets', () => {
   it.each([false, true])('waits for them (SHUTDOWN NOW: %s)', async (isNow) => {
     const {shutdown, log, state} = makeStage(false)
     state.unlogged = 7
     const end = shutdown.join('signal', {mode: 'default', isNow, isForced: false})
-    await until(() => log.includes('log: the log lacks 7 buckets: writing them before the stop'))
+    await until(() => log.includes('log: the journal lacks 7 buckets: writing them before the stop'))
     expect(log).not.toContain('refuse')
     state.unlogged = 0
     expect(await end).toEqual({exitCode: 0, reason: 'signal'})
@@ -100,7 +100,7 @@ describe('a stop while the log lacks buckets', () => {
     state.unlogged = 7
     void shutdown.stop('signal')
     await until(() => log.includes('hold'))
-    expect(await shutdown.stop('signal')).toEqual({exitCode: 1, reason: 'signal; the log lacks 7 buckets'})
+    expect(await shutdown.stop('signal')).toEqual({exitCode: 1, reason: 'signal; the journal lacks 7 buckets'})
   })
 })
 

@@ -74,8 +74,8 @@ export class OwnDisk {
   get lack(): string {
     const {isOn, isBroken, unsavedCount} = this.journal
     if (!isOn) return ''
-    if (isBroken) return `the log lacks the changes since its disk failed (${this.problem})`
-    return unsavedCount === 0 ? '' : `the log lacks ${unsavedCount} buckets`
+    if (isBroken) return `the journal lacks the changes since its disk failed (${this.problem})`
+    return unsavedCount === 0 ? '' : `the journal lacks ${unsavedCount} buckets`
   }
 
   /** How far the copies are that came with the disk, of buckets that the map says are here. */

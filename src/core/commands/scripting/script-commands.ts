@@ -84,7 +84,9 @@ function show(c: Context): void {
 function debug(c: Context): void {
   if (c.is(2, 'NO')) c.out.ok()
   else
-    c.fail("ERR kv has no debugger for scripts: redis.log writes to the node's log, and MONITOR shows their commands")
+    c.fail(
+      "ERR kv has no debugger for scripts: redis.log writes to the node's output, and MONITOR shows their commands",
+    )
 }
 
 export const SCRIPT_COMMANDS: readonly CommandSpec[] = [

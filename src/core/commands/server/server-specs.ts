@@ -34,7 +34,7 @@ export const SERVER_SPECS: readonly CommandSpec[] = [
     args: [optional('SCHEDULE')],
   }),
   spec('bgrewriteaof', 1, ['admin', 'noscript', 'no_async_loading'], '1.0.0', {
-    summary: "Replaces the files of this node's log by snapshots, in the background.",
+    summary: "Replaces the files of this node's journal by snapshots, in the background.",
   }),
   spec('lastsave', 1, ['loading', 'stale', 'fast'], '1.0.0', {summary: 'Returns the Unix time of the last save.'}),
   spec('shutdown', -1, ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'allow_busy'], '1.0.0', {

@@ -19,8 +19,8 @@ interface FixedSetting {
 type Values = Readonly<Record<string, string | number>>
 
 const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
-  ["old files of a node's log go when it is larger than twice the data", {'auto-aof-rewrite-percentage': 100}],
-  ["a node's log holds records from its first byte on", {'aof-use-rdb-preamble': 'no'}],
+  ['old files of a journal go when it is larger than twice the data', {'auto-aof-rewrite-percentage': 100}],
+  ['a journal holds records from its first byte on', {'aof-use-rdb-preamble': 'no'}],
   ['the savefile is written by SAVE, BGSAVE and a graceful stop, not on a schedule', {save: ''}],
   ['a save that failed does not stop writes', {'stop-writes-on-bgsave-error': 'no'}],
   ['savefiles always have checksums and are not compressed', {rdbchecksum: 'yes', rdbcompression: 'no'}],
