@@ -231,12 +231,45 @@ describe('the meter', () => {
     expect(meter.outages).toEqual([])
   })
 
+  test('a key is tried for as long as an attempt waits for its reply', () => {
+    const meter = new Meter(() => [])
+    end(meter, 'a', 'unknown', 1_000, 4_000)
+    end(meter, 'b', 'ok', 4_000, 4_001)
+    end(meter, 'a', 'ok', 4_100, 4_101)
+    expect(meter.outages).toEqual([{beganMs: 1_000, endedMs: 4_101, key: 'a', during: []}])
+  })
+
+  test('when no key answers, that is an outage even if no key is tried twice', () => {
+    const meter = new Meter(() => [fault])
+    end(meter, 'a', 'ok', 0, 1)
+    for (let at = 1_000; at < 9_000; at += 100) end(meter, `key ${at}`, 'failed', at, at + 1)
+    end(meter, 'b', 'ok', 9_000, 9_010)
+    expect(meter.outages).toEqual([{beganMs: 1_000, endedMs: 9_010, key: 'all keys', during: ['kill']}])
+  })
+
+  test('time in which the clients rest is no outage', () => {
+    const meter = new Meter(() => [])
+    end(meter, 'a', 'ok', 0, 1)
+    end(meter, 'b', 'ok', 5_000, 5_001)
+    end(meter, 'c', 'failed', 5_010, 5_011)
+    end(meter, 'd', 'ok', 9_000, 9_001)
+    expect(meter.outages).toEqual([])
+  })
+
   test('of keys that go away together the worst stands for all', () => {
     const meter = new Meter(() => [])
     end(meter, 'a', 'ok', 1_000, 1_500)
     end(meter, 'b', 'ok', 1_100, 2_000)
     end(meter, 'c', 'ok', 9_000, 9_500)
     expect(meter.outages.map(({key}) => key)).toEqual(['b', 'c'])
+  })
+
+  test('keys that return together are one outage, however late each was first tried', () => {
+    const meter = new Meter(() => [])
+    end(meter, 'a', 'ok', 5_000, 9_000)
+    end(meter, 'b', 'ok', 1_000, 9_100)
+    end(meter, 'c', 'ok', 3_000, 9_200)
+    expect(meter.outages).toEqual([{beganMs: 1_000, endedMs: 9_100, key: 'b', during: []}])
   })
 })
 

@@ -1,14 +1,15 @@
 /**
  * Records what clients saw in each second, and when a key was unavailable. An outage lasts from the first attempt that failed or had to wait until the next
- * good reply. Its length is known only for keys that are tried repeatedly. A lost node makes hundreds of keys unavailable at once, so outages that begin
- * together count as one, with the length of the worst key.
+ * good reply. Its length is known only for keys that are tried repeatedly. While all nodes are down no key is tried that often, so every attempt also
+ * counts for `ALL_KEYS`. A lost node makes hundreds of keys unavailable at once, so outages that begin or end together count as one, with the length of the worst key.
  */
 import {CHAOS_OUTAGE_MS} from '../limits.ts'
 import type {Ended} from '../../workload/sender.ts'
 import type {FaultKind, FaultRecord} from '../driver.ts'
 import type {Outage, Sample} from '../run-record.ts'
 
-/** Outages that begin within this time of the first are one: the worst key stands for all. */
+const ALL_KEYS = 'all keys'
+/** Outages that begin or end within this time of each other are one: the worst key stands for all. */
 const CHAOS_OUTAGE_SPAN_MS = 1_000
 /** A fault that ended so long before an outage may still be its cause. */
 const AFTERMATH_MS = 2_000
@@ -23,9 +24,8 @@ interface KeyState {
   okEndMs: number
   /** When the first attempt since then began that came to nothing; Infinity: there was none. */
   failedSinceMs: number
-  /** When the last attempt began, and the longest time without one since `failedSinceMs`. */
+  /** When the last attempt ended. */
   triedMs: number
-  gapMs: number
 }
 
 interface Counters {
@@ -51,23 +51,9 @@ export class Meter {
     const {endMs = 0} = span
     // Who waited for another client was answered when there was something to say.
     const startMs = isWait && outcome === 'ok' ? endMs : (span.startMs ?? 0)
-    let state = this.#keys.get(key)
-    if (!state) this.#keys.set(key, (state = {okEndMs: 0, failedSinceMs: Infinity, triedMs: startMs, gapMs: 0}))
-    state.gapMs = Math.max(state.gapMs, startMs - state.triedMs)
-    state.triedMs = Math.max(state.triedMs, startMs)
-    if (outcome !== 'ok') {
-      if (state.failedSinceMs === Infinity) state.gapMs = 0
-      state.failedSinceMs = Math.min(state.failedSinceMs, Math.max(startMs, state.okEndMs))
-      return
-    }
-    this.#latencies.push(endMs - startMs)
-    // Who did not ask for long cannot say that it was away all the time.
-    const sinceMs = state.gapMs > GAP_MS_MAX ? startMs : Math.min(state.failedSinceMs, startMs)
-    const beganMs = Math.max(sinceMs, state.okEndMs)
-    state.okEndMs = endMs
-    state.failedSinceMs = Infinity
-    state.gapMs = 0
-    if (endMs - beganMs >= CHAOS_OUTAGE_MS) this.#outage(key, beganMs, endMs)
+    if (outcome === 'ok') this.#latencies.push(endMs - startMs)
+    this.#attempt(key, outcome === 'ok', startMs, endMs)
+    this.#attempt(ALL_KEYS, outcome === 'ok', startMs, endMs)
   }
 
   /** Closes a second. */
@@ -81,11 +67,25 @@ export class Meter {
     return sample
   }
 
+  #attempt(key: string, isOk: boolean, startMs: number, endMs: number): void {
+    let state = this.#keys.get(key)
+    if (!state) this.#keys.set(key, (state = {okEndMs: 0, failedSinceMs: Infinity, triedMs: startMs}))
+    // A long time without an attempt does not show that the key was away.
+    if (startMs - state.triedMs > GAP_MS_MAX) state.failedSinceMs = Infinity
+    state.triedMs = Math.max(state.triedMs, endMs)
+    const beganMs = Math.max(Math.min(state.failedSinceMs, startMs), state.okEndMs)
+    state.failedSinceMs = isOk ? Infinity : beganMs
+    if (!isOk) return
+    state.okEndMs = endMs
+    if (endMs - beganMs >= CHAOS_OUTAGE_MS) this.#outage(key, beganMs, endMs)
+  }
+
   #outage(key: string, beganMs: number, endedMs: number): void {
     const {outages} = this
     for (let i = outages.length - 1; i >= Math.max(0, outages.length - OPEN_OUTAGES); i--) {
       const known = outages[i]!
-      if (Math.abs(known.beganMs - beganMs) > CHAOS_OUTAGE_SPAN_MS) continue
+      const apartMs = Math.min(Math.abs(known.beganMs - beganMs), Math.abs(known.endedMs - endedMs))
+      if (apartMs > CHAOS_OUTAGE_SPAN_MS) continue
       if (endedMs - beganMs > known.endedMs - known.beganMs) outages[i] = this.#describe(key, beganMs, endedMs)
       return
     }

@@ -3,7 +3,6 @@ import {MEASURES} from '../run/growth.ts'
 import {chart, legend} from './chart.ts'
 import {clock, count, duration} from './figures.ts'
 import {markup, type Markup} from './markup.ts'
-import {standstills} from './standstills.ts'
 import type {RunRecord} from '../run-record.ts'
 
 /** Red means wrong, so it is not among them. */
@@ -31,11 +30,8 @@ export function usageCharts({usage = [], durationMs}: RunRecord): Markup | null 
 ${charts}</section>`
 }
 
-export function longOutages(record: RunRecord): Markup | null {
-  const {outages, faults, durationMs} = record
-  const long = [...outages, ...standstills(record).map((span) => ({...span, key: 'all keys'}))]
-    .filter(({beganMs, endedMs}) => endedMs - beganMs > LONG_OUTAGE_MS)
-    .sort((a, b) => a.beganMs - b.beganMs)
+export function longOutages({outages, faults, durationMs}: RunRecord): Markup | null {
+  const long = outages.filter(({beganMs, endedMs}) => endedMs - beganMs > LONG_OUTAGE_MS)
   if (long.length === 0) return null
   const rows = long.map(({beganMs, endedMs, key}) => {
     const notes = faults

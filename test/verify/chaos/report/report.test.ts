@@ -55,6 +55,21 @@ describe('the page', () => {
     expect(page).toContain('<li class="slow">writable')
   })
 
+  test('lists each outage over 5 s with its faults, and marks one that has none', () => {
+    const faults: FaultRecord[] = [
+      {kind: 'power', places: ['n1', 'n2'], beganMs: 1_000, endedMs: 8_000, note: 'all nodes', error: ''},
+    ]
+    const outages = [
+      {beganMs: 2_000, endedMs: 9_000, key: 'all keys', during: ['power' as const]},
+      {beganMs: 20_000, endedMs: 24_000, key: 'short', during: []},
+      {beganMs: 30_000, endedMs: 36_000, key: 'long', during: []},
+    ]
+    const page = reportHtml(makeRecord({faults, outages}))
+    expect(page).toContain('Outages over 5 s: 2')
+    expect(page).toContain('<td>all keys</td><td><div><b>power</b> n1, n2: all nodes</div></td>')
+    expect(page).toContain('<td>long</td><td><span class="wrong-text">no fault</span></td>')
+  })
+
   test('is well formed, of a full run, a long one, a broken one and an empty one', () => {
     expect(elementsOf(reportHtml(makeRecord())).get('svg')).toBe(10)
     elementsOf(reportHtml(makeRecord({}, 360)))
