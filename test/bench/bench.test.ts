@@ -28,7 +28,7 @@ test('a row compares kv with the better peer, and marks a missed goal', () => {
   expect(cells(undefined, 1, [8, 4, NaN, NaN])).toBe('row|8 s|4 s|-|-|-|-|at most 1|')
 })
 
-test('a leak counts as growth, and a warm-up or the cycle of a log does not', () => {
+test('a leak counts as growth, and a warm-up or the cycle of a journal does not', () => {
   expect(keepsGrowing([100, 105, 110, 115, 120, 125])).toBe(true)
   expect(keepsGrowing([50, 80, 100, 100, 101, 100])).toBe(false)
   expect(keepsGrowing([200, 100, 100, 200, 100, 205])).toBe(false)

@@ -1,5 +1,5 @@
 /**
- * Overwrites strings of 500 B at full speed with the log on, while a probe sends 1,000 requests a second. It exits 1 if kv's memory or disk keeps growing.
+ * Overwrites strings of 500 B at full speed with the journal on, while a probe sends 1,000 requests a second. It exits 1 if kv's memory or disk keeps growing.
  * One peer follows, for a fifth of the time.
  */
 import {writeFileSync} from 'node:fs'
@@ -23,7 +23,7 @@ const PROBE_RATE = 1_000
 const PROBE_KEYS = 100
 const MB = 1e6
 
-/** Memory and disk are the peaks of the slice: a log grows until it is rewritten, so a single sample says little. */
+/** Memory and disk are the peaks of the slice: a journal grows until it is rewritten, so a single sample says little. */
 interface Slice {
   readonly writesPerSecond: number
   readonly rssMb: number
@@ -135,7 +135,7 @@ export async function runOverwrites(options: PartOptions): Promise<void> {
     ...(keepsGrowing(slices.map(({rssMb}) => rssMb)) ? ["kv's RSS keeps growing."] : []),
     ...(keepsGrowing(slices.map(({diskMb}) => diskMb)) ? ["kv's data dir keeps growing."] : []),
   ]
-  const load = `${figure(keys)} strings of ${VALUE_BYTES} B (JSON) are overwritten at full speed, with the log on.`
+  const load = `${figure(keys)} strings of ${VALUE_BYTES} B (JSON) are overwritten at full speed, with the journal on.`
   const verdict = growing.join(' ') || "kv's RSS and data dir stay level."
   const text = `${machineLine(programs)}\n${load}\n\n${summary(results)}\n\n${verdict}\n`
   process.stdout.write(`\n${text}`)

@@ -118,7 +118,7 @@ export class Server {
     return bytes
   }
 
-  /** Whether it is rewriting its log. A peer does that in a child process. */
+  /** Whether it is rewriting its journal. A peer does that in a child process. */
   async isRewriting(): Promise<boolean> {
     const info = await ask(this.port, 'INFO', 'persistence').catch((error: unknown) => {
       if (!running.has(this.#child)) throw error

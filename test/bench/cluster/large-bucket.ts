@@ -1,5 +1,5 @@
 /**
- * One large bucket through all that can happen to it: a move whose target stops half-way, new images in the node's log and in a data log, a restart, a
+ * One large bucket through all that can happen to it: a move whose target stops half-way, new images in the node's journal and in a data log, a restart, a
  * savefile, compaction, `--load` and replay. A client writes wherever the bucket is served, and all of it is read back wherever it has arrived.
  *
  *   npm run bench -- cluster large-bucket [--size 256mb]     many keys under one hash tag
@@ -95,7 +95,7 @@ class Journey {
     return target
   }
 
-  /** A node makes a new image when its log has twice the size of its data. */
+  /** A node makes a new image when its journal has twice the size of its data. */
   async #renewOwnLog(): Promise<void> {
     await this.#step('write it all over', async () => {
       for (let left = this.#bytes; left > 0; left -= BULK_BYTES) await this.content.turn(BULK_BYTES)

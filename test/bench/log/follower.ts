@@ -121,7 +121,7 @@ export async function runFollower({isQuick, only}: PartOptions): Promise<void> {
     })
   }
   printTable(
-    `Following Valkey for ${seconds} s, each with its log`,
+    `Following Valkey for ${seconds} s, each with its journal`,
     ['', 'writes a second', 'median lag, ms', 'largest', 'at the end', 'µs a write: busiest process', 'all', 'ratio'],
     ways.map(([name], i) => [name, ...[...rows[i]!, rows[i]!.at(-1)! / rows[0]!.at(-1)!].map((one) => figure(one))]),
   )

@@ -102,13 +102,13 @@ export async function startReplicated(start: typeof Server.start, program: Progr
   return [master, replica]
 }
 
-/** CPU µs of these servers for each request of one round. A rewrite of the log that began in the round belongs to it. */
+/** CPU µs of these servers for each request of one round. A rewrite of the journal that began in the round belongs to it. */
 async function sample(servers: readonly Server[], setup: Setup, one: Case, requests: number): Promise<number> {
   const usedUs = (): number => sum(servers.map(({pid}) => cpuUs(pid)))
   const beforeUs = usedUs()
   redisBenchmark(servers[0]!.port, requests, setup.pipeline, one.range ?? KEYS, one.command, setup.clients)
   for (const server of setup.hasLog ? servers : [])
-    await waitFor(`${server.name} has rewritten its log`, async () => !(await server.isRewriting()), PATIENCE)
+    await waitFor(`${server.name} has rewritten its journal`, async () => !(await server.isRewriting()), PATIENCE)
   return (usedUs() - beforeUs) / requests
 }
 
@@ -126,7 +126,7 @@ async function measure(groups: readonly Server[][], setup: Setup, one: Case, {op
   for (let round = 0; round < rounds; round++) {
     for (const [i, servers] of groups.entries()) samples[i]!.push(await sample(servers, setup, one, requests))
   }
-  // A log is rewritten in only some of the rounds, and a median would leave that work out.
+  // A journal is rewritten in only some of the rounds, and a median would leave that work out.
   const average = setup.hasLog ? (values: number[]): number => sum(values) / values.length : median
   return samples.map(average)
 }
@@ -150,7 +150,7 @@ export function cpuSection(setup: Setup, cases: readonly Case[]): Section {
 const note =
   'CPU: the time of all threads and child processes for one request, with the servers on one core and redis-benchmark on the other. ' +
   'It has 50 clients with 16 requests in flight each, or one. Values have 64 B. In memory the figure is the median of the rounds. ' +
-  'With the log (`appendonly yes` for the peers) it is the mean, so that rewrites count.'
+  'With the journal (`appendonly yes` for the peers) it is the mean, so that rewrites count.'
 
 export const IN_MEMORY_SETUP: Setup = {name: 'CPU in memory', hasLog: false, clients: 50, pipeline: 16, note}
 
@@ -160,11 +160,11 @@ export const REPLICATED_SETUP: Setup = {
   clients: 50,
   pipeline: 1,
   start: startReplicated,
-  note: 'Three nodes: clients write to the master, and the CPU of all nodes counts. Each has its log on. The peers run a master and an asynchronous replica.',
+  note: 'Three nodes: clients write to the master, and the CPU of all nodes counts. Each has its journal on. The peers run a master and an asynchronous replica.',
 }
 
 export const CPU_SECTIONS = [
-  cpuSection({...IN_MEMORY_SETUP, name: 'CPU with the log', hasLog: true}, WITH_LOG),
+  cpuSection({...IN_MEMORY_SETUP, name: 'CPU with the journal', hasLog: true}, WITH_LOG),
   cpuSection(IN_MEMORY_SETUP, IN_MEMORY),
   cpuSection({...IN_MEMORY_SETUP, name: 'CPU in memory, one in flight', pipeline: 1}, ONE_IN_FLIGHT),
 ]

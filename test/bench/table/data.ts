@@ -1,4 +1,4 @@
-/** The rows about stored data, all with the log: memory, disk and restart. */
+/** The rows about stored data, all with the journal: memory, disk and restart. */
 import {Prng} from '../../../src/base/prng.ts'
 import {rssBytes} from '../../support/process-memory.ts'
 import {sleep, waitFor} from '../../support/wait.ts'
@@ -136,7 +136,7 @@ function sectionOf(set: DataSet): Section {
     measure: (run) =>
       withServers(async (start) => {
         run.note(
-          `Memory, disk and restart: ${run.keys.toLocaleString('en-US')} keys, loaded at full speed with the log on. ` +
+          `Memory, disk and restart: ${run.keys.toLocaleString('en-US')} keys, loaded at full speed with the journal on. ` +
             'Strings of 100 B and more are JSON with random numbers and words. "Overwritten" adds as many writes again, to random keys. ' +
             'A restart lasts from the start after `kill -9` until a read is answered.',
         )

@@ -1,4 +1,4 @@
-/** The rows about how soon a server has its data: from a log of single writes, and from an RDB file. */
+/** The rows about how soon a server has its data: from a journal of single writes, and from an RDB file. */
 import {join} from 'node:path'
 import {withConnection} from '../../support/raw-connection.ts'
 import {tempDir} from '../../support/temp.ts'
@@ -57,7 +57,7 @@ const RDB_SECTION: Section = {
   rows: [RDB],
   async measure(run) {
     run.note(
-      'RDB load: each server has both cores. kv also writes all keys to its log before it serves, and the peers do not.',
+      'RDB load: each server has both cores. kv also writes all keys to its journal before it serves, and the peers do not.',
     )
     const folder = tempDir('rdb')
     const saver = run.programs.find(({isKv}) => !isKv)

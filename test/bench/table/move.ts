@@ -126,7 +126,7 @@ export const MOVE_SECTION: Section = {
   rows: [SPEED, TAIL],
   async measure(run) {
     run.note(
-      `Moves: ${run.keys.toLocaleString('en-US')} strings of ${VALUE_BYTES} B, between two nodes that have a core each, their log on and no replicas. ` +
+      `Moves: ${run.keys.toLocaleString('en-US')} strings of ${VALUE_BYTES} B, between two nodes that have a core each, their journal on and no replicas. ` +
         'Valkey uses `CLUSTER MIGRATESLOTS`, which Redis and Valkey 8 lack. The other clients send 1,000 requests a second to buckets that stay.',
     )
     const results: (readonly [number, number])[] = []

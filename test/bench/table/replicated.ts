@@ -80,12 +80,12 @@ function usedUs(group: Group): number {
   return sum(group.map(({pid}) => cpuUs(pid)))
 }
 
-/** A rewrite of the log that began in the round belongs to it. */
+/** A rewrite of the journal that began in the round belongs to it. */
 async function cpuOf(group: Group, way: Way, count: number): Promise<number> {
   const beforeUs = usedUs(group)
   await way.load(group, count)
   for (const server of group)
-    await waitFor(`${server.name} has rewritten its log`, async () => !(await server.isRewriting()), PATIENCE)
+    await waitFor(`${server.name} has rewritten its journal`, async () => !(await server.isRewriting()), PATIENCE)
   return usedUs(group) - beforeUs
 }
 
@@ -114,7 +114,7 @@ export const REPLICATED_SECTION: Section = {
   measure: (run) =>
     withServers(async (start) => {
       run.note(
-        'Three nodes: the CPU of all nodes counts, as a mean of the rounds. Each has its log on, and database 0 has one replica. 50 clients have one request in flight each. ' +
+        'Three nodes: the CPU of all nodes counts, as a mean of the rounds. Each has its journal on, and database 0 has one replica. 50 clients have one request in flight each. ' +
           'The peers run a master and an asynchronous replica, or get `WAIT 1` with each write. After the first row kv is warmed up with a million writes.',
       )
       const groups = await Promise.all(run.programs.map((program) => startReplicated(start, program)))
