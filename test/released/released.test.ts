@@ -1,5 +1,5 @@
 /** What each release stored, and what its nodes agree on, means the same to this version. `record.ts` made the folders. */
-import {readFileSync, truncateSync} from 'node:fs'
+import {existsSync, readFileSync, truncateSync} from 'node:fs'
 import {join} from 'node:path'
 import {fileURLToPath} from 'node:url'
 import {afterEach, describe, expect, test} from 'vitest'
@@ -159,10 +159,13 @@ function testsOf(release: string): void {
     }
   })
 
-  test('a node that was alone comes back to its cluster as the node it was', async () => {
+  test('a node that was alone comes back to its cluster as the node it was, with the keys of its journal', async () => {
     const dataDir = join(stored(), 'lone')
     const {nodeId} = JSON.parse(readFileSync(join(dataDir, 'node.json'), 'utf8')) as {nodeId: string}
-    node = await startKv({dataDir, acceptsLoss: true})
+    // The first releases had no journal.
+    const hasJournal = existsSync(join(dataDir, 'log'))
+    node = await startKv({dataDir, acceptsLoss: !hasJournal})
+    if (hasJournal) expect(await readContent(node.port)).toEqual(wanted)
     const [id, set] = await send(node.port, [['CLUSTER', 'MYID'], ['SET', 'a', 'b']]) // prettier-ignore
     expect([id, set]).toEqual([`$40\r\n${nodeId}\r\n`, '+OK\r\n'])
   })
