@@ -16,7 +16,7 @@ import {beginSettings} from '../core/commands/server/config/config-live.ts'
 import {Engine} from '../core/engine.ts'
 import {Admin} from './admin/admin.ts'
 import {broughtBy} from './lifecycle/loaded-data.ts'
-import {Collector} from './runtime/garbage-collection.ts'
+import {Collector, HeapGrowth} from './runtime/garbage-collection.ts'
 import {controlOf, type Supervisor} from './lifecycle/core-control.ts'
 import {DataDir, newNodeId} from './lifecycle/data-dir.ts'
 import {EngineHost} from './engine-host.ts'
@@ -119,7 +119,9 @@ async function startWith(
   }
   const driver = new ClusterDriver(engine, driverOptions, stored, options, log)
   const {server} = driver
-  const ticker = new Ticker(engine, new Collector([engine.keyspace.memory, server]), driverOptions.clock, host.clockSet)
+  const {memory} = engine.keyspace
+  const collector = new Collector([memory, server, new HeapGrowth(memory)])
+  const ticker = new Ticker(engine, collector, driverOptions.clock, host.clockSet)
   const phase = {isServing: false}
   const watched = {engine, phase: () => ({...phase, isStopping: shutdown.isStopping}), clients: server.connections}
   const admin = options.adminPort === undefined ? null : new Admin(watched, certificates)

@@ -1,10 +1,12 @@
 /**
- * Triggers a garbage collection when the keyspace and the connections have released enough buffers. Only a collection returns them to the system, and the
- * JavaScript heap is so small and quiet that one may otherwise be far off. The collection runs in steps, since `gc()` would stop the node for 40 ms and more.
+ * Triggers a garbage collection when enough buffers have been released. Only a collection returns them to the system, and V8 waits with one until the heap
+ * and all buffers, the keyspace included, have grown several times over. The collection runs in steps, since `gc()` would stop the node for 40 ms and more.
  */
+import {getHeapStatistics} from 'node:v8'
 import {collectInSteps} from '../../threads/collect.ts'
+import type {Memory} from '../../core/storage/keyspace/memory.ts'
 
-const DROPPED_BYTES_MIN = 64 * 1024 * 1024
+const DROPPED_BYTES_MIN = 32 * 1024 * 1024
 /** No more often than this, ms. */
 const INTERVAL_MS = 2000
 
@@ -15,22 +17,46 @@ export interface Dropper {
   takeDroppedBytes(): number
 }
 
+/** Stands for the garbage that nobody counts: how far the memory outside the keyspace has grown from its lowest point. */
+export class HeapGrowth implements Dropper {
+  readonly #keyspace: Memory
+  #lowestBytes = Infinity
+
+  constructor(keyspace: Memory) {
+    this.#keyspace = keyspace
+  }
+
+  get droppedBytes(): number {
+    const heap = getHeapStatistics()
+    const bytes = heap.used_heap_size + heap.external_memory - this.#keyspace.stats().extentBytes
+    this.#lowestBytes = Math.min(this.#lowestBytes, bytes)
+    return bytes - this.#lowestBytes
+  }
+
+  takeDroppedBytes(): number {
+    const bytes = this.droppedBytes
+    this.#lowestBytes = Infinity
+    return bytes
+  }
+}
+
 export class Collector {
   readonly #droppers: readonly Dropper[]
+  readonly #collect: () => void
   #lastAt = 0
 
-  constructor(droppers: readonly Dropper[]) {
+  constructor(droppers: readonly Dropper[], collect = collectInSteps) {
     this.#droppers = droppers
+    this.#collect = collect
   }
 
   /** Collects if it is worth it. `now`: ms. */
   tick(now: number): void {
-    if (now - this.#lastAt < INTERVAL_MS) return
     let bytes = 0
     for (const dropper of this.#droppers) bytes += dropper.droppedBytes
-    if (bytes < DROPPED_BYTES_MIN) return
+    if (bytes < DROPPED_BYTES_MIN || now - this.#lastAt < INTERVAL_MS) return
     this.#lastAt = now
     for (const dropper of this.#droppers) dropper.takeDroppedBytes()
-    collectInSteps()
+    this.#collect()
   }
 }
