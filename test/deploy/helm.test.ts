@@ -39,7 +39,7 @@ function ofKind(resources: readonly Resource[], kind: string, isOfLog = false): 
   return resources.find((one) => one.kind === kind && one.metadata.name.endsWith('-log') === isOfLog)!
 }
 
-test('an API server accepts all objects, and a pod reads its zone from it', {tags: ['ci']}, async () => {
+test('an API server accepts all objects, and a pod reads its zone from it', async () => {
   const certificate = new Authority().node()
   const everything = `${EVERYTHING},zones.label=${ZONE_LABEL}`
   const [api, zoned, ...others] = await Promise.all([

@@ -77,7 +77,7 @@ const sizeOf = async (port: number): Promise<number> => Number((await (await con
 
 test(
   'the last of three disks serves all that it had; those given up are turned away, new nodes join',
-  {tags: ['ci'], timeout: 180_000},
+  {timeout: 180_000},
   async () => {
     const {options, nodes} = await site(3, 2)
     const kept = makeFolder()

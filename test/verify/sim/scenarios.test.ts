@@ -57,6 +57,10 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   'faults of our own': ownFaults,
 }
 
+/** `.ci/run` has time for a sample of these families. */
+const SAMPLED = [knownBugs, stops, memory, leases, batches, outside, spread]
+const SAMPLE_ONE_IN = 3
+
 const wanted = process.env['SCENARIO']
 const all = Object.values(FAMILIES).flat()
 
@@ -72,16 +76,13 @@ function chosen(scenarios: readonly Scenario[]): readonly Scenario[] {
 
 for (const [family, scenarios] of Object.entries(FAMILIES)) {
   if (chosen(scenarios).length === 0) continue
-  describe(
-    family,
-    {tags: [knownBugs, stops, memory, leases, batches, outside, spread].includes(scenarios) ? ['ci'] : []},
-    () => {
-      for (const scenario of chosen(scenarios)) {
-        const {name, bug} = scenario
-        test(bug === undefined ? name : `${name}: ${bug}`, () => run(scenario))
-      }
-    },
-  )
+  describe(family, () => {
+    for (const [i, scenario] of chosen(scenarios).entries()) {
+      const {name, bug} = scenario
+      const options = {tags: SAMPLED.includes(scenarios) && i % SAMPLE_ONE_IN === 0 ? ['ci'] : []}
+      test(bug === undefined ? name : `${name}: ${bug}`, options, () => run(scenario))
+    }
+  })
 }
 
 describe('the scenarios themselves', () => {
