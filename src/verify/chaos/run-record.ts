@@ -24,6 +24,8 @@ export interface Outage {
   readonly key: string
   /** Faults that were under way, or had just ended. */
   readonly during: readonly FaultKind[]
+  /** How many attempts on the key ended in each way: "unanswered by n2". */
+  readonly attempts: Readonly<Record<string, number>>
 }
 
 /** Something that was looked at besides the answers: at the end, mostly. */

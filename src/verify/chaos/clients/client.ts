@@ -297,7 +297,7 @@ export class ChaosClient implements WorkClient {
       // What comes later on this connection belongs to nobody.
       this.#cutOff(connection)
       if (error instanceof ClientError) tell(error.code === 'E_TIMEOUT' ? 'late' : 'closed', error.message)
-      return error instanceof ClientError && error.outcome === 'none' ? ELSEWHERE : UNKNOWN
+      return error instanceof ClientError && error.outcome === 'none' ? ELSEWHERE : {...UNKNOWN, connection}
     }
     const own = ahead ? replies.slice(1) : replies
     // Those inside the reply of EXEC, too: what else the transaction did is done.

@@ -4,8 +4,10 @@
  * counts for `ALL_KEYS`. A lost node makes hundreds of keys unavailable at once, so outages that begin or end together count as one, with the length of the worst key.
  */
 import {CHAOS_OUTAGE_MS} from '../limits.ts'
+import {formatAddress} from '../../../base/address.ts'
 import type {Ended} from '../../workload/sender.ts'
-import type {FaultKind, FaultRecord} from '../driver.ts'
+import type {Outcome} from '../../workload/types.ts'
+import type {Driver, FaultKind} from '../driver.ts'
 import type {Outage, Sample} from '../run-record.ts'
 
 const ALL_KEYS = 'all keys'
@@ -19,6 +21,15 @@ const GAP_MS_MAX = 500
 const FAULTS_LOOKED_AT = 40
 /** Outages that a later one may still belong to. */
 const OPEN_OUTAGES = 8
+const ENDINGS = {ok: 'answered by', failed: 'refused by', unknown: 'unanswered by'} as const
+
+interface Attempt {
+  readonly outcome: Outcome
+  readonly startMs: number
+  readonly endMs: number
+  /** The address that it reached last, if it found a node that did not send it elsewhere. */
+  readonly node: string | undefined
+}
 
 interface KeyState {
   okEndMs: number
@@ -26,6 +37,8 @@ interface KeyState {
   failedSinceMs: number
   /** When the last attempt ended. */
   triedMs: number
+  /** Those since `failedSinceMs`. */
+  attempts: Record<string, number> | null
 }
 
 interface Counters {
@@ -37,13 +50,13 @@ interface Counters {
 export class Meter {
   readonly samples: Sample[] = []
   readonly outages: Outage[] = []
-  readonly #faults: () => readonly FaultRecord[]
+  readonly #cluster: Pick<Driver, 'faults' | 'places'>
   readonly #keys = new Map<string, KeyState>()
   #counters: Counters = {ok: 0, failed: 0, unknown: 0}
   #latencies: number[] = []
 
-  constructor(faults: () => readonly FaultRecord[]) {
-    this.#faults = faults
+  constructor(cluster: Pick<Driver, 'faults' | 'places'>) {
+    this.#cluster = cluster
   }
 
   ended({key, outcome, span, isWait}: Ended): void {
@@ -52,8 +65,9 @@ export class Meter {
     // Who waited for another client was answered when there was something to say.
     const startMs = isWait && outcome === 'ok' ? endMs : (span.startMs ?? 0)
     if (outcome === 'ok') this.#latencies.push(endMs - startMs)
-    this.#attempt(key, outcome === 'ok', startMs, endMs)
-    this.#attempt(ALL_KEYS, outcome === 'ok', startMs, endMs)
+    const attempt = {outcome, startMs, endMs, node: span.node}
+    this.#attempt(key, attempt)
+    this.#attempt(ALL_KEYS, attempt)
   }
 
   /** Closes a second. */
@@ -67,38 +81,51 @@ export class Meter {
     return sample
   }
 
-  #attempt(key: string, isOk: boolean, startMs: number, endMs: number): void {
+  #attempt(key: string, attempt: Attempt): void {
+    const {outcome, startMs, endMs} = attempt
     let state = this.#keys.get(key)
-    if (!state) this.#keys.set(key, (state = {okEndMs: 0, failedSinceMs: Infinity, triedMs: startMs}))
+    if (!state) this.#keys.set(key, (state = {okEndMs: 0, failedSinceMs: Infinity, triedMs: startMs, attempts: null}))
     // A long time without an attempt does not show that the key was away.
     if (startMs - state.triedMs > GAP_MS_MAX) state.failedSinceMs = Infinity
     state.triedMs = Math.max(state.triedMs, endMs)
     const beganMs = Math.max(Math.min(state.failedSinceMs, startMs), state.okEndMs)
-    state.failedSinceMs = isOk ? Infinity : beganMs
-    if (!isOk) return
+    if (state.failedSinceMs === Infinity) state.attempts = null
+    state.failedSinceMs = outcome === 'ok' ? Infinity : beganMs
+    if (outcome !== 'ok') return void this.#count(state, attempt)
     state.okEndMs = endMs
-    if (endMs - beganMs >= CHAOS_OUTAGE_MS) this.#outage(key, beganMs, endMs)
+    if (endMs - beganMs < CHAOS_OUTAGE_MS) return
+    const span = {beganMs: Math.round(beganMs), endedMs: Math.round(endMs)}
+    this.#add({...span, key, during: this.#faultsBetween(beganMs, endMs), attempts: this.#count(state, attempt)})
   }
 
-  #outage(key: string, beganMs: number, endedMs: number): void {
+  #count(state: KeyState, {outcome, node}: Attempt): Outage['attempts'] {
+    const name = this.#cluster.places.find(({address}) => formatAddress(address) === node)?.name ?? node
+    const ending = name === undefined ? 'reached no master' : `${ENDINGS[outcome]} ${name}`
+    const attempts = (state.attempts ??= {})
+    attempts[ending] = (attempts[ending] ?? 0) + 1
+    return attempts
+  }
+
+  #add(outage: Outage): void {
+    const {beganMs, endedMs} = outage
     const {outages} = this
     for (let i = outages.length - 1; i >= Math.max(0, outages.length - OPEN_OUTAGES); i--) {
       const known = outages[i]!
       const apartMs = Math.min(Math.abs(known.beganMs - beganMs), Math.abs(known.endedMs - endedMs))
       if (apartMs > CHAOS_OUTAGE_SPAN_MS) continue
-      if (endedMs - beganMs > known.endedMs - known.beganMs) outages[i] = this.#describe(key, beganMs, endedMs)
+      if (endedMs - beganMs > known.endedMs - known.beganMs) outages[i] = outage
       return
     }
-    outages.push(this.#describe(key, beganMs, endedMs))
+    outages.push(outage)
   }
 
-  #describe(key: string, beganMs: number, endedMs: number): Outage {
+  #faultsBetween(beganMs: number, endedMs: number): FaultKind[] {
     const during = new Set<FaultKind>()
-    for (const fault of this.#faults().slice(-FAULTS_LOOKED_AT)) {
+    for (const fault of this.#cluster.faults.slice(-FAULTS_LOOKED_AT)) {
       const isOver = fault.endedMs !== null && fault.endedMs + AFTERMATH_MS < beganMs
       if (!isOver && fault.beganMs <= endedMs && fault.error === '') during.add(fault.kind)
     }
-    return {beganMs: Math.round(beganMs), endedMs: Math.round(endedMs), key, during: [...during]}
+    return [...during]
   }
 }
 

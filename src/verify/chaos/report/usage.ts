@@ -33,14 +33,15 @@ ${charts}</section>`
 export function longOutages({outages, faults, durationMs}: RunRecord): Markup | null {
   const long = outages.filter(({beganMs, endedMs}) => endedMs - beganMs > LONG_OUTAGE_MS)
   if (long.length === 0) return null
-  const rows = long.map(({beganMs, endedMs, key}) => {
+  const rows = long.map(({beganMs, endedMs, key, attempts}) => {
     const notes = faults
       .filter((fault) => fault.beganMs <= endedMs && (fault.endedMs ?? durationMs) >= beganMs)
       .map(({kind, places, note}) => markup`<div><b>${kind}</b> ${places.join(', ')}: ${note}</div>`)
     const during = notes.length > 0 ? notes : markup`<span class="wrong-text">no fault</span>`
-    return markup`<tr><td class="number">${clock(beganMs)}</td><td class="number">${duration(endedMs - beganMs)}</td><td>${key}</td><td>${during}</td></tr>`
+    const endings = Object.entries(attempts).map(([ending, times]) => markup`<div>${count(times)} ${ending}</div>`)
+    return markup`<tr><td class="number">${clock(beganMs)}</td><td class="number">${duration(endedMs - beganMs)}</td><td>${key}</td><td>${during}</td><td>${endings}</td></tr>`
   })
   return markup`<details class="panel"><summary>Outages over ${duration(LONG_OUTAGE_MS)}: ${count(long.length)}</summary><div class="tall"><table>
-<tr><th class="number">at</th><th class="number">for</th><th>worst key</th><th>during</th></tr>
+<tr><th class="number">at</th><th class="number">for</th><th>worst key</th><th>during</th><th>attempts</th></tr>
 ${rows}</table></div></details>`
 }

@@ -90,7 +90,7 @@ export class ChaosRun {
       onFailure: (error) => this.#halt.resolve(`the checker died: ${error.message}`),
     })
     this.#random = new Prng(settings.seed + earlierCount)
-    this.#meter = new Meter(() => driver.faults)
+    this.#meter = new Meter(driver)
     if (settings.hasProxies) this.#standalone = new ProxyWatch(driver, clock.now, options.events.add, settings.isSpread)
     else if (settings.isStandalone) this.#standalone = new StandaloneWatch(driver, clock.now, settings.isSpread)
     const sampled = (): void => this.#workload.advance()

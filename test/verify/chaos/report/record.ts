@@ -102,7 +102,13 @@ function makeOutages(random: Prng, faults: readonly FaultRecord[]): Outage[] {
   return faults
     .filter(({kind}) => ['kill', 'bounce', 'pause', 'partition'].includes(kind))
     .map(({kind, beganMs}, i) => {
-      return {beganMs: beganMs + 20, endedMs: beganMs + 600 + random.below(900), key: `register:${i}`, during: [kind]}
+      return {
+        beganMs: beganMs + 20,
+        endedMs: beganMs + 600 + random.below(900),
+        key: `register:${i}`,
+        during: [kind],
+        attempts: {'answered by n1': 1},
+      }
     })
 }
 

@@ -60,14 +60,22 @@ describe('the page', () => {
       {kind: 'power', places: ['n1', 'n2'], beganMs: 1_000, endedMs: 8_000, note: 'all nodes', error: ''},
     ]
     const outages = [
-      {beganMs: 2_000, endedMs: 9_000, key: 'all keys', during: ['power' as const]},
-      {beganMs: 20_000, endedMs: 24_000, key: 'short', during: []},
-      {beganMs: 30_000, endedMs: 36_000, key: 'long', during: []},
+      {
+        beganMs: 2_000,
+        endedMs: 9_000,
+        key: 'all keys',
+        during: ['power' as const],
+        attempts: {'reached no master': 1_200},
+      },
+      {beganMs: 20_000, endedMs: 24_000, key: 'short', during: [], attempts: {}},
+      {beganMs: 30_000, endedMs: 36_000, key: 'long', during: [], attempts: {'unanswered by n2': 3}},
     ]
     const page = reportHtml(makeRecord({faults, outages}))
     expect(page).toContain('Outages over 5 s: 2')
     expect(page).toContain('<td>all keys</td><td><div><b>power</b> n1, n2: all nodes</div></td>')
     expect(page).toContain('<td>long</td><td><span class="wrong-text">no fault</span></td>')
+    expect(page).toContain('<td><div>1,200 reached no master</div></td>')
+    expect(page).toContain('<td><div>3 unanswered by n2</div></td>')
   })
 
   test('is well formed, of a full run, a long one, a broken one and an empty one', () => {
@@ -175,11 +183,11 @@ describe('figures of faults', () => {
   test('the median and the worst of the longest outage of each fault that fired', () => {
     const faults = [fault('kill', 0, 1_000), fault('kill', 20_000, 21_000), fault('kill', 40_000, 41_000, 'no node')]
     const outages = [
-      {beganMs: 100, endedMs: 900, key: 'a', during: ['kill' as const]},
-      {beganMs: 200, endedMs: 300, key: 'b', during: ['kill' as const]},
-      {beganMs: 20_100, endedMs: 20_500, key: 'a', during: ['kill' as const]},
-      {beganMs: 20_000, endedMs: 29_000, key: 'a', during: ['pause' as const]},
-      {beganMs: 30_000, endedMs: 39_000, key: 'a', during: ['kill' as const]},
+      {beganMs: 100, endedMs: 900, key: 'a', during: ['kill' as const], attempts: {}},
+      {beganMs: 200, endedMs: 300, key: 'b', during: ['kill' as const], attempts: {}},
+      {beganMs: 20_100, endedMs: 20_500, key: 'a', during: ['kill' as const], attempts: {}},
+      {beganMs: 20_000, endedMs: 29_000, key: 'a', during: ['pause' as const], attempts: {}},
+      {beganMs: 30_000, endedMs: 39_000, key: 'a', during: ['kill' as const], attempts: {}},
     ]
     const [kill, ...others] = faultFigures(makeRecord({faults, outages}))
     expect(others).toEqual([])
