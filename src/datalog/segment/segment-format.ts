@@ -30,7 +30,7 @@
  *     0    2   format   1 to 4                       80    6   created    time of HEAD
  *     2    2   zero                                  86    6   from       time of the first entry; of HEAD if there is none
  *     4   20   cluster id                            92    6   to         time of the last one
- *    24   20   node id                               98    2   images     snapshots' share of entry bytes, of 65535; before format 3 zero
+ *    24   20   node id                               98    2   renewed    renewed snapshots' share of entry bytes (0.7: all snapshots'), of 65535; before format 3 zero
  *    44   32   kv version, ASCII, zero-padded       100   40   blocks, records (of RECORDS), snapshot records, snapshots begun, gaps: f64 each
  *    76    4   rows                                 140        rows of 36 bytes
  *    80        rows of 24 bytes                      -16   16   trailer: offset of this FOOT u48, its bytes with its head u32, 'KVLEND'

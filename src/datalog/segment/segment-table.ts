@@ -10,8 +10,8 @@ import {bytesOf, runsOf, walkSpans} from '../../record/frame-rows.ts'
 import {
   IMAGE_DROPPED,
   IMAGE_GAP,
+  IMAGE_RENEWED,
   hasFrames,
-  LOG_IMAGE,
   LOG_IMAGE_BEGIN,
   LOG_IMAGE_END,
   LOG_RECORDS,
@@ -34,7 +34,7 @@ import {
 import type {LogLine} from '../../record/log-entry.ts'
 import type {LogIdentity} from '../types.ts'
 
-const IMAGE_SHARE_OFF = 98
+const RENEWED_SHARE_OFF = 98
 const SHARE_MAX = 0xffff
 
 /** What a segment holds. */
@@ -69,11 +69,14 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   gaps = 0
   readonly #first = new Float64Array(BUCKET_COUNT)
   readonly #last = new Float64Array(BUCKET_COUNT)
+  /** 1: the bucket's last image is a renewal. */
+  readonly #isRenewed = new Uint8Array(BUCKET_COUNT)
   readonly #cursor = new RecordCursor()
   #segment = 0
   #bytes = 0
-  #imageBytes = 0
-  /** Of the entry that is being taken. */
+  #renewedBytes = 0
+  /** Of the entry that is being taken. Its bytes are 0 once they count as renewed. */
+  #entryBytes = 0
   #kind = 0
   #offset = 0
   #misfit: string | null = null
@@ -82,7 +85,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   begin(segment: number, created: number): void {
     this.#segment = segment
     this.created = this.from = this.to = created
-    this.blocks = this.records = this.imageRecords = this.images = this.gaps = this.#bytes = this.#imageBytes = 0
+    this.blocks = this.records = this.imageRecords = this.images = this.gaps = this.#bytes = this.#renewedBytes = 0
     this.#first.fill(0)
     this.#last.fill(0)
   }
@@ -122,7 +125,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     if (this.blocks++ === 0) this.from = time
     this.to = time
     this.#bytes += bytes
-    if (kind === LOG_IMAGE) this.#imageBytes += bytes
+    this.#entryBytes = bytes
     this.#kind = kind
     this.#offset = offset
     this.#misfit = null
@@ -132,6 +135,9 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     this.#touch(bucket)
     if (kind !== LOG_RECORDS) {
       this.imageRecords += count
+      if (this.#isRenewed[bucket] === 0) return
+      this.#renewedBytes += this.#entryBytes
+      this.#entryBytes = 0
       return
     }
     this.records += count
@@ -153,6 +159,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
       return
     }
     this.begun[bucket] = this.#segment
+    this.#isRenewed[bucket] = Number(code === IMAGE_RENEWED)
     this.images++
     if (code === IMAGE_GAP) this.gaps++
   }
@@ -199,7 +206,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     body.writeUIntLE(this.from, 86, 6)
     body.writeUIntLE(this.to, 92, 6)
     if (this.format >= SEGMENT_FORMAT_WITH_PARTS)
-      body.writeUInt16LE(Math.round((SHARE_MAX * this.#imageBytes) / (this.#bytes || 1)), IMAGE_SHARE_OFF)
+      body.writeUInt16LE(Math.round((SHARE_MAX * this.#renewedBytes) / (this.#bytes || 1)), RENEWED_SHARE_OFF)
     const counts = [this.blocks, this.records, this.imageRecords, this.images, this.gaps]
     counts.forEach((count, i) => body.writeDoubleLE(count, 100 + 8 * i))
     const view = viewOf(body)
@@ -302,9 +309,9 @@ export function decodeFoot(body: Buffer): SegmentFoot | null {
   return {...times, blocks, records, imageRecords, images, gaps}
 }
 
-/** The share of images in a segment's bytes, 0 to 1. Older formats do not say it, so it is estimated from their records. */
-export function imageShareOf(body: Buffer, {records, imageRecords}: SegmentFoot): number {
-  if (body.readUInt16LE(0) >= SEGMENT_FORMAT_WITH_PARTS) return body.readUInt16LE(IMAGE_SHARE_OFF) / SHARE_MAX
+/** The share of renewed images in a segment's bytes, 0 to 1. Older formats do not say it, so all their image records count. */
+export function renewedShareOf(body: Buffer, {records, imageRecords}: SegmentFoot): number {
+  if (body.readUInt16LE(0) >= SEGMENT_FORMAT_WITH_PARTS) return body.readUInt16LE(RENEWED_SHARE_OFF) / SHARE_MAX
   return imageRecords / (records + imageRecords || 1)
 }
 

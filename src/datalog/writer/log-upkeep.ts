@@ -10,7 +10,7 @@ import {AssertionError} from '../../base/assert.ts'
 import {errnoCode} from '../../disk/durable-file.ts'
 import {logError} from '../log-errors.ts'
 import {listSegments, segmentFiles, SegmentSource, type SegmentName} from '../segment/segment-files.ts'
-import {decodeFoot, imageShareOf} from '../segment/segment-table.ts'
+import {decodeFoot, renewedShareOf} from '../segment/segment-table.ts'
 import {compressSegment} from './compress-segment.ts'
 import type {KvError} from '../../errors.ts'
 import type {LogFileSystem} from '../log-fs.ts'
@@ -60,7 +60,7 @@ export interface Standing {
 interface SegmentFacts {
   readonly fileBytes: number
   readonly plainBytes: number
-  readonly imageBytes: number
+  readonly renewedBytes: number
   /** Unix ms of its last entry; Infinity if that is not known. */
   readonly to: number
 }
@@ -196,7 +196,7 @@ export class LogUpkeep {
       total -= sizeOf(segment)
     }
     const kept = segments.filter(({number}) => number > this.#removedUpTo && number < open)
-    this.awaited = tooMuch > 0 && isMostlyChanges(kept) ? tooMuch : tooOld
+    this.awaited = tooMuch > 0 && isWorthRenewing(kept) ? tooMuch : tooOld
     if (this.awaited > 0) this.#options.onNeeded?.(this.awaited)
   }
 
@@ -220,11 +220,11 @@ export class LogUpkeep {
     await source.close()
     const {foot: block, bytes: fileBytes} = source
     const foot = block && decodeFoot(block.body)
-    if (!foot) return {fileBytes, plainBytes: fileBytes, imageBytes: 0, to: Infinity}
+    if (!foot) return {fileBytes, plainBytes: fileBytes, renewedBytes: 0, to: Infinity}
     const facts = {
       fileBytes,
       plainBytes: block.end,
-      imageBytes: block.end * imageShareOf(block.body, foot),
+      renewedBytes: block.end * renewedShareOf(block.body, foot),
       to: foot.to,
     }
     this.#facts.set(name.number, facts)
@@ -233,9 +233,11 @@ export class LogUpkeep {
 }
 
 /**
- * New images take room, too. To make room they are worth it only if the log has at least as many bytes of changes as of images: else a limit below the size of
- * the data would have them written for ever. So, in the long run, a log writes at most twice what its cluster does.
+ * Renewed images take room, too. To make room they are worth it only if they are at most half of the log: else a limit below the size of the data would have
+ * them written for ever. So, in the long run, a log writes at most twice what its cluster does.
+ *
+ * Images that follow a gap or a move count like changes. They come again and again, and one bucket at rest would keep them all.
  */
-function isMostlyChanges(segments: readonly SegmentFacts[]): boolean {
-  return segments.reduce((sum, {plainBytes, imageBytes}) => sum + plainBytes - 2 * imageBytes, 0) >= 0
+function isWorthRenewing(segments: readonly SegmentFacts[]): boolean {
+  return segments.reduce((sum, {plainBytes, renewedBytes}) => sum + plainBytes - 2 * renewedBytes, 0) >= 0
 }

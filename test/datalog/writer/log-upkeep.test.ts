@@ -10,10 +10,20 @@ import {Prng} from '../../../src/base/prng.ts'
 import {KvError} from '../../../src/errors.ts'
 import {listLog} from '../../../src/datalog/reader/log-list.ts'
 import {verifyLog} from '../../../src/datalog/reader/log-verify.ts'
-import {encodeLogLines, LOG_IMAGE_END, LOG_NOTE} from '../../../src/record/log-entry.ts'
+import {
+  encodeLogLines,
+  IMAGE_FIRST,
+  IMAGE_GAP,
+  IMAGE_RENEWED,
+  LOG_IMAGE,
+  LOG_IMAGE_BEGIN,
+  LOG_IMAGE_END,
+  LOG_NOTE,
+} from '../../../src/record/log-entry.ts'
 import type {FolderWriter} from '../../../src/datalog/writer/log-writer.ts'
 import type {LogWriterOptions} from '../../../src/datalog/writer/log-writer-options.ts'
 import type {LoggedEntry} from '../../../src/datalog/types.ts'
+import {makeFrame, makeRecord} from '../../record/make.ts'
 import {mutate} from '../../record/mutate.ts'
 import {DIR, LogMaker, openWriter, plain, readAll, T0, untilDurable, writeLog, type PlainEntry} from '../make-log.ts'
 import {MemoryDisk} from '../memory-disk.ts'
@@ -227,4 +237,47 @@ test('retention keeps the last complete image, though a later one has begun, and
   await until(() => numbersOf(disk)[0] === 5)
   await writer.close()
   expect(numbersOf(disk)).toEqual([5, 6, 7, 8, 9])
+})
+
+const IMAGE_BYTES = 50_000
+
+/** A log with a limit of one byte, whose owner renews each image that it is asked for. */
+async function renewingLog(options: Partial<LogWriterOptions>) {
+  const disk = new MemoryDisk()
+  const asked = new Set<number>()
+  const onNeeded = (segment: number): void => writer.neededBy(segment).forEach((bucket) => asked.add(bucket))
+  const writer = await openWriter(disk.fs, {...options, keepBytes: 1, segmentBytes: IMAGE_BYTES / 4, onNeeded})
+  const write = async (bucket: number, code: number): Promise<void> => {
+    const at = {bucket, epoch: 1, seq: 0}
+    writer.append(LOG_IMAGE_BEGIN, encodeLogLines([{...at, code}]), T0)
+    const part = makeFrame([makeRecord({...at, key: 'k', value: 'v'.repeat(IMAGE_BYTES / 10)})])
+    for (let i = 0; i < 10; i++) writer.append(LOG_IMAGE, part, T0)
+    await untilDurable(writer, writer.append(LOG_IMAGE_END, encodeLogLines([{...at, code: 0}]), T0))
+  }
+  let renewals = 0
+  const image = async (bucket: number, code: number): Promise<void> => {
+    await write(bucket, code)
+    for (await turns(10); asked.size > 0; await turns(10)) {
+      expect(++renewals, 'renewals come to an end').toBeLessThan(100)
+      for (const one of [...asked]) await write(one, IMAGE_RENEWED)
+      asked.clear()
+    }
+  }
+  const bytes = (): number => Object.values(disk.files()).reduce((sum, {length}) => sum + length, 0)
+  return {image, bytes, renewals: () => renewals, close: () => writer.close()}
+}
+
+test.for([
+  ['a data log', {level: () => 8}],
+  ['a journal', {level: () => 8, keepsNoHistory: true}],
+  ['a data log at feature level 7', {level: () => 7}],
+] as const)('%s stays small when one bucket is copied again and again, and another rests', async ([, options]) => {
+  const log = await renewingLog(options)
+  for (const bucket of [1, 2]) await log.image(bucket, IMAGE_FIRST)
+  for (let i = 0; i < 20; i++) {
+    await log.image(2, IMAGE_GAP)
+    expect(log.bytes()).toBeLessThan(3 * 2 * IMAGE_BYTES)
+  }
+  expect(log.renewals()).toBeLessThanOrEqual(12)
+  await log.close()
 })
