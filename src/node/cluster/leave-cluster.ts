@@ -19,6 +19,8 @@ import {holdsNothing} from '../../core/execution/topology/bucket-health.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 
 const POLL_MS = 10
+/** Each look may run the planner. */
+const ROOM_POLL_MS = 500
 /** A node that leaves, holds nothing and has not heard of a leader for so long need not wait to be removed from the map. */
 const LEADERLESS_MS = 2_000
 /** How long the last node waits for those who are out and do not know it yet. */
@@ -64,13 +66,17 @@ export function isLast({map, self}: Cluster): boolean {
 
 async function untilRelieved(cluster: Cluster, leaving: Leaving): Promise<void> {
   let leaderSeenAt = performance.now()
+  let looksForRoomAt = 0
   let isTold = false
   while (!cluster.isGone && !isLast(cluster) && !leaving.isForced()) {
-    if (cluster.memory.isStranded) {
-      cluster.stop.problem = 'no other node has the memory for some of its buckets'
-      return
-    }
     const now = performance.now()
+    if (now >= looksForRoomAt) {
+      if (cluster.memory.isStranded) {
+        cluster.stop.problem = 'no other node has the memory for some of its buckets'
+        return
+      }
+      looksForRoomAt = now + ROOM_POLL_MS
+    }
     if (cluster.raft.leader !== null) leaderSeenAt = now
     if (now - leaderSeenAt > LEADERLESS_MS) {
       // Those who would remove it from the map may have left, too.

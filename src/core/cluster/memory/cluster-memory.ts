@@ -11,6 +11,7 @@ import {POLICIES} from '../reclaim/policy.ts'
 import {COPY_NONE} from '../replication/copy-state.ts'
 import {NO_NODE} from '../map/layout.ts'
 import {shortageOf} from '../planner/planner.ts'
+import {hasMoves} from '../planner/survey.ts'
 import {MemoryReports, type MemoryHead} from './memory-reports.ts'
 import {SnapshotGuard} from './snapshot-guard.ts'
 import type {Link} from '../peer/link.ts'
@@ -42,6 +43,13 @@ interface MemoryCluster {
   propose(entry: MapEntry): void
 }
 
+/** What follows from one map and one set of reports, as far as somebody has asked for it. The budget is only read. */
+interface Known {
+  readonly stamp: string
+  budget?: MemoryBudget | null
+  shortage?: Shortage | null
+}
+
 export class ClusterMemory {
   /** Injected bug `handover-evicts`. */
   isIgnored = false
@@ -52,7 +60,7 @@ export class ClusterMemory {
   /** Monotonic ms: since when some bucket has had fewer copies than the members could hold. Null: none has. */
   #lackSince: number | null = null
   #lackRevision = -1
-  #known: {readonly stamp: string; readonly budget: MemoryBudget | null; shortage?: Shortage | null} | null = null
+  #known: Known = {stamp: ''}
   #watchedAt = Number.NEGATIVE_INFINITY
   #isAnnounced = false
 
@@ -97,8 +105,10 @@ export class ClusterMemory {
     if (this.#lackSince === null && !this.#cluster.map.members.some((member) => member?.isLeaving)) return null
     const known = this.#look()
     if (known.shortage !== undefined) return known.shortage
-    const memory = this.reports.budget()
-    return (known.shortage = memory && shortageOf(this.#cluster.map, {moving: PLAN_BUCKETS_MAX, memory}))
+    const {map} = this.#cluster
+    // A leaving node asks all the time, and would do little else than plan. The planner knows of a shortage only when the cluster is at rest.
+    const memory = hasMoves(map) ? null : this.reports.budget()
+    return (known.shortage = memory?.isCurrent ? shortageOf(map, {moving: PLAN_BUCKETS_MAX, memory}) : null)
   }
 
   /** This node is leaving, and no other node has room for its last copies. */
@@ -123,10 +133,9 @@ export class ClusterMemory {
     return leader !== null && levelOf(leader.incarnation) < LEVEL_MEMORY
   }
 
-  /** What follows from the present map and reports. Its budget is only read. */
-  #look(): {readonly budget: MemoryBudget | null; shortage?: Shortage | null} {
+  #look(): Known {
     const stamp = `${this.#cluster.map.revision} ${this.reports.version}`
-    if (this.#known?.stamp !== stamp) this.#known = {stamp, budget: this.reports.budget()}
+    if (this.#known.stamp !== stamp) this.#known = {stamp}
     return this.#known
   }
 
@@ -134,7 +143,8 @@ export class ClusterMemory {
     const {map, selfIndex} = this.#cluster
     // An older leader cannot keep a last copy where it is.
     if (this.#isOff || (this.#isLeaderOld && !map.copies(bucket).some((index) => map.isUsable(index)))) return true
-    return this.#look().budget?.mayOverflow(selfIndex, bucket, map.wantedCopies()) ?? false
+    const budget = (this.#look().budget ??= this.reports.budget())
+    return budget?.mayOverflow(selfIndex, bucket, map.wantedCopies()) ?? false
   }
 
   #head(): MemoryHead {

@@ -11,6 +11,12 @@ import {BUCKET_COUNT, MEMORY_COPY_SHARE} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 
+export const NOT_HELD = -1
+
+export function holdNothing(): Float32Array {
+  return new Float32Array(BUCKET_COUNT).fill(NOT_HELD)
+}
+
 /** What a node says about its memory. */
 export interface NodeMemory {
   /** Of the cluster map that it had applied. */
@@ -26,8 +32,8 @@ export interface NodeMemory {
   readonly hasLog: boolean
   /** It has seen replicas missing for the whole wait. */
   readonly isOverdue: boolean
-  /** Estimated bytes of each bucket of which it has a complete or an older copy. */
-  readonly held: ReadonlyMap<number, number>
+  /** Estimated bytes of each bucket of which it has a complete or an older copy; NOT_HELD for the others. Each node gets many reports a second, so it is no `Map`. */
+  readonly held: Float32Array
   /** Buckets whose snapshots it has abandoned lately. */
   readonly refused: ReadonlySet<number>
 }
@@ -72,7 +78,7 @@ export class MemoryBudget {
   }
 
   costOf(index: number, bucket: number): number {
-    return this.#reports[index]?.held.has(bucket) ? 0 : this.sizes[bucket]!
+    return this.#heldBytes(index, bucket) === NOT_HELD ? this.sizes[bucket]! : 0
   }
 
   /** Until the node is at this share of its limit; 0 if it is above. */
@@ -102,21 +108,30 @@ export class MemoryBudget {
     return map.copies(bucket).every((copy) => map.members[copy]!.isLeaving && !this.#reports[copy]?.hasLog)
   }
 
+  #heldBytes(index: number, bucket: number): number {
+    return this.#reports[index]?.held[bucket] ?? NOT_HELD
+  }
+
   /** Only a master weighs its buckets, so its word counts first. A bucket that only silent nodes have counts as an average one. */
   #estimateSizes(): void {
     const {inSync, weights} = this.#map
     const unknown: number[] = []
-    let [count, total] = [0, 0]
+    let count = 0
+    let total = 0
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
       const start = bucket * COPIES_MAX
       if (inSync[start] === NO_NODE) continue
-      let bytes: number | undefined
-      for (let i = start; bytes === undefined && i < start + COPIES_MAX && inSync[i] !== NO_NODE; i++)
-        bytes = this.#reports[inSync[i]!]?.held.get(bucket)
-      this.sizes[bucket] = bytes ?? weights.get(bucket)?.bytes ?? 0
-      if (weights.has(bucket)) continue
-      if (bytes === undefined) unknown.push(bucket)
-      else [count, total] = [count + 1, total + bytes]
+      let bytes = NOT_HELD
+      for (let i = start; bytes === NOT_HELD && i < start + COPIES_MAX && inSync[i] !== NO_NODE; i++)
+        bytes = this.#heldBytes(inSync[i]!, bucket)
+      const weight = weights.size === 0 ? undefined : weights.get(bucket)
+      this.sizes[bucket] = bytes === NOT_HELD ? (weight?.bytes ?? 0) : bytes
+      if (weight) continue
+      if (bytes === NOT_HELD) unknown.push(bucket)
+      else {
+        count++
+        total += bytes
+      }
     }
     for (const bucket of unknown) this.sizes[bucket] = total / Math.max(1, count)
   }

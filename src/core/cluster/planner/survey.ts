@@ -274,3 +274,13 @@ export class Survey {
     if (target !== coming) this.room[target]!--
   }
 }
+
+/** Whether a survey would count anything as `underWay`, at a small share of its cost. */
+export function hasMoves(map: ClusterMap): boolean {
+  const {master, syncing, target} = map
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
+    if (syncing[bucket] === NO_NODE && target[bucket] === NO_NODE) continue
+    if (map.members[master[bucket]!]?.isDown === false) return true
+  }
+  return false
+}

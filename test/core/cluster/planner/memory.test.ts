@@ -1,10 +1,16 @@
 /** The planner with memory limits. Nodes report exactly what the map gives them, and every order is carried out at once. */
-import {expect, test} from 'vitest'
+import {expect, test, vi} from 'vitest'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
+import {ClusterMemory} from '../../../../src/core/cluster/memory/cluster-memory.ts'
 import {forecastLosses, moveProblem} from '../../../../src/core/cluster/memory/forecasts.ts'
 import {decodeReport, encodeReport} from '../../../../src/core/cluster/memory/report-codec.ts'
-import {MemoryBudget, type NodeMemory} from '../../../../src/core/cluster/planner/memory-budget.ts'
+import {
+  holdNothing,
+  MemoryBudget,
+  NOT_HELD,
+  type NodeMemory,
+} from '../../../../src/core/cluster/planner/memory-budget.ts'
 import {describeBalance, plan, shortageOf} from '../../../../src/core/cluster/planner/planner.ts'
 import {CLUSTER_ID, completeAll, incarnation, makeMember, mustApply, nodeId} from '../make.ts'
 
@@ -67,8 +73,10 @@ class Nodes {
 
   #report(slot: number): NodeMemory {
     const {map} = this
-    const held = new Map([...this.sizes].filter(([bucket]) => map.isInSync(bucket, slot)))
-    const usedBytes = [...held.values()].reduce((sum, bytes) => sum + bytes, 0)
+    const held = holdNothing()
+    const sizes = [...this.sizes].filter(([bucket]) => map.isInSync(bucket, slot))
+    for (const [bucket, bytes] of sizes) held[bucket] = bytes
+    const usedBytes = sizes.reduce((sum, [, bytes]) => sum + bytes, 0)
     const flags = {isSteady: true, isCache: false, hasLog: true, isOverdue: false}
     const own = this.says[slot] === 'silent' ? {} : this.says[slot]
     return {revision: map.revision, limitBytes: 0, usedBytes, ...flags, held, refused: new Set(), ...own}
@@ -83,6 +91,20 @@ test('a node leaves although its replicas do not fit, and the others stop at 90 
   expect(nodes.copies).toEqual([225, 225])
   expect(nodes.shortage).toMatchObject({bytes: 150 * BYTES, stranded: []})
   expect(nodes.map.isBalancing).toBe(false)
+})
+
+test('a leaving node runs the planner only when no bucket moves, and says what the planner says', () => {
+  const nodes = new Nodes(3, 0).fill(0.8)
+  const {map} = nodes
+  const memory = new ClusterMemory({map, replica: {}, self: makeMember(2)} as never, {effects: {}} as never)
+  const budget = vi.spyOn(memory.reports, 'budget').mockImplementation(() => nodes.budget())
+  nodes.end(2, 'leaving')
+  for (const entry of plan(map, {moving: BUCKET_COUNT, memory: nodes.budget()})) map.apply(entry)
+  expect([memory.shortage, nodes.shortage]).toEqual([null, null])
+  expect(budget).not.toHaveBeenCalled()
+  completeAll(map)
+  nodes.settle()
+  expect(memory.shortage).toEqual({...nodes.shortage, stranded: [2]})
 })
 
 test('replicas fill nodes up to 95 % if all of them then fit', () => {
@@ -132,7 +154,7 @@ test('nothing is concluded from reports that are older than the map', () => {
 
 test('a full node gets the buckets back of which it still has older copies', () => {
   const nodes = new Nodes(3, 1).fill(1)
-  const held = new Map([...nodes.sizes].filter(([bucket]) => nodes.map.isInSync(bucket, 2)))
+  const held = holdNothing().map((none, bucket) => (nodes.map.isInSync(bucket, 2) ? BYTES : none))
   nodes.says[2] = {limitBytes: 200 * BYTES, usedBytes: 200 * BYTES, held}
   nodes.end(2, 'down')
   mustApply(nodes.map, {type: 'up', node: nodeId(2), incarnation: incarnation(1)})
@@ -167,17 +189,10 @@ test('a move is refused by the size of all its buckets together', () => {
 test('a report survives the wire, and a cut one is ignored', () => {
   const head = {serial: 7, revision: 9, limitBytes: 2 ** 35, usedBytes: 5, isSteady: true, isCache: false}
   const rest = {hasLog: false, isOverdue: true, refused: new Set([16_383])}
-  const body = encodeReport({
-    ...head,
-    ...rest,
-    held: new Map([
-      [0, 0],
-      [5, 3e10],
-    ]),
-  })
+  const body = encodeReport({...head, ...rest, held: holdNothing().with(0, 0).with(5, 3e10)})
   const report = decodeReport(body)!
   expect(report).toMatchObject({...head, ...rest})
-  expect(report.held.get(0)).toBe(0)
-  expect(report.held.get(5)! / 3e10).toBeCloseTo(1, 3)
+  expect([report.held[0], report.held[1]]).toEqual([0, NOT_HELD])
+  expect(report.held[5]! / 3e10).toBeCloseTo(1, 3)
   for (let length = 0; length < body.length; length++) expect(decodeReport(body.subarray(0, length))).toBeNull()
 })
