@@ -268,16 +268,19 @@ async function renewingLog(options: Partial<LogWriterOptions>) {
 }
 
 test.for([
-  ['a data log', {level: () => 8}],
-  ['a journal', {level: () => 8, keepsNoHistory: true}],
-  ['a data log at feature level 7', {level: () => 7}],
-] as const)('%s stays small when one bucket is copied again and again, and another rests', async ([, options]) => {
-  const log = await renewingLog(options)
-  for (const bucket of [1, 2]) await log.image(bucket, IMAGE_FIRST)
-  for (let i = 0; i < 20; i++) {
-    await log.image(2, IMAGE_GAP)
-    expect(log.bytes()).toBeLessThan(3 * 2 * IMAGE_BYTES)
-  }
-  expect(log.renewals()).toBeLessThanOrEqual(12)
-  await log.close()
-})
+  ['a data log', 8, false],
+  ['a journal', 8, true],
+  ['a data log at feature level 7', 7, false],
+] as const)(
+  '%s stays small when one bucket is copied again and again, and another rests',
+  async ([, level, keepsNoHistory]) => {
+    const log = await renewingLog({level: () => level, keepsNoHistory})
+    for (const bucket of [1, 2]) await log.image(bucket, IMAGE_FIRST)
+    for (let i = 0; i < 20; i++) {
+      await log.image(2, IMAGE_GAP)
+      expect(log.bytes()).toBeLessThan(3 * 2 * IMAGE_BYTES)
+    }
+    expect(log.renewals()).toBeLessThanOrEqual(12)
+    await log.close()
+  },
+)
