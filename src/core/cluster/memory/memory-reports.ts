@@ -8,7 +8,7 @@
 import {levelOf} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {LEVEL_MEMORY, MESSAGE_MEMORY} from '../peer/message.ts'
-import {holdNothing, MemoryBudget} from '../planner/memory-budget.ts'
+import {noneHeld, MemoryBudget} from '../planner/memory-budget.ts'
 import {decodeReport, encodeReport, type MemoryReport} from './report-codec.ts'
 import type {Link} from '../peer/link.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
@@ -102,7 +102,7 @@ export class MemoryReports {
 
   #renew(head: MemoryHead, now: number): void {
     const {incarnation} = this.#c.self
-    const held = holdNothing()
+    const held = noneHeld()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
       const bytes = this.#c.bytesOf(bucket)
       if (bytes !== null) held[bucket] = bytes

@@ -7,7 +7,7 @@
  */
 import {viewOf} from '../../../base/bytes.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {holdNothing, NOT_HELD, type NodeMemory} from '../planner/memory-budget.ts'
+import {noneHeld, NOT_HELD, type NodeMemory} from '../planner/memory-budget.ts'
 
 export interface MemoryReport extends NodeMemory {
   /** Rises with each report of a process, because loose messages may overtake each other. */
@@ -46,7 +46,7 @@ export function decodeReport(body: Buffer): MemoryReport | null {
   const end = heldEnd + 2 * body.readUInt16LE(31)
   const [revision, limitBytes, usedBytes] = [body.readDoubleLE(5), body.readDoubleLE(13), body.readDoubleLE(21)]
   if (body.length < end || ![revision, limitBytes, usedBytes].every((number) => number >= 0)) return null
-  const held = holdNothing()
+  const held = noneHeld()
   const refused = new Set<number>()
   const view = viewOf(body)
   for (let at = HEAD_BYTES; at < heldEnd; at += 4)

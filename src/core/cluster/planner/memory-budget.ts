@@ -13,7 +13,7 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 
 export const NOT_HELD = -1
 
-export function holdNothing(): Float32Array {
+export function noneHeld(): Float32Array {
   return new Float32Array(BUCKET_COUNT).fill(NOT_HELD)
 }
 

@@ -5,12 +5,7 @@ import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {ClusterMemory} from '../../../../src/core/cluster/memory/cluster-memory.ts'
 import {forecastLosses, moveProblem} from '../../../../src/core/cluster/memory/forecasts.ts'
 import {decodeReport, encodeReport} from '../../../../src/core/cluster/memory/report-codec.ts'
-import {
-  holdNothing,
-  MemoryBudget,
-  NOT_HELD,
-  type NodeMemory,
-} from '../../../../src/core/cluster/planner/memory-budget.ts'
+import {noneHeld, MemoryBudget, NOT_HELD, type NodeMemory} from '../../../../src/core/cluster/planner/memory-budget.ts'
 import {describeBalance, plan, shortageOf} from '../../../../src/core/cluster/planner/planner.ts'
 import {CLUSTER_ID, completeAll, incarnation, makeMember, mustApply, nodeId} from '../make.ts'
 
@@ -73,7 +68,7 @@ class Nodes {
 
   #report(slot: number): NodeMemory {
     const {map} = this
-    const held = holdNothing()
+    const held = noneHeld()
     const sizes = [...this.sizes].filter(([bucket]) => map.isInSync(bucket, slot))
     for (const [bucket, bytes] of sizes) held[bucket] = bytes
     const usedBytes = sizes.reduce((sum, [, bytes]) => sum + bytes, 0)
@@ -154,7 +149,7 @@ test('nothing is concluded from reports that are older than the map', () => {
 
 test('a full node gets the buckets back of which it still has older copies', () => {
   const nodes = new Nodes(3, 1).fill(1)
-  const held = holdNothing().map((none, bucket) => (nodes.map.isInSync(bucket, 2) ? BYTES : none))
+  const held = noneHeld().map((none, bucket) => (nodes.map.isInSync(bucket, 2) ? BYTES : none))
   nodes.says[2] = {limitBytes: 200 * BYTES, usedBytes: 200 * BYTES, held}
   nodes.end(2, 'down')
   mustApply(nodes.map, {type: 'up', node: nodeId(2), incarnation: incarnation(1)})
@@ -189,7 +184,7 @@ test('a move is refused by the size of all its buckets together', () => {
 test('a report survives the wire, and a cut one is ignored', () => {
   const head = {serial: 7, revision: 9, limitBytes: 2 ** 35, usedBytes: 5, isSteady: true, isCache: false}
   const rest = {hasLog: false, isOverdue: true, refused: new Set([16_383])}
-  const body = encodeReport({...head, ...rest, held: holdNothing().with(0, 0).with(5, 3e10)})
+  const body = encodeReport({...head, ...rest, held: noneHeld().with(0, 0).with(5, 3e10)})
   const report = decodeReport(body)!
   expect(report).toMatchObject({...head, ...rest})
   expect([report.held[0], report.held[1]]).toEqual([0, NOT_HELD])
