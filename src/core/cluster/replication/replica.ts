@@ -240,7 +240,7 @@ export class Replica {
     return 0
   }
 
-  /** A large message has ended whose first parts were discarded. Returns as `part` does. */
+  /** The copy lacks something that its master takes for granted, such as the first parts of a large message. Returns REFUSED_GAP. */
   protected missed(bucket: number): number {
     this.#spoil(bucket)
     return REFUSED_GAP
@@ -325,7 +325,8 @@ export class Replica {
   resume(index: number, {bucket, epoch, positionEpoch, seq, index: logIndex}: SyncBegin): number {
     if (!this.admit(bucket, epoch, index)) return REFUSED_STALE
     const place = this.placeOf({bucket, epoch})
-    if (place.positionEpoch !== positionEpoch || place.seq !== seq) return REFUSED_GAP
+    // An older master may have changed the copy since this one asked. The records and the SYNC_END that follow must not count then.
+    if (place.positionEpoch !== positionEpoch || place.seq !== seq) return this.missed(bucket)
     this.resumeCount++
     this.staging.discard(bucket)
     this.copy[bucket] = COPY_SYNCING
@@ -359,7 +360,9 @@ export class Replica {
     if (!this.admit(bucket, epoch, index)) return REFUSED_STALE
     const copy = this.copy[bucket]
     if (copy !== COPY_SYNCING && copy !== COPY_WHOLE) return REFUSED_GAP
-    if (seq === this.#effects.seq[bucket]! + 1) return 0
+    // Only AGREE, SYNC_BEGIN and SYNC_RESUME move a copy to a new epoch.
+    const isInEpoch = epoch === this.#effects.epoch[bucket] || this.isFenceIgnored
+    if (isInEpoch && seq === this.#effects.seq[bucket]! + 1) return 0
     this.#spoil(bucket)
     return REFUSED_GAP
   }

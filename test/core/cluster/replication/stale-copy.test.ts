@@ -1,12 +1,18 @@
 /** What came back with a node's disk, and is not in step any more: it counts for nothing, may be gone on with, and goes when it is not wanted. */
-import {beforeEach, expect, test, vi} from 'vitest'
+import {beforeEach, describe, expect, test, vi} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {Replica} from '../../../../src/core/cluster/replication/replica.ts'
 import {REFUSED_GAP, REFUSED_STALE} from '../../../../src/core/cluster/peer/message.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {TestEngine} from '../../support.ts'
 import {setOf} from '../../../record/make.ts'
-import {COPY_NONE, COPY_STALE, COPY_SYNCING, COPY_WHOLE} from '../../../../src/core/cluster/replication/copy-state.ts'
+import {
+  COPY_KEPT,
+  COPY_NONE,
+  COPY_STALE,
+  COPY_SYNCING,
+  COPY_WHOLE,
+} from '../../../../src/core/cluster/replication/copy-state.ts'
 
 const KEY = Buffer.from('key')
 const BUCKET = keyBucket(KEY, 0, KEY.length)
@@ -73,6 +79,38 @@ test('half an image is no past of the bucket', () => {
   replica.syncBegin(MASTER, from(6, 9))
   expect(replica.placeOf({bucket: BUCKET, epoch: 6})).toMatchObject({positionEpoch: 0})
   expect(replica.resume(MASTER, from(6, 9))).toBe(REFUSED_GAP)
+})
+
+describe('the messages of an older master arrive between the question of the new one and its catch-up', () => {
+  const NEXT = 4
+  const END = {bucket: BUCKET, epoch: 8}
+  const GAP = [{...END, code: REFUSED_GAP}]
+
+  function completeInEpoch6(): void {
+    replica.resume(MASTER, from(5, 1))
+    replica.syncEnd(MASTER, {bucket: BUCKET, epoch: 6})
+  }
+
+  test('a copy that has refused the catch-up takes none of its records, and keeps its keys', () => {
+    completeInEpoch6()
+    expect(replica.resume(NEXT, from(5, 1, 8))).toBe(REFUSED_GAP)
+    expect(replica.records(NEXT, record(2, 8))).toEqual(GAP)
+    expect([replica.copy[BUCKET], subject.run('get', 'key')]).toEqual([COPY_KEPT, 'old'])
+    expect(replica.placeOf(END)).toMatchObject({positionEpoch: 6, seq: 1})
+  })
+
+  test('the end of a refused catch-up does not complete half an image', () => {
+    replica.syncBegin(MASTER, from(6, 1))
+    expect(replica.resume(NEXT, from(5, 1, 8))).toBe(REFUSED_GAP)
+    replica.syncEnd(NEXT, END)
+    expect(replica.copy[BUCKET]).toBe(COPY_NONE)
+  })
+
+  test('a copy takes no record of an epoch whose master has not compared positions with it', () => {
+    completeInEpoch6()
+    expect(replica.records(NEXT, record(2, 8))).toEqual(GAP)
+    expect(subject.run('get', 'key')).toBe('old')
+  })
 })
 
 test('it goes when its bucket is lost', () => {
