@@ -11,26 +11,19 @@
 import {BUCKET_COUNT} from '../../constants.ts'
 import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from './replication/roles.ts'
 import {NO_NODE} from './map/cluster-map.ts'
-import {StaleCopies} from './stale-copies.ts'
-import type {ClusterMap} from './map/cluster-map.ts'
+import {StaleCopies, type StaleCopiesContext} from './stale-copies.ts'
 import type {MapEntry} from './map/entry.ts'
 import type {Stalls} from './membership/stalls.ts'
 import type {Master} from './replication/master.ts'
-import type {Replica} from './replication/replica.ts'
 import type {Roles} from './replication/roles.ts'
 
 /** Requests wait no longer than this for a master to become ready. */
 const PARK_MS = 4_000
 
-export interface BucketRolesContext {
+export interface BucketRolesContext extends StaleCopiesContext {
   readonly roles: Roles
-  readonly replica: Replica
   readonly master: Master
   readonly stalls: Stalls
-  map(): ClusterMap
-  /** NO_NODE: this node is not in the map. */
-  selfIndex(): number
-  appliedIndex(): number
   now(): number
 }
 

@@ -130,7 +130,8 @@ export class Cluster {
     const {roles, replica, sets, gate} = this
     const {id: selfId, incarnation} = self
     this.master = new Master({...shared, effects, parking, roles, replica, sets, gate, selfId, incarnation})
-    this.bucketRoles = new BucketRoles({...shared, roles, replica, master: this.master})
+    const room = {memory: effects.keyspace.memory, eviction: engine.eviction}
+    this.bucketRoles = new BucketRoles({...shared, ...room, roles, replica, master: this.master})
     this.memory = new ClusterMemory(this, engine)
     this.#inbox = new Inbox(this.master, replica, this.memory.guard)
     this.membership = new Membership({

@@ -4,7 +4,8 @@
  *   the node may get the bucket again   its master then sends only the missed changes (replication/catch-up.ts)
  *   the bucket has too few copies       if the others are lost, an operator can still order it served (`kv buckets use-stale`, or `--load`)
  *
- * A node that has loaded such a copy at its start keeps it in memory, and so in its log. A node that is stopping keeps it only in its log.
+ * A node that has loaded such a copy at its start keeps it in memory, and so in its log. A node that is stopping keeps it only in its log. That log
+ * can have more than fits the memory limit. A node that has loaded so much gives up the stale copies of served buckets before it evicts a key or refuses a write.
  */
 import {bucketsWhere, parseBuckets} from '../../base/bucket-ranges.ts'
 import {COPY_STALE} from './replication/copy-state.ts'
@@ -15,9 +16,13 @@ import type {Absence} from './map/member.ts'
 
 /** The tools of older versions would take a stale copy in a log for the current one. */
 const LEVEL_STALE = 8
+/** A node that has loaded too much gives up this many needed copies at a time. */
+const GIVEN_UP_MAX = 32
 
 export interface StaleCopiesContext {
   readonly replica: Replica
+  readonly memory: {readonly usedBytes: number}
+  readonly eviction: {readonly maxBytes: number}
   map(): ClusterMap
   /** NO_NODE: this node is not in the map. */
   selfIndex(): number
@@ -30,6 +35,8 @@ export class StaleCopies {
   #awaited: ReadonlySet<number> = new Set()
   /** False: `makeRoom` has found nothing since the map last changed. */
   #maySpare = false
+  /** The memory in use before the map first applied. */
+  #loadedBytes: number | undefined
 
   constructor(context: StaleCopiesContext) {
     this.#c = context
@@ -53,16 +60,30 @@ export class StaleCopies {
     const {level, isBalancing} = this.#c.map()
     replica.keepsStale = level >= LEVEL_STALE
     this.#maySpare = true
+    this.#loadedBytes ??= this.#c.memory.usedBytes
     if (this.#c.selfIndex() === NO_NODE) return
     for (const bucket of replica.journal?.kept ?? []) if (!this.#isNeeded(bucket)) replica.journal!.release(bucket)
-    if (!isBalancing) this.makeRoom()
+    if (!isBalancing) this.#forgetUnneeded()
   }
 
-  /** Discards the copies that were kept only in case the planner wants them here. False if there were none. */
+  /** Memory is full. False if no stale copy could be discarded. */
   makeRoom(): boolean {
     if (!this.#maySpare) return false
-    this.#maySpare = false
+    this.#maySpare = this.#forgetUnneeded() || this.#giveUpSome()
+    return this.#maySpare
+  }
+
+  /** Discards the copies that were kept only in case the planner wants them here. */
+  #forgetUnneeded(): boolean {
     return this.#c.replica.forgetStale((bucket) => this.#isNeeded(bucket))
+  }
+
+  #giveUpSome(): boolean {
+    const {maxBytes} = this.#c.eviction
+    if (maxBytes === 0 || this.#loadedBytes! <= maxBytes) return false
+    const {master, members} = this.#c.map()
+    let left = GIVEN_UP_MAX
+    return this.#c.replica.forgetStale((bucket) => members[master[bucket]!]?.isDown !== false || left-- <= 0)
   }
 
   /** The buckets of which this node's log has a stale copy. */

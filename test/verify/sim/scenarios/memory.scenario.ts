@@ -132,6 +132,25 @@ export const memory: readonly Scenario[] = [
     },
   },
   {
+    name: 'a node that loads more than its limit gives up stale copies, and no key is evicted',
+    options: THREE,
+    *script(stage) {
+      stage.sim.memory.fill(0.85, 'volatile-lru')
+      const i = follower(stage)
+      yield stage.wait(1_500)
+      stage.lose(i, 'kill')
+      yield isShort(stage)
+      stage.sim.memory.isChecked = false
+      stage.begin(i)
+      stage.node(i).engine.eviction.maxBytes = Math.ceil(0.7 * stage.sim.memory.limitBytes)
+      yield stage.until('it has loaded too much', () => fullness(stage, i) > 1)
+      yield stage.must('it is below its limit', () => fullness(stage, i) < 1, SERVED_MS)
+      yield stage.wait(3_000)
+      yield holds(stage, 'no key was evicted', evicted(stage) === 0)
+      stage.sim.memory.limit(0.5, 'volatile-lru')
+    },
+  },
+  {
     name: 'a restart of a full cache evicts nothing and copies nothing',
     options: THREE,
     *script(stage) {
