@@ -13,6 +13,7 @@ export class FakeDriver implements Driver {
   readonly faultKinds: readonly FaultKind[] = ['kill', 'pause']
   readonly places: Place[] = []
   readonly faults: FaultRecord[] = []
+  readonly crashes: string[] = []
   readonly cluster = new FakeCluster()
   /** What was called, in order. */
   readonly calls: string[] = []

@@ -120,6 +120,18 @@ describe.concurrent('a run', () => {
     expect(calls).toEqual(['start', 'heal'])
   })
 
+  test('ends as soon as a process has ended by itself, unless it is told to go on', async () => {
+    const meddle: Trial['meddle'] = ({crashes}) => crashes.push('n1 ended with exit code 1 unexpectedly')
+    const [ended, continued] = await Promise.all([
+      runTrial({settings: {durationMs: 30_000}, meddle}),
+      runTrial({settings: {keepsGoing: true}, meddle}),
+    ])
+    for (const {record} of [ended, continued])
+      expect(record).toMatchObject({verdict: 'violation', reasons: [expect.stringContaining('n1 ended')]})
+    expect(ended.record.checks.map(({what}) => what)).not.toContain('every key can be read at the end')
+    expect(continued.record.checks.map(({what}) => what)).toContain('every key can be read at the end')
+  })
+
   test('finds stale reads', async () => {
     const {record} = await runTrial({meddle: ({cluster}) => (cluster.switches.staleEvery = 50)})
     expect(record.verdict).toBe('violation')

@@ -18,6 +18,8 @@ export interface SamplerOptions {
   readonly clock: Clock
   readonly events: Events
   readonly meter: Meter
+  /** Without `keepsGoing` a process that ends by itself ends the run, because the run can no longer pass. */
+  readonly settings: {readonly keepsGoing: boolean}
   /** Where the cluster's files are. */
   readonly folder?: string | undefined
   /** After each sample. */
@@ -47,11 +49,13 @@ export class Sampler {
   }
 
   #sample(): void {
-    const {clock, events, meter} = this.#o
+    const {clock, driver, events, meter} = this.#o
     const stepMs = this.#clockWatch.look()
     if (stepMs !== 0) events.add(`the wall clock was set ${stepMs > 0 ? 'forward' : 'back'} by ${Math.abs(stepMs)} ms`)
     meter.sample(clock.now())
     this.#o.sampled()
+    const [crash] = driver.crashes ?? []
+    if (crash !== undefined && !this.#o.settings.keepsGoing) this.#o.halt(crash)
     if (meter.samples.length % USAGE_EVERY_SAMPLES !== 1) return
     void this.usage.look(Math.round(clock.now()))
     this.#lookAtDisk().catch((error: Error) => events.add(`the disk cannot be looked at: ${error.message}`))
