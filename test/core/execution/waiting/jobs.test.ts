@@ -157,6 +157,7 @@ test('jobs: who reads a copy (READONLY) is turned away when its master changes i
   const bucket = bucketOf(subject, '{t}')
   const replica = new Replica(engine.effects, {parking: engine.parking, fenced: () => undefined})
   replica.begin(bucket)
+  replica.agree(0, replica.position(bucket, 1))
   expect(client.send('hgetall', '{t}hash').verdict).toBe(WAITING)
   const gone = makeRecord({op: OP_DELETE, bucket, seq: engine.effects.seq[bucket]! + 1, key: '{t}hash'})
   expect(replica.records(0, makeFrame([gone]))).toEqual([])
