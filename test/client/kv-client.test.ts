@@ -200,10 +200,11 @@ describe('timeouts', () => {
   test('the overall time counts waiting, too: nothing was sent, so it did not happen', async () => {
     const {a, script} = await pair()
     script.a = () => '-CLUSTERDOWN no\r\n'
-    const kv = await client(a.address, {timeoutMs: 300})
+    // With a short backoff a second try could be under way when the time is over, and its outcome is unknown.
+    const kv = await client(a.address, {timeoutMs: 240, backoff: {baseMs: 250, jitter: 0}})
     const error = await failure(kv.increment(BAR))
     expect(error).toMatchObject({code: 'E_TIMEOUT', outcome: 'none'})
-    expect(error.message).toContain('INCRBY was not done within 300 ms')
+    expect(error.message).toContain('INCRBY was not done within 240 ms')
   })
 
   test('a process that was held up does not call a reply late that has come', {tags: ['release']}, async () => {
