@@ -133,7 +133,7 @@ export default class Chaos extends BaseCommand {
     }),
     'keep-going': Flags.boolean({
       default: false,
-      description: 'Continue after a wrong answer and count all violations, for systems that are known to lose data.',
+      description: 'Continue after a wrong answer or a crash, and count all violations. For systems that lose data.',
     }),
     yes: Flags.boolean({
       default: false,
