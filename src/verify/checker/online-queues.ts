@@ -13,7 +13,8 @@
  * none is left the job is lost. Proofs arrive in the order of their ends, so a lost take that can excuse a job now can also excuse any later one. Lost takes
  * differ only in when their client was gone (`goneAt`), and the earliest is spent first. An excused job may still appear once in a client's own list (`keep`).
  *
- * A job is forgotten once it was taken before all open operations began. Seeing it after that counts as seeing a job that was never pushed.
+ * A job is forgotten once it was taken before all open operations began. Seeing it after that counts as seeing a job that was never pushed. A queue is forgotten
+ * once it is deleted, which clients do only after all other operations on it have ended.
  *
  * Only a queue's first wrong answer is reported, but lost and doubled jobs are counted to the end. A job that was missed and comes back is not lost.
  */
@@ -64,6 +65,7 @@ class Queue {
   workAt = PENDING_MIN
   /** Operations since it was last tidied, which looks at all jobs. */
   untidy = 0
+  isDeleted = false
 
   constructor(trail: Trail, counts: Counts) {
     this.trail = trail
@@ -103,6 +105,7 @@ export class QueueChecker implements RuleChecker {
     if (!queue.trail.isBroken) queue.trail.add(operation)
     queue.untidy++
     if (operation.kind === 'push') pushed(queue, operation)
+    else if (operation.kind === 'delete') queue.isDeleted = true
     else if (saysNothing(operation)) return
     else if (operation.end === Infinity) {
       // Who was not told what it saw has seen nothing.
@@ -117,7 +120,9 @@ export class QueueChecker implements RuleChecker {
     this.#floor = floor
     for (const queue of this.#waiting) {
       this.#work(queue)
-      if (queue.pending.length === 0) this.#waiting.delete(queue)
+      if (queue.pending.length > 0) continue
+      this.#waiting.delete(queue)
+      if (queue.isDeleted) this.#queues.delete(queue.trail.key)
     }
   }
 

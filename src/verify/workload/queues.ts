@@ -3,7 +3,7 @@
  * remove it from there when it is done.
  *
  * A take whose reply was lost could excuse any job that goes missing later. So its queue is retired and replaced by a new one. `stored` lists all queues that
- * may hold jobs.
+ * may hold jobs. Old retired queues are read once more and deleted, so that neither the database nor the checker grows with the run.
  */
 import {dialectOf, valuesOf} from './dialects.ts'
 import {isOk} from './sender.ts'
@@ -18,6 +18,8 @@ import type {Values} from './values.ts'
 const WAIT_MS_MAX = 300
 /** Jobs that are taken, or pushed, at once. */
 const COUNT_MAX = 3
+/** Their jobs must outlast the faults of some minutes. */
+const RETIRED_KEPT = 200
 
 /** What a key of the workload stands for at the moment. */
 interface Queue {
@@ -27,6 +29,13 @@ interface Queue {
   name: string
   /** The job that was pushed last; '': none was. */
   last: string
+}
+
+interface Retired {
+  readonly name: string
+  readonly dialect: Dialect
+  /** No operation on it began after this stamp. */
+  readonly at: number
 }
 
 /** A client's own list, as long as something may be in it. */
@@ -48,6 +57,8 @@ export class Queues {
   /** Into which something may have been pushed. */
   readonly #used = new Map<string, Dialect>()
   readonly #own = new Map<string, Own>()
+  /** The oldest first. */
+  readonly #retired: Retired[] = []
 
   constructor(random: Prng, sender: Sender, values: Values) {
     this.#random = random
@@ -66,6 +77,10 @@ export class Queues {
     const own = this.#own.get(key)
     if (own) return this.#readOwn(actor, key, own, then)
     const {name, dialect} = this.#used.has(key) ? {name: key, dialect: this.#used.get(key)!} : this.#queueOf(key)
+    this.#readQueue(actor, name, dialect, then)
+  }
+
+  #readQueue(actor: Actor, name: string, dialect: Dialect, then: Then): void {
     this.#sender.run(actor, 'queue', name, [dialect.read(name)], then, (span, [reply]) => {
       this.#note(name, {kind: 'read', value: dialect.order(this.#namesOf(reply))}, span)
     })
@@ -88,6 +103,7 @@ export class Queues {
 
   /** Pushes or takes something, or looks for it. */
   work(actor: Actor, key: string, then: Then): void {
+    if (this.#hasOneToDelete()) return this.#delete(actor, this.#retired.shift()!, then)
     const queue = this.#queueOf(key)
     const {dialect} = queue
     const choice = this.#random.below(13)
@@ -99,6 +115,38 @@ export class Queues {
     if (choice < 11 && dialect.isList) return this.#move(actor, queue, takeAt, choice === 9, then)
     if (dialect.wait) return this.#waitFor(actor, queue, takeAt, then)
     return this.#pop(actor, queue, takeAt, 1, then)
+  }
+
+  /** An operation that is still in flight would miss the deleted jobs. */
+  #hasOneToDelete(): boolean {
+    if (this.#retired.length <= RETIRED_KEPT) return false
+    const {name, at} = this.#retired[0]!
+    return at < this.#sender.recorder.floor && !this.#ownListsOf(name).some(([, {isBusy}]) => isBusy)
+  }
+
+  /** Reads the queue and the clients' lists of its jobs, and deletes them. If a read fails, a later client tries again. */
+  #delete(actor: Actor, retired: Retired, then: Then): void {
+    const {name, dialect} = retired
+    const lists = this.#ownListsOf(name)
+    const keys = [name, ...lists.map(([key]) => key)]
+    const next = (isRead: boolean): void => {
+      if (!isRead) {
+        this.#retired.push(retired)
+        return then(false)
+      }
+      const list = lists.pop()
+      if (list) return this.#readOwn(actor, ...list, next)
+      this.#used.delete(name)
+      for (const key of keys) this.#own.delete(key)
+      this.#sender.run(actor, 'queue', name, [['DEL', ...keys]], then, (span) => {
+        this.#note(name, {kind: 'delete', value: null}, span)
+      })
+    }
+    this.#readQueue(actor, name, dialect, next)
+  }
+
+  #ownListsOf(name: string): [string, Own][] {
+    return [...this.#own].filter(([, {queue}]) => queue === name)
   }
 
   #push(actor: Actor, queue: Queue, takeAt: End, then: Then): void {
@@ -229,6 +277,8 @@ export class Queues {
   /** After a lost answer the queue stays as it is, and the key stands for another one. */
   #look(queue: Queue, name: string, {end}: Span): void {
     if (end !== Infinity || queue.name !== name) return
+    // The first stays: it has the key's own name, so clients go on reading it.
+    if (queue.generation > 0) this.#retired.push({name, dialect: queue.dialect, at: this.#sender.recorder.lastStamp})
     queue.name = `{${queue.key}}${++queue.generation}`
     queue.last = ''
   }

@@ -48,6 +48,15 @@ export class Recorder {
     this.#sink = sink
   }
 
+  get lastStamp(): number {
+    return this.#stamp
+  }
+
+  /** Nothing that is in flight began before this stamp. */
+  get floor(): number {
+    return this.#held.keys().next().value ?? this.#stamp + 1
+  }
+
   begin(client: number): Begun {
     const start = this.stamp()
     this.hold(start)
@@ -74,7 +83,7 @@ export class Recorder {
 
   /** The sink may forget what lies before everything that is in flight. */
   advance(): void {
-    if (!this.#isClosed) this.#sink.advance(this.#held.keys().next().value ?? this.#stamp + 1)
+    if (!this.#isClosed) this.#sink.advance(this.floor)
   }
 
   /** A stamp. Moments that have passed by now get theirs first, be their timers as late as they may. */

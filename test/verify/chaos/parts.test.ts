@@ -244,7 +244,7 @@ describe('what a person sees', () => {
     const jobs = {pushed: 9, taken: 6, excused: 1, lost: 0, doubled: 0}
     const worked = {...record, findings: [], totals: {...record.totals, jobs}}
     const told = conclusionLines(worked, {files: [], trouble: undefined}, PLAIN).join(' ')
-    expect(told).toContain('9 jobs were pushed: 6 were taken, 1 went to clients whose answer was lost, 2 are still')
+    expect(told).toContain('9 jobs were pushed: 6 were taken, 1 went to clients whose answer was lost, 2 stayed')
     const text = conclusionLines(record, {files: ['out/report.html'], trouble: undefined}, PLAIN).join('\n')
     expect(text).toContain('VIOLATION  1 violation in 100,000 checked operations under 2 faults')
     expect(text).toMatch(/kill +1 +0 +900 ms +900 ms/)

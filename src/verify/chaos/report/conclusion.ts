@@ -55,7 +55,7 @@ function queueLines({totals: {jobs = NO_JOBS}, findings}: RunRecord): string[] {
   const {pushed, taken, excused, lost, doubled} = jobs
   if (pushed === 0) return []
   const unanswered = excused === 0 ? '' : `, ${formatCount(excused)} went to clients whose answer was lost`
-  const counts = `${formatCount(pushed)} jobs were pushed: ${formatCount(taken)} were taken${unanswered}, ${formatCount(Math.max(0, pushed - taken - excused - lost))} are still there`
+  const counts = `${formatCount(pushed)} jobs were pushed: ${formatCount(taken)} were taken${unanswered}, ${formatCount(Math.max(0, pushed - taken - excused - lost))} stayed in their queues`
   const isRight = lost + doubled === 0 && !findings.some(({rule}) => rule === 'queue')
   const verdict = isRight
     ? 'none was lost, none was taken twice'
