@@ -1,7 +1,7 @@
 /**
  * The library on three real processes, as a limited user on both ports, while a master is killed and while one hangs: no error, and every count is exact.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {afterAll, afterEach, beforeAll, expect, test} from 'vitest'
 import {connect, type KvClient} from '../../src/client/index.ts'

@@ -74,7 +74,7 @@ test('the unit stops with one SIGTERM, waits for the handover, and keeps trying 
   expect(deployed('kv@.service').split('\n')).toEqual(expect.arrayContaining(wanted))
 })
 
-test("Compose's services form a cluster", {tags: ['ci']}, async () => {
+test("Compose's services form a cluster", {tags: ['release']}, async () => {
   const config = ['--file', `${DEPLOY}/compose.yaml`, '--profile', 'log', 'config', '--format', 'json']
   const {stdout, stderr} = await run('docker-compose', config, {env: {KV_PASSWORD: 'the password', KV_SECRET: 's'}})
   expect(stderr).toBe('')
@@ -111,7 +111,7 @@ test("Compose's services form a cluster", {tags: ['ci']}, async () => {
 
 test(
   'systemd accepts the units, and three machines with them form a cluster that a fourth logs',
-  {tags: ['ci']},
+  {tags: ['release']},
   async () => {
     const unit = deployed('kv@.service')
     const args = await verifiedLine('kv@.service')

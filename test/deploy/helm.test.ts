@@ -86,73 +86,66 @@ test('an API server accepts all objects, and a pod reads its zone from it', asyn
   expect(contents['config/kv']['kv.conf']).toContain('\ninclude /etc/kv/zone/zone.conf\n')
 })
 
-test(
-  "the chart's pods form a cluster with TLS, users and Sentinel, its log node logs it, and its job backs it up",
-  {tags: ['ci']},
-  async () => {
-    const resources = await render(EVERYTHING)
-    const {ca, cert, key} = new Authority().node()
-    const [caText, certText, keyText] = [ca, cert, key].map((path) => readFileSync(path, 'utf8')) as [
-      string,
-      string,
-      string,
-    ]
-    const contents = {
-      ...AUTH,
-      'config/kv': ofKind(resources, 'ConfigMap').data!,
-      'secret/tls': {'ca.crt': caText, 'tls.crt': certText, 'tls.key': keyText},
-      'secret/users': {'users.acl': 'user app on >of-app ~* +@all'},
-    }
-    const pod = ofKind(resources, 'StatefulSet').spec.template.spec
-    const container = pod.containers[0]!
-    const machines = await Machines.named(PODS.map((name) => `${name}.kv-nodes.shop.svc.cluster.local`))
-    const nodes = await machines.start(
-      PODS.map((name) => lineOf(pod, container, contents, {'metadata.name': name, 'spec.nodeName': `of-${name}`})),
-    )
-    const {values, env, standalonePort, sentinelPort} = nodes[1]!
-    expect(values).toMatchObject({zone: 'of-kv-1', 'max-memory': '60%', 'slowlog-max-len': '7', 'tls-only': 'yes'})
-    expect(values['on-stop']).toBe('restart')
-    const flagOf = (name: string): string => (name === 'cluster' ? 'port' : `${name}-port`)
-    for (const {name, containerPort} of container.ports)
-      expect(values[flagOf(name)] ?? Number(values['port']) + 10_000).toSatisfy(
-        (port) => Number(port) === containerPort,
-      )
-    for (const {httpGet} of [container.livenessProbe, container.readinessProbe]) {
-      const url = `${httpGet.scheme}://127.0.0.1:${nodes[1]!.adminPort}${httpGet.path}`
-      await waitFor(url, async () => (await https(url, ca)).status === 200, {timeoutMs: 60_000, intervalMs: 200})
-    }
+test("the chart's pods form a cluster with TLS, users and Sentinel, its log node logs it, and its job backs it up", async () => {
+  const resources = await render(EVERYTHING)
+  const {ca, cert, key} = new Authority().node()
+  const [caText, certText, keyText] = [ca, cert, key].map((path) => readFileSync(path, 'utf8')) as [
+    string,
+    string,
+    string,
+  ]
+  const contents = {
+    ...AUTH,
+    'config/kv': ofKind(resources, 'ConfigMap').data!,
+    'secret/tls': {'ca.crt': caText, 'tls.crt': certText, 'tls.key': keyText},
+    'secret/users': {'users.acl': 'user app on >of-app ~* +@all'},
+  }
+  const pod = ofKind(resources, 'StatefulSet').spec.template.spec
+  const container = pod.containers[0]!
+  const machines = await Machines.named(PODS.map((name) => `${name}.kv-nodes.shop.svc.cluster.local`))
+  const nodes = await machines.start(
+    PODS.map((name) => lineOf(pod, container, contents, {'metadata.name': name, 'spec.nodeName': `of-${name}`})),
+  )
+  const {values, env, standalonePort, sentinelPort} = nodes[1]!
+  expect(values).toMatchObject({zone: 'of-kv-1', 'max-memory': '60%', 'slowlog-max-len': '7', 'tls-only': 'yes'})
+  expect(values['on-stop']).toBe('restart')
+  const flagOf = (name: string): string => (name === 'cluster' ? 'port' : `${name}-port`)
+  for (const {name, containerPort} of container.ports)
+    expect(values[flagOf(name)] ?? Number(values['port']) + 10_000).toSatisfy((port) => Number(port) === containerPort)
+  for (const {httpGet} of [container.livenessProbe, container.readinessProbe]) {
+    const url = `${httpGet.scheme}://127.0.0.1:${nodes[1]!.adminPort}${httpGet.path}`
+    await waitFor(url, async () => (await https(url, ca)).status === 200, {timeoutMs: 60_000, intervalMs: 200})
+  }
 
-    const asApp = {...env, KV_NODE: `rediss://app@127.0.0.1:${standalonePort}/0`, KV_PASSWORD: 'of-app'}
-    expect(await kv(['exec', 'SET', 'a', '1'], {env: asApp})).toMatchObject({exit: 0})
-    const master = await kv(
-      ['exec', '-n', `127.0.0.1:${sentinelPort}`, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'shop'],
-      {env},
-    )
-    expect(master.stdout, master.stderr).toContain('127.0.0.1')
+  const asApp = {...env, KV_NODE: `rediss://app@127.0.0.1:${standalonePort}/0`, KV_PASSWORD: 'of-app'}
+  expect(await kv(['exec', 'SET', 'a', '1'], {env: asApp})).toMatchObject({exit: 0})
+  const master = await kv(['exec', '-n', `127.0.0.1:${sentinelPort}`, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'shop'], {
+    env,
+  })
+  expect(master.stdout, master.stderr).toContain('127.0.0.1')
 
-    const logPod = ofKind(resources, 'StatefulSet', true).spec.template.spec
-    const logLine = lineOf(logPod, logPod.containers[0]!, contents, {'metadata.name': 'kv-log-0'})
-    await machines.startLog(logLine)
-    const inLogPod = {env: machines.place('log', logLine).env}
-    expect(await kv(['cluster', 'check', '--wait'], inLogPod)).toMatchObject({exit: 0})
-    expect((await kv(['keys', machines.pathOn('log', '/data/log')], inLogPod)).stdout).toContain('1 key')
+  const logPod = ofKind(resources, 'StatefulSet', true).spec.template.spec
+  const logLine = lineOf(logPod, logPod.containers[0]!, contents, {'metadata.name': 'kv-log-0'})
+  await machines.startLog(logLine)
+  const inLogPod = {env: machines.place('log', logLine).env}
+  expect(await kv(['cluster', 'check', '--wait'], inLogPod)).toMatchObject({exit: 0})
+  expect((await kv(['keys', machines.pathOn('log', '/data/log')], inLogPod)).stdout).toContain('1 key')
 
-    const job = ofKind(resources, 'CronJob').spec.jobTemplate.spec.template.spec
-    const line = lineOf(job, job.containers[0]!, contents, {})
-    const old = {
-      '/backups/kv-20200101T000000Z.backup': '',
-      '/backups/kv-20210101T000000Z.backup': '',
-      '/backups/other': '',
-    }
-    const backup = machines.place('job', {...line, files: {...line.files, ...old}})
-    const done = await run(backup.args[0]!, backup.args.slice(1), {
-      env: {...backup.env, PATH: `${REPO_ROOT}bin:${process.env['PATH']}`},
-    })
-    expect(done.stdout, done.stderr).toContain('1 key')
-    const kept = readdirSync(machines.pathOn('job', '/backups')).sort()
-    expect(kept).toEqual(['kv-20210101T000000Z.backup', expect.stringMatching(/^kv-\d{8}T\d{6}Z\.backup$/), 'other'])
-  },
-)
+  const job = ofKind(resources, 'CronJob').spec.jobTemplate.spec.template.spec
+  const line = lineOf(job, job.containers[0]!, contents, {})
+  const old = {
+    '/backups/kv-20200101T000000Z.backup': '',
+    '/backups/kv-20210101T000000Z.backup': '',
+    '/backups/other': '',
+  }
+  const backup = machines.place('job', {...line, files: {...line.files, ...old}})
+  const done = await run(backup.args[0]!, backup.args.slice(1), {
+    env: {...backup.env, PATH: `${REPO_ROOT}bin:${process.env['PATH']}`},
+  })
+  expect(done.stdout, done.stderr).toContain('1 key')
+  const kept = readdirSync(machines.pathOn('job', '/backups')).sort()
+  expect(kept).toEqual(['kv-20210101T000000Z.backup', expect.stringMatching(/^kv-\d{8}T\d{6}Z\.backup$/), 'other'])
+})
 
 test('the chart spreads a database only if it is named, also database 0', async () => {
   const configOf = async (values: string): Promise<string> =>

@@ -1,7 +1,7 @@
 /**
  * The examples of src/docs/client.md, run as they stand there: what they print is what their comments say. And its tables, against the code.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {mkdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs'
 import {afterAll, beforeAll, expect, test} from 'vitest'

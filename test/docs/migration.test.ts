@@ -1,7 +1,7 @@
 /**
  * The commands of migration.md, in their order, beside Redis with Sentinel.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {expect, onTestFinished, test} from 'vitest'
 import {oldGroup} from '../tools/migrate/support.ts'

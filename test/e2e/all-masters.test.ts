@@ -2,7 +2,7 @@
  * Cluster clients on three nodes, each of which is master of some buckets and replica of others. A client must find all three masters, reach all keys
  * with its commands for all masters, and never be redirected.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {Cluster as Ioredis} from 'ioredis'
 import {Cluster as Iovalkey} from 'iovalkey'

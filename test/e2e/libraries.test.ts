@@ -32,7 +32,7 @@ const PATIENCE = {timeoutMs: 120_000}
 const times = <T>(count: number, make: (i: number) => T): T[] => Array.from({length: count}, (_, i) => make(i))
 
 describe('with 1 node', () => testsOf(1))
-describe('with 3 nodes', {tags: ['ci']}, () => testsOf(3))
+describe('with 3 nodes', () => testsOf(3))
 
 function testsOf(count: number): void {
   let cluster: ProcessCluster

@@ -1,8 +1,9 @@
 /**
- * A cluster of a release is upgraded node by node while stock clients and the tester's work, one node goes back and forth, and in the end the feature level rises:
- * no stock client sees an error, no answer is wrong, and who is older then is turned away with words.
+ * A cluster of a release is upgraded node by node while stock clients and the tester's work, and in the end the feature level rises:
+ * no stock client sees an error, no answer is wrong, and who is older then is turned away with words. In the release tier one node also goes back and forth.
  *
  * @module-tag release
+ * @module-tag scaled
  */
 import {readFileSync} from 'node:fs'
 import {join} from 'node:path'
@@ -11,6 +12,7 @@ import {afterEach, expect, test} from 'vitest'
 import {run, startChild} from '../support/child.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
+import {IS_FULL_SIZE} from '../support/scale.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {send} from '../released/content.ts'
@@ -100,8 +102,10 @@ async function upgrade(release: string): Promise<void> {
   const rises = (await nodes.linked((link) => link.state())).level !== FEATURE_LEVEL
   await change(a!, NOW)
   await change(b!, NOW)
-  await change(b!, then)
-  await change(b!, NOW)
+  if (IS_FULL_SIZE) {
+    await change(b!, then)
+    await change(b!, NOW)
+  }
   if (rises) {
     const early = await run(NOW, ['cluster', 'upgrade', '--yes', '--node', `127.0.0.1:${a!.port}`])
     expect(early).toMatchObject({

@@ -1,7 +1,7 @@
 /**
  * `kv proxy` before real nodes that are killed, frozen and stopped.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {once} from 'node:events'
 import {readFileSync, existsSync, writeFileSync} from 'node:fs'
@@ -52,7 +52,10 @@ describe('clients notice nothing', () => {
   })
   afterAll(() => cluster.stop())
 
-  test.each(['is killed', 'hangs', 'stops'])('when the master %s', async (fault) => {
+  for (const fault of ['is killed', 'hangs', 'stops'])
+    test(`when the master ${fault}`, {tags: fault === 'is killed' ? ['ci'] : []}, () => loseMaster(fault))
+
+  async function loseMaster(fault: string): Promise<void> {
     // A cluster port leads to the standalone ports.
     const proxy = kept(await ProxyProcess.start([cluster.nodes[0]!.port], '--password-file', passwordFile))
     const master = await masterOf(cluster, 0, LOGIN)
@@ -74,7 +77,7 @@ describe('clients notice nothing', () => {
     expect((await worker.reply()).toString()).toBe('*2\r\n$4\r\njobs\r\n$3\r\none\r\n')
     expect(await (await proxy.client(...LIMITED)).call('GET', 'other')).toMatch(/^-NOPERM/)
     expect(await proxy.metric('kv_proxy_node_losses_total')).toBeGreaterThan(0)
-  })
+  }
 
   test('when their node is no master and is killed, and the proxy has no login', async () => {
     const master = await masterOf(cluster, 0, LOGIN)
@@ -90,7 +93,7 @@ describe('clients notice nothing', () => {
   })
 })
 
-test('no job is lost to workers that leave, nor at SIGTERM', async () => {
+test('no job is lost to workers that leave, nor at SIGTERM', {tags: ['ci']}, async () => {
   const {standalonePort} = kept(await ProcessCluster.start(1, {standalonePort: 0})).nodes[0]!
   const socket = join(tempDir().path, 'proxy.sock')
   const proxy = kept(await ProxyProcess.start([standalonePort], '--socket', socket))
@@ -121,7 +124,7 @@ test('no job is lost to workers that leave, nor at SIGTERM', async () => {
   expect([await proxy.child.exited, existsSync(socket)]).toEqual([0, false])
 })
 
-test("TLS on both sides, and the proxy's certificate is no client's login", async () => {
+test("TLS on both sides, and the proxy's certificate is no client's login", {tags: ['ci']}, async () => {
   const authority = new Authority()
   const tls = authority.node({authClients: 'yes', isNameUser: true})
   const {standalonePort} = kept(await ProcessCluster.start(1, {standalonePort: 0, tls, password: 'pw'})).nodes[0]!

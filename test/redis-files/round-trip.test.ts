@@ -1,7 +1,7 @@
 /**
  * Random data goes from real servers into kv, and out to each of them: by files, by payloads and by MIGRATE. REDIS_SERVER and VALKEY_SERVER name newer servers.
  *
- * @module-tag ci
+ * @module-tag release
  * @module-tag scaled
  */
 import {dirname, join} from 'node:path'

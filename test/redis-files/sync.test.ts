@@ -1,7 +1,7 @@
 /**
  * Backup jobs that use redis-cli, and servers that are told REPLICAOF.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {once} from 'node:events'
 import {readdirSync} from 'node:fs'
@@ -77,7 +77,7 @@ test('a node that has no descriptor to read its memory use with still answers IN
   expect(fetched).toMatchObject({exit: 0})
 })
 
-test.each(PEERS)('$name keeps its data when it is told REPLICAOF', async ({program}) => {
+test.each(PEERS)('$name keeps its data when it is told REPLICAOF', {tags: ['ci']}, async ({program}) => {
   const [{plain}, {port}] = await Promise.all([nodeWithDatabases(OPTIONS), oldServer({}, program)])
   await runAll(port, lines('SET own 1', `REPLICAOF 127.0.0.1 ${plain}`))
   await waitFor('it was refused', async () =>

@@ -1,7 +1,7 @@
 /**
  * `kv cluster replicas` on three nodes.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {afterAll, beforeAll, expect, test} from 'vitest'
 import {connectTo, fill} from '../../node/live-node.ts'

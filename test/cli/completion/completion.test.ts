@@ -1,7 +1,7 @@
 /**
  * Completion of kv's command line: the scripts as texts, and the three shells themselves with the built files.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {mkdirSync, readFileSync, writeFileSync} from 'node:fs'
 import {expect, test} from 'vitest'

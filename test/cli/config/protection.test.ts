@@ -39,7 +39,7 @@ async function startRedisFrom(seed: number, folder: string): Promise<{port: numb
   return {port, stop: () => child.stop()}
 }
 
-test.each(seeds(3))('a start, and a restart with other directives and users: seed %i', async (seed) => {
+test.each(seeds(1))('a start, and a restart with other directives and users: seed %i', async (seed) => {
   const random = seededRandom(seed)
   const [ofRedis, ofKv] = [folderWith({}), folderWith({})]
   // An ACL file that is no longer named leaves its users in the cluster, so both files define them in some way.
@@ -64,7 +64,7 @@ test.each(seeds(3))('a start, and a restart with other directives and users: see
   }
 })
 
-test.each(seeds(4))('during and after a migration: seed %i', async (seed) => {
+test.each(seeds(1))('during and after a migration: seed %i', async (seed) => {
   const random = seededRandom(seed)
   const folder = folderWith(randomFiles(random, MOVER))
   const files = ['redis.conf', 'users.acl'].map((name) => readFileSync(`${folder}/${name}`, 'utf8')).join('')

@@ -1,7 +1,7 @@
 /**
  * `kv events` against nodes in the test's process.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'

@@ -1,7 +1,7 @@
 /**
  * `kv keys` against nodes in the test's process, and on their backup.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {expect, test} from 'vitest'
 import {connectTo, fill, HOST, liveNode} from '../../node/live-node.ts'

@@ -1,7 +1,7 @@
 /**
  * `kv log list` and `kv log verify` as a user runs them.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {readFileSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'

@@ -1,7 +1,7 @@
 /**
  * kv top as it is used: on a terminal (tmux), in a pipe, and when nodes go.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {expect, onTestFinished, test} from 'vitest'
 import {connectTo, liveNode} from '../../node/live-node.ts'

@@ -1,7 +1,7 @@
 /**
  * Subscriptions at kv and at redis-server: all kinds, with a slow reader; over a restart. That a bucket moves meanwhile: test/e2e/client-subscription.test.ts.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import type {Socket} from 'node:net'
 import {afterAll, afterEach, describe, expect, test} from 'vitest'

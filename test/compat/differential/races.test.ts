@@ -83,7 +83,7 @@ afterAll(async () => {
 })
 
 for (const master of [2, 1, 3]) {
-  describe(`connection ${master} goes to the master`, {tags: master === 2 ? ['ci'] : []}, () => {
+  describe(`connection ${master} goes to the master`, () => {
     it.each(Object.entries(RACES))('%s', async (_, race) => {
       const [port, ...otherPorts] = ports.slice(1).toSpliced(master - 1, 0, ports[0]!)
       expect(await run(race, {port: port!, otherPorts})).toEqual(await run(race, reference))

@@ -74,7 +74,7 @@ describe('BullMQ', () => {
     return (await redis.keys(queue.toKey('old*'))).length
   }
 
-  test(`trims ${JOBS} completed jobs when the next one completes`, {tags: ['ci']}, async () => {
+  test(`trims ${JOBS} completed jobs when the next one completes`, async () => {
     const {queue, redis} = open('trimmed')
     await complete(queue, 'old0', false)
     await multiply(queue, redis, 'completed')
@@ -118,7 +118,7 @@ describe("Laravel's queue", () => {
     })
   })
 
-  test('pops a job of 5 MB', {tags: ['ci']}, async () => {
+  test('pops a job of 5 MB', async () => {
     expect(await laravel('large', 5_000_000)).toEqual({
       before: {delayed: 0, ready: 1, reserved: 0},
       popped: {delayed: 0, ready: 0, reserved: 1},

@@ -1,7 +1,7 @@
 /**
  * Sentinel clients while their master changes or stops on purpose.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {setImmediate} from 'node:timers/promises'
 import {expect, it, onTestFinished} from 'vitest'
@@ -48,6 +48,7 @@ async function increment(connection: RawConnection): Promise<number> {
 
 it.each(['fails over', 'stops'])(
   'a master that %s executes no request that go-redis would send again',
+  {tags: ['ci']},
   async (change) => {
     const [master, other] = await twoNodes()
     const events = await connectTo(other.sentinelPort!)

@@ -2,7 +2,7 @@
  * Random commands with every option run on a real server. The follower must end with what a real replica has, and an import of the append-only file with what
  * a real server loads from it.
  *
- * @module-tag ci
+ * @module-tag release
  * @module-tag scaled
  */
 import {cpSync} from 'node:fs'

@@ -1,7 +1,7 @@
 /**
  * The follower beside real servers.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {existsSync, readFileSync} from 'node:fs'
 import {join} from 'node:path'

@@ -23,7 +23,6 @@ import {failureOf, interrupted, restoreInto, storedKeys} from './support.ts'
 import type {RunningNode} from '../../../src/node/options.ts'
 
 const MB = 1024 * 1024
-const CI = {tags: ['ci']}
 const lines = (text: string): string[][] => text.split(';').map((line) => line.trim().split(' '))
 const linked = <T>({address}: RunningNode, work: (link: ClusterLink) => Promise<T>): Promise<T> =>
   withCluster({node: `127.0.0.1:${address.port}`}, work)
@@ -75,7 +74,7 @@ test('a cluster that is not empty or too small, and a file that ends early, are 
   expect(await send(address.port, lines('DBSIZE; ACL USERS'))).toEqual([':1\r\n', '*1\r\n$7\r\ndefault\r\n'])
 })
 
-test('a key that arrives while the file is read is not overwritten', CI, async () => {
+test('a key that arrives while the file is read is not overwritten', {tags: ['release']}, async () => {
   const {address} = await nodeWithDatabases()
   let written: Promise<string> | undefined
   const onProgress = (): void => void (written ??= callOnce(address.port, 'SET', 'plain:1', 'mine'))
@@ -85,7 +84,7 @@ test('a key that arrives while the file is read is not overwritten', CI, async (
   ])
 })
 
-describe('an interrupted restore', CI, () => {
+describe('an interrupted restore', {tags: ['release']}, () => {
   test('keeps clients, backups and other restores out, and the same command finishes it', async () => {
     const target = await nodeWithDatabases()
     const {port} = target.address
@@ -120,7 +119,7 @@ describe('an interrupted restore', CI, () => {
   })
 })
 
-test('a backup of 0.7 is restored, and the restore says what it lacks', CI, async () => {
+test('a backup of 0.7 is restored, and the restore says what it lacks', {tags: ['ci']}, async () => {
   const {port} = (await liveNode()).address
   const result = await restoreInto(port, BACKUP_FIXTURE)
   expect(restoreRemarks(result)).toEqual([expect.stringContaining('no settings and no fsync mode')])
@@ -139,40 +138,44 @@ test('protected data does not go into an open cluster, and no keys into a databa
   expect((await refusalOf({load: [path], allowsOpen: true})).hint).toContain('--databases 32')
 })
 
-test('a database comes back from a log as it was just before its flush, beside the live ones', CI, async () => {
-  const live = await nodeWithDatabases()
-  const dir = newPath('log')
-  const dataLog = {dir, ack: 'sync', segmentBytes: 64 * MB, isDaily: false, isCompressed: false} as const
-  await liveNode({join: [live.address], isVoterOnly: true, dataLog})
-  const isLogged = async (): Promise<boolean> =>
-    (await linked(live, (link) => link.state())).members[1]?.isLogOn === true
-  await waitFor('writes wait for the log', isLogged)
-  await send(live.plain, lines('SELECT 5; SET other 1; SWAPDB 0 1; SELECT 0; RPUSH list a b; SET soon gone PX 1'))
-  await callOnce(live.address.port, 'SET', 'stranger{1}', 'stays')
-  // In one turn, so that a time could not tell them apart.
-  await runAll(live.plain, lines('SET last before; FLUSHDB; SET last after'))
-  await send(live.plain, lines('SWAPDB 0 2'))
-  const {id, text} = await waitFor('the event', async () =>
-    (await linked(live, (link) => new HistoryReader(link).next())).find(({kind}) => kind === 'flush'),
-  )
-  expect(text).toMatch(/^Database 0 was flushed: \d keys$/)
-  const moment = await linked(live, (link) => flushEvent(link, id, 0))
-  const {port} = live.address
-  expect(await failureOf(restoreInto(port, dir, {...moment, into: 5}))).toMatch(/^E_TARGET Database 5 is not empty/)
-  const later = {...moment, before: {...moment.before, seq: 1_000}, into: 9}
-  expect(await failureOf(restoreInto(port, dir, later))).toMatch(/^E_NOT_FOUND .*ends before that change/)
-  expect(await failureOf(linked(live, (link) => flushEvent(link, id, 3)))).toMatch(/^E_USAGE .*not of 3/)
+test(
+  'a database comes back from a log as it was just before its flush, beside the live ones',
+  {tags: ['release']},
+  async () => {
+    const live = await nodeWithDatabases()
+    const dir = newPath('log')
+    const dataLog = {dir, ack: 'sync', segmentBytes: 64 * MB, isDaily: false, isCompressed: false} as const
+    await liveNode({join: [live.address], isVoterOnly: true, dataLog})
+    const isLogged = async (): Promise<boolean> =>
+      (await linked(live, (link) => link.state())).members[1]?.isLogOn === true
+    await waitFor('writes wait for the log', isLogged)
+    await send(live.plain, lines('SELECT 5; SET other 1; SWAPDB 0 1; SELECT 0; RPUSH list a b; SET soon gone PX 1'))
+    await callOnce(live.address.port, 'SET', 'stranger{1}', 'stays')
+    // In one turn, so that a time could not tell them apart.
+    await runAll(live.plain, lines('SET last before; FLUSHDB; SET last after'))
+    await send(live.plain, lines('SWAPDB 0 2'))
+    const {id, text} = await waitFor('the event', async () =>
+      (await linked(live, (link) => new HistoryReader(link).next())).find(({kind}) => kind === 'flush'),
+    )
+    expect(text).toMatch(/^Database 0 was flushed: \d keys$/)
+    const moment = await linked(live, (link) => flushEvent(link, id, 0))
+    const {port} = live.address
+    expect(await failureOf(restoreInto(port, dir, {...moment, into: 5}))).toMatch(/^E_TARGET Database 5 is not empty/)
+    const later = {...moment, before: {...moment.before, seq: 1_000}, into: 9}
+    expect(await failureOf(restoreInto(port, dir, later))).toMatch(/^E_NOT_FOUND .*ends before that change/)
+    expect(await failureOf(linked(live, (link) => flushEvent(link, id, 3)))).toMatch(/^E_USAGE .*not of 3/)
 
-  expect(await restoreInto(port, dir, {...moment, into: 9})).toMatchObject({keys: 2, outlook: null})
-  const reads = 'SELECT 9; DBSIZE; GET last; LLEN list; SELECT 2; GET last; SELECT 5; DBSIZE'
-  expect((await send(live.plain, lines(reads))).join('').replaceAll('\r\n', ' ')).toBe(
-    '+OK :2 $6 before :2 +OK $5 after +OK :1 ',
-  )
-  await restoreInto(port, dir, {database: 2, into: 10, until: Date.now() + 60_000})
-  expect(await send(live.plain, lines('SELECT 10; GET last'))).toEqual(['+OK\r\n', '$5\r\nafter\r\n'])
-})
+    expect(await restoreInto(port, dir, {...moment, into: 9})).toMatchObject({keys: 2, outlook: null})
+    const reads = 'SELECT 9; DBSIZE; GET last; LLEN list; SELECT 2; GET last; SELECT 5; DBSIZE'
+    expect((await send(live.plain, lines(reads))).join('').replaceAll('\r\n', ' ')).toBe(
+      '+OK :2 $6 before :2 +OK $5 after +OK :1 ',
+    )
+    await restoreInto(port, dir, {database: 2, into: 10, until: Date.now() + 60_000})
+    expect(await send(live.plain, lines('SELECT 10; GET last'))).toEqual(['+OK\r\n', '$5\r\nafter\r\n'])
+  },
+)
 
-describe('--load', CI, () => {
+describe('--load', {tags: ['release']}, () => {
   test('takes the settings and the fsync mode, but not the memory limit', async () => {
     const {plain} = await nodeWithDatabases({load: [backup]})
     expect(await send(plain, SETTINGS)).toEqual(await send(source.standalone!.port, SETTINGS))

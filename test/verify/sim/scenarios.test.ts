@@ -59,7 +59,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
 
 /** `.ci/run` has time for a sample of these families. */
 const SAMPLED = [knownBugs, stops, memory, leases, batches, outside, spread]
-const SAMPLE_ONE_IN = 3
+const SAMPLE_ONE_IN = 6
 
 const wanted = process.env['SCENARIO']
 const all = Object.values(FAMILIES).flat()

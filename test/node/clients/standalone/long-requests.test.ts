@@ -1,7 +1,7 @@
 /**
  * Long scripts and transactions on three nodes, through one that is not the master, with real threads.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {afterAll, beforeAll, expect, test} from 'vitest'
 import {plain, type Plain} from '../../../core/server-support.ts'
