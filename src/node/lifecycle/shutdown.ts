@@ -28,9 +28,12 @@ import type {NodeExit} from '../options.ts'
 const DRAIN_MS = 10_000
 const CLOSE_MS = 5_000
 const POLL_MS = 5
-/** Clients that connected and requests that were sent before one could know of the stop lie in the kernel: time to serve them. */
-const QUIET_MS = 20
-const ARRIVED_MS = 250
+/**
+ * Connections and requests from before the stop wait in the kernel. The node waits for them so many times POLL_MS. It does not go by the clock, because
+ * Node.js accepts one connection in each turn of its loop, however long the turn takes.
+ */
+const QUIET_POLLS = 4
+const ARRIVED_POLLS = 50
 
 const STOPPED: Readonly<Record<Departure['path'], string>> = {
   left: 'left the cluster and stopped',
@@ -267,10 +270,11 @@ export class Shutdown {
 
   /** Until nothing new has come for a moment, or it never ends. */
   async #untilQuiet(): Promise<void> {
-    let seen = -1
-    for (let waited = 0; waited < ARRIVED_MS && seen !== this.#parts.arrivalCount(); waited += QUIET_MS) {
-      seen = this.#parts.arrivalCount()
-      await this.#until(() => false, QUIET_MS)
+    let quiet = 0
+    for (let polls = 0; polls < ARRIVED_POLLS && quiet < QUIET_POLLS && !this.#isForced; polls++) {
+      const seen = this.#parts.arrivalCount()
+      await sleep(POLL_MS)
+      quiet = seen === this.#parts.arrivalCount() ? quiet + 1 : 0
     }
   }
 

@@ -45,6 +45,15 @@ describe('an orderly stop', () => {
     expect(again.keysLoaded).toBe(acknowledged)
   })
 
+  it('accepts the connections that wait, also if each turn of its loop is slow', async () => {
+    const node = await liveNode()
+    const connections = await Promise.all(Array.from({length: 30}, () => connectTo(node)))
+    for (const connection of connections) connection.write(encodeCommand(['PING']))
+    const busy = setInterval(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 25), 1)
+    await node.stop('test').finally(() => clearInterval(busy))
+    for (const connection of connections) expect(String(await connection.reply())).toBe('+PONG\r\n')
+  })
+
   it('fires once, whoever asks: everybody gets the same end', async () => {
     const log: string[] = []
     const note = (_: object, message: string): void => void log.push(message)
