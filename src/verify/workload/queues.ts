@@ -26,6 +26,7 @@ interface Queue {
   readonly key: string
   readonly dialect: Dialect
   generation: number
+  /** Never the key itself, so that `read` can tell the current queue from a retired one. */
   name: string
   /** The job that was pushed last; '': none was. */
   last: string
@@ -220,7 +221,7 @@ export class Queues {
   /** Moves a job into the client's own list, and takes it from there: it is done. */
   #move(actor: Actor, queue: Queue, takeAt: End, waits: boolean, then: Then): void {
     const {name} = queue
-    const ownName = `${name === queue.key ? `{${name}}` : name}-c${actor.id}`
+    const ownName = `${name}-c${actor.id}`
     const own = this.#ownOf(ownName, name)
     own.isBusy = true
     const words = [name, ownName, takeAt, 'RIGHT']
@@ -277,8 +278,7 @@ export class Queues {
   /** After a lost answer the queue stays as it is, and the key stands for another one. */
   #look(queue: Queue, name: string, {end}: Span): void {
     if (end !== Infinity || queue.name !== name) return
-    // The first stays: it has the key's own name, so clients go on reading it.
-    if (queue.generation > 0) this.#retired.push({name, dialect: queue.dialect, at: this.#sender.recorder.lastStamp})
+    this.#retired.push({name, dialect: queue.dialect, at: this.#sender.recorder.lastStamp})
     queue.name = `{${queue.key}}${++queue.generation}`
     queue.last = ''
   }
@@ -287,7 +287,7 @@ export class Queues {
     let queue = this.#queues.get(key)
     if (!queue) {
       const dialect = dialectOf(Number(/\d+$/.exec(key)?.[0] ?? 0))
-      queue = {key, dialect, generation: 0, name: key, last: ''}
+      queue = {key, dialect, generation: 0, name: `{${key}}0`, last: ''}
       this.#queues.set(key, queue)
     }
     return queue

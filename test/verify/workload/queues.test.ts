@@ -13,6 +13,8 @@ class Trial {
   readonly engine = new TestEngine()
   readonly checker = new OnlineChecker()
   readonly workload: Workload
+  /** The keys that clients have used. */
+  readonly asked = new Set<string>()
   readonly #schedule = new Schedule()
   readonly #random: Prng
 
@@ -30,7 +32,8 @@ class Trial {
     this.#schedule.run(this.#schedule.now + ms, () => true)
   }
 
-  #send(_key: string, requests: readonly Request[], then: Finish): void {
+  #send(key: string, requests: readonly Request[], then: Finish): void {
+    this.asked.add(key)
     // A request that is this slow arrives after hundreds of queues were retired.
     const delayMs = this.#random.below(2_000) === 0 ? MINUTE_MS / 2 : this.#random.below(20)
     this.#schedule.after(delayMs, () => {
@@ -72,4 +75,16 @@ test('the loss of a retired queue is found before the queue is deleted', () => {
   trial.run(2 * MINUTE_MS)
   expect(trial.workload.stored.map(({key}) => key)).not.toContain(longest)
   expect(trial.checker.findings.map(({key}) => key)).toEqual([longest])
+})
+
+test('clients leave every retired queue for its successor, and delete it in the end', () => {
+  const trial = new Trial(3)
+  trial.run(MINUTE_MS / 10)
+  const early = new Set(trial.asked)
+  trial.run(2 * MINUTE_MS)
+  trial.asked.clear()
+  trial.run(MINUTE_MS / 10)
+  expect(trial.asked.size).toBeGreaterThan(0)
+  expect([...trial.asked].filter((key) => early.has(key))).toEqual([])
+  expect([...early].filter((key) => trial.engine.run('EXISTS', key) !== 0)).toEqual([])
 })
