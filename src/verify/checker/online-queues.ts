@@ -352,8 +352,8 @@ function tidy(queue: Queue, floor: number): void {
     const {value, takenBy, push, isExcused, isLost} = job
     // One that is excused may still be found in somebody's own list, and one that is lost may come back.
     if (takenBy < limit && !isExcused && !isLost) jobs.delete(value)
-    else if (job.taker === null && push !== null) oldest = Math.min(oldest, push.start)
     else if (push?.hasFailed && push.end < limit) jobs.delete(value)
+    else if (job.taker === null && push !== null) oldest = Math.min(oldest, push.start)
   }
   queue.here = queue.here.slice(queue.next).filter(({value}) => jobs.has(value))
   queue.next = 0

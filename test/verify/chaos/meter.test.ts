@@ -95,6 +95,18 @@ describe('the meter', () => {
     ])
   })
 
+  test('forgets keys that clients no longer use', () => {
+    const meter = meterWith()
+    const heldAfterHour = (hour: number): number => {
+      for (let at = hour * 3_600_000; at < (hour + 1) * 3_600_000; at += 1_000) {
+        end(meter, `queue ${at}`, 'ok', at, at + 1)
+        meter.sample(at + 1_000)
+      }
+      return meter.held
+    }
+    expect(heldAfterHour(0)).toBe(heldAfterHour(1))
+  })
+
   test('time in which the clients rest is no outage', () => {
     const meter = meterWith()
     end(meter, 'a', 'ok', 0, 1)

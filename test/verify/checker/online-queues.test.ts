@@ -125,6 +125,17 @@ test('a long queue is judged in linear time, and forgotten', {tags: ['release']}
   expect(performance.now() - began).toBeLessThan(20_000)
 })
 
+test('a refused push is forgotten, and its job still must not appear', () => {
+  const findings: Finding[] = []
+  const checker = new QueueChecker((finding) => findings.push(finding))
+  checker.take({rule: 'queue', key: 'q', kind: 'push', value: 'v1', start: 1, end: 2, hasFailed: true})
+  checker.sweep(3)
+  expect(checker.held).toBe(0)
+  checker.take({rule: 'queue', key: 'q', kind: 'take', value: 'v1', start: 3, end: 4, hasFailed: false})
+  checker.sweep(Infinity)
+  expect(findings.map(({reason}) => reason)).toEqual([expect.stringContaining('saw v1, which nobody had pushed')])
+})
+
 test('lost and doubled jobs are counted beyond the first finding; a job that comes back is not lost', () => {
   const findings: Finding[] = []
   const checker = new QueueChecker((finding) => findings.push(finding))

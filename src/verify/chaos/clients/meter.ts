@@ -17,6 +17,10 @@ const CHAOS_OUTAGE_SPAN_MS = 1_000
 const AFTERMATH_MS = 2_000
 /** Between two attempts of an outage. */
 const GAP_MS_MAX = 500
+/** Queues come and go, so a key that no client tries for this long is forgotten. No attempt takes as long. */
+const IDLE_MS_MAX = 300_000
+/** Looking for them walks through all keys. */
+const FORGET_EVERY_SAMPLES = 60
 /** Faults that are looked through for those at a time; older ones have long ended. */
 const FAULTS_LOOKED_AT = 40
 /** Outages that a later one may still belong to. */
@@ -59,6 +63,11 @@ export class Meter {
     this.#cluster = cluster
   }
 
+  /** The number of keys that it remembers. */
+  get held(): number {
+    return this.#keys.size
+  }
+
   ended({key, outcome, span, isWait}: Ended): void {
     this.#counters[outcome]++
     const {endMs = 0} = span
@@ -78,7 +87,12 @@ export class Meter {
     this.samples.push(sample)
     this.#counters = {ok: 0, failed: 0, unknown: 0}
     this.#latencies = []
+    if (this.samples.length % FORGET_EVERY_SAMPLES === 0) this.#forgetIdleKeys(atMs)
     return sample
+  }
+
+  #forgetIdleKeys(atMs: number): void {
+    for (const [key, {triedMs}] of this.#keys) if (atMs - triedMs > IDLE_MS_MAX) this.#keys.delete(key)
   }
 
   #attempt(key: string, attempt: Attempt): void {
