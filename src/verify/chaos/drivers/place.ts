@@ -29,8 +29,8 @@ export interface PlaceOptions {
   readonly patienceMs?: number
   /** Monotonic ms. */
   now(): number
-  /** The process ended though nobody asked it to. */
-  crashed(place: ProcessPlace, how: string): void
+  /** The process ended by itself, or could not start during the run. */
+  crashed(text: string): void
 }
 
 /** Why a start did not succeed; one that is passing is tried again. */
@@ -56,6 +56,7 @@ export abstract class ProcessPlace implements Place {
   readonly processes: Processes
   #running: Running | null = null
   #isEndAsked = false
+  #hasServed = false
 
   constructor(options: PlaceOptions, processes: Processes) {
     this.#options = options
@@ -88,6 +89,9 @@ export abstract class ProcessPlace implements Place {
       if (problem === null) return
       if (!problem.isPassing || this.#options.now() > until) {
         this.state = 'down'
+        // A cluster that does not come up at all makes the run inconclusive instead.
+        const isDuringRun = this.#hasServed || this.isSpare
+        if (isDuringRun && !problem.isPassing) this.#crashed(`could not start: ${problem.message}`)
         throw new KvError('E_INTERNAL', `${this.name}: ${problem.message}`)
       }
       await pause(RETRY_MS)
@@ -109,6 +113,7 @@ export abstract class ProcessPlace implements Place {
     }
     this.disturbedMs = this.#options.now()
     this.state = 'up'
+    this.#hasServed = true
     return null
   }
 
@@ -186,11 +191,14 @@ export abstract class ProcessPlace implements Place {
   }
 
   #ended(running: Running): void {
-    if (this.#running !== running) return
-    const wasStarting = this.state === 'starting'
-    if (this.state !== 'off' && !wasStarting) this.state = 'down'
-    if (this.#isEndAsked || wasStarting || this.processes.isOver) return
+    if (this.#running !== running || this.state === 'starting') return
+    if (this.state !== 'off') this.state = 'down'
     const {code, signal} = running.exit!
-    this.#options.crashed(this, signal === null ? `with exit code ${code ?? 'none'}` : `by ${signal}`)
+    const how = signal === null ? `with exit code ${code ?? 'none'}` : `by ${signal}`
+    this.#crashed(`ended ${how} unexpectedly; see ${this.processes.logFile(this.name)}`)
+  }
+
+  #crashed(what: string): void {
+    if (!this.#isEndAsked && !this.processes.isOver) this.#options.crashed(`${this.name} ${what}`)
   }
 }

@@ -107,7 +107,7 @@ export class KvCluster implements FaultyCluster {
             isSpread: isSpread === true && name !== 'log',
             env: {...planting, KV_FAULT_LOG: this.#faultLog, KV_PEER_VIA: via.join(',')},
             now: () => this.#options.now(),
-            crashed: (place, how) => this.#crashed(place, how),
+            crashed: (text) => this.#crashed(text),
           },
           this.processes,
         ),
@@ -123,13 +123,12 @@ export class KvCluster implements FaultyCluster {
     const options: PlaceOptions = {
       ...{name, port, role: 'proxy', isSpare: false, folder: this.#options.folder},
       now: () => this.#options.now(),
-      crashed: (place, how) => this.#crashed(place, how),
+      crashed: (text) => this.#crashed(text),
     }
     this.proxies.push(new ProxyPlace(options, via, this.processes))
   }
 
-  #crashed({name}: ProcessPlace, how: string): void {
-    const text = `${name} ended ${how} unexpectedly; see ${this.processes.logFile(name)}`
+  #crashed(text: string): void {
     this.crashes.push(text)
     this.#options.event(text)
   }

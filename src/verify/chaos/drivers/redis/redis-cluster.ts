@@ -84,8 +84,7 @@ export class RedisCluster implements FaultyCluster {
       {
         ...{name, role: 'data', isSpare: false, port, busPort, ownPort, ownBusPort: ownPort + BUS_OFFSET},
         ...{folder, server, nodeTimeoutMs, source: sourceOf(i), now: () => this.#options.now()},
-        crashed: (place, how) => {
-          const text = `${place.name} ended ${how} unexpectedly; see ${this.processes.logFile(place.name)}`
+        crashed: (text) => {
           this.crashes.push(text)
           this.#options.event(text)
         },
