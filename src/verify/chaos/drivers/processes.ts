@@ -40,6 +40,8 @@ export class Running {
   exit: Exit | null = null
   readonly #lines: string[] = []
   #onLine: (() => void) | null = null
+  /** It has ended, and all its output is read. Node.js may report the exit before the last lines. */
+  #isClosed = false
 
   constructor(child: ChildProcess, ended: () => void) {
     this.child = child
@@ -48,12 +50,15 @@ export class Running {
       if (this.#lines.length < 100) this.#lines.push(line)
       this.#onLine?.()
     })
+    child.once('close', () => {
+      this.#isClosed = true
+      this.#onLine?.()
+    })
     this.exited = new Promise((resolve) => {
       const finish = (exit: Exit): void => {
         if (this.exit) return
         this.exit = exit
         ended()
-        this.#onLine?.()
         resolve(exit)
       }
       child.once('error', () => finish({code: 1, signal: null}))
@@ -77,7 +82,7 @@ export class Running {
         const found = find(this.#lines[i++]!)
         if (found !== undefined) return found
       }
-      if (this.exit) return undefined
+      if (this.#isClosed) return undefined
       await new Promise<void>((resolve) => (this.#onLine = resolve))
     }
   }
