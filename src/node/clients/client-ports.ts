@@ -14,6 +14,7 @@ import {
 import {TlsAcceptor} from '../tls/tls-acceptor.ts'
 import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
 import type {ClientTrouble} from './client-trouble.ts'
+import type {Turn} from './turn.ts'
 import type {Purpose} from '../listen.ts'
 import type {NodeOptions} from '../options.ts'
 import type {Certificates} from '../tls/certificates.ts'
@@ -35,6 +36,7 @@ export interface Reception {
   readonly maxClients: number
   readonly idleTimeoutS: number
   readonly keepAliveS: number
+  readonly turn: Pick<Turn, 'accepted'>
   accept(socket: Socket, entrance: Entrance): void
 }
 
@@ -106,6 +108,7 @@ export class ClientPorts {
     })
     this.#acceptors.push(acceptor)
     const server = createServer(SOCKET_OPTIONS, (socket) => {
+      this.#reception.turn.accepted()
       if (this.#early === null) return acceptor.take(socket)
       socket.on('error', () => socket.destroy())
       this.#early.set(socket, acceptor)

@@ -2,6 +2,9 @@
  * The replies of one turn of the loop. All connections that were read in the turn append their pieces to one buffer. When the loop has read them all, each
  * piece is sent. Doing all reads before all writes, as Redis does before it sleeps, costs less than alternating.
  *
+ * Node.js accepts only one connection each time it polls. If every poll ended a turn, a new client would wait a whole turn for each one ahead of it: seconds, when
+ * all reconnect to a busy node. So a turn goes on while each poll brings a connection. Those polls are short, because the other clients wait for their replies.
+ *
  * Hot path: measured by `npm run bench`.
  */
 import {ReplyWriter} from '../../resp/reply-writer.ts'
@@ -11,6 +14,8 @@ import type {Barrier} from '../../core/cluster/replication/gate.ts'
 const FLUSH_BYTES = 256 * 1024
 /** The same after so many bytes of requests: their records then leave while they are in the processor's cache, and need no large buffer. */
 const FLUSH_INPUT_BYTES = 512 * 1024
+/** New connections prolong a turn by so much. The peers' packets wait too, so it is well below a lease. */
+export const ACCEPT_MS_MAX = 20
 
 export interface Recipient {
   /** Sends bytes, or keeps a copy until the barrier opens; true if they are still being read from when it returns. */
@@ -42,6 +47,9 @@ export class Turn {
   #count = 0
   #isScheduled = false
   #isEndWanted = false
+  #hasAccepted = false
+  /** Monotonic ms; null: this turn is not prolonged. */
+  #acceptsUntil: number | null = null
 
   constructor(listener: TurnListener) {
     this.#listener = listener
@@ -78,6 +86,18 @@ export class Turn {
     this.#schedule()
   }
 
+  /** A port has accepted a connection, and more may wait there. */
+  accepted(): void {
+    this.#hasAccepted = true
+  }
+
+  #pollsAgain(): boolean {
+    if (!this.#hasAccepted) return false
+    this.#hasAccepted = false
+    const now = performance.now()
+    return now < (this.#acceptsUntil ??= now + ACCEPT_MS_MAX)
+  }
+
   #schedule(): void {
     if (this.#isScheduled) return
     this.#isScheduled = true
@@ -85,6 +105,8 @@ export class Turn {
   }
 
   readonly #onTurn = (): void => {
+    if (this.#pollsAgain()) return void setImmediate(this.#onTurn)
+    this.#acceptsUntil = null
     this.number++
     if (this.#isEndWanted) this.#end()
     this.#isScheduled = false

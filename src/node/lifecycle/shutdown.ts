@@ -30,7 +30,7 @@ const CLOSE_MS = 5_000
 const POLL_MS = 5
 /**
  * Connections and requests from before the stop wait in the kernel. The node waits for them so many times POLL_MS. It does not go by the clock, because
- * Node.js accepts one connection in each turn of its loop, however long the turn takes.
+ * Node.js accepts one connection in each poll, however long the poll takes.
  */
 const QUIET_POLLS = 4
 const ARRIVED_POLLS = 50
