@@ -161,7 +161,7 @@ export class Cluster {
   }
 
   #makeRaft(options: ClusterOptions): Raft {
-    return new Raft(raftOptionsOf(options), options.state ?? EMPTY_STATE, {
+    return new Raft(raftOptionsOf(options, this.stalls), options.state ?? EMPTY_STATE, {
       send: (to, message) => this.#older.send(this.links.connectedTo(to), message, this.map, this.#appliedIndex),
       persist: (write) => this.#host.persist(write),
       apply: (entry) => this.#apply(entry),

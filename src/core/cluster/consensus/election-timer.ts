@@ -22,15 +22,18 @@ interface Turns {
 /** All times are monotonic ms. */
 export class ElectionTimer {
   readonly #timeoutMs: number
+  readonly #ago: RaftOptions['ago']
   readonly #prng: Prng
   #heardAt: number
-  #dueAt = 0
+  #waitsSince = 0
+  #waitMs = 0
   #turns: Turns | null = null
 
-  constructor({id, seed, now, electionTimeoutMs}: RaftOptions) {
+  constructor({id, seed, now, electionTimeoutMs, ago}: RaftOptions) {
     const bytes = Buffer.from(id)
     this.#prng = new Prng(seed ^ crc16(bytes, 0, bytes.length))
     this.#timeoutMs = electionTimeoutMs
+    this.#ago = ago
     // The process before this one may have answered a leader a moment ago, and what it promised then still binds.
     this.#heardAt = now
     this.restart(now)
@@ -38,7 +41,8 @@ export class ElectionTimer {
 
   /** Draws the next timeout. */
   restart(now: number): void {
-    this.#dueAt = now + this.#timeoutMs + this.#prng.below(Math.ceil(this.#timeoutMs))
+    this.#waitsSince = now
+    this.#waitMs = this.#timeoutMs + this.#prng.below(Math.ceil(this.#timeoutMs))
   }
 
   heardLeader(at: number): void {
@@ -53,7 +57,7 @@ export class ElectionTimer {
 
   /** Within the least timeout of a leader's word no other is elected (4.2.3). */
   isLoyal(now: number): boolean {
-    return now - this.#heardAt < this.#timeoutMs
+    return this.#heardAt > this.#ago(this.#timeoutMs, now)
   }
 
   /** This node is number `place`, from 0, of `count` voters. The turns last for one timeout. */
@@ -67,7 +71,7 @@ export class ElectionTimer {
   }
 
   isDue(now: number): boolean {
-    if (now >= this.#dueAt) return true
+    if (this.#waitsSince <= this.#ago(this.#waitMs, now)) return true
     if (this.#turns === null) return false
     const {since, place, count} = this.#turns
     return now - since < this.#timeoutMs && Math.floor((now - since) / TURN_MS) % count === place

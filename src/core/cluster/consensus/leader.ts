@@ -17,7 +17,7 @@ export const RAFT_RESEND_HEARTBEATS = 3
 /** The same for a snapshot, which takes longer to send and to write. */
 export const RAFT_SNAPSHOT_RESEND_HEARTBEATS = 20
 
-type Timing = Pick<RaftOptions, 'id' | 'electionTimeoutMs' | 'heartbeatMs'>
+type Timing = Pick<RaftOptions, 'id' | 'electionTimeoutMs' | 'heartbeatMs' | 'ago'>
 type Post = Pick<Output, 'send'>
 
 export class Leader {
@@ -64,10 +64,11 @@ export class Leader {
   /** Heartbeats and the end of a transfer that did not come about. False if no majority was heard within the timeout. */
   tick(now: number): boolean {
     if (this.#transfer !== null && now >= this.#transfer.until) this.#transfer = null
-    const {electionTimeoutMs, heartbeatMs} = this.#options
-    if (now - this.#reached(now, (peer) => peer.heardAt) >= electionTimeoutMs) return false
+    const {electionTimeoutMs, heartbeatMs, ago} = this.#options
+    const silentAt = ago(electionTimeoutMs, now)
+    if (this.#reached(now, (peer) => peer.heardAt) <= silentAt) return false
     for (const [id, peer] of this.#peers) {
-      if (peer.leavesAt !== null && now - peer.heardAt >= electionTimeoutMs) this.#peers.delete(id)
+      if (peer.leavesAt !== null && peer.heardAt <= silentAt) this.#peers.delete(id)
     }
     if (now - this.#heartbeatAt >= heartbeatMs) this.broadcast(now)
     return true

@@ -75,6 +75,8 @@ export interface RaftOptions {
   /** The least time without a leader before an election; each wait is drawn from once to twice this. */
   readonly electionTimeoutMs: number
   readonly heartbeatMs: number
+  /** The moment since which this node has been running for `ms`. It hears no peer during a stall of its own, so a peer's silence is measured with this. */
+  readonly ago: (ms: number, now: number) => number
   /** A snapshot is taken when this many entries were applied since the last one. */
   readonly compactAfterEntries: number
   /** Bugs injected on purpose, for the simulator: `forget-vote`. */

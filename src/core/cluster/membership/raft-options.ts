@@ -2,11 +2,12 @@
 import {ELECTION_TIMEOUT_MS, HEARTBEAT_MS} from '../../../constants.ts'
 import type {RaftOptions} from '../consensus/types.ts'
 import type {ClusterOptions} from '../cluster-host.ts'
+import type {Stalls} from './stalls.ts'
 
 /** Entries of the agreed log that are kept before they are replaced by a snapshot of the map. */
 export const RAFT_COMPACT_ENTRIES = 500
 
-export function raftOptionsOf({self, seed, now, injectedBugs}: ClusterOptions): RaftOptions {
-  const timing = {electionTimeoutMs: ELECTION_TIMEOUT_MS, heartbeatMs: HEARTBEAT_MS / 2}
+export function raftOptionsOf({self, seed, now, injectedBugs}: ClusterOptions, stalls: Stalls): RaftOptions {
+  const timing = {electionTimeoutMs: ELECTION_TIMEOUT_MS, heartbeatMs: HEARTBEAT_MS / 2, ago: stalls.ago.bind(stalls)}
   return {id: self.id, seed, now, ...timing, compactAfterEntries: RAFT_COMPACT_ENTRIES, injectedBugs}
 }

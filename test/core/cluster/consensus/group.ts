@@ -37,7 +37,7 @@ export class TestNode implements RaftHost {
 
   constructor(id: string, durable: RaftState, options: Partial<RaftOptions> = {}) {
     const defaults = {seed: 1, electionTimeoutMs: TIMEOUT_MS, heartbeatMs: HEARTBEAT_MS, compactAfterEntries: 1000}
-    this.#options = {id, ...defaults, ...options}
+    this.#options = {id, ...defaults, ago: (ms, now) => now - ms, ...options}
     this.durable = durable
     this.raft = new Raft({...this.#options, now: this.now}, durable, this)
   }

@@ -165,6 +165,7 @@ export class RaftSim {
         seed: this.#below(2 ** 32),
         now: this.#now + node.clock,
         electionTimeoutMs: ELECTION_TIMEOUT_MS,
+        ago: (ms, now) => now - ms,
         heartbeatMs: HEARTBEAT_MS,
         compactAfterEntries: this.#faults.compactAfter,
         ...(this.#options.injectedBugs && {injectedBugs: this.#options.injectedBugs}),
