@@ -50,7 +50,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'ack-majority': {replicas: 2},
   'dirty-read': {},
   'read-without-lease': {start: 41},
-  'lease-before-read': {faults: ['stall'], start: 72, pace: 20, clients: 30},
+  'lease-before-read': {faults: ['stall'], start: 91, pace: 20, clients: 30},
   'promote-on-reset': {faults: ['firewall'], seconds: 10, finds: /R7/},
   'sleep-unnoticed': {faults: ['sleep']},
   'skip-epoch-check': {},
