@@ -73,7 +73,7 @@ export const RECORD_BYTES_MAX = 2 * KEY_BYTES_MAX + VALUE_BYTES_MAX + 64
 export const RECORD_BATCH_BYTES_MAX = 256 * 1024
 /** Memory that a record writer keeps between batches; what a huge group needed beyond it is given back. */
 export const RECORD_WRITER_KEEP_BYTES_MAX = 4 * 1024 * 1024
-/** Older savefiles that are kept because newer ones lack some of their keys; of more the oldest goes, if it can be spared. */
+/** Older savefiles that are kept because newer ones lack some of their keys; of more the oldest go, if they can be spared. */
 export const SAVEFILES_KEPT_MAX = 5
 /** One packet between two nodes: 64 MB of content and room for what the layer above puts in front of it. */
 export const PEER_PACKET_BYTES_MAX = 64 * 1024 * 1024 + 64 * 1024

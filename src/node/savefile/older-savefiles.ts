@@ -7,6 +7,9 @@
  *
  * A bucket *continues* if it is present and has at least as many changes. If this node knows that buckets restarted empty, that count means nothing, and any
  * file that it has not written since is kept. Each savefile names the `.used` file that it continues, so that an ordinary start need not read that file.
+ *
+ * A node saves only the buckets of which it is master, so in a cluster each failover or move makes it keep a file. Such files must not pile up, so the limit
+ * on kept files also counts a bucket that another node serves.
  */
 import * as fsp from 'node:fs/promises'
 import {basename, dirname, join} from 'node:path'
@@ -36,14 +39,18 @@ export class SavedBuckets {
     this.note(bucket, seq, MAKES_KEY.has(op) || hasKeys)
   }
 
-  /** Buckets with keys that this has, and `newer` does not go on with. */
-  missingIn(newer: SavedBuckets): number {
-    return this.#count((bucket) => newer.#seq[bucket]! < this.#seq[bucket]!)
+  continuesIn(newer: SavedBuckets, bucket: number): boolean {
+    return newer.#seq[bucket]! >= this.#seq[bucket]!
   }
 
-  /** Buckets with keys of which none of the others has any. */
-  onlyHere(others: readonly SavedBuckets[]): number {
-    return this.#count((bucket) => others.every((other) => other.#hasKeys[bucket] === 0))
+  /** Buckets with keys that this has, and `newer` does not go on with. */
+  missingIn(newer: SavedBuckets): number {
+    return this.#count((bucket) => !this.continuesIn(newer, bucket))
+  }
+
+  /** Buckets with keys of which none of the others has any, and that do not continue. */
+  onlyHere(others: readonly SavedBuckets[], continues: (bucket: number) => boolean): number {
+    return this.#count((bucket) => !continues(bucket) && others.every((other) => other.#hasKeys[bucket] === 0))
   }
 
   #count(isWanted: (bucket: number) => boolean): number {
@@ -53,17 +60,22 @@ export class SavedBuckets {
   }
 }
 
+/** Whether this node is in that cluster, and another node that is up is master of the bucket. */
+export type IsElsewhere = (clusterId: string | undefined, bucket: number) => boolean
+
 export class OlderSavefiles {
   readonly #log: NodeLog
   readonly #address: () => string
+  readonly #isElsewhere: IsElsewhere
   /** The files whose content this process has loaded, and written last. */
   readonly #known = new Map<'loaded' | 'written', {readonly crc: number; readonly buckets: SavedBuckets}>()
   #hasRestarted = false
 
   /** `address`: where this node serves clients, for what is to be typed. */
-  constructor(log: NodeLog, address: () => string) {
+  constructor(log: NodeLog, address: () => string, isElsewhere: IsElsewhere) {
     this.#log = log
     this.#address = address
+    this.#isElsewhere = isElsewhere
   }
 
   /** `crc`: of the header, by which the file is known again. */
@@ -100,7 +112,7 @@ export class OlderSavefiles {
     if (!stat?.isFile() || stat.size === 0) return null
     const header = await savefileHeader(file).catch(() => null)
     const known = [...this.#known.values()].find(({crc}) => crc === header?.crc)?.buckets
-    const buckets = known ?? (header && (await contentOf(file)))
+    const buckets = known ?? (header && (await contentOf(file))?.buckets)
     const isFollowed = known !== undefined || !this.#hasRestarted
     const missing = buckets?.missingIn(isFollowed ? newer : new SavedBuckets()) ?? null
     if (missing === 0) return header!.crc
@@ -123,42 +135,53 @@ export class OlderSavefiles {
     this.#log.warn({kept, buckets, bytes}, `${words}; ${lost}; ${served}; delete it if you do not need it`)
   }
 
-  /** Of too many the oldest goes whose buckets are all in newer ones. One that has the only keys of a bucket stays, and is named. */
+  /** Of too many, the oldest that can be spared go. One that may have the only keys of a bucket stays, and is named. */
   async #limit(base: string, newest: SavedBuckets): Promise<void> {
     const names = (await fsp.readdir(dirname(base))).filter((name) => name.startsWith(`${basename(base)}.kept-`)).sort()
-    if (names.length <= SAVEFILES_KEPT_MAX) return
+    const excess = names.length - SAVEFILES_KEPT_MAX
+    if (excess <= 0) return
     const files = names.map((name) => join(dirname(base), name))
+    const spare = (await this.#spareOf(files, newest)).slice(0, excess)
+    for (const file of spare) {
+      await fsp.unlink(file)
+      this.#log.warn(
+        {removed: file},
+        `more than ${SAVEFILES_KEPT_MAX} older savefiles were kept: deleting the oldest one whose buckets are all in newer files or on other nodes`,
+      )
+    }
+    if (spare.length === excess) return
+    const words =
+      'many older savefiles are kept, and each has keys of buckets that no newer one has: review them, and delete those you do not need'
+    this.#log.warn({count: names.length - spare.length, folder: dirname(base)}, words)
+  }
+
+  /** The files, oldest first, whose buckets all have keys in a newer file, or continue in the newest or on another node. */
+  async #spareOf(files: readonly string[], newest: SavedBuckets): Promise<string[]> {
     const newer = [newest]
     const spare: string[] = []
-    for (const file of files.reverse()) {
-      const buckets = await contentOf(file)
-      if (buckets?.onlyHere(newer) === 0) spare.push(file)
-      if (buckets) newer.push(buckets)
+    for (const file of files.toReversed()) {
+      const content = await contentOf(file)
+      if (content === null) continue
+      const {buckets, clusterId} = content
+      const continues = (bucket: number): boolean =>
+        !this.#hasRestarted && (buckets.continuesIn(newest, bucket) || this.#isElsewhere(clusterId, bucket))
+      if (buckets.onlyHere(newer, continues) === 0) spare.unshift(file)
+      newer.push(buckets)
     }
-    const oldest = spare.at(-1)
-    if (oldest === undefined) {
-      const words =
-        'many older savefiles are kept, and each has keys of buckets that no newer one has: review them, and delete those you do not need'
-      return this.#log.warn({count: names.length, folder: dirname(base)}, words)
-    }
-    await fsp.unlink(oldest)
-    this.#log.warn(
-      {removed: oldest},
-      `more than ${SAVEFILES_KEPT_MAX} older savefiles were kept: deleting the oldest one whose buckets are all in newer files`,
-    )
+    return spare
   }
 }
 
 /** Null: it is damaged. */
-async function contentOf(file: string): Promise<SavedBuckets | null> {
+async function contentOf(file: string): Promise<{buckets: SavedBuckets; clusterId: string | undefined} | null> {
   const buckets = new SavedBuckets()
   const cursor = new RecordCursor()
   try {
-    await readSavefile(file, (buf, frame) => {
+    const {clusterId} = await readSavefile(file, (buf, frame) => {
       cursor.openFrame(buf, frame)
       while (cursor.next()) buckets.noteRecord(cursor)
     })
-    return buckets
+    return {buckets, clusterId}
   } catch (error) {
     if (error instanceof KvError) return null
     throw error

@@ -62,7 +62,7 @@ export class Saver {
   constructor(engine: Engine, path: string, log: NodeLog, address: () => string) {
     this.#engine = engine
     this.path = path
-    this.#older = new OlderSavefiles(log, address)
+    this.#older = new OlderSavefiles(log, address, (clusterId, bucket) => isElsewhere(engine, clusterId, bucket))
     this.lastSaveAt = engine.now
   }
 
@@ -254,6 +254,12 @@ export class Saver {
     await this.#older.beforeMarked(this.path, buckets, succeeds)
     return markUsed(this.path)
   }
+}
+
+function isElsewhere({cluster}: Engine, clusterId: string | undefined, bucket: number): boolean {
+  if (cluster === null || cluster.map.clusterId !== clusterId) return false
+  const master = cluster.map.members[cluster.map.master[bucket]!]
+  return master?.isDown === false && master.index !== cluster.selfIndex
 }
 
 /** Deletes keys whose time came while they were at rest: the wheel has them in its late list. Returns how many. */

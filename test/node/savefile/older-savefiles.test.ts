@@ -3,16 +3,18 @@
  *
  * @module-tag release
  */
-import {copyFileSync, readdirSync, readFileSync} from 'node:fs'
+import {copyFileSync, existsSync, readdirSync, readFileSync} from 'node:fs'
 import {join} from 'node:path'
-import {describe, expect, test} from 'vitest'
+import {describe, expect, onTestFinished, test} from 'vitest'
+import {moveBuckets} from '../../../src/cli/buckets/move.ts'
+import {linkTo} from '../../../src/cli/connection/connect.ts'
 import {SAVEFILES_KEPT_MAX} from '../../../src/constants.ts'
 import {SILENT_LOG, type NodeLog} from '../../../src/node/log.ts'
-import {OlderSavefiles, SavedBuckets} from '../../../src/node/savefile/older-savefiles.ts'
+import {nameOfKept, OlderSavefiles, SavedBuckets} from '../../../src/node/savefile/older-savefiles.ts'
 import {makeRecord} from '../../record/make.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, fill, HOST, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
+import {connectTo, fill, HOST, isAtRest, liveNode, nodeChild, type NodeChild} from '../live-node.ts'
 import {saveRecords} from '../../savefile/make.ts'
 
 const KEYS = 300
@@ -29,11 +31,11 @@ function makePlace(): Place {
   return {dataDir, saveFile: join(dataDir, 'kv.save'), fsync: 'no'}
 }
 
-function savefiles({dataDir}: Place): string[] {
+function savefiles({dataDir}: Pick<Place, 'dataDir'>): string[] {
   return readdirSync(dataDir).filter((name) => name.startsWith('kv.save'))
 }
 
-function keptOf(place: Place): string[] {
+function keptOf(place: Pick<Place, 'dataDir'>): string[] {
   return savefiles(place).filter((name) => name.includes('.kept-'))
 }
 
@@ -152,7 +154,11 @@ describe('older savefiles that are kept', () => {
     const place = makePlace()
     copyFileSync(new URL(import.meta.url), place.saveFile)
     const {log, said} = warnings()
-    await new OlderSavefiles(log, () => 'host:1').beforeSave(place.saveFile, nothing)
+    await new OlderSavefiles(
+      log,
+      () => 'host:1',
+      () => false,
+    ).beforeSave(place.saveFile, nothing)
     expect(keptOf(place)).toHaveLength(1)
     expect(said[0]!.message).toMatch(/damaged or not a kv savefile/)
   })
@@ -160,7 +166,11 @@ describe('older savefiles that are kept', () => {
   test('are not more than so many, unless each has the only keys of a bucket', async () => {
     const place = makePlace()
     const {log, said} = warnings()
-    const older = new OlderSavefiles(log, () => 'host:1')
+    const older = new OlderSavefiles(
+      log,
+      () => 'host:1',
+      () => false,
+    )
     const save = async (bucket: number, seq: number): Promise<void> => {
       await saveRecords(place.saveFile, [makeRecord({bucket, seq, key: `k${bucket}`, value: `v${seq}`})])
       await older.beforeSave(place.saveFile, nothing)
@@ -172,6 +182,60 @@ describe('older savefiles that are kept', () => {
     await save(0, 2)
     expect(keptOf(place)).toHaveLength(SAVEFILES_KEPT_MAX + 1)
     expect(keptOf(place)).not.toContain(first)
-    expect(said.at(-1)).toMatchObject({fields: {removed: join(place.dataDir, first!)}})
+    expect(said.slice(-2)).toMatchObject([
+      {fields: {removed: join(place.dataDir, first!)}},
+      {fields: {count: SAVEFILES_KEPT_MAX + 1}},
+    ])
   })
+
+  const PILE = SAVEFILES_KEPT_MAX + 3
+  const emptied = (seq: number): SavedBuckets => {
+    const buckets = new SavedBuckets()
+    for (let bucket = 0; bucket < PILE - 1; bucket++) buckets.note(bucket, seq, false)
+    return buckets
+  }
+
+  test.each([
+    {what: 'other nodes serve them', isElsewhere: true, newest: nothing, left: SAVEFILES_KEPT_MAX},
+    {what: 'clients deleted their keys', newest: emptied(8), left: SAVEFILES_KEPT_MAX},
+    {what: 'they began again here', newest: emptied(0), left: PILE},
+    {what: 'their loss was accepted', isElsewhere: true, hasRestarted: true, newest: emptied(8), left: PILE},
+  ])('of a pile, $left stay if each has other buckets and $what', async (given) => {
+    const {isElsewhere = false, hasRestarted = false, newest, left} = given
+    const place = makePlace()
+    const pile = Array.from({length: PILE - 1}, (_, i) => nameOfKept(place.saveFile, i))
+    for (const [bucket, file] of [...pile, place.saveFile].entries())
+      await saveRecords(file, [makeRecord({bucket, seq: 7, key: 'k', value: 'v'})])
+    const older = new OlderSavefiles(
+      SILENT_LOG,
+      () => 'host:1',
+      () => isElsewhere,
+    )
+    if (hasRestarted) older.restarted()
+    await older.beforeSave(place.saveFile, newest)
+    expect(keptOf(place)).toHaveLength(left)
+    expect(pile.filter((file) => existsSync(file))).toEqual(pile.slice(PILE - left))
+  })
+})
+
+test('saves between which buckets move away keep no more than so many', {tags: ['ci'], timeout: 60_000}, async () => {
+  const place = {...makePlace(), fsync: 'everysec'} as const
+  const node = await liveNode({...place, replicas: 0})
+  const other = await liveNode({join: [node.address], dataDir: makeFolder()})
+  const client = await connectTo(node)
+  const link = linkTo({node: `${HOST}:${node.address.port}`})
+  onTestFinished(() => link.close())
+  await waitFor('both have buckets', async () => isAtRest(await client.call('CLUSTER', 'STATE')))
+  const toId = (await link.state()).members.find(({port}) => port === other.address.port)!.id
+  const own: number[] = []
+  for (let i = 0; own.length < 2 * SAVEFILES_KEPT_MAX; i++) {
+    if ((await client.call('SET', `k${i}`, 'v')) !== '+OK\r\n') continue
+    own.push(Number((await client.call('CLUSTER', 'KEYSLOT', `k${i}`)).slice(1)))
+  }
+  const {signal} = new AbortController()
+  for (const bucket of own) {
+    expect(await client.call('SAVE')).toBe('+OK\r\n')
+    await moveBuckets({link, buckets: [bucket], toId, timeoutMs: 10_000, signal, onProgress: () => undefined})
+  }
+  expect(keptOf(place)).toHaveLength(SAVEFILES_KEPT_MAX)
 })
