@@ -104,3 +104,20 @@ test('a client that is ended tells no failure', async () => {
   await expect(client.finish()).rejects.toThrow('stopped')
   expect(failures).toEqual([])
 })
+
+test('the young generation of its thread stays small, however much survives in it', async () => {
+  const client = start(
+    {},
+    threadOf(`
+      import {getHeapSpaceStatistics} from 'node:v8'
+      import {parentPort} from 'node:worker_threads'
+      parentPort.on('message', () => {
+        const kept = []
+        for (let i = 0; i < 3_000_000; i++) kept[i % 500_000] = {i}
+        const heapBytes = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size
+        parentPort.postMessage({taken: 0, findings: [], heapBytes, isLast: true})
+      })`),
+  )
+  await client.finish()
+  expect(client.heapBytes).toBeLessThanOrEqual(24 * 2 ** 20)
+})

@@ -13,6 +13,8 @@ import type {CheckerAnswer, CheckerRequest} from './checker-worker.ts'
 export const CHECKER_BATCH_OPERATIONS = 1_000
 /** ... or after this time. */
 const CHECKER_BATCH_MS = 50
+/** V8 would grow it by over 100 MB at some point of a long run, which looks like a leak in the report. */
+const YOUNG_GENERATION_MB = 24
 
 /** Beside this file, in the sources as in what was built of them. */
 const WORKER = new URL(`./checker-worker${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)
@@ -49,8 +51,9 @@ export class CheckerClient implements HistorySink {
   /** `worker`: another file to run in the thread, for tests of what happens when it fails. */
   constructor(events: CheckerEvents = {}, worker: URL = WORKER) {
     this.#events = events
+    const resourceLimits = {maxYoungGenerationSizeMb: YOUNG_GENERATION_MB}
     // The flags of this process are not the thread's: a test runner's or a profiler's would break it.
-    this.#worker = new Worker(worker, {execArgv: [], name: 'checker'})
+    this.#worker = new Worker(worker, {resourceLimits, execArgv: [], name: 'checker'})
     this.#worker.on('message', (answer: CheckerAnswer) => this.#answered(answer))
     this.#worker.on('messageerror', (error) => this.#fail(error))
     this.#worker.on('error', (error) => this.#fail(error instanceof Error ? error : new Error(String(error))))
