@@ -21,6 +21,7 @@ const {values} = parseArgs({
     nodes: {type: 'string'},
     clients: {type: 'string'},
     fsync: {type: 'string'},
+    'turn-ms': {type: 'string'},
     workers: {type: 'string', default: '1'},
     // Long scripts, long transactions and large values are part of the work.
     long: {type: 'boolean', default: false},
@@ -52,6 +53,7 @@ function runOne(seed: number, trace?: (line: string) => void): SimulationResult 
   const injectedBugs = values.plant === undefined ? {} : {injectedBugs: new Set([values.plant])}
   const faults = values.faults === undefined ? {} : {faults: values.faults.split(',')}
   const disks = values.fsync === undefined ? {} : {fsync: values.fsync as FsyncMode}
+  const turns = values['turn-ms'] === undefined ? {} : {turnMs: Number(values['turn-ms'])}
   const tracing = trace ? {trace} : {}
   return runSeed(seed, {
     seconds: Number(values.seconds),
@@ -62,6 +64,7 @@ function runOne(seed: number, trace?: (line: string) => void): SimulationResult 
     ...injectedBugs,
     ...faults,
     ...disks,
+    ...turns,
     ...tracing,
   })
 }
@@ -75,7 +78,7 @@ function add(result: SimulationResult): void {
   if (result.violations.length === 0) return
   totals.found++
   console.log(`seed ${result.seed}: ${result.violations.join('\n  ')}`)
-  const same = (['seconds', 'plant', 'faults', 'nodes', 'clients', 'fsync'] as const).flatMap((name) =>
+  const same = (['seconds', 'plant', 'faults', 'nodes', 'clients', 'fsync', 'turn-ms'] as const).flatMap((name) =>
     values[name] === undefined ? [] : [`--${name} ${values[name]}`],
   )
   console.log(

@@ -7,6 +7,9 @@ import type {LogMode} from '../../core/cluster/map/member.ts'
 
 const LOGS: readonly (LogMode | undefined)[] = [undefined, 'async', undefined, 'sync']
 
+/** Every third seed, in runs of three so that each number of replicas has some, lets inputs share the turns of a process. */
+const turnMsOf = (seed: number): number => (Math.floor(seed / 3) % 3 === 2 ? 2 : 0)
+
 /** What clients do if nothing else is said. */
 const SEED_KINDS: readonly Kind[] = [...KINDS, 'queue', 'score', 'stream']
 
@@ -38,7 +41,7 @@ export function runSeed(seed: number, options: Partial<SimulationOptions> & {sec
   // Every fourth, with and without a log.
   const isMixed = Math.floor(seed / LOGS.length) % 4 === 1
   const shape = {nodes: 3 + (seed % 5), replicas: seed % 3 === 0 ? 2 : 1, fsync: fsyncOf(seed)}
-  const drawn = {seed, ...shape, isMixed, kinds: SEED_KINDS, ...(log && {log})}
+  const drawn = {seed, ...shape, isMixed, kinds: SEED_KINDS, turnMs: turnMsOf(seed), ...(log && {log})}
   const chosen = {...drawn, ...(options.isLong && LONG), ...options}
   const {isStandalone = !chosen.isMixed && (seed % 11) % 2 === 0} = options
   const kinds = isStandalone && !options.kinds ? [...chosen.kinds, 'swap' as const] : chosen.kinds

@@ -25,6 +25,8 @@ export interface SimulationOptions {
   readonly ballast?: number
   /** Records, about, that a process does in one step of its background work. */
   readonly workBudget?: number
+  /** Inputs of a process gather for so long, and then share a turn of its loop. If not given, each has its own. */
+  readonly turnMs?: number
   /** Some scripts and transactions are long, and nodes take very little for long. */
   readonly isLong?: boolean
   /** Clients use databases, through the standalone ports of arbitrary nodes. Not with `isMixed`: the first version has no databases. */

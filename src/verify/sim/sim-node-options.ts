@@ -25,6 +25,7 @@ export interface SimNodeOptions {
   readonly random: Prng
   readonly injectedBugs: ReadonlySet<string>
   readonly workBudget: number
+  readonly turnMs: number
   /** Small scripts and transactions take the way of long ones. */
   readonly isLong: boolean
   readonly trace: (text: string) => void

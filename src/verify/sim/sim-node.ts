@@ -10,6 +10,7 @@ import {Engine} from '../../core/engine.ts'
 import {Session} from '../../core/execution/session.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import {decode} from './world/wire.ts'
+import {SimLoop} from './world/sim-loop.ts'
 import {openLogs} from './sim-logs.ts'
 import {SimShutdown} from './sim-shutdown.ts'
 import {lowerThresholds} from './thresholds.ts'
@@ -33,18 +34,17 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   readonly cluster: Cluster
   readonly stopping: SimShutdown
   readonly #o: SimNodeOptions
+  readonly #loop: SimLoop
   readonly #out = new ReplyWriter()
   readonly #pending = new Map<Session, Pending>()
   readonly #held = new Map<Session, Held>()
   #isDead = false
-  #isPaused = false
   #stallsNext = false
   #isStalled = false
   /** What is left of the turn in which the process was stopped. */
   #restOfTurn: (() => void)[] = []
   /** The process' clock at the beginning of the turn. */
   #turnAt = 0
-  #deferred: (() => void)[] = []
   #isWorkPlanned = false
   #sessions = 0
   #isOpen = false
@@ -57,6 +57,11 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   constructor(options: SimNodeOptions) {
     super()
     this.#o = options
+    this.#loop = new SimLoop(options.schedule, options.turnMs, {
+      beginTurn: () => void (this.#turnAt = this.#clock()),
+      runInput: (run) => this.runInput(run),
+      endTurn: () => this.endTurn(),
+    })
     this.id = options.id
     this.incarnation = options.incarnation
     const {id, incarnation, port, log, journal, state, random, injectedBugs} = options
@@ -100,7 +105,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   }
 
   get isPaused(): boolean {
-    return this.#isPaused
+    return this.#loop.isPaused
   }
 
   /** Clients find it: it was let into its cluster, or has waited for that long enough. */
@@ -129,7 +134,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   kill(isPowerCut = false): void {
     this.#isDead = true
     if (isPowerCut) this.#o.journal?.disk.cut()
-    this.#deferred = []
+    this.#loop.takeWaiting()
     this.#restOfTurn = []
     this.#o.network.remove(this, !isPowerCut && !this.stopping.hasEnded)
     this.scriptThreads.close()
@@ -142,7 +147,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   }
 
   pause(): void {
-    this.#isPaused = true
+    this.#loop.isPaused = true
   }
 
   /** Its machine sleeps until `resume`. */
@@ -160,11 +165,15 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     this.resumedAt = this.#o.schedule.now
     const sleptMs = this.#o.clock.goOn()
     if (sleptMs > 0 && !this.#o.injectedBugs.has('sleep-unnoticed')) this.cluster.membership.slept(sleptMs)
-    this.#isPaused = false
+    this.#loop.isPaused = false
     this.#stallsNext = false
     this.#isStalled = false
-    for (const run of this.#restOfTurn.splice(0)) if (!this.#isDead && !this.#isPaused) this.#go(run)
-    for (const run of this.#deferred.splice(0)) this.#enter(run)
+    for (const run of this.#restOfTurn.splice(0)) {
+      if (this.#isDead || this.isPaused) break
+      this.runInput(run)
+      this.endTurn()
+    }
+    for (const run of this.#loop.takeWaiting()) this.#enter(run)
   }
 
   // ---- clients
@@ -227,7 +236,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     if (!this.#stallsNext) return seal()
     this.#stallsNext = false
     this.#isStalled = true
-    this.#isPaused = true
+    this.#loop.isPaused = true
     this.#held.set(session, {barrier: null, bytes, answer})
     this.#restOfTurn.push(() => {
       if (this.#held.delete(session)) seal()
@@ -297,7 +306,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
 
   queuedBytes = (): number => 0
 
-  /** Every input ends with a flush. */
+  /** Every turn ends with a flush. */
   flushSoon(): void {}
 
   persist(write: RaftWrite): void {
@@ -359,22 +368,16 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     if (!this.#isDead) this.cluster.tick(this.#clock())
   }
 
-  /** Runs an input of this process: not if it is dead, later if it is paused. Every input is a turn of its loop. */
+  /** Runs an input of this process: not if it is dead, later if it is paused. */
   #enter(run: () => void, ifDead: () => void = () => undefined): void {
     if (this.#isDead) return ifDead()
-    if (this.#isPaused) {
-      this.#deferred.push(run)
-      return
-    }
-    this.#turnAt = this.#clock()
-    this.#go(run)
+    this.#loop.enter(run)
   }
 
-  #go(run: () => void): void {
+  protected runInput(run: () => void): void {
     this.turns++
     this.engine.setTime(this.#o.wallMs())
     run()
-    this.endTurn()
   }
 
   protected endTurn(): void {

@@ -221,6 +221,7 @@ export class Simulation implements SimCluster {
       random,
       injectedBugs: this.options.injectedBugs ?? new Set(),
       workBudget: this.options.workBudget ?? (this.options.isLong ? LONG_WORK_BUDGET : 2_000),
+      turnMs: this.options.turnMs ?? 0,
       isLong: this.options.isLong ?? false,
       trace: (text) => this.trace(text),
       wallMs: () => this.wallClocks.ofNode(i),

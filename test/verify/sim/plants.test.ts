@@ -115,6 +115,7 @@ function hunt(name: string, {start = 1, seconds = 30, finds = /./, ...options}: 
       seconds,
       fsync: 'no',
       fullness: 0,
+      turnMs: 0,
       isStandalone: false,
       kinds: KINDS,
       injectedBugs: new Set([name]),

@@ -120,11 +120,20 @@ export class StandaloneNode extends SimNode implements ConnectionOwner, LinkOwne
     if (!this.isDead) this.#forwarding.tick()
   }
 
+  protected override runInput(run: () => void): void {
+    super.runInput(run)
+    this.#endInput()
+  }
+
   protected override endTurn(): void {
     do {
-      while (this.#afterInput.length > 0 && !this.isDead) this.#afterInput.shift()!()
+      this.#endInput()
       super.endTurn()
     } while (this.#afterInput.length > 0 && !this.isDead)
+  }
+
+  #endInput(): void {
+    while (this.#afterInput.length > 0 && !this.isDead) this.#afterInput.shift()!()
   }
 
   // ---- the host of the engine and the cluster; each session is known either here or to the cluster port
