@@ -80,11 +80,7 @@ export class ReplicaSets {
     const set = this.#find(required, receiving)
     const before = this.#setOf[bucket]
     if (set === before) return
-    // What was written for the old peers goes to them, before anything for the new ones.
-    this.#effects.passOn(bucket)
-    if (before) this.#flushSet(before)
-    this.#setOf[bucket] = set
-    this.#effects.listen(bucket, set?.writer ?? null)
+    this.#switch(bucket, set)
     // The long change was meant for nobody and has no records: an image that was begun before its end begins again.
     if (isLate && !before) this.journal?.hold(bucket, true)
   }
@@ -93,8 +89,19 @@ export class ReplicaSets {
   release(bucket: number): void {
     this.#late.delete(bucket)
     this.#doubted.delete(bucket)
-    this.#setOf[bucket] = null
-    this.#effects.listen(bucket, null)
+    this.#switch(bucket, null)
+  }
+
+  /**
+   * The turn's records so far go to the old peers and to this node's log first. The rest of the turn may write other things of the bucket to the log, such as
+   * a new master's snapshot, and the log takes no older record after those.
+   */
+  #switch(bucket: number, set: ReplicaSet | null): void {
+    const before = this.#setOf[bucket]
+    this.#effects.passOn(bucket)
+    if (before) this.#flushSet(before)
+    this.#setOf[bucket] = set
+    this.#effects.listen(bucket, set?.writer ?? null)
   }
 
   /** While `isOn` nothing of the bucket counts as acknowledged. `why`: one reason does not end another. */
