@@ -10,7 +10,7 @@
  *   kind u8, more u8, zero u16, session u32, ackSession u32, fromTag u32, toTag u32, seq f64, ack f64, ackAfter f64, messages
  *
  * Messages are appended during a turn and sent as one packet at its end (`flush`). Loose messages (Raft, leases) have their own packets, which are neither
- * ordered nor retried. If the peer falls too far behind, the stream breaks and unsent messages are discarded. Nothing is sent until the owner calls `restart`,
+ * ordered nor retried. If the peer falls too far behind, the stream breaks and unsent messages are discarded, except refusals. Nothing is sent until the owner calls `restart`,
  * once nothing depends on the peer any more. A new session then begins with seq 1.
  *
  * Messages to an asynchronous data log are batched for up to `lazyMs`, and count as its lag. Large messages wait in lanes.ts.
@@ -19,7 +19,10 @@ import {assert} from '../../../base/assert.ts'
 import {LINK_BUFFER_BYTES_MAX, PEER_PACKET_BYTES_MAX} from '../../../constants.ts'
 import {joinRows} from '../../../record/frame-rows.ts'
 import {Lanes, NO_TICKET, type BucketMessage} from './lanes.ts'
+import {MESSAGE_REFUSED} from './message.ts'
 import {LINK_HEAD_BYTES, MESSAGE_HEAD_BYTES, PacketWriter, type Packet} from './packet-writer.ts'
+import {Refusals} from './refusals.ts'
+import type {LinkHost} from './link-host.ts'
 
 /** What waits for more on a lazy link leaves when it is as much as this. */
 export const LINK_LAZY_BYTES = 64 * 1024
@@ -34,24 +37,6 @@ const LINK_LANES_MS = 60_000
 const KIND_STREAM = 1
 const KIND_ACK = 2
 const KIND_LOOSE = 3
-
-export interface LinkHost {
-  /** Hands a packet to the connection with the peer; false if there is none or it is full. */
-  sendPacket(packet: Buffer): boolean
-  /** The connection may look at a packet even after the peer has acknowledged it. */
-  readonly keepsPackets: boolean
-  /** False: packets of the stream are dropped for now, and come again. */
-  canExecute(): boolean
-  /** A message of the stream, in order, each once. The bytes may be kept. */
-  message(type: number, body: Buffer): void
-  loose(type: number, body: Buffer): void
-  /** Too much was unacknowledged: all of it is forgotten. */
-  broken(): void
-  /** What must be durable before the last message may be acknowledged, for `release`; 0: nothing. */
-  mark(): number
-  /** True if the peer understands PART. Absent: it does not. */
-  takesParts?(): boolean
-}
 
 interface Sent {
   readonly seq: number
@@ -84,6 +69,7 @@ export class Link {
   readonly #unsettled: {readonly seq: number; readonly mark: number}[] = []
   #sent: Sent[] = []
   readonly #writer: PacketWriter
+  readonly #refusals = new Refusals()
   #pendingTicket = NO_TICKET
   #pendingRecords = 0
   #parts: Buffer[] = []
@@ -120,6 +106,12 @@ export class Link {
     this.#writer.append(type, body)
     this.#pendingTicket = Math.min(this.#pendingTicket, ticket)
     this.#pendingRecords += records
+  }
+
+  /** Appends a REFUSED message, which outlasts a break of the stream. The bytes are kept. */
+  refuse(body: Buffer): void {
+    this.#refusals.add(body)
+    this.append(MESSAGE_REFUSED, body)
   }
 
   /** As `append`, but behind what waits in the bucket's lane. The bytes are copied. */
@@ -240,6 +232,7 @@ export class Link {
     this.#session++
     this.#outSeq = 0
     this.#ackedSeq = 0
+    for (const body of this.#refusals.takeAll()) this.refuse(body)
   }
 
   /** The peer is gone for good, or a new incarnation of it has come. */
@@ -319,6 +312,7 @@ export class Link {
     if (ack <= this.#ackedSeq || ack > this.#outSeq || packet.readDoubleLE(36) > this.#inSeq) return
     this.#ackedSeq = ack
     this.lanes.acked(ack)
+    this.#refusals.acked(ack)
     this.#progressAt = now
     this.#triedAt = now
     let count = 0
@@ -347,6 +341,7 @@ export class Link {
     const first = this.#outSeq + 1
     // All of them: what any of these packets acknowledges counts only when the last of them, which may hold a refusal, was executed.
     this.#outSeq += parts.length
+    this.#refusals.sealed(this.#outSeq)
     for (const [i, packet] of parts.entries()) {
       const isLast = i === parts.length - 1
       this.#stamp(packet.bytes, KIND_STREAM, isLast ? 0 : 1, first + i)
@@ -367,14 +362,16 @@ export class Link {
     packet.writeUInt32LE(this.#ownTag, 12)
     packet.writeUInt32LE(this.#peerTag, 16)
     packet.writeDoubleLE(seq, 20)
-    packet.writeDoubleLE(this.#settledSeq, 28)
+    // `ackAfter` covers only sealed messages. While a refusal may be waiting outside of them, the packet acknowledges nothing.
+    const mayOweRefusal = this.isBroken ? !this.#refusals.isEmpty : this.#writer.pendingBytes > 0
+    packet.writeDoubleLE(mayOweRefusal ? 0 : this.#settledSeq, 28)
     packet.writeDoubleLE(this.#outSeq, 36)
   }
 
   #resend(now: number): void {
     this.#triedAt = now
     for (const {seq, packet} of this.#sent) {
-      // A copy: the connection may still be writing the first one. What it acknowledges is what we know now.
+      // A copy: the connection may still be writing the first one.
       const copy = Buffer.from(packet.bytes)
       this.#stamp(copy, KIND_STREAM, copy[1]!, seq)
       if (!this.#host.sendPacket(copy)) return

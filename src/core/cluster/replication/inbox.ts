@@ -138,5 +138,5 @@ export class Inbox {
 }
 
 function refuse(link: Link, verdicts: readonly Verdict[]): void {
-  if (verdicts.length > 0) link.append(MESSAGE_REFUSED, encodeVerdicts(verdicts))
+  if (verdicts.length > 0) link.refuse(encodeVerdicts(verdicts))
 }

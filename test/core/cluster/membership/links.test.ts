@@ -3,7 +3,7 @@ import {expect, test} from 'vitest'
 import {Links} from '../../../../src/core/cluster/membership/links.ts'
 import {Link} from '../../../../src/core/cluster/peer/link.ts'
 import {incarnation, makeMap, mustApply, nodeId} from '../make.ts'
-import type {LinkHost} from '../../../../src/core/cluster/peer/link.ts'
+import type {LinkHost} from '../../../../src/core/cluster/peer/link-host.ts'
 
 function makeLinks(): Links {
   const host = {keepsPackets: false} as LinkHost

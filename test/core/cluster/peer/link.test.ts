@@ -140,3 +140,52 @@ test('a lazy link gathers messages for a while, or until there are many, and say
   deliver(a, b, 8)
   expect([b.heard[0], b.heard[1], b.heard.at(-1)]).toEqual(['one', 'two', 'now'])
 })
+
+test.each<[string, (link: Link) => void]>([
+  ['after a while', (link) => link.tick(LINK_RESEND_MS)],
+  ['on a new connection', (link) => link.connected(1)],
+])('a packet that is sent again %s acknowledges no record whose refusal has not left yet', (_, resend) => {
+  const [a, b] = [makeEnd(A, B), makeEnd(B, A)]
+  say(b, 'lost', 0)
+  b.sent.length = 0
+  say(a, 'a record', 0)
+  deliver(a, b, 1)
+  b.link.append(1, Buffer.from('refused'))
+  resend(b.link)
+  deliver(b, a, LINK_RESEND_MS)
+  expect([a.heard, a.link.isAcked(1)]).toEqual([['lost'], false])
+  b.link.flush(LINK_RESEND_MS)
+  deliver(b, a, LINK_RESEND_MS)
+  expect([a.heard, a.link.isAcked(1)]).toEqual([['lost', 'refused'], true])
+})
+
+/** Its peer has acknowledged nothing of a lane for too long. */
+function breakStream({link, sent}: End): void {
+  link.append(1, Buffer.from('lost'))
+  link.flush(0)
+  link.lanes.add({bucket: 1, type: 1, rows: [Buffer.from('lost')]})
+  link.endTurn(3_600_000)
+  sent.length = 0
+  expect(link.isBroken).toBe(true)
+}
+
+test.each(['before', 'after'])('a refusal made %s the stream broke arrives ahead of its acknowledgement', (when) => {
+  const [a, b] = [makeEnd(A, B), makeEnd(B, A)]
+  b.link.refuse(Buffer.from('earlier'))
+  b.link.flush(0)
+  deliver(b, a, 0)
+  a.link.flush(0)
+  deliver(a, b, 0)
+  if (when === 'after') breakStream(b)
+  say(a, 'a record', 0)
+  deliver(a, b, 1)
+  b.link.refuse(Buffer.from('refused'))
+  if (when === 'before') breakStream(b)
+  b.link.flush(2)
+  deliver(b, a, 2)
+  expect(a.link.isAcked(1)).toBe(false)
+  b.link.restart()
+  say(b, 'next', 3)
+  deliver(b, a, 3)
+  expect([a.heard, a.link.isAcked(1)]).toEqual([['earlier', 'refused', 'next'], true])
+})
