@@ -8,7 +8,18 @@ import type {Outage, RunRecord} from '../run-record.ts'
 
 /** Kinds that are drawn alike. */
 export const FAULT_GROUPS = {
-  processes: ['stop', 'kill', 'kill-in-stop', 'bounce', 'wipe', 'restart-after-check', 'power', 'disk-full'],
+  processes: [
+    'stop',
+    'restart',
+    'stop-all',
+    'kill',
+    'kill-in-stop',
+    'bounce',
+    'wipe',
+    'restart-after-check',
+    'power',
+    'disk-full',
+  ],
   pauses: ['pause', 'busy', 'sleep'],
   network: ['partition', 'one-way', 'isolate-leader', 'late', 'slow'],
   members: ['join', 'leave', 'move'],

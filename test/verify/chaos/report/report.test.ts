@@ -2,6 +2,7 @@
 import {mkdtempSync, readdirSync, readFileSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {describe, expect, test} from 'vitest'
+import {FAULT_KINDS} from '../../../../src/verify/chaos/faults.ts'
 import {faultFigures} from '../../../../src/verify/chaos/report/fault-figures.ts'
 import {clock, duration, median} from '../../../../src/verify/chaos/report/figures.ts'
 import {escapeMarkup, markup} from '../../../../src/verify/chaos/report/markup.ts'
@@ -192,6 +193,12 @@ describe('figures of faults', () => {
     const [kill, ...others] = faultFigures(makeRecord({faults, outages}))
     expect(others).toEqual([])
     expect(kill).toMatchObject({kind: 'kill', fired: 2, inVain: 1, medianOutageMs: 600, worstOutageMs: 800})
+  })
+
+  test('every kind of fault has its row', () => {
+    const faults = FAULT_KINDS.map((kind) => fault(kind, 0, 1_000))
+    const kinds = faultFigures(makeRecord({faults})).map(({kind}) => kind)
+    expect(kinds.sort()).toEqual([...FAULT_KINDS].sort())
   })
 
   test('what else was under way', () => {
