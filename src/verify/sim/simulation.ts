@@ -8,7 +8,6 @@ import {OnlineChecker} from '../checker/online-checker.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/cluster-map.ts'
 import {Raft} from '../../core/cluster/consensus/raft.ts'
-import {ROLE_SERVING} from '../../core/cluster/replication/roles.ts'
 import {compareJournals, compareLogs, unloggedIn} from './checks/compare-disks.ts'
 import {describeCluster} from './checks/describe-cluster.ts'
 import {Disk} from './world/disk.ts'
@@ -350,7 +349,7 @@ export class Simulation implements SimCluster {
       if (slot === NO_NODE) continue
       const master = nodes.find(({cluster}) => cluster.selfIndex === slot)
       if (!master) return `the master of bucket ${bucket} does not run`
-      if (master.cluster.roles.role[bucket] !== ROLE_SERVING) return `bucket ${bucket} is not served`
+      if (!master.cluster.roles.isServing(bucket) || !master.holdsLease) return `bucket ${bucket} is not served`
       if (map.copyCount(bucket) !== wanted) return `bucket ${bucket} has ${map.copyCount(bucket)} copies`
     }
     const {problem: unlogged, seqs} = unloggedIn(this, this.#seqs)
