@@ -57,6 +57,13 @@ describe('the differential harness', () => {
     ])
   })
 
+  it('reports bytes that nobody asked for, however late a busy server sends them', async () => {
+    const busy = "local function now() local t = redis.call('TIME') return t[1] + t[2] / 1e6 end"
+    const source = `== s\n[silent] EVAL "${busy} local to = now() + 0.1 while to > now() do end return 7" 0`
+    const differences = await compareExpected(redis, script(source), MODE)
+    expect(differences.map((d) => [d.step, d.got])).toEqual([['(bytes that nobody asked for)', ':7\r\n']])
+  })
+
   it('does not accept a script that the reference cannot follow', async () => {
     const differences = await compareServers(
       redis,

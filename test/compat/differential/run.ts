@@ -32,13 +32,24 @@ export interface RunMode {
 export const NO_REPLY = '(no reply'
 const REPLY_TIMEOUT_MS = 5_000
 const AFTER_SILENCE_MS = 50
-/** Long enough for a stray reply to arrive over loopback. */
+/** Long enough for a reply that the server has sent to arrive over loopback. */
 const SILENCE_MS = 5
 /** Batches larger than this are not worth a packet per byte. */
 const BYTE_BY_BYTE_MAX = 20_000
 const CHUNK_BYTES_MAX = 40
 
 type Sent = CommandStep | RawStep
+
+/**
+ * Waits until the server has read what was sent so far: by the time it closes a new, empty connection, it has turned to the
+ * older ones. A command would not do, because MONITOR shows it and CLIENT PAUSE holds it.
+ */
+async function untilCaughtUp(port: number): Promise<void> {
+  await withConnection(port, (connection) => {
+    connection.end()
+    return connection.untilClosed(REPLY_TIMEOUT_MS)
+  })
+}
 
 class Runner {
   readonly #server: TestServer
@@ -116,7 +127,7 @@ class Runner {
       for (let i = 0; i < step.replies; i++) texts.push(await this.#read(connection, (raw) => raw.toString('latin1')))
       return texts.join('')
     }
-    // Silence is proved by the next reply being the right one; only at the end of a batch a short wait is needed.
+    // Silence is proved by the next reply being the right one; at the end of a section, by `leftovers`.
     if (step.normaliser === 'silent') return ''
     return this.#read(connection, (raw) => {
       if (step.normaliser === 'store') {
@@ -152,6 +163,8 @@ class Runner {
 
   /** Nothing unasked may have come on any connection. */
   async leftovers(): Promise<string> {
+    const ports = new Set([...this.#connections.keys()].map((number) => portOf(this.#server, number)))
+    await Promise.all([...ports].map(untilCaughtUp))
     await sleep(SILENCE_MS)
     return [...this.#connections.values()].map((connection) => connection.takeAll().toString('latin1')).join('')
   }
