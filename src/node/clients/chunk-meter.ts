@@ -35,7 +35,12 @@ export function meterChunk(
   // A command that blocks is logged when it is answered.
   if (count === 1 && engine.blocking.has(session)) session.blockedUs = tookUs
   else if (slowlog.takes(tookUs))
-    slowlog.add(session, now, tookUs, last === null ? [Buffer.from(session.lastCommand)] : shown(engine, last))
+    slowlog.add(
+      session,
+      now,
+      tookUs,
+      last && isCommand(last) ? shown(engine, last) : [Buffer.from(session.lastCommand)],
+    )
   if (latency.thresholdMs > 0 && tookUs >= latency.thresholdMs * 1000) {
     const isFast = count === 1 && lastCommand.spec.flags.includes('fast')
     latency.note(isFast ? 'fast-command' : 'command', now, tookUs / 1000)
@@ -48,8 +53,7 @@ export type LateRequest = BlockedRequest | Buffer[]
 /** The request was executed, and its reply has so many bytes. Hot path: few get past the first lines. */
 export function meterSizes(engine: Engine, session: Session, request: Request, replyBytes: number): void {
   const {argc, off, len} = request
-  // Without a name it is a control request of a tunnel.
-  if (argc === 0 || len[0] === 0) return
+  if (!isCommand(request)) return
   if (engine.stats.largeRequests.takes(off[argc - 1]! + len[argc - 1]! - off[0]! + FRAME_BYTES_MAX))
     meterRequest(engine, session, request)
   if (engine.stats.largeReplies.takes(replyBytes) && replyBytes > 0)
@@ -80,6 +84,11 @@ export function meterLateReply(engine: Engine, session: Session, late: LateReque
     : shownArguments(session.database === NO_DATABASE ? late.request : untagged(late))
   if (isSlow) slowlog.add(session, now, blockedUs, args)
   if (isLarge) largeReplies.add(session, now, bytes, args)
+}
+
+/** Without a name it is a control request of a tunnel. */
+function isCommand({argc, len}: Request): boolean {
+  return argc > 0 && len[0] !== 0
 }
 
 function shown({table}: Engine, request: Request): Buffer[] {

@@ -2,6 +2,7 @@
 import {describe, expect, it} from 'vitest'
 import {ADVICE, LatencyHistogram} from '../../../../src/core/execution/stats/latency.ts'
 import {meterChunk} from '../../../../src/node/clients/chunk-meter.ts'
+import {requestOf} from '../../../../src/resp/request.ts'
 import {START_MS, Stage, type Client, type Plain} from '../../server-support.ts'
 
 describe('a histogram', () => {
@@ -136,5 +137,13 @@ describe('what a chunk of input took', () => {
       ['command', START_MS / 1000, 30, 30],
     ])
     expect(stage.engine.stats.slowlog.entries.map(({value}) => value)).toEqual([30_000, 20_000, 12_000])
+  })
+
+  it("is logged under its last command if a tunnel's control request comes behind that", () => {
+    const stage = new Stage()
+    const client = stage.connect()
+    client.call('SET', 'k', 'v')
+    meterChunk(stage.engine, client.session, requestOf('', 'b', Buffer.from([0xee, 0, 1])), 1, 20_000)
+    expect(stage.engine.stats.slowlog.entries.map(({args}) => args)).toEqual([['set']])
   })
 })
