@@ -10,7 +10,7 @@ export interface LinkHost {
   /** A message of the stream, in order, each once. The bytes may be kept. */
   message(type: number, body: Buffer): void
   loose(type: number, body: Buffer): void
-  /** Too much was unacknowledged: all of it is forgotten. */
+  /** Too much was unacknowledged: all of it is forgotten, except refusals. */
   broken(): void
   /** What must be durable before the last message may be acknowledged, for `release`; 0: nothing. */
   mark(): number
