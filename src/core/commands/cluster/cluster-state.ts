@@ -18,7 +18,6 @@ import {ERR_SYNTAX} from '../../execution/context.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import {room, roomFields} from './cluster-room.ts'
 import {differingUsers} from '../../execution/acl/users-file.ts'
-import type {MemberBalance} from '../../cluster/planner/planner.ts'
 import type {ClusterPort} from '../../execution/ports.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Wait, Answer} from '../../execution/waiting/waits.ts'
@@ -30,6 +29,8 @@ const PLAN_ROUNDS_MAX = 50
 const VERSION = 1
 /** Heavy buckets move one at a time: a rehearsal plays up to so many more rounds a tick for them. */
 const HEAVY_ROUNDS_MAX = 5
+/** A column of the map that names no node for any bucket. */
+const NOBODY = Buffer.alloc(BUCKET_COUNT, NO_NODE)
 
 export function peers(c: Context): void {
   const {cluster, bootstrap} = c.engine
@@ -93,6 +94,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
   const {cluster} = engine
   const {map} = view
   const {wantedCopies, lost, down, underReplicated} = needsOf(view)
+  const moves = movesUnderWay(map)
   return {
     ...head(engine),
     replicas: map.replicas,
@@ -113,13 +115,10 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     ...(hasOtherUsersFile(engine) && {hasOtherUsersFile: true, hasUserDirectives: engine.host.usersFile!.isDirectives}),
     // Its map may be empty, and name nobody who could help.
     ...(isWaiting(engine) && {waitsFor: engine.host.facts().othersAt ?? []}),
-    members: describeBalance(map).map((balance) => {
-      const member = map.members[balance.index]!
-      return membersLine(engine, {...member, port: portFor(asker, member)}, balance)
-    }),
+    members: view.members.map((member) => membersLine(engine, {...member, port: portFor(asker, member)}, moves)),
     ...{wantedCopies, lost: formatBuckets(lost), down: formatBuckets(down)},
     underReplicated: formatBuckets(underReplicated),
-    ...activity(map, underReplicated.length > 0),
+    ...activity(map, moves, underReplicated.length > 0),
     ...heavyOf(map),
     ...(lost.length > 0 && cluster && {staleCopies: cluster.bucketRoles.stale.positionsOf(lost)}),
     ...roomFields(engine),
@@ -153,11 +152,9 @@ function hasOtherUsersFile({host: {usersFile}, users, table, cluster}: ClusterPo
   return !!usersFile && cluster?.isAdmitted === true && differingUsers(usersFile, users, table).length > 0
 }
 
-function membersLine(
-  {cluster, nodeId}: ClusterPort,
-  member: Member,
-  {masters, copies, syncing}: MemberBalance,
-): object {
+function membersLine(engine: ClusterPort, member: Member, moves: readonly Move[]): object {
+  const {cluster, nodeId} = engine
+  const {masters, copies} = viewOf(engine)
   const {id, index, incarnation, version, standalonePort, sentinelPort, replicaPort, tlsPort, core} = member
   const isVoter = (cluster?.raft.config.voters ?? [id]).includes(id)
   const link = cluster?.links.state(index)
@@ -174,9 +171,9 @@ function membersLine(
     level: levelOf(incarnation),
     role: cluster?.raft.leader === id ? 'leader' : isVoter ? 'voter' : 'learner',
     isVoter,
-    masters,
-    copies,
-    syncing,
+    masters: masters[index]!,
+    copies: copies[index]!,
+    syncing: moves.reduce((sum, {kind, to, count}) => sum + (kind === 'copy' && to === id ? count : 0), 0),
     isConnected: id === nodeId || (link?.isConnected ?? false),
     unackedBytes: link?.unackedBytes ?? 0,
   }
@@ -186,13 +183,15 @@ function membersLine(
  * What is under way. While copies that were there are missing it stands in a field of its own, and those of the first version say that nothing is: its
  * `kv cluster check` takes whatever is under way for a reason to be content, and the operator who relies on that loses the buckets that have one copy.
  */
-function activity(map: ClusterMap, lacksCopies: boolean): object {
-  const underWay = {isBalancing: map.isBalancing, moves: movesUnderWay(map)}
+function activity(map: ClusterMap, moves: readonly Move[], lacksCopies: boolean): object {
+  const underWay = {isBalancing: map.isBalancing, moves}
   return lacksCopies && map.isRestoring ? {isBalancing: false, moves: [], underWay} : underWay
 }
 
 /** What the map says is on its way: copies being made, masters being handed over. */
 function movesUnderWay(map: ClusterMap): Move[] {
+  // Dashboards ask every second, and mostly nothing moves.
+  if (NOBODY.equals(map.syncing) && NOBODY.equals(map.target)) return []
   const copies = new Moves()
   const masters = new Moves()
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {

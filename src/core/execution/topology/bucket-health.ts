@@ -2,7 +2,6 @@
  * Counts the buckets that lack a master, a live master or replicas. `kv cluster check`, `CLUSTER STATE` and `/readyz` all use it, so that they agree on when a
  * cluster is healthy. It counts once for each revision of the cluster map.
  */
-import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {viewOf, type ClusterView} from './view.ts'
 import type {ClusterPort} from '../ports.ts'
@@ -62,12 +61,11 @@ function countNeeds(view: ClusterView): Needs {
   const lost: number[] = []
   const down: number[] = []
   const underReplicated: number[] = []
-  const isKnown = map.revision > 0
-  for (let bucket = 0; bucket < BUCKET_COUNT && isKnown; bucket++) {
-    const master = map.master[bucket]!
-    if (master === NO_NODE) lost.push(bucket)
-    else if (!view.isLive(master)) down.push(bucket)
-    else if (map.copyCount(bucket) < wantedCopies) underReplicated.push(bucket)
+  for (const {first, last, group} of view.ranges) {
+    const isLive = view.isLive(group.master)
+    if (isLive && 1 + group.replicas.length >= wantedCopies) continue
+    const list = isLive ? underReplicated : group.master === NO_NODE ? lost : down
+    for (let bucket = first; bucket <= last; bucket++) list.push(bucket)
   }
   return {wantedCopies, lost, down, underReplicated}
 }
