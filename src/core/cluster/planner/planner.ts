@@ -34,7 +34,6 @@ import type {MemoryBudget} from './memory-budget.ts'
 import type {MapEntry} from '../map/entry.ts'
 
 export {describeBalance, planMove} from './manual-moves.ts'
-export type {MemberBalance} from './manual-moves.ts'
 
 export interface PlanOptions {
   /** Buckets with a copy or a master on the way to one node at once, at most. */
