@@ -12,6 +12,8 @@ export const CHAOS_OUTAGE_MS = 200
 export const CHAOS_HEAL_TIMEOUT_MS = 120_000
 /** A process that is started or stopped, the checker at the end: none of them may take longer. Some hundred times what is usual, for busy machines. */
 export const CHAOS_STEP_TIMEOUT_MS = 180_000
+/** A fault that stops a node can take minutes, because the node waits for other faults to end. One that lasts this long is stuck. */
+export const CHAOS_FAULT_STUCK_MS = 600_000
 /** The tester does not start, and does not go on, with less room for the files of its cluster. */
 export const CHAOS_DISK_FREE_BYTES_MIN = 128 * 1024 * 1024
 /** A run with fewer good answers is inconclusive. */

@@ -7,6 +7,7 @@ import {describe, expect, test} from 'vitest'
 import {startClock} from '../../../src/verify/chaos/clock.ts'
 import {Events} from '../../../src/verify/chaos/events.ts'
 import {KvError} from '../../../src/errors.ts'
+import {CHAOS_FAULT_STUCK_MS} from '../../../src/verify/chaos/limits.ts'
 import {ChaosRun, CHECKER_BEHIND_MAX} from '../../../src/verify/chaos/run/run.ts'
 import {sleep} from '../../support/wait.ts'
 import {FakeDriver} from './fake-driver.ts'
@@ -140,6 +141,14 @@ describe.concurrent('a run', () => {
   test('is void if a fault never came about', async () => {
     const {record} = await runTrial({prepare: (driver) => (driver.forbidden = ['pause']), patienceMs: 15_000})
     expect(record).toMatchObject({verdict: 'void', reasons: ['never happened: pause']})
+  })
+
+  test('ends, and is void, when a fault is stuck', async () => {
+    const stuck = {kind: 'stop-all', places: ['n1', 'n2'], note: '', endedMs: null, error: ''} as const
+    const meddle: Trial['meddle'] = ({faults}) => faults.push({...stuck, beganMs: -CHAOS_FAULT_STUCK_MS})
+    const {record} = await runTrial({settings: {durationMs: 30_000}, meddle})
+    expect(record.verdict).toBe('void')
+    expect(record.reasons[0]).toBe('the fault stop-all at n1, n2 has not ended after 10 minutes')
   })
 
   test('goes on beyond its time until each fault has come', async () => {

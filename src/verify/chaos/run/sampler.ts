@@ -1,6 +1,6 @@
-/** What a run looks at once a second, and less often: its clients, the wall clock, its processes and the disk. */
+/** What a run looks at once a second, and less often: its clients, the wall clock, its processes, its faults and the disk. */
 import {ClockWatch} from '../../../base/clock-watch.ts'
-import {CHAOS_DISK_FREE_BYTES_MIN} from '../limits.ts'
+import {CHAOS_DISK_FREE_BYTES_MIN, CHAOS_FAULT_STUCK_MS} from '../limits.ts'
 import {freeBytes} from './free-bytes.ts'
 import {UsageLog} from './usage-log.ts'
 import type {Clock} from '../../workload/types.ts'
@@ -56,9 +56,19 @@ export class Sampler {
     this.#o.sampled()
     const [crash] = driver.crashes ?? []
     if (crash !== undefined && !this.#o.settings.keepsGoing) this.#o.halt(crash)
+    this.#lookAtFaults()
     if (meter.samples.length % USAGE_EVERY_SAMPLES !== 1) return
     void this.usage.look(Math.round(clock.now()))
     this.#lookAtDisk().catch((error: Error) => events.add(`the disk cannot be looked at: ${error.message}`))
+  }
+
+  /** A stuck fault may keep all nodes down and hold back all other faults. That time would count as tested. */
+  #lookAtFaults(): void {
+    const {clock, driver} = this.#o
+    const oldest = driver.faults.find(({endedMs}) => endedMs === null)
+    if (!oldest || clock.now() - oldest.beganMs < CHAOS_FAULT_STUCK_MS) return
+    const minutes = CHAOS_FAULT_STUCK_MS / 60_000
+    this.#o.halt(`the fault ${oldest.kind} at ${oldest.places.join(', ')} has not ended after ${minutes} minutes`)
   }
 
   async #lookAtDisk(): Promise<void> {
