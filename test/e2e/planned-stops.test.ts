@@ -5,6 +5,7 @@
  */
 import {cpSync, existsSync, renameSync, rmSync} from 'node:fs'
 import {expect, test} from 'vitest'
+import {stopCluster} from '../../src/cli/cluster/stop.ts'
 import {kv, startKv} from '../cli/kv-command.ts'
 import {callOnce} from '../support/database-nodes.ts'
 import {freePort} from '../support/ports.ts'
@@ -106,6 +107,21 @@ test.each([
   await startAll(trio)
   expect(await values(trio)).toEqual({first: KEYS.length})
   expect(trio.clusterIds.size).toBe(1)
+})
+
+test('a cluster stop includes a node that was too slow to hear of it', OPTIONS, async () => {
+  const trio = await startTrio()
+  await trio.signal(2, 'SIGSTOP')
+  await waitFor('it counts as down', async () => (await stateAt(trio, 0)).members.some(({isDown}) => isDown))
+  // Without HELLO, the command connects to a frozen node too.
+  const access = {user: undefined, resp: 2}
+  const stopping = stopCluster(await stateAt(trio, 0), access, 60_000)
+  expect(await Promise.all([trio.exited(0), trio.exited(1)])).toEqual([0, 0])
+  await trio.signal(2, 'SIGCONT')
+  expect(await stopping).toMatchObject({stopped: {length: 3}, unconfirmed: []})
+  expect(await trio.exited(2)).toBe(0)
+  await startAll(trio)
+  expect(await values(trio)).toEqual({first: KEYS.length})
 })
 
 test.each([[[]], [['--cores', '2']], [['--min-replicas', '1']]])(

@@ -1,9 +1,11 @@
 /** Stops all nodes of a cluster in place. One request would do that; each node gets its own, so that the command sees each of them stop. */
 import {Connection} from '../../client/connection/connection.ts'
+import {CLIENT_REPLY_TIMEOUT_MS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {LEVEL_PLANNED_STOPS, portClosed, requestShutdown} from '../node/shutdown-request.ts'
 import {memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Access} from '../../client/connection/access.ts'
+import type {Departure} from '../../node/cluster/planned-stop.ts'
 
 const IN_TURN = 'Stop one node after the other with `kv node stop`.'
 
@@ -29,16 +31,10 @@ export async function stopCluster(
   timeoutMs: number,
 ): Promise<ClusterStopResult> {
   const deadlineMs = performance.now() + timeoutMs
-  const connect = (member: MemberState): Promise<Connection | Error> =>
-    Connection.connect(member, {...access, replyTimeoutMs: timeoutMs}).catch((error: Error) => error)
   // All connections first: a node that learns of the stop accepts no new ones.
-  const connections = await Promise.all(members.map(connect))
+  const connections = await Promise.all(members.map((member) => connect(member, access, timeoutMs)))
   try {
-    const errors = await Promise.all(
-      connections.map(async (one) =>
-        one instanceof Error ? one : stopOne(one, deadlineMs).catch((error: Error) => error),
-      ),
-    )
+    const errors = await stopAll(connections, deadlineMs)
     const isDown = (member: MemberState, i: number): boolean => member.isDown && connections[i] instanceof Error
     const failures = members.flatMap((member, i) =>
       errors[i] && !isDown(member, i) ? [{member, error: errors[i]}] : [],
@@ -52,11 +48,40 @@ export async function stopCluster(
   }
 }
 
-async function stopOne(connection: Connection, deadlineMs: number): Promise<void> {
-  const answer = await requestShutdown(connection, ['CLUSTER', 'REPORT'])
+/** A node that counts as down may be frozen. It must not keep the others waiting. */
+async function connect(member: MemberState, access: Access, timeoutMs: number): Promise<Connection | Error> {
+  const late = new AbortController()
+  const waitMs = Math.min(CLIENT_REPLY_TIMEOUT_MS, timeoutMs / 2)
+  const timer = member.isDown ? setTimeout(() => late.abort(), waitMs) : undefined
+  return Connection.connect(member, {...access, replyTimeoutMs: timeoutMs, signal: late.signal})
+    .catch((error: Error) => error)
+    .finally(() => clearTimeout(timer))
+}
+
+/**
+ * Resolves to an error for each node that may still run. A node that counts as down or is cut off misses the stop, and refuses because it finds no
+ * leader. It is forced only when another node has reported that the cluster stopped.
+ */
+async function stopAll(connections: readonly (Connection | Error)[], deadlineMs: number): Promise<(Error | null)[]> {
+  const ask = async (one: Connection | Error, ...options: string[]): Promise<Departure | Error | null> =>
+    one instanceof Error ? one : stopOne(one, options, deadlineMs).catch((error: Error) => error)
+  const first = await Promise.all(connections.map((one) => ask(one)))
+  const hasStopped = first.some((answer) => !(answer instanceof Error) && answer?.path === 'cluster')
+  const last = await Promise.all(
+    first.map(async (answer, i) => {
+      const isRefused = answer instanceof KvError && answer.code === 'E_REFUSED'
+      return hasStopped && isRefused ? ask(connections[i]!, 'FORCE') : answer
+    }),
+  )
+  return last.map((answer) => (answer instanceof Error ? answer : null))
+}
+
+async function stopOne(connection: Connection, options: string[], deadlineMs: number): Promise<Departure | null> {
+  const answer = await requestShutdown(connection, ['CLUSTER', ...options, 'REPORT'])
   if (answer && 'refusal' in answer)
     throw new KvError('E_REFUSED', `The cluster cannot stop in place: ${answer.refusal}.`, IN_TURN)
   await portClosed(connection.address, deadlineMs)
+  return answer
 }
 
 /** What the operator should know before the next start. */

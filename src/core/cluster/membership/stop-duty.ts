@@ -38,7 +38,7 @@ export type StopPhase =
 
 export interface StopWish {
   readonly mode: 'restart' | 'leave' | 'cluster'
-  /** A restart goes on even if it stops service. */
+  /** A restart goes on even if it stops service, and a cluster stop even if no leader answers. */
   readonly isForced: boolean
   /** How long the cluster is to wait for the node. */
   readonly waitMs: number
@@ -239,7 +239,11 @@ export class StopDuty {
   }
 
   #stayInPlace(problem: string): void {
-    if (this.#wish?.mode === 'cluster') return this.#refuse(problem)
+    if (this.#wish?.mode === 'cluster') {
+      // No other node takes anything over, so the node needs its disk as for a restart.
+      const refusal = this.#wish.isForced ? this.obstacle('restart') : problem
+      if (refusal !== null) return this.#refuse(refusal)
+    }
     this.problem = problem
     this.#enter('in-place')
   }

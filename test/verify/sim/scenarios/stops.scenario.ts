@@ -299,6 +299,36 @@ export const stops: readonly Scenario[] = [
       yield* stopped(stage, leader, other)
     },
   },
+  {
+    name: 'a node that has missed the cluster stop refuses it, and stops in place if it is forced',
+    options: THREE,
+    *script(stage) {
+      const reconnect = stage.lose(0, 'cut')
+      yield stage.must('it is down', () => stage.leader > 0 && stage.member(0)!.isDown, BACK_MS)
+      stop(stage, 1, {mode: 'cluster'})
+      yield* stopped(stage, 1, 2)
+      reconnect()
+      stop(stage, 0, {mode: 'cluster'})
+      yield stage.must('it refuses', () => stage.node(0).cluster.stop.phase === 'refused', 2 * STOP_MS)
+      yield stage.wait(50)
+      stop(stage, 0, {mode: 'cluster', isForced: true})
+      yield stage.must('it stops', () => stage.node(0).stopping.hasEnded, 2 * STOP_MS)
+    },
+  },
+  {
+    name: 'a forced cluster stop is still refused by a node that cannot write to its disk',
+    options: THREE,
+    *script(stage) {
+      const {ownDisk, cluster} = stage.node(0)
+      stage.lose(0, 'cut')
+      ownDisk!.fail(1)
+      cluster.journal!.renew(stage.sim.bucketsInPlay)
+      stop(stage, 0, {mode: 'cluster', isForced: true})
+      yield stage.must('it refuses', () => cluster.stop.phase === 'refused', 2 * STOP_MS)
+      check(stage, cluster.stop.problem.includes('disk'), `the refusal says: ${cluster.stop.problem}`)
+      ownDisk!.mend()
+    },
+  },
   ...[0, 1, 2].map((lost): Scenario => ({
     name: `a cluster stop survives the loss of disk ${lost}`,
     options: THREE,
