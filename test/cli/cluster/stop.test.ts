@@ -1,8 +1,6 @@
-import {createServer} from 'node:net'
 import {expect, onTestFinished, test} from 'vitest'
 import {stopCluster} from '../../../src/cli/cluster/stop.ts'
 import {startScriptedServer, type ScriptedServer} from '../../client/scripted-server.ts'
-import {freePort} from '../../support/ports.ts'
 import type {Address} from '../../../src/base/address.ts'
 import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 
@@ -50,9 +48,9 @@ test('no node is forced because another one has died meanwhile', async () => {
 })
 
 test('a frozen node that counts as down does not use up the time of the others', async () => {
-  const frozen = {host: '127.0.0.1', port: await freePort()}
-  const listener = createServer((socket) => socket.resume()).listen(frozen.port, frozen.host)
-  onTestFinished(() => void listener.close())
+  const silent = await startScriptedServer(() => '')
+  onTestFinished(() => silent.stop())
+  const frozen = silent.address
   const {address} = await node('+cluster\r\n')
   const result = await stopCluster(stateOf([address], [frozen]), {}, 4_000)
   expect(result).toMatchObject({stopped: [address], down: [frozen], unconfirmed: []})
