@@ -1,5 +1,7 @@
 /** Stops all nodes of a cluster in place. One request would do that; each node gets its own, so that the command sees each of them stop. */
 import {Connection} from '../../client/connection/connection.ts'
+import {NoAnswer} from '../../client/connection/socket.ts'
+import {CLIENT_CONNECT_TIMEOUT_MS} from '../../client/limits.ts'
 import {CLIENT_REPLY_TIMEOUT_MS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {LEVEL_PLANNED_STOPS, portClosed, requestShutdown} from '../node/shutdown-request.ts'
@@ -11,7 +13,7 @@ const IN_TURN = 'Stop one node after the other with `kv node stop`.'
 
 export interface ClusterStopResult {
   readonly stopped: readonly MemberState[]
-  /** They were not running. */
+  /** They counted as down, and no process was found at their addresses. */
   readonly down: readonly MemberState[]
   /** They may still run, and why. */
   readonly unconfirmed: readonly {readonly member: MemberState; readonly why: string}[]
@@ -35,7 +37,7 @@ export async function stopCluster(
   const connections = await Promise.all(members.map((member) => connect(member, access, timeoutMs)))
   try {
     const errors = await stopAll(connections, deadlineMs)
-    const isDown = (member: MemberState, i: number): boolean => member.isDown && connections[i] instanceof Error
+    const isDown = (member: MemberState, i: number): boolean => member.isDown && isUnreachable(connections[i]!)
     const failures = members.flatMap((member, i) =>
       errors[i] && !isDown(member, i) ? [{member, error: errors[i]}] : [],
     )
@@ -52,10 +54,16 @@ export async function stopCluster(
 async function connect(member: MemberState, access: Access, timeoutMs: number): Promise<Connection | Error> {
   const late = new AbortController()
   const waitMs = Math.min(CLIENT_REPLY_TIMEOUT_MS, timeoutMs / 2)
-  const timer = member.isDown ? setTimeout(() => late.abort(), waitMs) : undefined
-  return Connection.connect(member, {...access, replyTimeoutMs: timeoutMs, signal: late.signal})
+  const connectTimeoutMs = Math.min(CLIENT_CONNECT_TIMEOUT_MS, waitMs / 2)
+  const timer = member.isDown ? setTimeout(() => late.abort(new DOMException('', 'TimeoutError')), waitMs) : undefined
+  return Connection.connect(member, {...access, connectTimeoutMs, replyTimeoutMs: timeoutMs, signal: late.signal})
     .catch((error: Error) => error)
     .finally(() => clearTimeout(timer))
+}
+
+/** A process that accepts the connection still runs, even if it is silent or refuses the login. */
+function isUnreachable(attempt: Connection | Error): boolean {
+  return attempt instanceof KvError && attempt.code === 'E_CONNECT' && !(attempt instanceof NoAnswer)
 }
 
 /**

@@ -47,11 +47,27 @@ test('no node is forced because another one has died meanwhile', async () => {
   expect(shutdowns(other)).toEqual(['SHUTDOWN CLUSTER REPORT'])
 })
 
-test('a frozen node that counts as down does not use up the time of the others', async () => {
+test('a frozen node that counts as down may still run, and does not use up the time of the others', async () => {
   const silent = await startScriptedServer(() => '')
   onTestFinished(() => silent.stop())
   const frozen = silent.address
   const {address} = await node('+cluster\r\n')
   const result = await stopCluster(stateOf([address], [frozen]), {}, 4_000)
-  expect(result).toMatchObject({stopped: [address], down: [frozen], unconfirmed: []})
+  const why = expect.stringContaining('it accepts connections but does not answer') as string
+  expect(result).toMatchObject({stopped: [address], down: [], unconfirmed: [{member: frozen, why}]})
+})
+
+test('a node that counts as down and refuses the password may still run', async () => {
+  const stale = await startScriptedServer(() => '-WRONGPASS invalid username-password pair\r\n')
+  onTestFinished(() => stale.stop())
+  const {address} = await node('+cluster\r\n')
+  const result = await stopCluster(stateOf([address], [stale.address]), {password: 'new'}, 30_000)
+  expect(result).toMatchObject({stopped: [address], down: [], unconfirmed: [{member: stale.address}]})
+})
+
+test('a node that counts as down and whose port is closed was already down', async () => {
+  const [first, dead] = [await node('+cluster\r\n'), await node()]
+  await dead.stop()
+  const result = await stopCluster(stateOf([first.address], [dead.address]), {}, 30_000)
+  expect(result).toMatchObject({stopped: [first.address], down: [dead.address], unconfirmed: []})
 })
