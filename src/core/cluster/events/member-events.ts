@@ -4,7 +4,9 @@
  */
 import {formatAddress} from '../../../base/address.ts'
 import {bucketsWhere} from '../../../base/bucket-ranges.ts'
+import {FAILURE_TIMEOUT_MS} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'
+import {LEVEL_SHORT_LEASE} from '../map/lease-terms.ts'
 import {CAUSES, type Stamp} from './stamp.ts'
 import {aboutBuckets, aboutNode, countText, durationText, listText} from './wording.ts'
 import type {EventFacts} from '../../../base/monitoring/cluster-event.ts'
@@ -113,7 +115,7 @@ export class MemberEvents {
 
   #died(member: Member, failure: Failure): EventFacts {
     const {cause, durationMs} = failure
-    const why = cause === undefined ? '' : `: ${CAUSES[cause as keyof typeof CAUSES]}`
+    const why = cause === undefined ? '' : `: ${this.#causeText(failure)}`
     const when = durationMs === undefined ? '' : `. Its last answer came ${durationText(durationMs)} ago`
     const {isDown, isRecovering} = this.#map.member(member.id)!
     const waiting = isDown ? bucketsWhere((bucket) => this.#map.master[bucket] === member.index) : []
@@ -124,6 +126,13 @@ export class MemberEvents {
       text: `${formatAddress(member)} went down${why}${when}${outage}`,
       ...{...aboutNode(member), ...failure, ...(waiting.length > 0 && aboutBuckets(waiting))},
     }
+  }
+
+  /** Below LEVEL_SHORT_LEASE, older nodes derive the same event, and must get the same text. */
+  #causeText({cause, durationMs = Infinity}: Failure): string {
+    const stillAnswers = cause === 'silent' && durationMs < FAILURE_TIMEOUT_MS / 2
+    if (stillAnswers && this.#map.level >= LEVEL_SHORT_LEASE) return 'it was too slow to renew its lease'
+    return CAUSES[cause as keyof typeof CAUSES]
   }
 
   /** What became of the buckets of a master that has failed. */
