@@ -4,8 +4,8 @@ import {NO_JOBS, operationCount} from '../../checker/totals.ts'
 import {renderTable} from '../../../cli/output/table.ts'
 import {counted, formatCount} from '../../../tools/text/units.ts'
 import {timeFor} from '../faults.ts'
+import {faultFigures} from './fault-figures.ts'
 import {claimOf} from './head.ts'
-import type {FaultRecord} from '../driver.ts'
 import type {WrittenReport} from './write-report.ts'
 import type {Check, RunRecord, Verdict} from '../run-record.ts'
 import type {Settings} from '../settings.ts'
@@ -88,17 +88,11 @@ function checkLine(check: Check, style: ChalkInstance): string {
 }
 
 /** Per kind: how often, and how long the worst key was away. */
-function faultTable({faults, outages}: RunRecord, style: ChalkInstance): string[] {
-  const byKind = Map.groupBy(faults, ({kind}) => kind)
-  if (byKind.size === 0) return []
-  const rows = [...byKind].map(([kind, records]: readonly [string, readonly FaultRecord[]]) => {
-    const times = outages
-      .filter(({during}) => during.some((other) => other === kind))
-      .map(({beganMs, endedMs}) => endedMs - beganMs)
-      .sort((a, b) => a - b)
-    const failed = records.filter(({error}) => error !== '').length
-    return [kind, String(records.length - failed), String(failed), ms(times[times.length >> 1]), ms(times.at(-1))]
+function faultTable(record: RunRecord, style: ChalkInstance): string[] {
+  const rows = faultFigures(record).map(({kind, fired, inVain, medianOutageMs, worstOutageMs}) => {
+    return [kind, String(fired), String(inVain), ms(medianOutageMs), ms(worstOutageMs)]
   })
+  if (rows.length === 0) return []
   const columns = [
     {title: 'FAULT'},
     {title: 'FIRED', align: 'right'},
@@ -109,6 +103,6 @@ function faultTable({faults, outages}: RunRecord, style: ChalkInstance): string[
   return [renderTable(columns, rows, style.bold), '']
 }
 
-function ms(value: number | undefined): string {
-  return value === undefined ? '-' : `${formatCount(value)} ms`
+function ms(value: number): string {
+  return value === 0 ? '-' : `${formatCount(Math.round(value))} ms`
 }

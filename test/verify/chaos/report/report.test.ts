@@ -1,8 +1,10 @@
 /** The report of a run: what it says, that nothing in it is taken for markup, and its JSON. */
 import {mkdtempSync, readdirSync, readFileSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
+import {Chalk} from 'chalk'
 import {describe, expect, test} from 'vitest'
 import {FAULT_KINDS} from '../../../../src/verify/chaos/faults.ts'
+import {conclusionLines} from '../../../../src/verify/chaos/report/conclusion.ts'
 import {faultFigures} from '../../../../src/verify/chaos/report/fault-figures.ts'
 import {clock, duration, median} from '../../../../src/verify/chaos/report/figures.ts'
 import {escapeMarkup, markup} from '../../../../src/verify/chaos/report/markup.ts'
@@ -190,9 +192,12 @@ describe('figures of faults', () => {
       {beganMs: 20_000, endedMs: 29_000, key: 'a', during: ['pause' as const], attempts: {}},
       {beganMs: 30_000, endedMs: 39_000, key: 'a', during: ['kill' as const], attempts: {}},
     ]
-    const [kill, ...others] = faultFigures(makeRecord({faults, outages}))
+    const record = makeRecord({faults, outages})
+    const [kill, ...others] = faultFigures(record)
     expect(others).toEqual([])
     expect(kill).toMatchObject({kind: 'kill', fired: 2, inVain: 1, medianOutageMs: 600, worstOutageMs: 800})
+    const terminal = conclusionLines(record, {files: [], trouble: undefined}, new Chalk({level: 0}))
+    expect(terminal.join('\n')).toMatch(/kill +2 +1 +600 ms +800 ms/)
   })
 
   test('every kind of fault has its row', () => {
