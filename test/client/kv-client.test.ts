@@ -156,6 +156,16 @@ describe('what is repeated, and what is not', () => {
     expect(error.message).toContain('CLUSTERDOWN')
   })
 
+  test('a try that the deadline cuts short does not hide the refusal before it', async () => {
+    const {a, script} = await pair()
+    let requests = 0
+    script.a = (_, socket) => (++requests === 1 ? '-CLUSTERDOWN no\r\n' : void socket.cork())
+    const kv = await client(a.address)
+    const error = await failure(kv.get(BAR, {timeoutMs: 1_000}))
+    expect(error).toMatchObject({code: 'E_TIMEOUT', outcome: 'none'})
+    expect(error.message).toMatch(/The last try: .* did not answer .* An earlier try: .*CLUSTERDOWN/)
+  })
+
   test('a failed server is not hammered, and the others go on', {tags: ['release']}, async () => {
     const {a, b, script} = await pair()
     const kv = await client(a.address, {backoff: {baseMs: 50, maxMs: 400}})

@@ -48,6 +48,8 @@ export class Operation<T> implements Call {
   /** Some try of it may have been carried out. */
   #isDoubtful = false
   #lastError: KvError | undefined
+  /** The last error other than a timeout. The deadline may leave the last try no time, and then this is the cause. */
+  #lastCause: KvError | undefined
   #aheadError: string | undefined
   #connection: Connection | undefined
   #pending: Pending | undefined
@@ -157,7 +159,9 @@ export class Operation<T> implements Call {
 
   timeOut(lastError: KvError | undefined): void {
     const cause = lastError ? ` The last try: ${lastError.message}` : ''
-    const text = `${nameOf(this.command)} was not done within ${Math.round(this.#limitMs)} ms.${cause}`
+    const earlier =
+      this.#lastCause && this.#lastCause !== lastError ? ` An earlier try: ${this.#lastCause.message}` : ''
+    const text = `${nameOf(this.command)} was not done within ${Math.round(this.#limitMs)} ms.${cause}${earlier}`
     this.#fail(new ClientError('E_TIMEOUT', this.doubt, text, lastError?.hint))
   }
 
@@ -219,6 +223,7 @@ export class Operation<T> implements Call {
     if (this.#isOver) return
     this.#becomeAlone()
     this.#lastError = error
+    if (error.code !== 'E_TIMEOUT') this.#lastCause = error
     const nowMs = performance.now()
     const leftMs = this.patienceMs(nowMs)
     if (leftMs === 0) return this.timeOut(this.#lastError)
