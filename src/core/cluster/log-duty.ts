@@ -2,9 +2,7 @@
  * The duties of a data-log node. A synchronous one proposes that masters wait for it, once it has been in sync with every bucket for a while. Masters stop
  * waiting when it is down, or after another entry of that kind. A master proposes that entry when the log node lags, and the log node does before it stops.
  *
- * Every data-log node asks the masters for new snapshots when it needs to remove old segments.
- *
- * It asks only while its log has more changes than snapshot records. Otherwise a size limit below the size of the data would make it ask forever.
+ * Every data-log node asks the masters for new snapshots when it needs to remove old segments. datalog/writer/log-upkeep.ts decides when.
  */
 import {BUCKET_COUNT, PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {MESSAGE_LOG_RENEW, encodeEpochs} from './peer/message.ts'

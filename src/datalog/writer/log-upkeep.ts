@@ -5,6 +5,8 @@
  * Segments are removed oldest first, and each removal is made durable before the next, so a log never has a hole. A segment is removed only if the current
  * state can be rebuilt without it. So for every bucket, the segment in which its last complete snapshot begins stays, with all later ones. The log's owner is
  * told (`onNeeded`), so that it can get new snapshots. The segment is then removed when a later one is sealed.
+ *
+ * A log that is too large asks in rounds, and one round ends before the next begins. While one bucket is late, newer snapshots of the others free nothing.
  */
 import {AssertionError} from '../../base/assert.ts'
 import {errnoCode} from '../../disk/durable-file.ts'
@@ -78,6 +80,8 @@ export class LogUpkeep {
   #isDue = false
   #isHeld: boolean
   #removedUpTo = 0
+  /** The last segment that the current round of snapshots is to free; 0 = no round. */
+  #roundUpTo = 0
   #running: Promise<void> | null = null
   #isStopped = false
   /** Ends a rest of the compression early. */
@@ -196,7 +200,9 @@ export class LogUpkeep {
       total -= sizeOf(segment)
     }
     const kept = segments.filter(({number}) => number > this.#removedUpTo && number < open)
-    this.awaited = tooMuch > 0 && isWorthRenewing(kept) ? tooMuch : tooOld
+    if (this.#roundUpTo >= neededFrom) this.#roundUpTo = Math.min(this.#roundUpTo, tooMuch)
+    else this.#roundUpTo = isWorthRenewing(kept) ? tooMuch : 0
+    this.awaited = Math.max(this.#roundUpTo, tooOld)
     if (this.awaited > 0) this.#options.onNeeded?.(this.awaited)
   }
 

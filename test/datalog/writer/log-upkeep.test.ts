@@ -241,11 +241,14 @@ test('retention keeps the last complete image, though a later one has begun, and
 
 const IMAGE_BYTES = 50_000
 
-/** A log with a limit of one byte, whose owner renews each image that it is asked for. */
+/** A log with a limit of one byte, whose owner renews each image that it is asked for, except those of the buckets in `away`. */
 async function renewingLog(options: Partial<LogWriterOptions>) {
   const disk = new MemoryDisk()
   const asked = new Set<number>()
-  const onNeeded = (segment: number): void => writer.neededBy(segment).forEach((bucket) => asked.add(bucket))
+  const away = new Set<number>()
+  const onNeeded = (segment: number): void => {
+    for (const bucket of writer.neededBy(segment)) if (!away.has(bucket)) asked.add(bucket)
+  }
   const writer = await openWriter(disk.fs, {...options, keepBytes: 1, segmentBytes: IMAGE_BYTES / 4, onNeeded})
   const write = async (bucket: number, code: number): Promise<void> => {
     const at = {bucket, epoch: 1, seq: 0}
@@ -264,7 +267,7 @@ async function renewingLog(options: Partial<LogWriterOptions>) {
     }
   }
   const bytes = (): number => Object.values(disk.files()).reduce((sum, {length}) => sum + length, 0)
-  return {image, bytes, renewals: () => renewals, close: () => writer.close()}
+  return {away, image, bytes, renewals: () => renewals, close: () => writer.close()}
 }
 
 test.for([
@@ -281,6 +284,27 @@ test.for([
       expect(log.bytes()).toBeLessThan(3 * 2 * IMAGE_BYTES)
     }
     expect(log.renewals()).toBeLessThanOrEqual(12)
+    await log.close()
+  },
+)
+
+test.for([
+  ['a data log', false],
+  ['a journal', true],
+] as const)(
+  '%s renews no snapshot twice while one bucket is late, and shrinks afterwards',
+  async ([, keepsNoHistory]) => {
+    const log = await renewingLog({level: () => 8, keepsNoHistory})
+    const buckets = [1, 2, 3, 4]
+    for (const bucket of buckets) await log.image(bucket, IMAGE_FIRST)
+    const before = log.renewals()
+    log.away.add(1)
+    for (let i = 0; i < 20; i++) await log.image(2, IMAGE_GAP)
+    expect(log.renewals() - before).toBeLessThanOrEqual(1)
+    log.away.clear()
+    // Each step waits for a seal: the late bucket ends its round, the next round renews the others, and the segments go.
+    for (let step = 0; step < 3; step++) await log.image(2, IMAGE_GAP)
+    expect(log.bytes()).toBeLessThan(3 * buckets.length * IMAGE_BYTES)
     await log.close()
   },
 )
