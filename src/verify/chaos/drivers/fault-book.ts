@@ -14,7 +14,7 @@ export interface FaultPlan {
   readonly places: readonly string[]
   /** For people. */
   readonly note: string
-  /** No other fault may begin before it has ended. */
+  /** It begins only when no other fault is on, and no other begins before it has ended. */
   readonly isAlone?: boolean
   /** When it returns, or resolves, the fault is on. */
   begin(): Promise<void> | void
@@ -42,11 +42,14 @@ export class FaultBook {
     return this.#healing.signal.aborted
   }
 
-  /** Begins what `planner` gives when it is its turn; null: it gives nothing, or all are to end. Errors: those of `planner`. */
+  /** Begins what `planner` gives when it is its turn; null: it gives nothing, the fault may not begin now, or all are to end. Errors: those of `planner`. */
   attempt(kind: FaultKind, planner: () => Promise<FaultPlan | null>): Promise<FaultRecord | null> {
     const turn = this.#turn.then(async () => {
+      // A cluster can look calm while a fault is on: buckets move, or a node has left and is yet to be replaced.
+      const hasOthers = this.#underWay.size > 0
       const plan = this.#isHealing || this.#isReserved ? null : await planner()
-      return plan && !this.#isHealing ? this.begin(kind, plan) : null
+      if (!plan || this.#isHealing || (plan.isAlone && hasOthers)) return null
+      return this.begin(kind, plan)
     })
     this.#turn = turn.catch(() => undefined)
     return turn

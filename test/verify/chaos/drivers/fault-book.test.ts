@@ -72,3 +72,21 @@ test('while one is on that must be alone no other begins', async () => {
   expect(await attempt()).not.toBeNull()
   await within(book.heal(), 5_000, 'it ends')
 })
+
+test('a fault that must be alone begins only if no other was on while it was planned', async () => {
+  const book = new FaultBook(() => 4)
+  const steps: string[] = []
+  const planAlone = async (): Promise<FaultPlan> => planFor(steps, {isAlone: true})
+  const leave = Promise.withResolvers<void>()
+  await book.attempt('leave', async () => planFor([], {finish: () => leave.promise}))
+  expect(await book.attempt('power', planAlone)).toBeNull()
+  const planWhileItEnds = async (): Promise<FaultPlan> => {
+    leave.resolve()
+    await new Promise((resolve) => setImmediate(resolve))
+    return planAlone()
+  }
+  expect(await book.attempt('power', planWhileItEnds)).toBeNull()
+  expect(await book.attempt('power', planAlone)).not.toBeNull()
+  await within(book.heal(), 5_000, 'it ends')
+  expect(steps).toEqual(['on', 'off'])
+})
