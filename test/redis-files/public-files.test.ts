@@ -1,6 +1,6 @@
 /**
  * Every RDB and append-only file below the folder that KV_TESTS_RDB_FILES names gives the keys that a real server gives from it, or a refusal that names a module or
- * a type. Such files are in the test folders of Valkey and of redis-rdb-tools.
+ * a type. Such files are in the test folders of Valkey and of redis-rdb-tools. Files that Redis 7.0 cannot read also need REDIS_SERVER or VALKEY_SERVER.
  *
  * @module-tag release
  */
@@ -30,7 +30,8 @@ test.for(FOLDER ? FILES : ['no files'])('%s', async (name, context) => {
   }
   const magic = readFileSync(path).toString('latin1', 0, 9)
   const wanted = magic.startsWith('VALKEY') ? 'valkey' : magic > 'REDIS0010' ? 'redis' : 'drop'
-  const peer = PEERS.find(({fieldExpiry}) => fieldExpiry === wanted)!
+  const peer = PEERS.find(({fieldExpiry}) => fieldExpiry === wanted)
+  if (!peer) throw new Error(`Redis 7.0 cannot read ${name}. Set ${wanted.toUpperCase()}_SERVER to a newer server.`)
   const isAof = name.endsWith('.aof')
   const copy = newPath(isAof ? 'appendonly.aof' : 'dump.rdb')
   copyFileSync(path, copy)
