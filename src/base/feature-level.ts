@@ -25,6 +25,7 @@
  *      the entry `lease`, and its terms in snapshots of the map;
  *      batches in tunnels, and the record RECEIPT, in savefiles of format 6 and logs of format 4; the command KVBATCH;
  *      the entry `spread`, and the field of that name in catalogs
+ *   9  release 0.9
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
  * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.
@@ -34,7 +35,7 @@ import {assert} from './assert.ts'
 /** The level of everything that says nothing of levels. */
 export const LEVEL_FIRST = 1
 /** The highest level that this kv can work at. */
-export const FEATURE_LEVEL = 8
+export const FEATURE_LEVEL = 9
 
 /** From this level on, records of PARTS are written (record/op.ts). */
 export const LEVEL_PACKED_PARTS = 7

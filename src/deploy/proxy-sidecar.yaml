@@ -15,7 +15,7 @@ spec:
         # It starts before the application, and stops after it.
         - name: kv-proxy
           restartPolicy: Always
-          image: kv:0.8.0
+          image: kv:0.9.0
           args: [proxy, --node, 'kv-standalone:6379', --admin-host, 0.0.0.0, --admin-port, '9121']
           env:
             # The proxy's own login only lists the nodes. Better: KV_USER with a user that has only +kvbatch|nodes.

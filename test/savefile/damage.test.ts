@@ -45,11 +45,11 @@ test('savefile: with anything behind it, it is refused', async () => {
 test('savefile: one of a newer format says so, and by whom it was written', async () => {
   const bytes = Buffer.from(good)
   bytes.writeUInt16LE(7, 6)
-  bytes.fill(0, 64, 96).write('0.9.0', 64)
+  bytes.fill(0, 64, 96).write('1.9.0', 64)
   bytes.writeUInt32LE(crc32(bytes.subarray(0, 124)), 124)
   const fault = await faultOf(bytes)
   expect(fault).toMatchObject({code: 'version', offset: 6})
-  expect(fault?.words).toBe('written by a newer kv (0.9.0) in format 7; this kv (0.8.0) reads format 6')
+  expect(fault?.words).toBe('written by a newer kv (1.9.0) in format 7; this kv (0.9.0) reads format 6')
   bytes.writeUInt16LE(0, 6)
   bytes.writeUInt32LE(crc32(bytes.subarray(0, 124)), 124)
   expect((await faultOf(bytes))?.words).toMatch(/unknown kv/)

@@ -23,7 +23,7 @@ describe('HELLO', () => {
     const client = new Stage().connect()
     expect(client.call('HELLO')).toEqual([
       ...['server', 'redis', 'version', '7.4.0', 'proto', 2, 'id', 1, 'mode', 'cluster', 'role', 'master'],
-      ...['modules', [], 'kv_version', '0.8.0'],
+      ...['modules', [], 'kv_version', '0.9.0'],
     ])
     expect(client.raw('GET', 'none')).toBe('$-1\r\n')
   })
