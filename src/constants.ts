@@ -90,6 +90,8 @@ export const DISK_RETRY_MS = 1_000
 
 /** So long requests wait for their database to have a master that can be reached; then CLUSTERDOWN. */
 export const DATABASE_PATIENCE_MS = 5_000
+/** A blocking command without a reply for so long counts as blocked, even if no master has reported that. */
+export const PRESUMED_BLOCKED_MS = 1_000
 /** How long a node knows that a forwarded request has run, and how long it keeps the reply. A running entry node asks for it within seconds. */
 export const RECEIPT_MS = 24 * 3_600_000
 export const RECEIPT_REPLY_MS = 60_000

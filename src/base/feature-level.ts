@@ -25,7 +25,7 @@
  *      the entry `lease`, and its terms in snapshots of the map;
  *      batches in tunnels, and the record RECEIPT, in savefiles of format 6 and logs of format 4; the command KVBATCH;
  *      the entry `spread`, and the field of that name in catalogs
- *   9  release 0.9
+ *   9  notes in tunnels for a request that has blocked or published; numbered messages; the call `hand-logins`
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
  * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.
@@ -43,6 +43,8 @@ export const LEVEL_PACKED_PARTS = 7
 export const LEVEL_RDB = 7
 /** From this level on, entry nodes send batches (protocol/batch-header.ts), and masters write RECEIPT records. */
 export const LEVEL_RECEIPTS = 8
+/** From this level on, masters report blocked requests and published messages, and all nodes number their messages. */
+export const LEVEL_NOTICES = 9
 
 const LIFE_DIGITS = 16
 const LEVEL_DIGITS = 4

@@ -8,7 +8,7 @@
  * the socket did not take (`#output`, bounded).
  *
  * A connection ends in one of two ways: `destroy` closes it at once, and `end` sends pending replies first. After `end`, a client that does not close its side,
- * or stops reading, is disconnected a little later.
+ * or stops reading, is disconnected a little later. If the client closes first, see leaving-client.ts.
  *
  * Hot path: measured by `npm run bench`.
  */
@@ -17,6 +17,8 @@ import {NO_TLS} from '../../base/tls-words.ts'
 import {DONE, PARKED, WAITING} from '../../core/execution/context.ts'
 import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
 import {LOOK_AHEAD_REQUESTS} from '../../core/execution/look-ahead.ts'
+import {Backlog} from './backlog.ts'
+import {LeavingClient} from './leaving-client.ts'
 import {lateRequest, meterChunk, meterLateReply, meterSizes, type LateRequest} from './chunk-meter.ts'
 import {BAD, COMPLETE, NEED_MORE, RequestDecoder} from '../../resp/request-decoder.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../../resp/reply-writer.ts'
@@ -37,8 +39,6 @@ export type ConnectionPool = Pool<Connection>
 const REPLY_PIECE_BYTES = 256 * 1024
 /** A request's buffer that is worth a collection when it is let go. */
 const LARGE_BYTES = 1024 * 1024
-/** Pieces of input that are kept of a client that waits for a key, and looked at for its end. */
-const BACKLOG_MAX = 16
 /** When its requests have taken so long in one turn of the loop, the rest wait for the next, so that other clients are served. */
 const TURN_MS = 5
 const GOODBYE_PUSH = Buffer.from(`>1\r\n+${GOODBYE}\r\n`)
@@ -55,7 +55,9 @@ export class Connection implements ClientConnection, Recipient {
   /** The session's request waits (parked or being answered later); no other may start, and the client is not idle. */
   isWaiting = false
   #parkedRequest: Request | null = null
-  #backlog: Buffer[] = []
+  readonly #backlog = new Backlog()
+  /** Null until the client closes its side. */
+  #leaving: LeavingClient | null = null
   /** Where this connection's replies begin in the turn's writer, while it is being served. */
   #replyStart = 0
   #isClosed = false
@@ -99,10 +101,7 @@ export class Connection implements ClientConnection, Recipient {
   /** What it keeps of its client's input, and of the output that the client has not read. */
   get bufferedBytes(): number {
     const parkedBytes = this.#parkedRequest?.buf.length ?? 0
-    return this.#backlog.reduce(
-      (sum, {length}) => sum + length,
-      parkedBytes + this.#decoder.heldBytes + this.#output.owedBytes,
-    )
+    return parkedBytes + this.#backlog.bytes + this.#decoder.heldBytes + this.#output.owedBytes
   }
 
   /** A request was taken, and is answered later. One that waits for a key has done nothing yet, and may do so for ever. */
@@ -117,8 +116,8 @@ export class Connection implements ClientConnection, Recipient {
     this.#pool.turn.inputBytes += length
     this.#pool.clientMemory.note(this)
     if (this.isWaiting) {
-      this.#backlog.push(Buffer.from(bytes.subarray(0, length)))
-      return this.#looksForEnd
+      this.#backlog.add(bytes.subarray(0, length))
+      return !this.#backlog.isFull
     }
     this.#begin()
     try {
@@ -127,7 +126,7 @@ export class Connection implements ClientConnection, Recipient {
     } catch (error) {
       this.#giveUp(error)
     }
-    return !this.isWaiting || this.#looksForEnd
+    return true
   }
 
   /** By way of the buffer that sockets are read into, for which the decoder has a view at hand. */
@@ -136,11 +135,14 @@ export class Connection implements ClientConnection, Recipient {
     this.receive(readBuffer, bytes.copy(readBuffer, 0, from, to))
   }
 
-  /** It waits for a key, perhaps for hours: if the client leaves, it must not be given what others could have. The same for a held request. */
-  get #looksForEnd(): boolean {
-    const {router, session} = this
-    if (this.#backlog.length >= BACKLOG_MAX) return false
-    return router?.isBlocked || router?.isPaused || this.#pool.engine.blocking.has(session)
+  /** The connection runs no further request: the node has closed it, or its tunnel has. */
+  get #isStopped(): boolean {
+    return this.#isKilled || (this.transport.isDestroyed && this.session.entryNode !== '')
+  }
+
+  /** Nothing more can be sent to the client. */
+  get #isMute(): boolean {
+    return this.#isEnding || (this.#leaving !== null && this.#leaving.isGone)
   }
 
   /** A parked request may be tried again. */
@@ -194,7 +196,7 @@ export class Connection implements ClientConnection, Recipient {
 
   /** Sends whole replies that were made elsewhere, and before them the messages that wait. Not while any connection is served. */
   relay(bytes: Buffer, from: number, to: number): void {
-    if (this.#isClosed || this.#isEnding) return
+    if (this.#isMute) return
     const {writer} = this.#pool.turn
     if (this.#output.hasMessages && !this.#owesAnswer) this.#output.addMessages()
     this.#replyStart = writer.pos
@@ -205,7 +207,7 @@ export class Connection implements ClientConnection, Recipient {
 
   /** The same for one that is too large to be copied. */
   relayPieces(pieces: readonly Buffer[]): void {
-    if (this.#isClosed || this.#isEnding || this.#isTooSlow(this.#output.owedBytes)) return
+    if (this.#isMute || this.#isTooSlow(this.#output.owedBytes)) return
     // What was answered before comes first, be it held.
     this.#pool.turn.flush()
     const barrier = this.#pool.engine.gate?.seal(this.session, this.#pool.clock.now()) ?? null
@@ -222,7 +224,7 @@ export class Connection implements ClientConnection, Recipient {
 
   /** Sends an out-of-band message, behind all that this session was answered so far. */
   push(write: (out: ReplyWriter) => void): void {
-    if (this.#isClosed || this.#isEnding || this.transport.isDestroyed) return
+    if (this.#isMute || this.transport.isDestroyed) return
     if (this.#isTooSlow(this.#output.owedBytes)) return
     this.#output.push(this.session.proto, write, this.#isServing || this.#owesAnswer)
   }
@@ -233,10 +235,12 @@ export class Connection implements ClientConnection, Recipient {
     return this.#limiter.isExceeded(bytes) && this.#cutOff()
   }
 
-  /** Called once a second: notes how far behind the client is, and cuts it off if that has been so for too long. */
-  checkOutputLimit(): void {
+  /** Called once a second. Applies the limits that depend on time. */
+  tick(): void {
     this.session.owedBytes = this.#output.owedBytes
     if (this.#limiter.isSoftExceeded(this.session.owedBytes)) this.#cutOff()
+    if (this.#leaving?.isStuck()) this.destroy()
+    else this.progressed()
   }
 
   #cutOff(): true {
@@ -250,28 +254,55 @@ export class Connection implements ClientConnection, Recipient {
     if (this.#output.hasMessages && !this.#isServing && !this.#owesAnswer) this.#output.sendMessages()
   }
 
-  /** The client says no more, but reads: what waits for copies is sent before the end. */
+  /** The client has closed its sending side, and may still read. */
   endWhenAnswered(): void {
-    this.router?.abandon?.()
-    if (this.router?.isWaiting) return this.router.drain(() => this.endWhenAnswered())
-    this.#pool.turn.flush()
-    if (!this.#output.isDelaying) return this.end()
-    this.session.closesAfterReply = true
-    this.#dropWaiting()
+    this.#leaving ??= new LeavingClient(this, this.#pool.engine.blocking)
+    this.#endIfDone()
   }
 
-  /** What was not begun never will be: a client that may be gone must not be given an element of a queue. */
+  onClose(): void {
+    const leaving = (this.#leaving ??= new LeavingClient(this, this.#pool.engine.blocking))
+    if (!leaving.isGone) this.#output.closed()
+    leaving.isGone = true
+    this.#endIfDone()
+  }
+
+  progressed(): void {
+    if (this.#leaving !== null) queueMicrotask(() => this.#endIfDone())
+  }
+
+  #endIfDone(): void {
+    if (this.#isClosed || this.#leaving!.hasRequests) return
+    if (this.#leaving!.isGone) return this.#release()
+    this.router?.abandon?.()
+    if (this.isEnding) return
+    this.#dropWaiting()
+    this.#endAfterReplies()
+  }
+
+  #endAfterReplies(): void {
+    if (this.router?.isWaiting) return this.router.drain(() => this.#endAfterReplies())
+    this.#pool.turn.flush()
+    this.session.closesAfterReply = true
+    if (!this.#output.isDelaying) this.end()
+  }
+
+  /** No further request runs. A blocked one ends, because a client that may be gone must not be given a job. */
   #dropWaiting(): void {
+    this.#isKilled = true
     this.#pool.engine.blocking.forget(this.session)
     this.#parkedRequest = null
-    this.#backlog = []
+    this.#backlog.clear()
   }
 
   /** Sends what may leave now, then closes. A request that waits is dropped. */
   end(): void {
     if (this.#isEnding || this.#isClosed) return
     if (this.router?.isWaiting) return this.#endAfter(this.router, () => undefined)
+    if (this.#leaving?.isGone) return this.destroy()
+    this.router?.beforeEnd?.()
     this.#pool.turn.flush()
+    if (this.#isMute) return
     const saysGoodbye = this.#endsWithReply && this.session.proto === 3 && this.session.capabilities.includes(GOODBYE)
     if (saysGoodbye && !this.#isServing && !this.isBusy) this.#output.give([GOODBYE_PUSH])
     this.#isEnding = true
@@ -292,12 +323,11 @@ export class Connection implements ClientConnection, Recipient {
   get #isBetweenRequests(): boolean {
     const {inTransaction, watched, watchesElsewhere} = this.session
     if (inTransaction || watched.size > 0 || watchesElsewhere || this.#decoder.heldBytes > 0) return false
-    return !this.#isServing && !this.isWaiting && !this.router?.isWaiting && this.#backlog.length === 0
+    return !this.#isServing && !this.isWaiting && !this.router?.isWaiting && this.#backlog.isEmpty
   }
 
   /** Executes nothing more, and ends with these words when the other node has answered. */
   #endAfter(router: Router, write: (out: ReplyWriter) => void): void {
-    this.#isKilled = true
     this.#dropWaiting()
     router.drain(() => {
       this.complete(write)
@@ -307,20 +337,19 @@ export class Connection implements ClientConnection, Recipient {
 
   /** CLIENT KILL: ends it soon, whatever it asks until then. Not at once: another's replies may be half written in the turn's buffer. */
   kill(): void {
-    this.#isKilled = true
     this.#dropWaiting()
     setImmediate(() => this.end())
   }
 
   destroy(): void {
+    this.#isKilled = true
     this.transport.destroy()
+    this.progressed()
   }
 
-  onClose(): void {
-    if (this.#isClosed) return
+  #release(): void {
     this.#isClosed = true
-    this.#backlog = []
-    this.#output.closed()
+    this.#backlog.clear()
     this.#pool.droppedBytes += this.#decoder.heldBytes
     this.#decoder.dropHeld()
     this.router?.close()
@@ -355,6 +384,7 @@ export class Connection implements ClientConnection, Recipient {
       if (this.#lastRequest.buf.length > LARGE_BYTES) this.#pool.droppedBytes += this.#lastRequest.buf.length
       releaseRequest(this.#lastRequest)
     }
+    this.progressed()
   }
 
   /** A reply that is larger than any may be costs the client its connection; other errors are our bugs. */
@@ -389,7 +419,7 @@ export class Connection implements ClientConnection, Recipient {
       if (done < count) {
         // This one waits, or was the last: those behind it are kept as bytes and read again.
         decoder.dropHeld()
-        if (this.isWaiting && ends[done]! < end) this.#backlog.unshift(Buffer.from(bytes.subarray(ends[done], end)))
+        if (this.isWaiting && ends[done]! < end) this.#backlog.putBack(bytes.subarray(ends[done], end))
         return
       }
       if (result === NEED_MORE) this.session.activeAt = engine.now
@@ -443,7 +473,7 @@ export class Connection implements ClientConnection, Recipient {
       }
       if (turn.writer.pos - this.#replyStart > REPLY_PIECE_BYTES) this.#handOver(this.#pool.clock.now())
       // Cut off because it reads nothing: the rest is not worth the work.
-      if (session.closesAfterReply || this.transport.isDestroyed) return i
+      if (session.closesAfterReply || this.#isStopped) return i
     }
     if (this.#decoder.isRestricted) this.#decoder.isRestricted = !session.isAuthenticated
     return count
@@ -469,16 +499,11 @@ export class Connection implements ClientConnection, Recipient {
 
   /** Goes on with the input that gathered while the session waited. */
   #resume(): void {
-    while (
-      !this.isWaiting &&
-      this.#backlog.length > 0 &&
-      !this.session.closesAfterReply &&
-      !this.transport.isDestroyed
-    ) {
-      const bytes = this.#backlog.shift()!
+    while (!this.isWaiting && !this.#backlog.isEmpty && !this.session.closesAfterReply && !this.#isStopped) {
+      const bytes = this.#backlog.take()
       this.#serve(bytes, 0, bytes.length)
     }
-    if (!this.isWaiting || this.#looksForEnd) this.transport.resume()
+    if (!this.#backlog.isFull) this.transport.resume()
   }
 
   /** Hands over the replies written since the last time. `now`: monotonic ms, read after their commands were executed. */
@@ -511,7 +536,7 @@ export class Connection implements ClientConnection, Recipient {
 
   /** Called by the turn. True if the socket goes on reading from `bytes`. */
   send(bytes: Buffer, barrier: Barrier | null): boolean {
-    if (this.#isClosed || this.#isEnding) return false
+    if (this.#isMute) return false
     if (this.#output.mustKeep(barrier)) {
       // What counts is what it owes without this reply, however large that is.
       this.#isTooSlow(this.#output.owedBytes)

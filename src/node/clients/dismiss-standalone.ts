@@ -4,6 +4,8 @@
  *
  * redis-py, go-redis and phpredis check a pooled connection before they use it, and open another if the server has closed it. So a connection in use is closed
  * together with a reply (`Connection.endWithReply`), and an idle one after it has been silent for a while.
+ *
+ * A blocked client is not idle. Workers block for a second or two at a time, so the node waits for that reply too.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
@@ -14,7 +16,7 @@ const POLL_MS = 5
 /** A connection that was silent for this long is unlikely to send a request just as it is closed. */
 const SILENT_MS = 500
 /** After this time the remaining connections end as soon as their replies are sent. */
-const DISMISS_MS_MAX = 2_000
+const DISMISS_MS_MAX = 2_500
 
 /** Resolves when all of these connections are ending. Their requests are still served meanwhile. */
 export async function dismissStandalone(server: ClientServer, isForced: () => boolean): Promise<void> {
@@ -31,10 +33,13 @@ export async function dismissStandalone(server: ClientServer, isForced: () => bo
   ports.closeStandalone()
   for (const connection of remaining()) connection.endWithReply()
   await waitWhile(() => {
-    for (const connection of remaining())
-      if (!connection.isBusy && Date.now() - connection.session.activeAt >= SILENT_MS) connection.end()
+    for (const connection of remaining()) if (isIdle(connection)) connection.end()
     return remaining().length > 0
   })
   for (const connection of remaining()) connection.end()
   for (const connection of connections.values()) if (connection.session.isOfSentinelPort) connection.end()
+}
+
+function isIdle({isBusy, isWaiting, router, session}: Connection): boolean {
+  return !isBusy && !isWaiting && !router?.isWaiting && Date.now() - session.activeAt >= SILENT_MS
 }

@@ -134,7 +134,7 @@ export class ClientServer implements ConnectionPool {
     if (this.ports.isOpen) return
     this.ports.open()
     this.#idleTimer = setInterval(() => {
-      for (const connection of this.connections.values()) connection.checkOutputLimit()
+      for (const connection of this.connections.values()) connection.tick()
       this.clientMemory.enforce()
       this.#closeIdle()
       const now = performance.now()

@@ -13,7 +13,14 @@ import {NO_BUCKET} from '../session.ts'
 import {Outgoing, type Attempts} from './attempts.ts'
 import {BatchAttempts} from './batch-attempts.ts'
 import {OlderAttempts} from './older/older-attempts.ts'
-import {NOTE_HANDED_BACK, NOTE_REPHRASED, NOTE_SPLIT, NOTE_TRANSACTION, NOTE_UNSERVED} from './protocol.ts'
+import {
+  NOTE_BLOCKED,
+  NOTE_HANDED_BACK,
+  NOTE_REPHRASED,
+  NOTE_SPLIT,
+  NOTE_TRANSACTION,
+  NOTE_UNSERVED,
+} from './protocol.ts'
 import {Unanswered} from './unanswered.ts'
 import type {Dispatch, Sender} from './dispatch.ts'
 import type {ClientConnection} from './host.ts'
@@ -36,6 +43,8 @@ export interface Addressee extends Pick<ClientConnection, 'relay' | 'relayPieces
   executed(): void
   /** Replies were relayed, and are no longer among the unanswered. */
   answered(): void
+  /** The request has found nothing at its master, and waits for a key. */
+  blocked?(): void
   /** The database has become a spread one, and the sender does not know the buckets of its requests. */
   reroute(): void
 }
@@ -243,7 +252,7 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     } else if (kind === NOTE_TRANSACTION) {
       if (/^\*\d/.test(body.toString('latin1', 0, 2))) this.#addressee.executed()
       this.replies(body, 0, body.length, 1)
-    }
+    } else if (kind === NOTE_BLOCKED) this.#addressee.blocked?.()
   }
 
   streamEnded(master: MasterStream, isLost: boolean): void {

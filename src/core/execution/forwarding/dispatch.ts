@@ -20,6 +20,8 @@ export interface Dispatch {
   readonly stamps: Stamps
   /** False below feature level 8, and while requests go to the old server of a migration: older/ has that protocol. */
   readonly sendsBatches: boolean
+  /** True if every master reports that a request has blocked or published. */
+  readonly getsNotices: boolean
   /** The open tunnel to the master of this bucket; null: there is none now. */
   tunnelTo(bucket: number): Tunnel | null
   /** The open tunnels to all other nodes that hold data. */

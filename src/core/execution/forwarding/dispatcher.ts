@@ -9,7 +9,7 @@
  *
  * This file connects these parts, and is their interface to the engine. The connections are the host's (host.ts).
  */
-import {LEVEL_RECEIPTS} from '../../../base/feature-level.ts'
+import {LEVEL_NOTICES, LEVEL_RECEIPTS} from '../../../base/feature-level.ts'
 import {RetrySessions} from '../../../protocol/retry-sessions.ts'
 import {lookAtLease} from '../database/cut-off.ts'
 import {requestOf} from '../../../resp/request.ts'
@@ -117,6 +117,11 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   get sendsBatches(): boolean {
     const {cluster, roles} = this.engine
     return !roles.isPassing && (cluster === null || cluster.map.level >= LEVEL_RECEIPTS)
+  }
+
+  get getsNotices(): boolean {
+    const {cluster, roles} = this.engine
+    return !roles.isPassing && (cluster === null || cluster.map.level >= LEVEL_NOTICES)
   }
 
   tunnelTo(bucket: number): Tunnel | null {

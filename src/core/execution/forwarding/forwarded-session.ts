@@ -18,6 +18,7 @@ import {
   CONTROL_STATE,
   CONTROL_UNKNOWN,
   CONTROL_UNWATCH,
+  NOTE_BLOCKED,
   NOTE_HANDED_BACK,
   NOTE_REPHRASED,
   NOTE_SPLIT,
@@ -39,6 +40,7 @@ import type {Request} from '../../../resp/request.ts'
 export class ForwardedSession implements Router, StreamReader, BatchSource {
   readonly isWaiting = false
   readonly isBlocked = false
+  readonly stopsAtClose = true
   readonly #connection: ClientConnection
   readonly #engine: ForwardingEngine
   readonly #session: Session
@@ -88,7 +90,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     if (session.inTransaction && !inTransaction) this.#engine.uncountLast()
     if (session.inTransaction) out.rewind(start)
     else if (attempt !== null && verdict !== PARKED && !this.#engine.blocking.has(session)) session.attempt = null
-    if (verdict === WAITING) this.#rephrase(out)
+    if (verdict === WAITING) this.#reportBlocked(out)
     // It may wait for a long time, and no confirmation gets past it.
     if (verdict === WAITING && attempt !== null) this.#dropReceipts(attempt.request - 1)
     if (verdict !== ELSEWHERE) return verdict
@@ -144,10 +146,19 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     this.#session.replyMode = REPLY_ON
   }
 
-  #rephrase(out: ReplyWriter): void {
+  #reportBlocked(out: ReplyWriter): void {
     const blocked = this.#engine.blocking.of(this.#session)
-    if (blocked?.command.fullName === 'xread')
-      writeNote(out, NOTE_REPHRASED, () => writeRequest(out, untagged(blocked)))
+    if (blocked === undefined) return
+    if (blocked.command.fullName === 'xread') writeNote(out, NOTE_REPHRASED, () => writeRequest(out, untagged(blocked)))
+    writeNote(out, NOTE_BLOCKED)
+  }
+
+  /** If the stream only closed, the entry node could not tell that a blocked request has popped nothing. */
+  beforeEnd(): void {
+    const {blocking} = this.#engine
+    if (!blocking.has(this.#session)) return
+    blocking.forget(this.#session)
+    this.handBack()
   }
 
   /** The request that was WAITING is not done. */

@@ -4,6 +4,7 @@
  *
  * Hot path: `npm run bench -- standalone`.
  */
+import {PRESUMED_BLOCKED_MS} from '../../../constants.ts'
 import {isSurelyPermitted} from '../acl/guard.ts'
 import {IS_BLOCKING, IS_TRANSACTION_CONTROL, MAY_REPLICATE, USES_DATABASE, mayWrite} from '../command/command.ts'
 import {DONE, ELSEWHERE, PARKED} from '../context.ts'
@@ -66,6 +67,8 @@ export class Forwarder implements Router, Addressee {
   readonly #order: MessageOrder
   /** Undoes the last request that may block. */
   #putBack: PutBack | null = null
+  /** That request has found its keys empty. */
+  #hasBlocked = false
   #isAbandoned = false
   /** The unanswered requests fell under CLIENT REPLY OFF or SKIP. */
   #isMuted = false
@@ -96,8 +99,12 @@ export class Forwarder implements Router, Addressee {
     return this.#sender.exclusive?.kind === 'blocking'
   }
 
-  get isPaused(): boolean {
-    return this.#dispatch.switchPause.has(this.#connection)
+  /** A blocking command that finds an element at once runs like any other request. */
+  get stopsAtClose(): boolean {
+    const {switchPause, getsNotices, loop} = this.#dispatch
+    if (switchPause.has(this.#connection)) return true
+    if (!this.isBlocked) return false
+    return this.#hasBlocked || !getsNotices || loop.now() - this.#sender.exclusive!.since > PRESUMED_BLOCKED_MS
   }
 
   get outgoing(): Outgoing {
@@ -216,6 +223,7 @@ export class Forwarder implements Router, Addressee {
 
   /** Before the first of the unanswered requests. */
   #start(): void {
+    this.#hasBlocked = false
     this.#wasPassing = this.#engine.roles.isPassing
     this.#isMuted = this.session.isAnswerMuted
     this.session.isAnswerMuted = false
@@ -278,6 +286,7 @@ export class Forwarder implements Router, Addressee {
     this.#putBack = putBackOf(blocked.command, blocked.request)
     this.#add(blocked.command, untagged(blocked))
     this.#start()
+    this.#hasBlocked = true
     this.#send(this.session.database, NO_BUCKET, 'blocking', false, waitedMs)
     this.#connection.complete(() => undefined)
   }
@@ -364,6 +373,11 @@ export class Forwarder implements Router, Addressee {
     this.#listening.listen()
   }
 
+  blocked(): void {
+    this.#hasBlocked = true
+    this.#connection.progressed?.()
+  }
+
   answered(): void {
     // What its own write invalidates follows the reply, and must come before the next one.
     if (this.session.tracking === null) this.#goOn()
@@ -375,6 +389,7 @@ export class Forwarder implements Router, Addressee {
       this.#isParked = false
       this.#connection.wake()
     }
+    this.#connection.progressed?.()
     const then = this.#whenDrained
     if (then === null) return
     this.#whenDrained = null

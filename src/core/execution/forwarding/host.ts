@@ -28,8 +28,8 @@ export interface Router {
   readonly isWaiting: boolean
   /** ... to a request that may wait for a key. */
   readonly isBlocked: boolean
-  /** Its next request waits for a change of master, and must not be executed if the client closes the connection. */
-  readonly isPaused?: boolean
+  /** If the client closes the connection now, the requests that have not begun must not run. */
+  readonly stopsAtClose: boolean
   /** Calls `then` when none is owed any more. A request that waits for a key is called back, and gets none. */
   drain(then: () => void): void
   /** The client has closed its side. What a blocking command pops for it from now on is put back. */
@@ -38,6 +38,8 @@ export interface Router {
   frame?(pieces: readonly Buffer[]): readonly Buffer[]
   /** The replies so far are about to be sealed and sent. */
   beforeSeal?(): void
+  /** The node is about to end the connection. */
+  beforeEnd?(): void
   /** These three are described in `Forwarding`. */
   handBack(blocked: BlockedRequest | null): void
   unblock?(write: (out: ReplyWriter) => void): void
@@ -62,6 +64,8 @@ export interface ClientConnection {
   relay(bytes: Buffer, from: number, to: number): void
   relayPieces(pieces: readonly Buffer[]): void
   push(write: (out: ReplyWriter) => void): void
+  /** A forwarded request was answered or has blocked, so the connection of a client that has left may be done. */
+  progressed?(): void
   onClose(): void
 }
 

@@ -36,6 +36,8 @@ export const NOTE_INVALIDATE = 5
 export const NOTE_REPHRASED = 6
 /** No attempt has executed the rest of the batch, and this one will not. It is to be sent as a new batch, and the stream stays open. */
 export const NOTE_SPLIT = 7
+/** The request has found nothing, and waits for a key. Entry nodes of 0.8 ignore this note. */
+export const NOTE_BLOCKED = 8
 
 /** What the master must know of a session. */
 export interface SessionState {

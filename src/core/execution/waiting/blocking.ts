@@ -176,6 +176,11 @@ export class Blocking {
     return this.#blocked.has(session)
   }
 
+  /** True if the session's request is blocked, or was blocked and its reply has not been sent. */
+  isUnanswered(session: Session): boolean {
+    return this.#blocked.has(session) || this.#answers.has(session)
+  }
+
   /** The request that was executed again goes on waiting, in its old place. */
   waitOn(): void {
     this.#waitsStill = true

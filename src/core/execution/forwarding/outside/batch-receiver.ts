@@ -47,6 +47,8 @@ const NONE = -1
 const DOLLAR = 36
 
 export class BatchReceiver implements Router, BatchSource {
+  /** A sender that closes a connection sends its unanswered requests again on another. */
+  readonly stopsAtClose = true
   readonly #connection: ClientConnection
   readonly #session: Session
   readonly #dispatch: Dispatch
@@ -83,10 +85,6 @@ export class BatchReceiver implements Router, BatchSource {
 
   get isBlocked(): boolean {
     return this.#forwarder?.isBlocked ?? false
-  }
-
-  get isPaused(): boolean {
-    return this.#forwarder?.isPaused ?? false
   }
 
   execute(request: Request, out: ReplyWriter): number {

@@ -60,6 +60,7 @@ class Entry {
       retrySessions: new RetrySessions('0123456789abcdef', 'node'),
       stamps: new Stamps(),
       sendsBatches: false,
+      getsNotices: false,
       tunnelTo: () => this.master.tunnel,
       tunnelsToOthers: () => [],
       wasTooBusy: () => this.isTooBusy,

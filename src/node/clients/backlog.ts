@@ -1,0 +1,46 @@
+/**
+ * The input that a connection has received while one of its requests waits.
+ *
+ * The node reads on until the backlog is full, for two reasons. It must notice that a blocked client has left. And the
+ * requests of a client that closes without reading must be out of the kernel before a reply resets the connection.
+ */
+
+const BYTES_MAX = 1024 * 1024
+/** About the memory that a piece takes beside its bytes. */
+const PIECE_BYTES = 256
+
+export class Backlog {
+  bytes = 0
+  #pieces: Buffer[] = []
+
+  get isEmpty(): boolean {
+    return this.#pieces.length === 0
+  }
+
+  get isFull(): boolean {
+    return this.bytes + this.#pieces.length * PIECE_BYTES >= BYTES_MAX
+  }
+
+  /** Copies the bytes to the end. */
+  add(bytes: Buffer): void {
+    this.#pieces.push(Buffer.from(bytes))
+    this.bytes += bytes.length
+  }
+
+  /** Copies the bytes to the front. */
+  putBack(bytes: Buffer): void {
+    this.#pieces.unshift(Buffer.from(bytes))
+    this.bytes += bytes.length
+  }
+
+  take(): Buffer {
+    const piece = this.#pieces.shift()!
+    this.bytes -= piece.length
+    return piece
+  }
+
+  clear(): void {
+    this.#pieces = []
+    this.bytes = 0
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * A client sends its requests and closes. They run as in Redis, through every node and in both kinds of database.
+ *
+ * @module-tag ci
+ */
+import {afterAll, beforeAll, describe, expect, test} from 'vitest'
+import {DatabaseNodes, callOnce} from '../../../support/database-nodes.ts'
+import {encodeCommand, type RawConnection} from '../../../support/raw-connection.ts'
+import {connectTo} from '../../live-node.ts'
+
+const cluster = new DatabaseNodes()
+beforeAll(() => cluster.start(3, {spread: 0}), 60_000)
+afterAll(() => cluster.stop())
+
+const encode = (...lines: string[]): Buffer => Buffer.concat(lines.map((line) => encodeCommand(line.split(' '))))
+const CASES = [0, 1].flatMap((database) => [0, 1, 2].map((node) => ({database, node})))
+
+describe.each(CASES)('database $database through node $node', ({database, node}) => {
+  async function open(): Promise<RawConnection> {
+    const connection = await connectTo(cluster.nodes[node]!.standalone!.port)
+    await connection.call('SELECT', database)
+    return connection
+  }
+
+  test('all writes run although the first reply resets the connection', async () => {
+    const rounds = new Array<string[]>(10).fill(['PING', `INCR n${node}`, 'PUBLISH c m']).flat()
+    for (let i = 0; i < 10; i++) {
+      const {socket} = await open()
+      socket.write(encode(...rounds, 'MULTI', `INCR n${node}`), () => socket.destroy())
+    }
+    const reader = await open()
+    await expect.poll(() => reader.call('GET', `n${node}`)).toBe('$3\r\n100\r\n')
+    await expect.poll(() => reader.call('CLIENT', 'LIST')).not.toContain('flags=x')
+  })
+
+  test('after a half-close, requests run up to the first one that blocks', async () => {
+    const [client, reader] = [await open(), await open()]
+    client.socket.end(encode('RPUSH q a', 'BLPOP q 0', 'SET last 1', 'BLPOP q 0', 'SET last 2'))
+    expect(String(await client.untilClosed())).toBe(':1\r\n*2\r\n$1\r\nq\r\n$1\r\na\r\n+OK\r\n')
+    expect(await reader.call('GETDEL', 'last')).toBe('$1\r\n1\r\n')
+    await reader.call('RPUSH', 'q', 'b')
+    expect(await reader.call('LPOP', 'q')).toBe('$1\r\nb\r\n')
+  })
+})
+
+test('a client that leaves during an endless WAIT is forgotten', async () => {
+  for (const {standalone} of cluster.nodes) {
+    const client = await connectTo(standalone!.port)
+    await client.call('CLIENT', 'SETNAME', 'waiter')
+    client.socket.end(encode('SELECT 1', 'WAIT 9 0'))
+  }
+  await expect.poll(() => callOnce(cluster.nodes[0]!.standalone!.port, 'CLIENT', 'LIST')).not.toContain('waiter')
+})
