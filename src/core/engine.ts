@@ -22,6 +22,7 @@ import {
 } from './execution/command/command.ts'
 import {CommandTable} from './execution/command/command-table.ts'
 import {ALL_COMMANDS} from './commands/all.ts'
+import {HandedLogins} from './execution/acl/handed-logins.ts'
 import {Restrictions} from './execution/acl/restrictions.ts'
 import {revoke} from './execution/acl/revoke.ts'
 import {Users} from './execution/acl/users.ts'
@@ -48,7 +49,8 @@ import {monitorLine, asSent} from './execution/stats/monitor.ts'
 import {Parking, finishJob, stepFirst} from './execution/waiting/parking.ts'
 import type {Gate} from './cluster/replication/gate.ts'
 import {Roles} from './cluster/replication/roles.ts'
-import {PubSub, TO_CLUSTER_PORT, TO_STANDALONE} from './execution/pubsub/pubsub.ts'
+import {TO_CLUSTER_PORT, TO_STANDALONE} from './execution/pubsub/message.ts'
+import {PubSub} from './execution/pubsub/pubsub.ts'
 import {Tracking} from './execution/tracking/tracking.ts'
 import {Pause} from './execution/waiting/pause.ts'
 import {Waits} from './execution/waiting/waits.ts'
@@ -143,6 +145,7 @@ export class Engine {
   /** Sessions that sent MONITOR. */
   readonly monitors = new Set<Session>()
   readonly users: Users = new Users(this.table, (changes) => revoke(this, changes))
+  readonly handedLogins: HandedLogins = new HandedLogins(this)
   readonly restrictions = new Restrictions(this.table)
   /** The node still reads its data from disk. */
   isReading = false
@@ -354,12 +357,15 @@ export class Engine {
   within<T>(context: Context, work: () => T): T {
     const outer = this.#context
     const {current} = this.tracking
+    const {source} = this.pubsub
     this.#context = context
+    this.pubsub.source = context.session.batch ?? source
     this.tracking.current = context.session.tracking === null ? null : context.session
     try {
       return work()
     } finally {
       this.#context = outer
+      this.pubsub.source = source
       this.tracking.current = current
     }
   }
@@ -382,6 +388,7 @@ export class Engine {
     this.defrag.tick()
     this.waits.look('tick')
     this.calls.tick()
+    this.handedLogins.tick()
     this.backups.tick()
     this.events.tick()
     this.stats.hotKeys.tick(unixMs)

@@ -27,6 +27,7 @@ import {processSettings} from './settings.ts'
 import {NOTE_MESSAGE, writeNote} from '../core/execution/forwarding/protocol.ts'
 import {usersFileOf} from './security/users-file.ts'
 import {threadCpuUsage} from '../threads/thread-cpu.ts'
+import type {ClientLimits} from '../protocol/client-limits.ts'
 import type {RdbWish} from '../rdb/order.ts'
 import type {ClientServer} from './clients/server.ts'
 import type {DataLog} from './journal/data-log.ts'
@@ -192,6 +193,12 @@ export class EngineHost implements Host {
 
   *sessions(): Iterable<Session> {
     for (const {session} of this.#parts?.server.connections.values() ?? []) if (!session.isGone) yield session
+  }
+
+  get clientLimits(): ClientLimits {
+    const {outputLimits, idleTimeoutS, clientMemory} = this.#live.server
+    const {normal, pubsub} = outputLimits
+    return {normal, pubsub, idleMs: idleTimeoutS * 1000, totalBytes: clientMemory.limitBytes}
   }
 
   close(session: Session): void {

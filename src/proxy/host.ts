@@ -1,5 +1,6 @@
 /** What a session and the watch over the nodes need from outside. proxy.ts gives them sockets and time; tests give them neither. */
 import type {OnUnknownOutcome} from '../protocol/kvbatch.ts'
+import type {Place, RecentIds} from '../protocol/message-ids.ts'
 import type {RetrySessions} from '../protocol/retry-sessions.ts'
 import type {Clock} from './clock.ts'
 import type {Endpoint, NodeList} from './nodes/node-list.ts'
@@ -53,11 +54,17 @@ export interface Counts {
   unknownOutcomes: number
   noMasterErrors: number
   putBacks: number
+  /** Times that a subscriber stayed connected and may have missed messages. */
+  gaps: number
   /** Clients that the proxy has disconnected, by reason. */
   readonly disconnects: Record<DisconnectReason, number>
 }
 
-export type DisconnectReason = 'unknown_outcome' | 'gap' | 'login' | 'cut_reply' | 'no_node' | 'stalled' | 'refused'
+const DISCONNECT_REASONS = [
+  ...(['unknown_outcome', 'gap', 'login', 'cut_reply', 'no_node', 'stalled', 'refused'] as const),
+  ...(['by_node', 'idle', 'output_limit', 'evicted'] as const),
+]
+export type DisconnectReason = (typeof DISCONNECT_REASONS)[number]
 
 export function newCounts(): Counts {
   return {
@@ -70,8 +77,9 @@ export function newCounts(): Counts {
       unknownOutcomes: 0,
       noMasterErrors: 0,
       putBacks: 0,
+      gaps: 0,
     },
-    disconnects: {unknown_outcome: 0, gap: 0, login: 0, cut_reply: 0, no_node: 0, stalled: 0, refused: 0},
+    disconnects: Object.fromEntries(DISCONNECT_REASONS.map((reason) => [reason, 0])) as Counts['disconnects'],
   }
 }
 
@@ -102,8 +110,10 @@ export interface SessionHost extends NodeHost {
   readonly policy: Policy
   readonly retrySessions: RetrySessions
   readonly counts: Counts
-  /** Replies that all clients together have not read. */
-  readonly unreadBytes: number
+  /** By message id: the places at which this proxy has seen the message. */
+  readonly seenMessages: RecentIds<Place[]>
+  /** Returns a unique text that cannot be guessed. */
+  newToken(): string
   /** Have `advance` called when the current event is dealt with, when all sockets of this turn are read, or in a few ms. */
   soon(task: Task): void
   afterReads(task: Task): void

@@ -2,12 +2,9 @@
 
 /** Bytes of one client's requests that are in flight. One request may have more. */
 export const FLIGHT_BYTES_MAX = 256 * 1024
-/** When a client has this many bytes of replies to read, the proxy stops reading from its node. */
+/** The proxy stops reading one long reply from a node while the client has this many bytes of it to read. */
 export const UNREAD_BYTES_MAX = 256 * 1024
-/** The same for a client that may be unable to read until it has written its whole pipeline, and for all such clients together. */
-export const PIPELINE_UNREAD_BYTES_MAX = 64 * 1024 * 1024
-export const ALL_UNREAD_BYTES_MAX = 256 * 1024 * 1024
-/** A client that the proxy can neither read from nor write to for so long is disconnected. */
+/** A client whose session has ended is cut if it reads none of its last replies for so long. */
 export const STALL_MS = 60_000
 /** A reply is kept until it is complete, so that it can be asked for again. A longer one is relayed as it arrives. */
 export const KEPT_REPLY_BYTES_MAX = 1024 * 1024
@@ -16,3 +13,5 @@ export const CONNECT_MS = 2_000
 
 /** How long a write that may have run waits for a master. No application can repair `outcome unknown`, so it is long enough for two outages in a row. */
 export const DOUBT_PATIENCE_MS = 10_000
+/** How long a request waits for a silent node when no other node can say whether that one is only busy. */
+export const SILENT_PATIENCE_MS = 15_000

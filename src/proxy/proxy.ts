@@ -5,10 +5,11 @@
  * The proxy is a client of the cluster and not a member. It holds no data and no cluster secret, routes no keys, and opens one connection for each client, under
  * that client's own login.
  */
-import {randomBytes} from 'node:crypto'
+import {randomBytes, randomUUID} from 'node:crypto'
 import {connect, type Socket} from 'node:net'
 import {connectSecurely} from '../client/connection/tls.ts'
 import {TCP_KEEPALIVE_S} from '../constants.ts'
+import {RecentIds, type Place} from '../protocol/message-ids.ts'
 import {RetrySessions} from '../protocol/retry-sessions.ts'
 import {turnAway} from '../sockets/linger.ts'
 import {Clock} from './clock.ts'
@@ -47,6 +48,7 @@ export class Proxy implements SessionHost {
   readonly clock = new Clock(performance.now())
   readonly counts = newCounts()
   readonly retrySessions = new RetrySessions(randomBytes(8).toString('hex'), 'outside')
+  readonly seenMessages = new RecentIds<Place[]>()
   readonly nodes: NodeList
   readonly watch: NodeWatch
   readonly policy: Policy
@@ -76,6 +78,10 @@ export class Proxy implements SessionHost {
 
   get clientCount(): number {
     return this.#sessions.size
+  }
+
+  get maxClients(): number {
+    return this.#options.maxClients
   }
 
   get unreadBytes(): number {
@@ -129,6 +135,10 @@ export class Proxy implements SessionHost {
     return wire
   }
 
+  newToken(): string {
+    return randomUUID()
+  }
+
   soon(task: Task): void {
     this.#soon.push(task)
     this.#pool.planFlush()
@@ -169,11 +179,25 @@ export class Proxy implements SessionHost {
     clock.set(performance.now())
     this.watch.tick()
     const hasStranded = [...nodes.endpoints.values()].some((one) => one.isDead && one.sessionCount > 0) && nodes.hasGood
-    if (hasStranded || clock.nowMs - this.#sweptAtMs >= SWEEP_MS) {
+    const isDue = clock.nowMs - this.#sweptAtMs >= SWEEP_MS
+    if (hasStranded || isDue) {
       this.#sweptAtMs = clock.nowMs
       for (const session of this.#sessions) session.tick()
     }
+    const {totalBytes} = nodes.limits
+    if (totalBytes > 0 && (isDue || this.unreadBytes > totalBytes)) this.#evictClients(totalBytes)
     if (this.#waiting.length > 0) this.#waiting = this.#waiting.filter((isDone) => !isDone())
+  }
+
+  /** `maxmemory-clients`: disconnects the largest clients until the rest fit. */
+  #evictClients(limitBytes: number): void {
+    const sized = Array.from(this.#sessions, (session) => ({session, bytes: session.bufferedBytes}))
+    let excess = sized.reduce((sum, {bytes}) => sum + bytes, -limitBytes)
+    if (excess <= 0) return
+    for (const {session, bytes} of sized.sort((a, b) => b.bytes - a.bytes)) {
+      if (excess <= 0 || bytes === 0) return
+      if (session.evict()) excess -= bytes
+    }
   }
 
   #until(condition: () => boolean): Promise<void> {

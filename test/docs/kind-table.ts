@@ -17,6 +17,7 @@ const LINE_CHARS_MAX = 120
 /** What no flag of a spec tells. The first match counts. */
 const BY_NAME: readonly (readonly [RegExp, Kind])[] = [
   [/^(move|migrate)$/, 'unrepeatable'],
+  [/^s?publish$/, 'publish'],
   [/^(auth|hello|select|readonly|readwrite)$/, 'setting'],
   [/^client\|(setname|setinfo|tracking|caching|no-evict|no-touch|capa)$/, 'setting'],
   [/^[ps]?(un)?subscribe$/, 'subscribe'],

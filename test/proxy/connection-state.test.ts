@@ -1,8 +1,8 @@
 /** What a session keeps of its client's connection, what it answers itself, and how it bounds its memory. */
 import {readFileSync} from 'node:fs'
 import {describe, expect, test} from 'vitest'
-import {DATABASE_PATIENCE_MS} from '../../src/constants.ts'
-import {KEPT_REPLY_BYTES_MAX, PIPELINE_UNREAD_BYTES_MAX, STALL_MS, UNREAD_BYTES_MAX} from '../../src/proxy/limits.ts'
+import {DATABASE_PATIENCE_MS, UNREAD_REPLY_BYTES_MAX} from '../../src/constants.ts'
+import {KEPT_REPLY_BYTES_MAX, STALL_MS, UNREAD_BYTES_MAX} from '../../src/proxy/limits.ts'
 import {KIND_TABLE_FILE, kindTableFile} from '../docs/kind-table.ts'
 import {REPO_ROOT} from '../support/paths.ts'
 import {encodeCommand} from '../support/raw-connection.ts'
@@ -270,22 +270,43 @@ describe('memory', () => {
     expect([rig.isClosed, rig.links.length]).toEqual([true, 1])
   })
 
-  test('backpressure goes both ways, and a client that only writes is cut in the end', () => {
+  /** Returns whether the proxy has stopped reading from the client, and from the node. */
+  function setBacklog(rig: Rig, bytes: number): boolean[] {
+    rig.client.backlogBytes = bytes
+    rig.session.backlogChanged()
+    rig.turn()
+    return [rig.client.isPaused, rig.node.isPaused]
+  }
+
+  test("a client that only writes may have as many unread replies as a node's client", () => {
     const rig = Rig.connected()
-    const setBacklog = (bytes: number): boolean[] => {
-      rig.client.backlogBytes = bytes
-      rig.session.backlogChanged()
-      rig.turn()
-      return [rig.client.isPaused, rig.node.isPaused]
-    }
-    expect(setBacklog(UNREAD_BYTES_MAX + 1)).toEqual([false, true])
     rig.send(...new Array<string>(3000).fill('GET a'))
     expect(rig.node.got()).toHaveLength(1024)
-    expect(setBacklog(PIPELINE_UNREAD_BYTES_MAX)).toEqual([true, false])
-    expect(setBacklog(PIPELINE_UNREAD_BYTES_MAX + 1)).toEqual([true, true])
+    expect(setBacklog(rig, UNREAD_REPLY_BYTES_MAX)).toEqual([true, false])
+    rig.node.say('+kept')
+    rig.pass(2 * STALL_MS)
+    expect([rig.read(), rig.isClosed]).toEqual(['+kept', false])
+    setBacklog(rig, UNREAD_REPLY_BYTES_MAX + 1)
+    rig.node.say('+dropped')
+    expect([rig.read(), rig.isClosed, rig.node.state]).toEqual(['', true, 'closed'])
+  })
+
+  test('the rest of one long reply stays with the node, until the client sends more', () => {
+    const rig = Rig.connected()
+    rig.send('GET a')
+    rig.node.sayBytes(Buffer.from(`$9000000\r\n${'x'.repeat(KEPT_REPLY_BYTES_MAX)}`))
+    expect(setBacklog(rig, UNREAD_BYTES_MAX + 1)).toEqual([false, true])
+    rig.send('GET b')
+    expect(rig.node.isPaused).toBe(false)
+  })
+
+  test('a client that does not read its last replies is cut in the end', () => {
+    const rig = Rig.connected()
+    setBacklog(rig, 1)
+    rig.send('QUIT')
     rig.pass(STALL_MS - 100)
     expect(rig.isClosed).toBe(false)
     rig.pass(200)
-    expect([rig.isClosed, rig.node.state]).toEqual([true, 'closed'])
+    expect([rig.isClosed, rig.counts.disconnects.stalled]).toEqual([true, 1])
   })
 })

@@ -120,7 +120,7 @@ describe('batches', () => {
 })
 
 describe('an unknown outcome', () => {
-  test.each(['PUBLISH c m', 'MOVE a 1', 'COPY a b DB 1', 'MIGRATE h 1 k 0 1', 'CONFIG SET a b', 'NOVEL'])(
+  test.each(['MOVE a 1', 'COPY a b DB 1', 'MIGRATE h 1 k 0 1', 'CONFIG SET a b', 'NOVEL'])(
     '%s is not sent again, and the read behind it is',
     (request) => {
       const rig = Rig.connected()
@@ -141,7 +141,7 @@ describe('an unknown outcome', () => {
     for (const isLost of [true, false]) {
       const rig = Rig.connected(policy)
       rig.nodes.hello = {...hello, stamp: 1}
-      rig.send('PUBLISH c m')
+      rig.send('MOVE a 1')
       if (isLost) rig.node.die()
       else rig.node.say(UNKNOWN)
       expect([rig.read(), rig.isClosed]).toEqual(['', true])

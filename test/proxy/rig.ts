@@ -1,6 +1,8 @@
 /** A session without sockets. The test plays the client and the nodes, and moves the time. */
 import {BatchHeader} from '../../src/protocol/batch-header.ts'
 import {handBackText, type HandBack} from '../../src/protocol/kvbatch.ts'
+import {DEFAULT_CLIENT_LIMITS} from '../../src/protocol/client-limits.ts'
+import {RecentIds, type Place} from '../../src/protocol/message-ids.ts'
 import {RetrySessions} from '../../src/protocol/retry-sessions.ts'
 import {Clock} from '../../src/proxy/clock.ts'
 import {
@@ -15,6 +17,7 @@ import {NodeList, type Endpoint} from '../../src/proxy/nodes/node-list.ts'
 import {Session} from '../../src/proxy/session/session.ts'
 import {COMPLETE, RequestDecoder} from '../../src/resp/request-decoder.ts'
 import {encodeCommand} from '../support/raw-connection.ts'
+import type {NodeStatus} from '../../src/protocol/proxy-talk.ts'
 
 const STEP_MS = 10
 
@@ -104,11 +107,13 @@ export class FakeNode extends FakeChannel {
     bytes.fill(0)
   }
 
-  /** Answers a handshake, and returns the requests that it had beside KVBATCH HELLO. */
-  greet(hello = '+on 7 error'): string[] {
+  /** Answers a handshake, and returns the requests that it had beside KVBATCH HELLO and ATTACH. */
+  greet(hello = '+on 7 error', entry = '+open'): string[] {
     const requests = this.got()
-    this.say(...requests.map((request) => (request === 'KVBATCH HELLO' ? hello : '+OK')))
-    return requests.filter((request) => request !== 'KVBATCH HELLO')
+    const ownReply = (request: string): string | null =>
+      /^KVBATCH (HELLO|STATUS)/.test(request) ? hello : request.startsWith('KVBATCH ATTACH') ? entry : null
+    this.say(...requests.map((request) => ownReply(request) ?? '+OK'))
+    return requests.filter((request) => ownReply(request) === null)
   }
 
   handBack(count: number, handBack: Pick<HandBack, 'reason'> & Partial<HandBack>): void {
@@ -138,7 +143,8 @@ export class Rig implements SessionHost {
   readonly client = new FakeChannel()
   readonly session: Session
   readonly links: FakeNode[] = []
-  unreadBytes = 0
+  readonly seenMessages = new RecentIds<Place[]>()
+  #tokens = 0
   #soon: Task[] = []
   readonly #later = new Set<Task>()
 
@@ -157,15 +163,30 @@ export class Rig implements SessionHost {
     this.session = new Session(this, this.client)
   }
 
-  /** A rig whose client has sent PING and got its reply. */
+  /** A rig whose client has sent PING and got its reply. Its nodes send no notices, like those of 0.8. */
   static connected(policy: Partial<Policy> = {}, hello?: string): Rig {
+    return new Rig(policy).#ping(hello)
+  }
+
+  /** The same with nodes that know KVBATCH ATTACH. */
+  static attached(policy: Partial<Policy> = {}): Rig {
     const rig = new Rig(policy)
-    rig.send('PING')
-    rig.node.greet(hello)
-    rig.node.got()
-    rig.node.say('+PONG')
-    rig.read()
-    return rig
+    rig.setStatus({})
+    return rig.#ping()
+  }
+
+  #ping(hello?: string): this {
+    this.send('PING')
+    this.node.greet(hello)
+    this.node.got()
+    this.node.say('+PONG')
+    this.read()
+    return this
+  }
+
+  setStatus(status: Partial<NodeStatus>): void {
+    for (const endpoint of this.nodes.endpoints.values())
+      endpoint.status = {patienceMs: 5_000, hasNotices: true, limits: DEFAULT_CLIENT_LIMITS, ...status}
   }
 
   /** The newest connection. */
@@ -224,6 +245,10 @@ export class Rig implements SessionHost {
   connect(endpoint: Endpoint, listener: ChannelListener): Channel {
     this.links.push(new FakeNode(this, endpoint, listener))
     return this.node
+  }
+
+  newToken(): string {
+    return `t${++this.#tokens}`
   }
 
   soon(task: Task): void {

@@ -22,6 +22,7 @@ function families(proxy: Proxy): Family[] {
   return [
     gauge('kv_proxy_info', 'The version of the proxy.', [{value: 1, labels: {version: KV_VERSION}}]),
     gauge('kv_proxy_clients', 'Connected clients.', proxy.clientCount),
+    gauge('kv_proxy_max_clients', 'The most clients that the proxy accepts.', proxy.maxClients),
     gauge('kv_proxy_unread_bytes', 'Replies that clients have not read.', proxy.unreadBytes),
     gauge('kv_proxy_batches_enabled', '1 if the cluster runs repeated writes once.', +(nodes.hello?.state === 'on')),
     gauge('kv_proxy_topology_known', '1 if the proxy has listed the nodes.', +watch.hasTopology),
@@ -42,6 +43,7 @@ function families(proxy: Proxy): Family[] {
     counter('kv_proxy_retries_total', "Times that a client's requests had to be sent again.", counts.retries),
     counter('kv_proxy_unknown_outcomes_total', 'Requests whose outcome is unknown.', counts.unknownOutcomes),
     counter('kv_proxy_no_master_total', 'Requests that the proxy gave up with CLUSTERDOWN.', counts.noMasterErrors),
+    counter('kv_proxy_message_gaps_total', 'Times that a subscriber may have missed messages.', counts.gaps),
     counter('kv_proxy_put_backs_total', 'Pops that were undone because their client had left.', counts.putBacks),
     counter(
       'kv_proxy_disconnects_total',

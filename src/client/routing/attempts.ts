@@ -81,6 +81,11 @@ export class Attempts {
     return this.#batch.doubtCount > 0
   }
 
+  /** See `SentBatch.countMax`. */
+  get countMax(): number {
+    return this.#batch.countMax
+  }
+
   /** The last attempt has brought a reply. */
   get hasProgressed(): boolean {
     return this.#hasProgressed

@@ -14,7 +14,6 @@ import {CLIENT_REDIRECTS_MAX} from '../limits.ts'
 import {isError, type Reply} from '../protocol/reply.ts'
 import {Attempts, type Sender, type Setback} from './attempts.ts'
 import {backoffMs, isHopeless, noNodeServes, withDoubt} from './retry.ts'
-import {BATCH_REQUESTS_MAX} from './sent-batch.ts'
 import type {Connection, ReplySink} from '../connection/connection.ts'
 import type {ServerLink} from '../connection/server-link.ts'
 import type {ClientError} from '../errors.ts'
@@ -120,9 +119,11 @@ export class Lane implements ReplySink, Waiter {
     if (this.#front.length > 0) this.#front = this.#front.filter(isAwaited)
     const front = this.#front
     const queue = this.#queue
+    const {countMax} = this.#attempts
+    if (front.length > countMax) queue.splice(this.#queueAt, 0, ...front.splice(countMax))
     let bytes = 0
     for (const call of front) bytes += sizeOf(call)
-    while (this.#queueAt < queue.length && front.length < BATCH_REQUESTS_MAX && bytes < BATCH_BYTES_MAX) {
+    while (this.#queueAt < queue.length && front.length < countMax && bytes < BATCH_BYTES_MAX) {
       const call = queue[this.#queueAt]!
       const isMaterial = isBatchMaterial(call.command)
       if (!isMaterial && front.length > 0) break

@@ -43,6 +43,11 @@ export interface AttemptFlags {
 }
 
 export class SentBatch {
+  /**
+   * How many requests the next batch should have. In the spread database a node ends a batch before a write that must
+   * wait for the earlier ones. Without this, a pipeline of such writes would send its whole rest again for each.
+   */
+  countMax = BATCH_REQUESTS_MAX
   readonly #sessions: RetrySessions
   #session: BorrowedSession | null = null
   /** Of the last batch, whose hand-backs may still come. */
@@ -57,6 +62,7 @@ export class SentBatch {
   #beganAt = 0
   #isBlocking = false
   #isInDoubt = false
+  #wasCut = false
   /** These count unanswered requests from the front: those of the last loss, those that have outlived a master, and those that must not run again. */
   #lossCount = 0
   #outlivedCount = 0
@@ -98,6 +104,7 @@ export class SentBatch {
     this.#tag = tag
     this.#beganAt = nowMs
     this.#isBlocking = isBlocking
+    this.#wasCut = false
   }
 
   /** `KVBATCH RUN` for the next attempt, which has `count` requests. The result is overwritten by the next call. */
@@ -129,7 +136,9 @@ export class SentBatch {
     this.#lossCount = Math.max(0, this.#lossCount - count)
     this.#outlivedCount = Math.max(0, this.#outlivedCount - count)
     this.#spentCount = Math.max(0, this.#spentCount - count)
-    if (this.#first >= this.#end) this.#release()
+    if (this.#first < this.#end) return
+    if (this.#session !== null && !this.#wasCut) this.countMax = Math.min(BATCH_REQUESTS_MAX, this.countMax + this.#end)
+    this.#release()
   }
 
   /** The connection was lost with an attempt under way. */
@@ -140,6 +149,8 @@ export class SentBatch {
 
   /** For the first request of an attempt that was handed back. Each new master finds the stamp stale once, which tells a lost master from a lost connection. */
   handedBack({reason, stamp, isPartial}: HandBack): void {
+    this.#wasCut = reason === 'back' && this.#first > 0
+    if (this.#wasCut) this.countMax = this.#first
     if (isPartial) this.#isInDoubt = this.#session !== null
     if (reason === 'lost') this.lost()
     else if (reason === 'unserved') this.#isInDoubt = false

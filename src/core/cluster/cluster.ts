@@ -115,7 +115,7 @@ export class Cluster {
     this.#notices = engine.openMoveNotices()
     const ordered: LinkOwner['ordered'] = (link, index, type, body) => this.#inbox.receive(link, index, type, body)
     this.links = new Links((id, incarnation) => makeLink(this, {host, calls, events, ordered}, id, incarnation))
-    this.relay = engine.openRelay({...shared, links: this.links, selfId: self.id, host})
+    this.relay = engine.openRelay({...shared, links: this.links, self, host})
     this.eviction = new SharedEviction(engine, shared)
     this.roles = engine.roles
     this.sets = new ReplicaSets(effects, shared.linkOf)
@@ -305,7 +305,7 @@ export class Cluster {
     this.memory.tick(this.#now)
     this.leader?.tick(this.#now)
     this.logDuty?.tick(this.#now)
-    this.relay.roster.tick(this.#now)
+    this.relay.tick(this.#now)
     if (this.fillsLost) fillLost(this)
     for (const link of this.links.all) link.tick(this.#now)
     if (this.isAdmitted) this.master.tick(this.#now)

@@ -14,20 +14,20 @@ import type {ParkedWork} from './clients.ts'
 
 export interface RelayContext {
   readonly links: Links
-  readonly selfId: string
+  readonly self: MemberInfo
   readonly host: Pick<ClusterHost, 'queuedBytes' | 'flushSoon'>
+  /** Monotonic ms. */
+  now(): number
   map(): ClusterMap
 }
 
 /** Carries published messages, and who subscribes to what, between nodes. */
 export interface MessageRelay {
-  receive(body: Buffer): void
+  receive(link: Link, type: number, body: Buffer): void
   flush(): void
-  readonly roster: {
-    receive(link: Link, body: Buffer): void
-    /** `now`: monotonic ms. */
-    tick(now: number): void
-  }
+  /** `now`: monotonic ms. */
+  tick(now: number): void
+  readonly roster: {receive(link: Link, body: Buffer): void}
 }
 
 /** Tells clients which buckets have a new master. */

@@ -1,4 +1,5 @@
 /** Every procedure that other nodes may call (peer/calls.ts). */
+import {HAND_LOGINS} from '../execution/acl/handed-logins.ts'
 import {MESSAGE_PROCEDURES} from '../execution/pubsub/delivery.ts'
 import {BUSY_PROCEDURES} from '../execution/database/busy-ping.ts'
 import {CONFIG_PROCEDURES} from './server/config/config-cluster.ts'
@@ -15,6 +16,7 @@ const ALL: readonly NodeProcedure<never, unknown>[] = [
   ...BUSY_PROCEDURES,
   ...CLIENT_PROCEDURES,
   ...CONFIG_PROCEDURES,
+  HAND_LOGINS,
   HOLD_CLIENTS,
   ...LOG_PROCEDURES,
   ...MESSAGE_PROCEDURES,

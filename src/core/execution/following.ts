@@ -79,5 +79,8 @@ export class Following {
 
 function dropSubscribers({host}: FollowingNode): void {
   const subscribers = [...host.sessions()].filter((one) => one.subscriptions !== null && one.database !== NO_DATABASE)
-  for (const session of subscribers) if (!session.isOfSentinelPort) host.close(session)
+  for (const session of subscribers.filter(({isOfSentinelPort}) => !isOfSentinelPort)) {
+    session.closeReason = 'a gap in the messages of the old server'
+    host.close(session)
+  }
 }

@@ -2,6 +2,7 @@
  * The engine's only interface to the outside. `src/node` implements it with sockets and disks, the simulator with simulated ones. The engine calls these
  * functions during `execute`, `work` and `tick`, so none of them may call back into it.
  */
+import type {ClientLimits} from '../../protocol/client-limits.ts'
 import type {RdbWish} from '../../rdb/order.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {ScriptThreads} from './script/thread-talk.ts'
@@ -163,6 +164,8 @@ export interface ConnectionHost {
   /** Sends an out-of-band message to a session. */
   push(session: Session, write: (out: ReplyWriter) => void): void
   sessions(): Iterable<Session>
+  /** Absent in a host without sockets. */
+  readonly clientLimits?: ClientLimits
   /** Closes the connection, after its replies are sent. */
   close(session: Session): void
   /** For MIGRATE. `done` is called later, once. */

@@ -2,6 +2,7 @@
  * The engine's interfaces for commands and jobs. engine.ts imports all parts, so none of them may import it. Code that needs less uses a narrower interface.
  * Parts other than commands declare what they need from the engine in their own files.
  */
+import type {HandedLogins} from './acl/handed-logins.ts'
 import type {Users} from './acl/users.ts'
 import type {Blocking} from './waiting/blocking.ts'
 import type {Cluster} from '../cluster/cluster.ts'
@@ -111,6 +112,7 @@ export interface ServerPort {
   readonly pubsub: PubSub
   readonly relay: PeerRelay | null
   readonly tracking: Tracking
+  readonly handedLogins: HandedLogins
   readonly monitors: Set<Session>
   readonly isLoading: boolean
   borrowedMap: BorrowedMap | null

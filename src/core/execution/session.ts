@@ -99,6 +99,12 @@ export class Session implements Watcher {
   syncWish: 'all' | 'functions' | 'replication' = 'all'
   /** The reply was the last one: close when it is sent. */
   closesAfterReply = false
+  /** Why the node closes the connection on purpose; null: it does not. A proxy then closes its own client too. */
+  closeReason: string | null = null
+  /** The secret name that `kv proxy` has given this connection (protocol/proxy-talk.ts); null: it is not a proxy's. */
+  proxyToken: string | null = null
+  /** A proxy has just moved the client here, so any node may still have its messages under way. */
+  hasMoved = false
 
   inTransaction = false
   /** The entry node repeats what a transaction on another node did to the session. The replies are dropped, so none may come later. */

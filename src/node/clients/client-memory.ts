@@ -20,7 +20,7 @@ export interface MeasuredClient {
   readonly session: Session
   /** Its input and output. */
   readonly bufferedBytes: number
-  destroy(): void
+  cutOff(reason: string): void
 }
 
 export interface ClientMemoryHost {
@@ -79,8 +79,8 @@ export class ClientMemory {
 
   /** Measures all clients, and disconnects the largest until the rest fit. */
   enforce(): void {
-    const limitBytes = this.#limitBytes
-    if (limitBytes === Infinity) return
+    const {limitBytes} = this
+    if (limitBytes === 0) return
     const sized = [...this.#host.clients()].map((client) => ({client, bytes: this.#measure(client)}))
     this.#totalBytes = sized.reduce((sum, {bytes}) => sum + bytes, 0)
     if (this.#totalBytes <= limitBytes) return
@@ -90,13 +90,14 @@ export class ClientMemory {
       this.#totalBytes -= bytes
       this.evictedCount++
       this.#host.evicted(client.session, bytes)
-      client.destroy()
+      client.cutOff('maxmemory-clients')
     }
   }
 
-  get #limitBytes(): number {
+  /** 0: no limit. */
+  get limitBytes(): number {
     const bytes = this.#isPercent ? (this.#host.dataLimitBytes() * this.#limit) / 100 : this.#limit
-    return bytes === 0 ? Infinity : Math.max(bytes, LIMIT_BYTES_MIN)
+    return bytes === 0 ? 0 : Math.max(bytes, LIMIT_BYTES_MIN)
   }
 
   readonly #measureChanged = (): void => {
@@ -105,7 +106,7 @@ export class ClientMemory {
       this.#totalBytes += this.#measure(client) - before
     }
     this.#changed.clear()
-    if (this.#totalBytes > this.#limitBytes) this.enforce()
+    if (this.#totalBytes > this.limitBytes) this.enforce()
   }
 
   #measure(client: MeasuredClient): number {

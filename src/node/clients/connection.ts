@@ -12,7 +12,6 @@
  *
  * Hot path: measured by `npm run bench`.
  */
-import {GOODBYE} from '../../resp/goodbye.ts'
 import {NO_TLS} from '../../base/tls-words.ts'
 import {DONE, PARKED, WAITING} from '../../core/execution/context.ts'
 import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
@@ -22,7 +21,9 @@ import {LeavingClient} from './leaving-client.ts'
 import {lateRequest, meterChunk, meterLateReply, meterSizes, type LateRequest} from './chunk-meter.ts'
 import {BAD, COMPLETE, NEED_MORE, RequestDecoder} from '../../resp/request-decoder.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../../resp/reply-writer.ts'
-import {OutputLimiter} from './output-limits.ts'
+import {OutputLimiter} from '../../protocol/client-limits.ts'
+import {noticeOf} from '../../protocol/proxy-talk.ts'
+import {lastWords} from './last-words.ts'
 import {Output} from './output.ts'
 import {copyRequest, releaseRequest} from '../../resp/request.ts'
 import type {Barrier} from '../../core/cluster/replication/gate.ts'
@@ -41,7 +42,7 @@ const REPLY_PIECE_BYTES = 256 * 1024
 const LARGE_BYTES = 1024 * 1024
 /** When its requests have taken so long in one turn of the loop, the rest wait for the next, so that other clients are served. */
 const TURN_MS = 5
-const GOODBYE_PUSH = Buffer.from(`>1\r\n+${GOODBYE}\r\n`)
+const monotonicMs = (): number => performance.now()
 
 export class Connection implements ClientConnection, Recipient {
   readonly session: Session
@@ -50,7 +51,7 @@ export class Connection implements ClientConnection, Recipient {
   router: Router | null = null
   readonly #pool: ConnectionPool
   readonly #output: Output
-  readonly #limiter: OutputLimiter
+  readonly #limiter = new OutputLimiter(monotonicMs)
   readonly #decoder = new RequestDecoder()
   /** The session's request waits (parked or being answered later); no other may start, and the client is not idle. */
   isWaiting = false
@@ -80,12 +81,13 @@ export class Connection implements ClientConnection, Recipient {
   #isServing = false
   /** The request that waits is SHUTDOWN. */
   awaitsStop = false
+  /** The client has passed a limit. */
+  isCutOff = false
 
   constructor(pool: ConnectionPool, session: Session, transport: Transport) {
     this.#pool = pool
     this.session = session
     this.transport = transport
-    this.#limiter = new OutputLimiter(pool.outputLimits, session)
     this.#output = new Output(pool.turn, this, transport)
     this.#decoder.isRestricted = !session.isAuthenticated
     if (session.entryNode === '') this.#decoder.limits = pool.engine.restrictions
@@ -232,21 +234,32 @@ export class Connection implements ClientConnection, Recipient {
   /** Before it is sent more: true, and cut off, if it is too far behind with reading. */
   #isTooSlow(bytes: number): boolean {
     this.#pool.clientMemory.note(this)
-    return this.#limiter.isExceeded(bytes) && this.#cutOff()
+    return this.#limiter.isExceeded(this.#pool.outputLimits.of(this.session), bytes) && this.#cutOffSlow()
   }
 
   /** Called once a second. Applies the limits that depend on time. */
   tick(): void {
     this.session.owedBytes = this.#output.owedBytes
-    if (this.#limiter.isSoftExceeded(this.session.owedBytes)) this.#cutOff()
+    if (this.#limiter.isSoftExceeded(this.#pool.outputLimits.of(this.session), this.session.owedBytes))
+      this.#cutOffSlow()
     if (this.#leaving?.isStuck()) this.destroy()
     else this.progressed()
   }
 
-  #cutOff(): true {
-    if (!this.transport.isDestroyed) this.#pool.cutOff(this, this.#output.owedBytes)
-    this.destroy()
+  #cutOffSlow(): true {
+    if (!this.transport.isDestroyed && !this.isCutOff) this.#pool.cutOff(this, this.#output.owedBytes)
+    this.cutOff('client-output-buffer-limit')
     return true
+  }
+
+  /** Closes the connection at a limit, without the replies that wait. A proxy is told why, or it would hide the close. */
+  cutOff(reason: string): void {
+    if (this.isCutOff) return
+    this.isCutOff = true
+    if (this.session.proxyToken === null || this.#isMute) return this.destroy()
+    this.#isEnding = true
+    this.#dropWaiting()
+    this.#output.endWith(noticeOf('closed', reason))
   }
 
   /** Called by the turn when all replies were sent: messages follow. */
@@ -303,8 +316,8 @@ export class Connection implements ClientConnection, Recipient {
     this.router?.beforeEnd?.()
     this.#pool.turn.flush()
     if (this.#isMute) return
-    const saysGoodbye = this.#endsWithReply && this.session.proto === 3 && this.session.capabilities.includes(GOODBYE)
-    if (saysGoodbye && !this.#isServing && !this.isBusy) this.#output.give([GOODBYE_PUSH])
+    const words = lastWords(this.session, this.#pool.engine.pubsub, this.#isServing || this.isBusy)
+    if (words.length > 0) this.transport.give(words)
     this.#isEnding = true
     this.#dropWaiting()
     this.#output.end()
@@ -317,7 +330,7 @@ export class Connection implements ClientConnection, Recipient {
   /** Ends it with the next reply after which its client is in the middle of nothing. */
   endWithReply(): void {
     this.#endsWithReply = true
-    this.transport.prepareEnd?.()
+    if (this.session.proxyToken === null) this.transport.prepareEnd?.()
   }
 
   get #isBetweenRequests(): boolean {
@@ -392,7 +405,7 @@ export class Connection implements ClientConnection, Recipient {
     if (!(error instanceof ReplyTooLargeError)) throw error
     this.router?.beforeSeal?.()
     this.#pool.turn.writer.rewind(this.#replyStart)
-    this.destroy()
+    this.cutOff('a reply that is too large')
   }
 
   /** Serves the requests in `bytes[from, end)`, some at a time. */

@@ -6,6 +6,8 @@
  * together with a reply (`Connection.endWithReply`), and an idle one after it has been silent for a while.
  *
  * A blocked client is not idle. Workers block for a second or two at a time, so the node waits for that reply too.
+ *
+ * `kv proxy` continues on another node, so its connections end at once, unless that would make a WATCH fail.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
@@ -31,15 +33,20 @@ export async function dismissStandalone(server: ClientServer, isForced: () => bo
   engine.sentinel.tick()
   await waitWhile(() => forwarding.switchPause.isOn && server.dismissible.length > 0)
   ports.closeStandalone()
+  let areLoginsHanded = false
+  engine.handedLogins.sendLast(() => (areLoginsHanded = true))
+  await waitWhile(() => !areLoginsHanded)
   for (const connection of remaining()) connection.endWithReply()
   await waitWhile(() => {
-    for (const connection of remaining()) if (isIdle(connection)) connection.end()
+    for (const connection of remaining()) if (mayEnd(connection)) connection.end()
     return remaining().length > 0
   })
   for (const connection of remaining()) connection.end()
   for (const connection of connections.values()) if (connection.session.isOfSentinelPort) connection.end()
 }
 
-function isIdle({isBusy, isWaiting, router, session}: Connection): boolean {
-  return !isBusy && !isWaiting && !router?.isWaiting && Date.now() - session.activeAt >= SILENT_MS
+function mayEnd({isBusy, isWaiting, router, session}: Connection): boolean {
+  if (isBusy) return false
+  if (session.proxyToken !== null && session.watched.size === 0 && !session.watchesElsewhere) return true
+  return !isWaiting && !router?.isWaiting && Date.now() - session.activeAt >= SILENT_MS
 }

@@ -3,40 +3,24 @@
  * syntax and the `pubsub` values are Redis'. A subscriber cannot control how fast messages arrive, so its limit is smaller. `normal` clients get only what they
  * ask for.
  */
-import {
-  UNREAD_MESSAGE_BYTES_MAX,
-  UNREAD_MESSAGE_BYTES_SOFT,
-  UNREAD_MESSAGE_SOFT_MS,
-  UNREAD_REPLY_BYTES_MAX,
-} from '../../constants.ts'
+import {UNREAD_REPLY_BYTES_MAX} from '../../constants.ts'
+import {DEFAULT_CLIENT_LIMITS, type OutputLimit} from '../../protocol/client-limits.ts'
 import {parseBytes} from '../../core/commands/server/config/setting-value.ts'
 import type {Session} from '../../core/execution/session.ts'
-
-export interface OutputLimit {
-  /** More than this is too much at once. */
-  readonly hardBytes: number
-  /** More than this is too much if it stays so for `softMs`; 0: no such limit. */
-  readonly softBytes: number
-  readonly softMs: number
-}
 
 /** `slave`, `replica` and `master` are taken and mean nothing: peers have a port of their own. */
 const CLASSES = ['normal', 'pubsub', 'slave', 'replica', 'master']
 
 export class OutputLimits {
-  #normal: OutputLimit = {hardBytes: UNREAD_REPLY_BYTES_MAX, softBytes: 0, softMs: 0}
-  #pubsub: OutputLimit = {
-    hardBytes: UNREAD_MESSAGE_BYTES_MAX,
-    softBytes: UNREAD_MESSAGE_BYTES_SOFT,
-    softMs: UNREAD_MESSAGE_SOFT_MS,
-  }
+  normal = DEFAULT_CLIENT_LIMITS.normal
+  pubsub = DEFAULT_CLIENT_LIMITS.pubsub
 
   of({subscriptions}: Session): OutputLimit {
-    return subscriptions === null ? this.#normal : this.#pubsub
+    return subscriptions === null ? this.normal : this.pubsub
   }
 
   get text(): string {
-    return `normal ${words(this.#normal)} pubsub ${words(this.#pubsub)}`
+    return `normal ${words(this.normal)} pubsub ${words(this.pubsub)}`
   }
 
   /** `<class> <hard limit> <soft limit> <soft seconds>`, one group or several. Says what is wrong with it, in Redis' words, or null. */
@@ -55,41 +39,12 @@ export class OutputLimits {
       const limit = {hardBytes: hardBytes || UNREAD_REPLY_BYTES_MAX, softBytes, softMs: Number(seconds) * 1000}
       limits.set(name.toLowerCase(), limit)
     }
-    this.#normal = limits.get('normal') ?? this.#normal
-    this.#pubsub = limits.get('pubsub') ?? this.#pubsub
+    this.normal = limits.get('normal') ?? this.normal
+    this.pubsub = limits.get('pubsub') ?? this.pubsub
     return null
   }
 }
 
 function words({hardBytes, softBytes, softMs}: OutputLimit): string {
   return `${hardBytes} ${softBytes} ${softMs / 1000}`
-}
-
-/** Whether one client is too far behind; remembers since when it is above its soft limit. */
-export class OutputLimiter {
-  readonly #limits: OutputLimits
-  readonly #session: Session
-  #sinceMs = 0
-
-  constructor(limits: OutputLimits, session: Session) {
-    this.#limits = limits
-    this.#session = session
-  }
-
-  /** To be asked before more is added to the `bytes` that the client has not read yet: so one reply or message may be larger than the limit. */
-  isExceeded(bytes: number): boolean {
-    return bytes > this.#limits.of(this.#session).hardBytes || this.isSoftExceeded(bytes)
-  }
-
-  /** To be asked at any time. */
-  isSoftExceeded(bytes: number): boolean {
-    const {softBytes, softMs} = this.#limits.of(this.#session)
-    if (softBytes === 0 || bytes <= softBytes) {
-      this.#sinceMs = 0
-      return false
-    }
-    const nowMs = performance.now()
-    if (this.#sinceMs === 0) this.#sinceMs = nowMs
-    return nowMs - this.#sinceMs > softMs
-  }
 }

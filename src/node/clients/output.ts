@@ -188,11 +188,22 @@ export class Output {
     this.#sender.end()
   }
 
-  /** The socket is gone. */
-  closed(): void {
+  /** Discards the replies and messages that wait, and ends our side with these bytes. */
+  endWith(last: Buffer): void {
+    this.#discard()
+    this.#sender.give([last])
+    this.end()
+  }
+
+  #discard(): void {
     this.#delayed = []
     this.#delayedBytes = 0
     this.#takeMessages()
+  }
+
+  /** The socket is gone. */
+  closed(): void {
+    this.#discard()
     this.#sender.closed()
   }
 }

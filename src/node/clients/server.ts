@@ -65,7 +65,8 @@ export class ClientServer implements ConnectionPool {
   readonly certificates: Certificates | null
   readonly outputLimits = new OutputLimits()
   readonly clientMemory = new ClientMemory({
-    clients: () => [...this.connections.values()].filter(({transport}) => !transport.isDestroyed),
+    clients: () =>
+      [...this.connections.values()].filter(({transport, isCutOff}) => !transport.isDestroyed && !isCutOff),
     dataLimitBytes: () => this.engine.eviction.maxBytes,
     evicted: (session, bytes) => this.#trouble.evicted(session, bytes),
   })
@@ -191,12 +192,13 @@ export class ClientServer implements ConnectionPool {
     if (this.#idleTimer) clearInterval(this.#idleTimer)
   }
 
-  /** Those that wait for us, watch others (MONITOR) or listen are not idle. */
+  /** Those that wait for us, watch others (MONITOR) or listen are not idle. A proxy applies the timeout by itself. */
   #closeIdle(): void {
     if (this.idleTimeoutS === 0) return
     const now = performance.now()
     for (const connection of this.connections.values()) {
       const {session} = connection
+      if (session.proxyToken !== null) continue
       const isListening = session.isMonitor || session.subscriptions !== null
       const isIdle = this.#idleTime.of(session, now) > this.idleTimeoutS * 1000
       if (isIdle && !connection.isWaiting && !connection.router?.isWaiting && !isListening) connection.end()

@@ -11,6 +11,7 @@ import type {Request} from '../../resp/request.ts'
  *   blockingRead, blockingWrite    the same, and alone
  *   harmless                       changes nothing, and is sent again after a loss
  *   setting                        changes only the connection, and is repeated on the next one
+ *   publish                        is sent again under the same name, by which nodes drop the second message
  *   unrepeatable                   has an effect and leaves no receipt. So has every command that the table lacks
  *   refused                        the proxy does not relay it
  */
@@ -21,6 +22,7 @@ export type Kind =
   | 'blockingWrite'
   | 'harmless'
   | 'setting'
+  | 'publish'
   | 'unrepeatable'
   | 'refused'
   | 'subscribe'
@@ -69,7 +71,7 @@ export function usesDatabase(kind: Kind): boolean {
 
 /** True if running it twice differs from running it once. */
 export function hasEffect(kind: Kind): boolean {
-  return kind === 'write' || kind === 'unrepeatable' || kind === 'blockingWrite'
+  return kind === 'write' || kind === 'unrepeatable' || kind === 'publish' || kind === 'blockingWrite'
 }
 
 function find(bytes: Buffer, from: number, length: number): KnownCommand {

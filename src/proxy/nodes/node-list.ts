@@ -3,8 +3,12 @@
  * is up, and the proxy's own probe gets answers from it (node-watch.ts).
  */
 import {formatAddress, type Address} from '../../base/address.ts'
+import {DATABASE_PATIENCE_MS} from '../../constants.ts'
+import {DEFAULT_CLIENT_LIMITS, type ClientLimits} from '../../protocol/client-limits.ts'
+import {SILENT_PATIENCE_MS} from '../limits.ts'
 import {Handshakes} from './handshakes.ts'
 import type {Hello, NodeState} from '../../protocol/kvbatch.ts'
+import type {NodeStatus} from '../../protocol/proxy-talk.ts'
 
 /** A row of KVBATCH NODES. */
 export interface ListedNode {
@@ -25,6 +29,8 @@ export class Endpoint {
   health: 'unknown' | 'answers' | 'refuses' | 'silent' | 'clusterPort' = 'unknown'
   /** Why it does not answer. */
   problem = ''
+  /** The last reply to its probe. Null: the node is older than 0.9. */
+  status: NodeStatus | null = null
   sessionCount = 0
 
   constructor(address: Address) {
@@ -62,6 +68,21 @@ export class NodeList {
 
   get canServe(): boolean {
     return [...this.endpoints.values()].some(({health, state}) => health === 'answers' && state !== 'down')
+  }
+
+  /** The limits of a node that answers, or else the last that are known. */
+  get limits(): ClientLimits {
+    const known = [...this.endpoints.values()].filter(({status}) => status !== null)
+    return (known.find(({isGood}) => isGood) ?? known[0])?.status!.limits ?? DEFAULT_CLIENT_LIMITS
+  }
+
+  /** How long a node's own clients would now wait for a master. */
+  get patienceMs(): number {
+    const all = [...this.endpoints.values()]
+    const answering = all.filter(({health}) => health === 'answers')
+    if (answering.length === 0 && all.some(({health, state}) => health === 'silent' && state !== 'down'))
+      return SILENT_PATIENCE_MS
+    return Math.max(DATABASE_PATIENCE_MS, ...answering.map(({status}) => status?.patienceMs ?? 0))
   }
 
   /** Null: it is not known, or not good. */

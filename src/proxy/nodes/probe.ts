@@ -1,11 +1,12 @@
 /**
- * The proxy's own connection to one port. It finds out what kind of port that is, and then keeps asking KVBATCH HELLO, which needs no login. So a node that
+ * The proxy's own connection to one port. It finds out what kind of port that is, and then keeps asking KVBATCH STATUS, which needs no login. So a node that
  * hangs is noticed without a timeout on clients' requests, which may rightly take long.
  */
 import {ReplyDecoder} from '../../client/protocol/decoder.ts'
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {parseHello, type Hello} from '../../protocol/kvbatch.ts'
+import {parseStatus} from '../../protocol/proxy-talk.ts'
 import type {Channel, ChannelListener, NodeHost} from '../host.ts'
 import type {Endpoint} from './node-list.ts'
 
@@ -38,6 +39,8 @@ export class Probe implements ChannelListener {
   #activeAtMs = -Infinity
   #helloAtMs = 0
   #isClusterPort = false
+  /** False: the node is older than 0.9, and gets HELLO instead. */
+  #knowsStatus = true
 
   constructor(host: NodeHost, owner: ProbeOwner, endpoint: Endpoint) {
     this.#host = host
@@ -108,6 +111,7 @@ export class Probe implements ChannelListener {
     this.#decoder = new ReplyDecoder({onReply: (reply) => this.#take(reply), onPush: () => undefined})
     this.mayList = true
     this.#isClusterPort = false
+    this.#knowsStatus = true
     this.#helloAtMs = 0
     const {login} = this.#owner
     if (login !== null) this.ask(['AUTH', ...login], (reply) => isError(reply) && this.#owner.loginFailed(reply.text))
@@ -125,11 +129,16 @@ export class Probe implements ChannelListener {
   #greet(): void {
     const {nowMs} = this.#host.clock
     if (nowMs < this.#helloAtMs) return this.ask(['PING'], (reply) => this.#greeted(reply, false))
-    this.ask(['KVBATCH', 'HELLO'], (reply) => this.#greeted(reply, true))
+    this.ask(['KVBATCH', this.#knowsStatus ? 'STATUS' : 'HELLO'], (reply) => this.#greeted(reply, true))
   }
 
   #greeted(reply: Reply, isHello: boolean): void {
     if (isError(reply) && reply.text.startsWith('LOADING')) return this.#become('refuses', reply.text)
+    this.endpoint.status = isError(reply) ? null : parseStatus(replyText(reply) ?? '')
+    if (this.#knowsStatus && isError(reply)) {
+      this.#knowsStatus = false
+      return this.#greet()
+    }
     if (isHello && isError(reply)) this.#helloAtMs = this.#host.clock.nowMs + OLDER_HELLO_MS
     this.#become(this.#isClusterPort ? 'clusterPort' : 'answers', '')
     if (isHello) this.#owner.heard(this, isError(reply) ? null : parseHello(replyText(reply) ?? ''))

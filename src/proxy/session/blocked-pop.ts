@@ -30,7 +30,8 @@ export class BlockedPop implements Task {
       this.#undoing = null
       if (bytes[from] === MINUS) this.#warn(lineText(bytes, from, to))
     }
-    if (putBack === null || isMuted || bytes[from] === MINUS || this.#talk.transaction.isOpen) return false
+    if (putBack === null || !request.hasBlocked || isMuted || bytes[from] === MINUS || this.#talk.transaction.isOpen)
+      return false
     this.#popped = {putBack, reply: Buffer.from(bytes.subarray(from, to))}
     this.#talk.finish(false)
     this.#host.afterReads(this)

@@ -1,57 +1,69 @@
 /**
- * A session's connection to its client: backpressure in both directions, and the close.
+ * A session's connection to its client: its unread replies, its idle time, and the close.
  *
- * The proxy stops reading from a node when the client does not read, and from the client when its queue is full. But some clients write a whole pipeline before
- * they read anything, and would wait for ever if both happened. So while the queue is full, many more replies are kept.
+ * The proxy keeps a client's unread replies as a node does, up to the node's output limit. It cannot leave them with the
+ * node instead: some clients write a whole pipeline before they read, and the node's notices would wait behind them.
  */
-import {ALL_UNREAD_BYTES_MAX, PIPELINE_UNREAD_BYTES_MAX, STALL_MS, UNREAD_BYTES_MAX} from '../limits.ts'
+import {OutputLimiter, type OutputLimit} from '../../protocol/client-limits.ts'
 import type {Channel, SessionHost} from '../host.ts'
 
 export class ClientEnd {
   readonly isRemote: boolean
-  /** It sends nothing more. */
+  /** The client sends nothing more. */
   hasEnded = false
-  /** It reads nothing more. */
+  /** The client reads nothing more. */
   isGone = false
-  /** The proxy does not read from the node for now. */
-  isBehind = false
+  /** The client has passed its output limit. It is sent nothing more, and must be disconnected. */
+  isTooSlow = false
+  /** When the client last sent or read bytes or waited for a reply, by the clock's `nowMs`. */
+  activeAtMs: number
   readonly #host: SessionHost
   readonly #channel: Channel
-  #isPaused = false
-  #backlogBytes = 0
-  #movedAtMs = 0
+  readonly #limit: () => OutputLimit
+  readonly #limiter: OutputLimiter
+  #unreadAtTick = 0
 
-  constructor(host: SessionHost, channel: Channel) {
+  constructor(host: SessionHost, channel: Channel, limit: () => OutputLimit) {
     this.#host = host
     this.#channel = channel
+    this.#limit = limit
+    this.#limiter = new OutputLimiter(() => host.clock.nowMs)
     this.isRemote = !channel.isLocal
+    this.activeAtMs = host.clock.nowMs
   }
 
-  /** True if it has taken all that was written. */
+  get unreadBytes(): number {
+    return this.isGone ? 0 : this.#channel.backlogBytes
+  }
+
+  /** True if the client has taken all that was written. */
   flush(): boolean {
     this.#channel.flush()
-    return this.isGone || this.#channel.backlogBytes === 0
+    return this.unreadBytes === 0
   }
 
+  /** Sends a reply or message, or the beginning of one. */
   write(bytes: Buffer, from = 0, to = bytes.length): void {
-    if (!this.isGone && to > from) this.#channel.write(bytes, from, to)
+    const unread = this.#channel.backlogBytes
+    if (unread > 0 && this.#limiter.isExceeded(this.#limit(), unread)) this.isTooSlow = true
+    this.writeMore(bytes, from, to)
   }
 
-  regulate(isQueueFull: boolean): void {
-    const bytes = this.isGone ? 0 : this.#channel.backlogBytes
-    const mayKeepMore = isQueueFull && this.#host.unreadBytes < ALL_UNREAD_BYTES_MAX
-    this.isBehind = bytes > (mayKeepMore ? PIPELINE_UNREAD_BYTES_MAX : UNREAD_BYTES_MAX)
-    if (isQueueFull !== this.#isPaused) this.#channel.setPaused((this.#isPaused = isQueueFull))
+  /** Continues a long reply, which may be larger than the limit. */
+  writeMore(bytes: Buffer, from: number, to: number): void {
+    this.activeAtMs = this.#host.clock.nowMs
+    if (!this.isGone && !this.isTooSlow && to > from) this.#channel.write(bytes, from, to)
   }
 
-  /** Called at every tick. `isEnding`: only the unread replies keep the session alive. */
-  isStalled(isEnding: boolean): boolean {
-    const {nowMs} = this.#host.clock
-    const bytes = this.#channel.backlogBytes
-    const isWaiting = isEnding || (this.isBehind && this.#isPaused)
-    if (!isWaiting || bytes === 0 || bytes !== this.#backlogBytes) this.#movedAtMs = nowMs
-    this.#backlogBytes = bytes
-    return nowMs - this.#movedAtMs > STALL_MS
+  setPaused(isPaused: boolean): void {
+    this.#channel.setPaused(isPaused)
+  }
+
+  tick(): void {
+    const {unreadBytes} = this
+    if (unreadBytes !== this.#unreadAtTick) this.activeAtMs = this.#host.clock.nowMs
+    this.#unreadAtTick = unreadBytes
+    this.isTooSlow ||= this.#limiter.isSoftExceeded(this.#limit(), unreadBytes)
   }
 
   close(): void {

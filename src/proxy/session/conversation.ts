@@ -5,6 +5,7 @@
  * Hot path: `npm run bench -- proxy`.
  */
 import {Flight} from './flight.ts'
+import {MessageCursor} from './message-cursor.ts'
 import {ABORTED, lineText, MINUS, NO_MASTER, OK, OUTCOME_UNKNOWN, QUEUED, startsWith} from './replies.ts'
 import {RequestQueue, type QueuedRequest} from './request-queue.ts'
 import {Settings} from './settings.ts'
@@ -23,6 +24,8 @@ export interface Owner extends Task {
   wake(): void
   /** `words`: the last that the client gets. */
   disconnect(reason: DisconnectReason, why: string, words?: Buffer): void
+  /** As `disconnect`, and discards the replies that the client has not read. */
+  cutOff(reason: DisconnectReason, why: string): void
 }
 
 export class Conversation {
@@ -30,6 +33,7 @@ export class Conversation {
   readonly settings = new Settings()
   readonly transaction = new Transaction()
   readonly subscriptions = new Subscriptions()
+  readonly cursor: MessageCursor
   readonly flight: Flight
   readonly client: ClientEnd
   readonly owner: Owner
@@ -43,6 +47,7 @@ export class Conversation {
     this.#host = host
     this.client = client
     this.owner = owner
+    this.cursor = new MessageCursor(host)
     this.flight = new Flight(host, this.queue, this.transaction, this.settings)
   }
 
@@ -87,7 +92,9 @@ export class Conversation {
       // A transaction fails at its EXEC. If MULTI failed, the commands behind it would run one by one.
       if (isOpen ? kind === 'discard' : kind === 'multi' || kind === 'unwatch') this.answer(OK)
       else if (isOpen && kind !== 'exec' && kind !== 'reset') this.answer(QUEUED)
-      else if (flight.isInDoubt) this.answer(OUTCOME_UNKNOWN)
+      // Libraries handle a closed connection, and many publishers do not handle an error.
+      else if (kind === 'publish') this.owner.disconnect('no_node', 'no node has taken its message')
+      else if (flight.isInDoubt || queue.head.named !== null) this.answer(OUTCOME_UNKNOWN)
       else {
         this.#host.counts.noMasterErrors++
         this.answer(NO_MASTER)
@@ -98,6 +105,12 @@ export class Conversation {
     }
     flight.release()
     transaction.lose()
+  }
+
+  /** The subscriber may have missed messages. */
+  noteGap(): void {
+    if (this.#host.policy.onMessageGap === 'close') this.owner.disconnect('gap', 'it may have missed messages')
+    else this.#host.counts.gaps++
   }
 
   #closesInstead(): boolean {
@@ -122,7 +135,8 @@ export class Conversation {
     else if (kind === 'monitor') this.subscriptions.isMonitor = true
     else if (kind === 'reset') this.#reset()
     this.knowsId ||= name === 'client|id' || name === 'client|info'
-    if (kind === 'unrepeatable' || database !== settings.database) this.unsettledAtMs = this.#host.clock.nowMs
+    if (kind === 'unrepeatable' || kind === 'publish' || database !== settings.database)
+      this.unsettledAtMs = this.#host.clock.nowMs
   }
 
   #noteInTransaction(request: QueuedRequest, isError: boolean): void {

@@ -9,10 +9,11 @@
  *
  * Hot path: `npm run bench -- proxy`.
  */
-import {BATCH_REQUESTS_MAX, SentBatch, type AttemptFlags} from '../../client/routing/sent-batch.ts'
+import {encodeRequest} from '../../client/protocol/encoder.ts'
+import {SentBatch, type AttemptFlags} from '../../client/routing/sent-batch.ts'
 import {hasEffect, isBlocking, type Kind} from '../commands/kinds.ts'
 import {FLIGHT_BYTES_MAX} from '../limits.ts'
-import {ABORT, ABORTED, OUTCOME_UNKNOWN, WATCH_FAILED} from './replies.ts'
+import {ABORT, ABORTED, NO_RECEIVERS, OUTCOME_UNKNOWN, PING, WATCH_FAILED} from './replies.ts'
 import type {HandBack} from '../../protocol/kvbatch.ts'
 import type {Channel, SessionHost} from '../host.ts'
 import type {QueuedRequest, RequestQueue} from './request-queue.ts'
@@ -23,6 +24,8 @@ import type {Transaction} from './transaction.ts'
 export interface Route {
   readonly channel: Channel
   readonly stamp: number
+  /** The node reports a blocked request, and takes KVBATCH MESSAGE (protocol/proxy-talk.ts). */
+  readonly hasNotices: boolean
 }
 
 export class Flight {
@@ -31,6 +34,10 @@ export class Flight {
   beganAtMs = 0
   /** The blocking request at the head waits no longer. */
   isRecalled = false
+  /** The node has reported that this attempt of the blocking request waits. So no attempt has popped anything. */
+  isBlocked = false
+  /** A request of this attempt has its reply. */
+  hasProgressed = false
   /** MULTI was lost with commands behind it. If it fails now, it may have failed then, and they have run. */
   isMultiRepeated = false
   readonly #host: SessionHost
@@ -81,7 +88,7 @@ export class Flight {
   send(route: Route, takesBatches: boolean): void {
     if (this.#queue.sentCount === 0) this.#begin(route, takesBatches)
     if (this.#isClosed) return
-    if (this.mode === 'plain') this.#growPlain(route.channel, takesBatches)
+    if (this.mode === 'plain') this.#growPlain(route, takesBatches)
     else this.#growTransaction(route, takesBatches)
   }
 
@@ -92,7 +99,8 @@ export class Flight {
     if (isOfBatch) this.#toldTag = -1
     if (this.#riskyCount > 0) this.#riskyCount--
     this.#waitsSinceMs = -1
-    this.isRecalled = this.isMultiRepeated = false
+    this.hasProgressed = true
+    this.isRecalled = this.isMultiRepeated = this.isBlocked = false
   }
 
   /** The commands that were sent behind MULTI run one by one, and leave no receipt. */
@@ -106,6 +114,7 @@ export class Flight {
   /** The connection is gone. */
   lost(): void {
     const queue = this.#queue
+    this.isBlocked = false
     if (queue.sentCount === 0) return
     if (this.mode === 'batch') this.#batch.lost()
     else if (this.mode === 'transaction') this.#transactionLost()
@@ -114,12 +123,15 @@ export class Flight {
 
   /** No request in flight has run in this attempt. */
   notRun(): void {
+    if (this.isBlocked) this.release()
+    this.isBlocked = false
     this.#riskyCount = 0
     this.#queue.rewind()
   }
 
   handedBack(handBack: HandBack): void {
     const queue = this.#queue
+    this.isBlocked = false
     this.#batch.handedBack(handBack)
     this.#toldTag = handBack.tag
     if (!this.#transaction.hasSettings) this.#host.nodes.tags.set(this.#settings.database, handBack.tag)
@@ -137,9 +149,11 @@ export class Flight {
   }
 
   #begin(route: Route, takesBatches: boolean): void {
-    const {kind} = this.#queue.head!
+    const head = this.#queue.head!
+    const {kind} = head
     this.beganAtMs = this.#host.clock.nowMs
-    this.#isClosed = false
+    this.#isClosed = this.hasProgressed = false
+    if (head.mayWait && !(route.hasNotices && takesBatches)) head.hasBlocked = true
     if (this.#transaction.isOpen || kind === 'multi') this.mode = 'transaction'
     else if (this.#batch.doubtCount > 0 || (takesBatches && this.#beginBatch(route, kind))) this.#sendBatch(route)
     else {
@@ -159,7 +173,7 @@ export class Flight {
     let bytes = 0
     for (
       let one = this.#queue.head;
-      one !== null && count < BATCH_REQUESTS_MAX && bytes < FLIGHT_BYTES_MAX;
+      one !== null && count < this.#batch.countMax && bytes < FLIGHT_BYTES_MAX;
       one = one.next
     ) {
       if (one.kind === 'write') writeCount = count + 1
@@ -199,11 +213,15 @@ export class Flight {
     channel.write(header, 0, header.length)
   }
 
-  #growPlain(channel: Channel, takesBatches: boolean): void {
+  #growPlain(route: Route, takesBatches: boolean): void {
     const queue = this.#queue
     while (queue.unsent !== null && queue.maySendMore && !this.#isClosed) {
       const {kind} = queue.unsent
-      if (kind !== 'read') {
+      if (kind === 'publish' && route.hasNotices) this.#writeName(route.channel, queue.unsent)
+      else if (kind === 'publish' && queue.unsent.named !== null) {
+        queue.rewrite(queue.unsent, PING)
+        queue.unsent.ownReply = NO_RECEIVERS
+      } else if (kind !== 'read') {
         const isAlone = kind === 'watch' || isBlocking(kind)
         if (kind === 'multi' || kind === 'quit' || (kind === 'write' && takesBatches)) return
         if (isAlone && queue.sentCount > 0) return
@@ -211,8 +229,14 @@ export class Flight {
         if (hasEffect(kind)) this.#riskyCount++
         this.#isClosed = isAlone
       }
-      queue.sendNext(channel)
+      queue.sendNext(route.channel)
     }
+  }
+
+  #writeName(channel: Channel, request: QueuedRequest): void {
+    const named = (request.named ??= {name: this.#host.newToken(), attempts: 0})
+    const header = encodeRequest(['KVBATCH', 'MESSAGE', named.name, String(++named.attempts)])
+    channel.write(header, 0, header.length)
   }
 
   #growTransaction(route: Route, takesBatches: boolean): void {
@@ -229,7 +253,7 @@ export class Flight {
   }
 
   #prepareExec(exec: QueuedRequest, route: Route, takesBatches: boolean): void {
-    const {watch, isSpoiled} = this.#transaction
+    const {watch, isSpoiled, onlyPublishes, hasEffect} = this.#transaction
     if (this.#batch.doubtCount > 0) {
       if (this.#canRepeat(takesBatches)) return this.#writeHeader(route.channel, {isWatchLost: watch !== 'none'})
       return this.#abort(exec, OUTCOME_UNKNOWN)
@@ -238,7 +262,9 @@ export class Flight {
     if (exec.ownReply !== null) return
     if (isSpoiled) return this.#abort(exec, ABORTED)
     if (watch === 'lost') return this.#abort(exec, WATCH_FAILED[this.#settings.protocol])
-    if (!takesBatches || !this.#transaction.usesDatabase || !this.#transaction.hasEffect) return
+    if (hasEffect && onlyPublishes && watch === 'none' && route.hasNotices) return this.#writeName(route.channel, exec)
+    if (exec.named !== null) return this.#abort(exec, OUTCOME_UNKNOWN)
+    if (!takesBatches || !this.#transaction.usesDatabase || !hasEffect) return
     this.#number(route, 1, 1, false)
     this.#writeHeader(route.channel, undefined)
   }
@@ -255,7 +281,7 @@ export class Flight {
     for (let i = 1; i < queue.sentCount; i++) last = last.next!
     this.isMultiRepeated ||= !this.#transaction.isOpen && queue.sentCount > 1
     queue.rewind()
-    if (last.kind !== 'exec' || last.ownReply !== null) return
+    if (last.kind !== 'exec' || last.ownReply !== null || last.named !== null) return
     if (this.#batch.count > 0) this.#batch.lost()
     else if (this.#transaction.hasEffect) this.#abort(last, OUTCOME_UNKNOWN)
   }

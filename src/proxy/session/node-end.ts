@@ -5,19 +5,24 @@
  * Hot path: `npm run bench -- proxy`.
  */
 import {DATABASE_PATIENCE_MS} from '../../constants.ts'
+import {NOTICE_START, type NoticeKind} from '../../protocol/proxy-talk.ts'
+import {DOUBT_PATIENCE_MS} from '../limits.ts'
 import {Patience} from './patience.ts'
 import {betterNode} from './placement.ts'
-import {INVALIDATE_ALL, MINUS, OUTCOME_UNKNOWN, errorReply, lineText} from './replies.ts'
-import {Uplink, type UplinkOwner} from './uplink.ts'
+import {INVALIDATE_ALL, MINUS, NO_RECEIVERS, OUTCOME_UNKNOWN, errorReply, lineText, startsWith} from './replies.ts'
+import {Uplink, type LossCause, type UplinkOwner} from './uplink.ts'
 import type {HandBack} from '../../protocol/kvbatch.ts'
 import type {SessionHost} from '../host.ts'
 import type {Endpoint} from '../nodes/node-list.ts'
 import type {BlockedPop} from './blocked-pop.ts'
 import type {Conversation} from './conversation.ts'
+import type {Link} from './link.ts'
 import type {QueuedRequest, RequestQueue} from './request-queue.ts'
 
 /** A node that has kept a blocking request for so long had a master. One that hands requests back for so long may be cut off. */
 const SETTLED_MS = 1_000
+/** An idle client gets a node after this time. After a death, the clients with requests connect first. */
+const IDLE_CONNECT_MS = 1_000
 
 export class NodeEnd implements UplinkOwner {
   readonly uplink: Uplink
@@ -37,12 +42,16 @@ export class NodeEnd implements UplinkOwner {
   #readLostAt: Endpoint | null = null
   /** The request that the long frame under way answers; null: that is a message. */
   #streamed: QueuedRequest | null = null
+  #isStreamMuted = false
+  /** When the session connects although its client sends nothing. Without a node, CLIENT KILL would not find it. */
+  #connectsAtMs: number
 
   constructor(host: SessionHost, talk: Conversation, pop: BlockedPop) {
     this.#host = host
     this.#talk = talk
     this.#queue = talk.queue
     this.#pop = pop
+    this.#connectsAtMs = host.clock.nowMs + IDLE_CONNECT_MS
     this.uplink = new Uplink(host, talk, this)
   }
 
@@ -57,7 +66,8 @@ export class NodeEnd implements UplinkOwner {
     const isReady = !flight.isLostForGood(true) && this.connect()
     if (this.#queue.head !== head) return true
     if (flight.isLostForGood(!isReady || this.#takesBatches)) {
-      this.#talk.answer(OUTCOME_UNKNOWN)
+      const isMessage = head!.kind === 'publish' && this.#host.nodes.hello?.state !== 'passing'
+      this.#talk.answer(isMessage ? NO_RECEIVERS : OUTCOME_UNKNOWN)
       return true
     }
     if (isReady) flight.send(this.uplink.link!, this.#takesBatches)
@@ -72,24 +82,26 @@ export class NodeEnd implements UplinkOwner {
   /** True if the connection is ready for a new flight. Nothing may be in flight. */
   connect(): boolean {
     const {uplink} = this
-    const {flight, transaction, subscriptions, settings, owner} = this.#talk
+    const {transaction, subscriptions, settings, owner} = this.#talk
     const {nowMs} = this.#host.clock
     if (uplink.link?.isSpent) uplink.leave()
     if (owner.isOver) return false
     if (this.#queuedAtMs !== null) this.#patience.excuse(nowMs - this.#queuedAtMs)
     this.#queuedAtMs = null
-    if (flight.isInDoubt) this.#patience.extend()
-    if (this.#patience.isOver(nowMs)) return this.#giveUp()
+    if (this.#isOutOfPatience()) return this.#giveUp()
     if (!this.#patience.mayTry(nowMs)) return this.#tryLater()
     if (uplink.isBusy) return false
     const next = this.#nextNode()
     if (next !== null && this.#host.nodes.handshakes.mayBegin(owner)) {
       this.#placedAtMs = nowMs
       uplink.open(next)
-    } else if (uplink.link === null && next !== null) {
+      return false
+    }
+    if (uplink.link === null && next !== null) {
       this.#queuedAtMs = nowMs
       return false
-    } else if (uplink.link === null) {
+    }
+    if (uplink.link === null) {
       this.#patience.fail(nowMs)
       return this.#tryLater()
     }
@@ -102,15 +114,28 @@ export class NodeEnd implements UplinkOwner {
     return this.#talk.subscriptions.isActive && (this.uplink.link?.isShakingHands ?? true)
   }
 
-  /** Nothing waits for a node. */
+  #isOutOfPatience(): boolean {
+    const patience = this.#patience
+    if (patience.failures === 0) return false
+    patience.extend(this.#host.nodes.patienceMs)
+    if (this.#talk.flight.isInDoubt) patience.extend(DOUBT_PATIENCE_MS)
+    return patience.isOver(this.#host.clock.nowMs)
+  }
+
+  /** No request waits for a node. */
   rest(): void {
     this.#patience.reset()
+    if (this.#wantsNode) this.connect()
+  }
+
+  get #wantsNode(): boolean {
+    return this.uplink.link === null && this.#host.clock.nowMs >= this.#connectsAtMs && this.#host.nodes.hasGood
   }
 
   tick(): void {
     this.uplink.tick()
     if (this.#isUnheard()) this.uplink.leave()
-    if (this.#patience.failures > 0 || this.#queuedAtMs !== null) this.#talk.owner.wake()
+    if (this.#patience.failures > 0 || this.#queuedAtMs !== null || this.#wantsNode) this.#talk.owner.wake()
   }
 
   #nextNode(): Endpoint | null {
@@ -139,9 +164,9 @@ export class NodeEnd implements UplinkOwner {
   #isUnheard(): boolean {
     const {head, sentCount} = this.#queue
     const {link, heardAtMs} = this.uplink
-    const {flight, subscriptions, client} = this.#talk
+    const {flight, subscriptions} = this.#talk
     if (sentCount === 0 || link!.endpoint.nodeCount === 1 || this.#patience.failures > 0) return false
-    if (head!.mayWait || flight.isRisky || subscriptions.isActive || client.isBehind) return false
+    if (head!.mayWait || flight.isRisky || subscriptions.isActive || link!.reader.isStreaming) return false
     if (head!.command.name.startsWith('wait')) return false
     return this.#host.clock.nowMs - Math.max(heardAtMs, flight.beganAtMs) > DATABASE_PATIENCE_MS + SETTLED_MS
   }
@@ -154,6 +179,8 @@ export class NodeEnd implements UplinkOwner {
   frame(bytes: Buffer, from: number, to: number): void {
     const talk = this.#talk
     const request = this.#awaited
+    if (startsWith(bytes, from, to, NOTICE_START))
+      return this.#notice(bytes.toString('latin1', from + NOTICE_START.length, to - 2))
     if (this.uplink.link?.isShakingHands && talk.subscriptions.isOwnReply(bytes, from, to))
       return this.uplink.take(bytes, from, to)
     const role = talk.subscriptions.roleOf(bytes, from, to, request, talk.settings.protocol)
@@ -166,10 +193,26 @@ export class NodeEnd implements UplinkOwner {
       if (!this.#pop.takes(request, bytes, from, to)) talk.answer(bytes, from, to)
       return
     }
-    if (role !== 'goodbye') talk.client.write(bytes, from, to)
+    if (role !== 'message' || talk.cursor.admits()) talk.client.write(bytes, from, to)
     if (role !== 'confirmation') return
     this.#progress()
     if (talk.subscriptions.confirm(bytes, to, request!)) talk.finish(false)
+  }
+
+  /** See protocol/proxy-talk.ts. A notice of a later version is ignored. */
+  #notice(line: string): void {
+    const {cursor, flight, owner} = this.#talk
+    const kind = line.split(' ', 1)[0] as NoticeKind
+    const text = line.slice(kind.length + 1)
+    if (kind === 'next') cursor.announce(text)
+    else if (kind === 'at') cursor.moveTo(text)
+    else if (kind === 'gap') this.#talk.noteGap()
+    else if (kind === 'closed') owner.cutOff('by_node', `its node has closed it because of ${text}`)
+    else if (kind === 'goodbye' && this.uplink.link!.entry !== null) this.uplink.leave('goodbye')
+    else if (kind === 'blocked' && this.#awaited !== null) {
+      flight.isBlocked = this.#awaited.hasBlocked = true
+      this.#progress()
+    }
   }
 
   /** A reply to EXEC from a receipt means that the transaction's settings were made on another connection. The next one is told them. */
@@ -187,12 +230,13 @@ export class NodeEnd implements UplinkOwner {
     // Nothing may be written between its pieces.
     this.#pop.deliver()
     this.#streamed = role === 'reply' ? request : null
-    this.stream(start, 0, start.length, false)
+    this.#isStreamMuted = this.#streamed?.isMuted ?? !this.#talk.cursor.admits()
+    if (!this.#isStreamMuted) this.#talk.client.write(start)
     return true
   }
 
   stream(bytes: Buffer, from: number, to: number, isLast: boolean): void {
-    if (!this.#streamed?.isMuted) this.#talk.client.write(bytes, from, to)
+    if (!this.#isStreamMuted) this.#talk.client.writeMore(bytes, from, to)
     if (!isLast || this.#streamed === null) return
     this.#streamed = null
     this.#progress()
@@ -225,7 +269,7 @@ export class NodeEnd implements UplinkOwner {
     if ((flight.mode === 'transaction' && request.kind !== 'exec') || (!isAlone && flight.isRisky)) return false
     this.#fail(request.mayWait ? nowMs : flight.beganAtMs)
     this.uplink.link!.isSpent = true
-    if (this.#patience.isOver(nowMs) && !flight.isInDoubt) return false
+    if (this.#isOutOfPatience() && !flight.isInDoubt) return false
     if (isAlone || flight.mode === 'plain') flight.notRun()
     this.uplink.leave()
     return true
@@ -236,7 +280,10 @@ export class NodeEnd implements UplinkOwner {
     const {transaction, flight} = this.#talk
     const link = uplink.link!
     const {nowMs} = this.#host.clock
-    this.#fail(nowMs)
+    // A master has worked on the requests, or a new master has answered. The wait for one starts again, as on a node.
+    if (nowMs - flight.beganAtMs > SETTLED_MS || (handBack.reason === 'stale' && handBack.isPartial))
+      this.#patience.reset()
+    if (handBack.reason !== 'back' || !flight.hasProgressed) this.#fail(nowMs)
     uplink.skip(this.#queue.sentCount - 1)
     link.stamp = handBack.stamp
     if (handBack.reason === 'off') uplink.stopBatches()
@@ -253,26 +300,28 @@ export class NodeEnd implements UplinkOwner {
     this.#host.counts.retries++
   }
 
-  lost(endpoint: Endpoint, wasReady: boolean, isCut: boolean, isByNode: boolean): void {
+  lost({endpoint, isShakingHands, reader}: Link, cause: LossCause): void {
     const {flight, subscriptions, transaction, settings, client, owner} = this.#talk
     const {nowMs} = this.#host.clock
     const request = this.#awaited
     this.#avoided = endpoint
     if (request !== null) this.#fail(nowMs)
-    else if (!wasReady) this.#patience.fail(nowMs)
-    flight.lost()
+    else if (isShakingHands) this.#patience.fail(nowMs)
+    const isPlanned = cause === 'goodbye'
+    this.#connectsAtMs = nowMs + (isPlanned ? 0 : IDLE_CONNECT_MS)
+    if (isPlanned && request !== null) flight.notRun()
+    else flight.lost()
     transaction.lose()
-    if (!wasReady) return
-    this.#host.counts.losses++
-    if (isCut) return owner.disconnect('cut_reply', 'its node was lost in the middle of a long reply')
-    const canSubscribeAgain =
-      this.#host.policy.onMessageGap === 'resubscribe' && subscriptions.mayMissMessages && request?.kind !== 'subscribe'
-    if ((subscriptions.isActive && !canSubscribeAgain) || settings.tracking === 'redirected')
+    if (isShakingHands) return
+    this.#host.counts[isPlanned ? 'moves' : 'losses']++
+    if (reader.isStreaming) return owner.disconnect('cut_reply', 'its node was lost in the middle of a long reply')
+    const canResume = subscriptions.canResume && (isPlanned || this.#host.policy.onMessageGap === 'resubscribe')
+    if ((subscriptions.isActive && !canResume) || settings.tracking === 'redirected')
       return owner.disconnect('gap', 'it may have missed messages')
     if (settings.isIncomplete) return owner.disconnect('login', 'it has too many settings to repeat')
     this.owesInvalidation = settings.tracking === 'on' && settings.protocol === 3
     if (this.owesInvalidation) client.write(INVALIDATE_ALL)
-    if (request?.kind === 'read' && flight.mode === 'plain') this.#readLost(endpoint, isByNode)
+    if (request?.kind === 'read' && flight.mode === 'plain' && !isPlanned) this.#readLost(endpoint, cause === 'closed')
   }
 
   /** A read can kill a node, or keep it busy until it is declared down. A node that the proxy has left sooner, or that answers again, does not count. */

@@ -1,6 +1,5 @@
 /** How long a session's requests have got nowhere, and when they may be tried again. All times are the clock's `nowMs`. */
 import {DATABASE_PATIENCE_MS} from '../../constants.ts'
-import {DOUBT_PATIENCE_MS} from '../limits.ts'
 
 /** A reset connection, a stale stamp and a wrong tag are each fixed by the next attempt. */
 const TRIES_AT_ONCE = 3
@@ -28,9 +27,9 @@ export class Patience {
     this.#sinceMs += ms
   }
 
-  /** The requests may have run. It lasts until their reply. */
-  extend(): void {
-    this.#limitMs = DOUBT_PATIENCE_MS
+  /** The requests wait at least so long in all. That holds until the next progress. */
+  extend(limitMs: number): void {
+    this.#limitMs = Math.max(this.#limitMs, limitMs)
   }
 
   reset(): void {

@@ -30,6 +30,10 @@ export class QueuedRequest {
   words: readonly string[] | null = null
   /** It may wait for a key. XREAD without BLOCK does not. */
   mayWait = false
+  /** The request has found its keys empty, or may have. */
+  hasBlocked = false
+  /** For KVBATCH MESSAGE: the name of a request that only publishes, and how often it was sent. */
+  named: {readonly name: string; attempts: number} | null = null
   /** Of a blocking pop: what undoes it. */
   putBack: PutBack | null = null
   next: QueuedRequest | null = null
@@ -65,6 +69,10 @@ export class RequestQueue {
   #chunk: Buffer = NO_BYTES
   #view: DataView = NO_VIEW
   #used = 0
+
+  get bytes(): number {
+    return this.#bytes
+  }
 
   /** There is enough for the batch in flight and the next one. */
   get isFull(): boolean {

@@ -9,12 +9,15 @@
  *
  * Hot path: `npm run bench -- proxy`.
  */
+import {PRESUMED_BLOCKED_MS} from '../../constants.ts'
+import {STALL_MS, UNREAD_BYTES_MAX} from '../limits.ts'
 import {BlockedPop} from './blocked-pop.ts'
 import {ClientEnd} from './client-end.ts'
 import {Conversation, type Owner} from './conversation.ts'
 import {Intake} from './intake.ts'
 import {NodeEnd} from './node-end.ts'
 import {errorReply} from './replies.ts'
+import type {ClientLimits, OutputLimit} from '../../protocol/client-limits.ts'
 import type {Channel, ChannelListener, DisconnectReason, SessionHost} from '../host.ts'
 import type {QueuedRequest, RequestQueue} from './request-queue.ts'
 
@@ -22,6 +25,8 @@ import type {QueuedRequest, RequestQueue} from './request-queue.ts'
 const UNAUTHENTICATED_BYTES_MAX = 160 * 1024
 const UNAUTHENTICATED = errorReply('ERR Protocol error: unauthenticated bulk length')
 const IDLE_MS = 2_000
+/** These are too common or too harmless for a warning. */
+const QUIET_REASONS: readonly DisconnectReason[] = ['gap', 'idle']
 
 export class Session implements ChannelListener, Owner {
   /** It needs no node any more. The client may still have replies to read. */
@@ -35,10 +40,12 @@ export class Session implements ChannelListener, Owner {
   readonly #node: NodeEnd
   #isPlanned = false
   #isDraining = false
+  /** The blocking request that was at the head at the last tick, and since when. */
+  #waiting: {readonly request: QueuedRequest; readonly sinceMs: number} | null = null
 
   constructor(host: SessionHost, channel: Channel) {
     this.#host = host
-    this.#client = new ClientEnd(host, channel)
+    this.#client = new ClientEnd(host, channel, () => this.#outputLimit)
     this.#talk = new Conversation(host, this.#client, this)
     this.#queue = this.#talk.queue
     this.#intake = new Intake(this.#queue, host.counts)
@@ -46,9 +53,16 @@ export class Session implements ChannelListener, Owner {
     this.#node = new NodeEnd(host, this.#talk, this.#pop)
   }
 
+  /** The memory that counts toward `maxmemory-clients`. */
+  get bufferedBytes(): number {
+    return this.#client.unreadBytes + this.#intake.heldBytes + this.#queue.bytes + this.#talk.transaction.bytes
+  }
+
   receive(bytes: Buffer, length: number): void {
+    if (this.isOver) return
+    this.#client.activeAtMs = this.#host.clock.nowMs
     this.#intake.read(bytes, length)
-    this.#client.regulate(this.#queue.isFull || this.#awaitsLogin)
+    this.#client.setPaused(this.#queue.isFull || this.#awaitsLogin)
     this.wake()
   }
 
@@ -78,21 +92,71 @@ export class Session implements ChannelListener, Owner {
     const {uplink} = this.#node
     this.#isPlanned = false
     if (this.#pop.isHolding) return
+    if (this.#client.isTooSlow) this.cutOff('output_limit', 'its unread replies exceed client-output-buffer-limit')
     while (!this.isOver && this.#step());
     if (this.isOver) return this.#closeWhenRead()
-    this.#client.regulate(this.#queue.isFull || this.#awaitsLogin)
-    uplink.link?.channel.setPaused(this.#client.isBehind && !uplink.isBusy)
+    this.#client.setPaused(this.#queue.isFull || this.#awaitsLogin)
+    uplink.link?.channel.setPaused(this.#leavesRestWithNode)
+  }
+
+  /** True while the client slowly reads one long reply, and no other reply or message can wait behind that. */
+  get #leavesRestWithNode(): boolean {
+    const {subscriptions, settings} = this.#talk
+    if (!this.#node.uplink.link!.reader.isStreaming || this.#client.unreadBytes <= UNREAD_BYTES_MAX) return false
+    return this.#queue.head?.next === null && !subscriptions.isActive && settings.tracking === 'off'
+  }
+
+  get #limits(): ClientLimits {
+    return this.#node.uplink.link?.endpoint.status?.limits ?? this.#host.nodes.limits
+  }
+
+  get #outputLimit(): OutputLimit {
+    return this.#talk.subscriptions.isSubscribed ? this.#limits.pubsub : this.#limits.normal
   }
 
   tick(): void {
-    if (this.#client.isStalled(this.isOver)) {
-      this.#client.destroy()
-      this.disconnect('stalled', 'it does not read its replies')
-    }
+    const {nowMs} = this.#host.clock
+    this.#client.tick()
+    this.#closeIfIdle(nowMs - this.#client.activeAtMs)
+    if (this.isOver) return
+    if (this.#client.isTooSlow) this.wake()
     this.#node.tick()
-    if (this.#host.clock.nowMs - this.#node.uplink.heardAtMs > IDLE_MS) this.#queue.shrink()
-    // Other clients may have made room.
-    if (this.#client.isBehind) this.wake()
+    this.#presumeBlocked(nowMs)
+    if (nowMs - this.#node.uplink.heardAtMs > IDLE_MS) this.#queue.shrink()
+  }
+
+  #closeIfIdle(idleMs: number): void {
+    const limitMs = this.#limits.idleMs
+    const waitsForNode = this.#queue.head !== null && !(this.#node.uplink.link && this.#leavesRestWithNode)
+    if (this.isOver) {
+      if (idleMs <= STALL_MS) return
+      this.#host.counts.disconnects.stalled++
+      this.destroy()
+    } else if (waitsForNode || this.#talk.subscriptions.isActive) this.#client.activeAtMs = this.#host.clock.nowMs
+    else if (limitMs > 0 && idleMs > limitMs) this.cutOff('idle', 'it was idle for longer than the setting timeout')
+  }
+
+  /** A worker that gives up during an outage must not be given a job when the master is back. */
+  #presumeBlocked(nowMs: number): void {
+    const request = this.#queue.head
+    if (!request?.mayWait || request.hasBlocked) this.#waiting = null
+    else if (request !== this.#waiting?.request) this.#waiting = {request, sinceMs: nowMs}
+    else if (nowMs - this.#waiting.sinceMs >= PRESUMED_BLOCKED_MS) {
+      request.hasBlocked = true
+      this.wake()
+    }
+  }
+
+  /** False: the client has sent CLIENT NO-EVICT ON. */
+  evict(): boolean {
+    if (this.#talk.settings.isNoEvict) return false
+    this.cutOff('evicted', 'the clients of the proxy exceed maxmemory-clients')
+    return true
+  }
+
+  cutOff(reason: DisconnectReason, why: string): void {
+    if (!this.isOver) this.disconnect(reason, why)
+    if (!this.#client.flush()) this.destroy()
   }
 
   /** The session ends as soon as its client is in the middle of nothing. `isUrgent`: it takes no further request. */
@@ -111,7 +175,7 @@ export class Session implements ChannelListener, Owner {
   disconnect(reason: DisconnectReason, why: string, words?: Buffer): void {
     if (this.isOver) return this.wake()
     this.#host.counts.disconnects[reason]++
-    this.#host.log[reason === 'gap' ? 'debug' : 'warn']({reason}, `a client is disconnected: ${why}`)
+    this.#host.log[QUIET_REASONS.includes(reason) ? 'debug' : 'warn']({reason}, `a client is disconnected: ${why}`)
     this.#end()
     if (words !== undefined) this.#client.write(words)
   }
@@ -119,14 +183,17 @@ export class Session implements ChannelListener, Owner {
   /** A remote client can make the proxy hold a large request only when a node has let it in. */
   get #awaitsLogin(): boolean {
     if (!this.#client.isRemote || this.#intake.heldBytes <= UNAUTHENTICATED_BYTES_MAX) return false
-    return !this.#talk.settings.hasLogin && this.#node.uplink.needsLogin !== false
+    const {hasLogin, wasLetIn} = this.#talk.settings
+    return !hasLogin && !wasLetIn && this.#node.uplink.needsLogin !== false
   }
 
   /** True if there may be more to do at once. */
   #step(): boolean {
     const {head, sentCount} = this.#queue
     if (head === null) return this.#whenIdle()
-    const mustNotWait = head.mayWait && (this.#client.hasEnded || this.#isDraining) && !this.#talk.transaction.isOpen
+    // As in Redis, a blocking command that finds an element at once runs although its client has closed.
+    const isGivenUp = this.#isDraining || (this.#client.hasEnded && head.hasBlocked)
+    const mustNotWait = head.mayWait && isGivenUp && !this.#talk.transaction.isOpen
     if (mustNotWait && !this.#recall(head)) return this.#end()
     if (head.kind !== 'quit' || sentCount > 0) return this.#node.send()
     if (this.#node.uplink.link?.reader.isStreaming) return false
@@ -179,7 +246,7 @@ export class Session implements ChannelListener, Owner {
   }
 
   #closeWhenRead(): void {
-    this.#client.regulate(false)
+    this.#client.setPaused(false)
     if (!this.#client.flush()) return
     this.#client.close()
     this.#host.forget(this)

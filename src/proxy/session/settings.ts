@@ -17,6 +17,8 @@ export class Settings {
   caching: Words | null = null
   /** There were too many to keep. */
   isIncomplete = false
+  /** A node has let the client in without a login. */
+  wasLetIn = false
   #login: Words | null = null
   /** A name that HELLO has given is repeated by HELLO, which needs no permission. */
   #helloName: string | null = null
@@ -24,6 +26,15 @@ export class Settings {
 
   get hasLogin(): boolean {
     return this.#login !== null
+  }
+
+  /** In Latin-1. */
+  get user(): string {
+    return this.#login?.[1] ?? DEFAULT_USER
+  }
+
+  get isNoEvict(): boolean {
+    return this.#others?.get('client|no-evict')?.[2]?.toUpperCase() === 'ON'
   }
 
   /** The login comes first. */

@@ -6,7 +6,6 @@
  * closes its other connections too, and loses the job that one of them has popped.
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
-import {GOODBYE} from '../../resp/goodbye.ts'
 import type {QueuedRequest} from './request-queue.ts'
 
 const STAR = 42
@@ -19,8 +18,7 @@ const HEAD_BYTES = 32
 const INVALIDATIONS = '__redis__:invalidate'
 const FIRST_WORD = /^[*>]\d+\r\n(?:\$\d+\r\n|\+)([a-z-]+)\r\n/
 
-/** `goodbye`: the node is about to close. It is no news for the client, whose connection stays. */
-export type FrameRole = 'reply' | 'message' | 'confirmation' | 'goodbye'
+export type FrameRole = 'reply' | 'message' | 'confirmation'
 
 export class Subscriptions {
   isMonitor = false
@@ -39,9 +37,13 @@ export class Subscriptions {
     return !this.isForgotten && (this.isMonitor || this.#channels + this.#patterns + this.#shards + this.#confirmed > 0)
   }
 
-  /** False: a gap would go unnoticed and leave its cache stale, or it monitors. */
-  get mayMissMessages(): boolean {
-    return !this.isMonitor && !this.#names.get('subscribe')?.has(INVALIDATIONS)
+  get isSubscribed(): boolean {
+    return this.#channels + this.#patterns + this.#shards > 0
+  }
+
+  /** False if the client monitors, gets invalidations, which no node replays, or has half the reply to a request. */
+  get canResume(): boolean {
+    return !this.isMonitor && !this.#names.get('subscribe')?.has(INVALIDATIONS) && this.#confirmed === 0
   }
 
   /** They subscribe a new connection. Each gets one confirmation. */
@@ -63,11 +65,10 @@ export class Subscriptions {
     const type = bytes[from]
     if (type === PLUS) return this.isMonitor && (bytes[from + 1]! - ZERO) >>> 0 <= 9 ? 'message' : 'reply'
     const isSubscribing = awaited !== null && awaited.kind === 'subscribe'
-    const isSubscribed = this.#channels + this.#patterns + this.#shards > 0
-    if (type !== PUSH && (type !== STAR || protocol === 3 || !(isSubscribing || isSubscribed))) return 'reply'
+    if (type !== PUSH && (type !== STAR || protocol === 3 || !(isSubscribing || this.isSubscribed))) return 'reply'
     const word = FIRST_WORD.exec(bytes.toString('latin1', from, Math.min(to, from + HEAD_BYTES)))?.[1]
     if (isSubscribing && word === awaited.command.name) return 'confirmation'
-    if (type === PUSH) return word === GOODBYE ? 'goodbye' : 'message'
+    if (type === PUSH) return 'message'
     return word === 'pong' ? 'reply' : 'message'
   }
 
@@ -79,7 +80,8 @@ export class Subscriptions {
     if (name === 'ssubscribe' || name === 'sunsubscribe') left = this.#shards = count
     else if (name.startsWith('p')) left = this.#patterns = count - this.#channels
     else left = this.#channels = count - this.#patterns
-    const isLast = words!.length === 1 ? left <= 0 : ++this.#confirmed === words!.length - 1
+    this.#confirmed++
+    const isLast = words!.length === 1 ? left <= 0 : this.#confirmed === words!.length - 1
     if (isLast) this.#confirmed = 0
     return isLast
   }

@@ -30,6 +30,7 @@ export class Transaction {
   /** Of the commands that were queued or sent since MULTI. */
   usesDatabase = false
   hasEffect = false
+  onlyPublishes = true
   #queued: QueuedRequest[] = []
   #bytes = 0
 
@@ -38,9 +39,14 @@ export class Transaction {
     return this.isOpen || this.watch !== 'none'
   }
 
+  get bytes(): number {
+    return this.isSpoiled ? 0 : this.#bytes
+  }
+
   note(kind: Kind): void {
     this.usesDatabase ||= kind !== 'watch' && usesDatabase(kind)
     this.hasEffect ||= hasEffect(kind)
+    this.onlyPublishes &&= kind === 'publish' || !(hasEffect(kind) || usesDatabase(kind))
   }
 
   keep(request: QueuedRequest): void {
@@ -84,6 +90,7 @@ export class Transaction {
 
   end(): void {
     this.isOpen = this.isSpoiled = this.isAlwaysSpoiled = this.hasSettings = this.usesDatabase = this.hasEffect = false
+    this.onlyPublishes = true
     this.watch = 'none'
     this.atNode = 'all'
     this.#queued = []

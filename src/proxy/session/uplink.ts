@@ -1,15 +1,18 @@
 /**
  * A session's connection to a node. No request of the client is sent before the handshake is answered, so none runs under another login or in another database:
  *
- *   dial -> [RESET] [PING] KVBATCH HELLO, the client's settings -> [MULTI -> the queued commands] -> ready
+ *   dial -> [RESET] [PING] HELLO, ATTACH, settings, [subscriptions, REPLAY] -> [MULTI -> the queued commands] -> ready
  *
  * When a session moves to a better node, the old connection stays open until the new one is ready. If the new one fails, say because the password has changed,
  * the session goes on with the old.
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {HELLO_REQUEST, parseHello} from '../../protocol/kvbatch.ts'
+import {DATABASE_PATIENCE_MS} from '../../constants.ts'
+import {NOTICE_START, type Entry, type Replay} from '../../protocol/proxy-talk.ts'
 import {CONNECT_MS} from '../limits.ts'
 import {turnsAway} from '../nodes/probe.ts'
+import {Link} from './link.ts'
 import {MINUS, MULTI, PING, errorReply, lineText} from './replies.ts'
 import {ReplyReader, type FrameSink} from './reply-reader.ts'
 import type {Channel, ChannelListener, SessionHost} from '../host.ts'
@@ -18,44 +21,21 @@ import type {Conversation} from './conversation.ts'
 
 /** While a node takes no batches, it is asked again this often. */
 const HELLO_MS = 5_000
+/** A message may be under way between two nodes for so long after its reply. */
+const DELIVERY_MS = 2_000
 /** Ends the login that the proxy's certificate may have caused. */
 const RESET = encodeRequest(['RESET'])
 const PROTECTED = errorReply(
   'DENIED kv proxy accepts no client from another machine, because its node trusts the proxy and asks for no password. Give the user default a password, or start the proxy with --allow-open.',
 )
 
+/** `left`: the proxy gave the connection up. `closed`: it broke. `goodbye`: its node stops, and has said so. */
+export type LossCause = 'left' | 'closed' | 'goodbye'
+
 export interface UplinkOwner extends FrameSink {
-  /** `wasReady`: the handshake was over. `isCut`: the client has the beginning of a frame. `isByNode`: the node has closed the connection. */
-  lost(endpoint: Endpoint, wasReady: boolean, isCut: boolean, isByNode: boolean): void
+  lost(link: Link, cause: LossCause): void
   /** A handshake is over. */
   connected(): void
-}
-
-class Link {
-  readonly endpoint: Endpoint
-  readonly channel: Channel
-  readonly reader: ReplyReader
-  readonly openedAtMs: number
-  isShakingHands = true
-  takesBatches = false
-  stamp = 0
-  helloAtMs = 0
-  /** No further flight begins on it. */
-  isSpent = false
-
-  constructor(endpoint: Endpoint, channel: Channel, reader: ReplyReader, nowMs: number) {
-    this.endpoint = endpoint
-    this.channel = channel
-    this.reader = reader
-    this.openedAtMs = nowMs
-    endpoint.sessionCount++
-  }
-
-  close(): void {
-    this.reader.isStopped = true
-    this.channel.destroy()
-    this.endpoint.sessionCount--
-  }
 }
 
 export class Uplink implements ChannelListener {
@@ -69,6 +49,11 @@ export class Uplink implements ChannelListener {
   readonly #talk: Conversation
   readonly #owner: UplinkOwner
   #previous: Link | null = null
+  /** The handshake under way began beside a working connection. */
+  #isMove = false
+  /** The token of the last connection that was ready, and whether its node has said goodbye. */
+  #lastToken = ''
+  #hadGoodbye = false
   /** For the replies to the proxy's own requests. Each gets the text of a simple string or an error. */
   #awaited: ((text: string, isError: boolean) => void)[] = []
   /** Replies that are due and of no use. */
@@ -87,16 +72,50 @@ export class Uplink implements ChannelListener {
 
   open(endpoint: Endpoint): void {
     const {policy, clock} = this.#host
-    const {settings, client, subscriptions} = this.#talk
+    const {settings, client} = this.#talk
     this.#previous = this.link
+    this.#isMove = this.link !== null
     const channel = this.#host.connect(endpoint, this)
-    this.link = new Link(endpoint, channel, new ReplyReader(this.#owner), clock.nowMs)
+    const link = (this.link = new Link(endpoint, channel, new ReplyReader(this.#owner), clock.nowMs))
     this.#host.nodes.handshakes.begin()
     if (policy.hasCertificate) this.#ask(RESET, (text, isError) => isError && this.#fail(text))
     if (client.isRemote) this.#ask(PING, (text) => this.#checkProtection(text))
     this.#askHello()
-    for (const request of [...settings.requests(), ...subscriptions.requests()])
-      this.#ask(request, (text, isError) => isError && this.#refused(text))
+    if (endpoint.status !== null) this.#attach(link)
+    for (const [i, request] of settings.requests().entries()) {
+      const isLogin = i === 0 && settings.hasLogin
+      this.#ask(request, (text, isError) => isError && !(isLogin && link.entry === 'resumed') && this.#refused(text))
+    }
+    this.#subscribe(link)
+  }
+
+  #attach(link: Link): void {
+    const {settings} = this.#talk
+    const isMove = (this.#isMove || this.#hadGoodbye) && this.#host.clock.nowMs - this.heardAtMs < DELIVERY_MS
+    link.token = this.#host.newToken()
+    const args = [link.token, this.#lastToken, Buffer.from(settings.user, 'latin1'), isMove ? '1' : '0']
+    this.#ask(encodeRequest(['KVBATCH', 'ATTACH', ...args]), (text, isError) => {
+      // Behind a shared address the probe may have reached a newer node than this connection.
+      if (isError) return
+      link.entry = text as Entry
+      if (settings.hasLogin) return
+      if (link.entry !== 'locked') settings.wasLetIn = true
+      else if (settings.wasLetIn) this.#refused('NOAUTH the user default has got a password')
+    })
+  }
+
+  #subscribe({endpoint}: Link): void {
+    const {subscriptions, cursor, owner} = this.#talk
+    const requests = subscriptions.requests()
+    for (const request of requests) this.#ask(request, (text, isError) => isError && this.#refused(text))
+    const replay = cursor.resume(requests.length > 0 && endpoint.status !== null)
+    if (replay === null) return void (requests.length > 0 && this.#talk.noteGap())
+    this.#ask(replay, (text) => {
+      cursor.replayBegins()
+      // In planned work no gap is silent, whatever the policy.
+      if (this.#hadGoodbye && (text as Replay) === 'gap') owner.disconnect('gap', 'its next node lacks messages')
+      else if (!this.#hadGoodbye || (text as Replay) !== 'complete') this.#talk.noteGap()
+    })
   }
 
   /** Brings the connection up to date. False: replies to that are due first. Nothing of the client may be in flight. */
@@ -135,7 +154,8 @@ export class Uplink implements ChannelListener {
     const link = this.link!
     this.#awaited.shift()!(lineText(bytes, from, to), bytes[from] === MINUS)
     if (link !== this.link || this.isBusy || !link.isShakingHands) return
-    link.isShakingHands = false
+    link.isShakingHands = this.isPinned = this.#hadGoodbye = false
+    this.#lastToken = link.token
     this.#host.nodes.handshakes.end()
     if (this.#previous !== null) this.#host.counts.moves++
     this.#previous?.close()
@@ -148,15 +168,21 @@ export class Uplink implements ChannelListener {
     if (link === null) return
     const {clock, nodes} = this.#host
     if (link.isShakingHands && clock.nowMs - link.openedAtMs > CONNECT_MS) this.leave()
-    else if (link.endpoint.isDead && nodes.hasGood) this.leave()
+    else if (link.endpoint.isDead && nodes.hasGood && !this.#waitsForBusy(link)) this.leave()
+  }
+
+  /** While the cluster waits for a busy node, leaving it would only make an outcome unknown. */
+  #waitsForBusy({endpoint}: Link): boolean {
+    return endpoint.state !== 'down' && this.#talk.flight.isRisky && this.#host.nodes.patienceMs > DATABASE_PATIENCE_MS
   }
 
   /** Gives the connection up, as if it were lost. */
-  leave(isByNode = false): void {
+  leave(cause: LossCause = 'left'): void {
     const {link} = this
     if (link === null) return
     this.#drop()
-    if (this.link === null) this.#owner.lost(link.endpoint, !link.isShakingHands, link.reader.isStreaming, isByNode)
+    if (!link.isShakingHands) this.#hadGoodbye = cause === 'goodbye'
+    if (this.link === null) this.#owner.lost(link, cause)
     this.#talk.owner.wake()
   }
 
@@ -166,6 +192,9 @@ export class Uplink implements ChannelListener {
   }
 
   receive(bytes: Buffer, length: number, channel: Channel): void {
+    // The previous connection has no request in flight, so only notices come on it.
+    if (channel === this.#previous?.channel && bytes.subarray(0, length).includes(`${NOTICE_START}closed`))
+      return this.#talk.owner.cutOff('by_node', 'its node has closed it')
     if (channel !== this.link?.channel) return
     this.heardAtMs = this.#host.clock.nowMs
     this.link.reader.read(bytes, length)
@@ -177,7 +206,7 @@ export class Uplink implements ChannelListener {
   }
 
   closed(channel: Channel): void {
-    if (channel === this.link?.channel) return this.leave(true)
+    if (channel === this.link?.channel) return this.leave('closed')
     this.#previous?.close()
     this.#previous = null
   }
@@ -221,8 +250,7 @@ export class Uplink implements ChannelListener {
 
   #refused(error: string): void {
     if (/^(LOADING|CLUSTERDOWN)/.test(error)) return this.#fail(error)
-    if (this.#previous === null)
-      return this.#talk.owner.disconnect('login', `a node refuses its login or settings: ${error}`)
+    if (!this.#isMove) return this.#talk.owner.disconnect('login', `a node refuses its login or settings: ${error}`)
     this.isPinned = true
     this.leave()
   }

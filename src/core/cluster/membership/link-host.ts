@@ -12,6 +12,7 @@ import {
   MESSAGE_EVICT,
   MESSAGE_EVICTED,
   MESSAGE_MEMORY,
+  MESSAGE_NUMBERED,
   MESSAGE_PROPOSE,
   MESSAGE_PUBLISH,
   MESSAGE_RAFT,
@@ -109,7 +110,7 @@ function loose(cluster: LinkedCluster, link: Link, type: number, body: Buffer): 
   } else if (type === MESSAGE_PROPOSE) {
     const entry = parseEntry(body.toString(), levelOf(cluster.self.incarnation))
     if (entry && raft.role === 'leader') cluster.propose(entry)
-  } else if (type === MESSAGE_PUBLISH) relay.receive(body)
+  } else if (type === MESSAGE_PUBLISH || type === MESSAGE_NUMBERED) relay.receive(link, type, body)
   else if (type === MESSAGE_FSYNC || type === MESSAGE_FSYNCED) cluster.syncs.receive(link, type, body)
   else if (type === MESSAGE_MEMORY) cluster.memory.reports.receive(link, body, now)
   else if (type === MESSAGE_SUBSCRIBERS) relay.roster.receive(link, body)

@@ -99,16 +99,17 @@ export class Stalls {
     return Math.max(heardAt, Math.min(this.#noticeAt.get(incarnation) ?? heardAt, heardAt + busyMsMax))
   }
 
-  /**
-   * True if clients of databases that have waited for a master or a lease since then get an error now. They wait longer
-   * while any peer is busy: it may be their master, or a voter without which there are no leases.
-   */
+  /** True if clients of databases that have waited for a master or a lease since then get an error now. */
   hasWaitedTooLong(since: number, now: number): boolean {
-    if (since >= this.ago(DATABASE_PATIENCE_MS, now)) return false
+    return since < this.ago(DATABASE_PATIENCE_MS, now) && since < this.ago(this.patienceMs(now), now)
+  }
+
+  /** Clients wait longer while any peer is busy: it may be their master, or a voter without which there are no leases. */
+  patienceMs(now: number): number {
     // When the peer is back, an election and a new lease may still be needed.
     const recently = this.ago(DATABASE_PATIENCE_MS / 2, now)
     const wasAnyBusy = [...this.#noticeAt.values()].some((at) => at >= recently)
-    return !wasAnyBusy || since < this.ago(DATABASE_PATIENCE_MS + BUSY_MS_MAX, now)
+    return DATABASE_PATIENCE_MS + (wasAnyBusy ? BUSY_MS_MAX : 0)
   }
 
   /** The length of a stall that no tick has recorded yet. */

@@ -19,7 +19,7 @@
  *   PAST         lines as AGREE's, the last first                                  for a new copy: where the bucket's earlier epochs ended
  *   PART         bucket u16, epoch u32, type u8, totalBytes u32, offset u32, bytes  a piece of a large RECORDS or IMAGE of one bucket (lanes.ts)
  *   EVICT, EVICTED   a full node asks a master to evict, and the answer: core/cluster/reclaim/eviction-messages.ts
- *   PUBLISH      what was published, loose: core/execution/pubsub/relay.ts
+ *   PUBLISH, NUMBERED   published messages, loose: core/execution/pubsub/relay.ts
  *   SUBSCRIBERS  how many each channel has, loose: core/execution/pubsub/roster.ts
  *   AWAITED      index f64, loose                                                  tell me when you have applied the Raft log up to this index
  *   APPLIED      index f64, loose                                                  I have applied it up to this index
@@ -71,6 +71,8 @@ export const LEVEL_SHARED_EVICTION = 7
 /** Since feature level 7. */
 export const MESSAGE_CALL = 48
 export const MESSAGE_RESULT = 49
+/** Sent to processes that reach LEVEL_NOTICES, whatever the cluster's level. */
+export const MESSAGE_NUMBERED = 27
 /** Sent to processes that reach LEVEL_MEMORY, whatever the cluster's level. */
 export const MESSAGE_MEMORY = 56
 export const LEVEL_MEMORY = 8

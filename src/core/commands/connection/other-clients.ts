@@ -69,9 +69,11 @@ function killMatching(engine: CommandPort, filter: Filter, caller: Session): num
   for (const session of victims) {
     // It counts as gone from now on.
     session.closesAfterReply = true
+    session.closeReason = 'CLIENT KILL'
     engine.leave(session)
     if (session !== caller) engine.host.close(session)
   }
+  if (filter.user !== undefined) engine.handedLogins.withdraw(filter.user)
   return victims.length
 }
 

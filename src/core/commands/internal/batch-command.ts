@@ -4,10 +4,12 @@ import {isWaiting} from '../../execution/topology/bucket-health.ts'
 import {selfOf} from '../../execution/topology/view.ts'
 import {newcomer, type Member} from '../../cluster/map/member.ts'
 import {helpReply} from '../shared/help.ts'
+import {text} from '../shared/spec-builders.ts'
+import {attach, message, replay, statusOf} from './proxy-commands.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
-function hello(c: Context): void {
+function hello(c: Context, more = ''): void {
   const {engine, session, out} = c
   const {databases, roles, cluster} = engine
   const {forwarding, onUnknownOutcome} = databases
@@ -15,7 +17,7 @@ function hello(c: Context): void {
   // It may not know the feature level yet. `older` would make the sender give up its batches in doubt, and send writes without a header.
   if (state === 'older' && isWaiting(engine)) return c.fail('LOADING This node has not joined its cluster yet')
   forwarding?.takeBatches(session)
-  out.simple(helloText({state, stamp: cluster?.appliedIndex ?? 0, onUnknownOutcome}))
+  out.simple(helloText({state, stamp: cluster?.appliedIndex ?? 0, onUnknownOutcome}) + more)
 }
 
 function nodes(c: Context): void {
@@ -54,6 +56,10 @@ function run(c: Context): void {
 }
 
 const SHARED = {group: 'connection', since: '7.2.4', complexity: 'O(1)'} as const
+const FOR_PROXY = {
+  ...SHARED,
+  flags: ['noscript', 'stale', 'fast', 'no_auth', 'no_multi', 'skip_monitor', 'skip_slowlog', 'allow_busy'],
+} as const
 
 export const BATCH_COMMAND: CommandSpec = {
   ...SHARED,
@@ -87,6 +93,38 @@ export const BATCH_COMMAND: CommandSpec = {
       summary: 'Begins a batch.',
       args: [{name: 'header', type: 'string'}],
       run,
+    },
+    {
+      ...FOR_PROXY,
+      name: 'status',
+      arity: 2,
+      summary: "Returns the reply of KVBATCH HELLO and the node's limits for clients.",
+      run: (c: Context) => hello(c, ` ${JSON.stringify(statusOf(c.engine))}`),
+    },
+    {
+      ...FOR_PROXY,
+      name: 'attach',
+      arity: 6,
+      summary: 'Marks the connection as that of a client of kv proxy.',
+      args: [text('token'), text('previous'), text('user'), text('is-move')],
+      run: attach,
+    },
+    {
+      ...FOR_PROXY,
+      name: 'message',
+      arity: 4,
+      summary: 'Names the next request, so that its messages arrive once.',
+      args: [text('name'), text('attempt')],
+      run: message,
+    },
+    {
+      ...FOR_PROXY,
+      name: 'replay',
+      arity: 4,
+      complexity: 'O(N) where N is the number of recent messages',
+      summary: 'Sends a subscriber the messages that it has missed between two nodes.',
+      args: [text('cursor'), text('age')],
+      run: replay,
     },
     {
       ...SHARED,

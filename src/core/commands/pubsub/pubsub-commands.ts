@@ -7,7 +7,7 @@ import {subcommandSyntax} from '../../execution/command/unknown.ts'
 import {helpReply} from '../shared/help.ts'
 import {withHandlers, withSubcommands} from '../../execution/command/handlers.ts'
 import {PUBSUB_SPEC, PUBSUB_SPECS} from './pubsub-specs.ts'
-import {TO_STANDALONE_SHARD} from '../../execution/pubsub/pubsub.ts'
+import {TO_CLUSTER_SHARD, TO_STANDALONE_SHARD} from '../../execution/pubsub/message.ts'
 import type {Roster} from '../../execution/pubsub/roster.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
@@ -18,6 +18,8 @@ const ERR_MESSAGE_TOO_LONG = `ERR a channel and its message together may have ${
 function subscribe(c: Context, kind: Kind): void {
   for (let i = 1; i < c.argc; i++) if (isKeyTooLong(c, i)) return
   c.isConfirmed = true
+  // A replay must not bring messages from before the subscription.
+  if (c.session.proxyToken !== null && !c.session.inTransaction) c.out.raw(c.engine.pubsub.cursorNotice)
   for (let i = 1; i < c.argc; i++) c.engine.pubsub.subscribe(c.session, kind, c.latin1(i), c.out)
 }
 
@@ -55,7 +57,7 @@ function sendPlain(c: Context, channel: Buffer, message: Buffer): number {
 
 function sendSharded(c: Context, channel: Buffer, message: Buffer): number {
   const {pubsub} = c.engine
-  if (c.database === null) return pubsub.deliverSharded(channel, message)
+  if (c.database === null) return pubsub.publish(channel, message, TO_CLUSTER_SHARD)
   return pubsub.publish(channel, message, TO_STANDALONE_SHARD) + (others(c)?.count(SHARD, c.latin1(1)) ?? 0)
 }
 

@@ -31,6 +31,7 @@ function mayListen(user: User, {subscriptions}: Session): boolean {
 function close(engine: CommandPort, session: Session): void {
   const isAuthor = engine.waits.of(session) instanceof CatalogChange
   session.closesAfterReply = true
+  session.closeReason = 'a change of its user'
   engine.leave(session)
   if (!isAuthor) engine.host.close(session)
 }

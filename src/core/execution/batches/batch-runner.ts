@@ -75,6 +75,8 @@ export class BatchRunner implements RunningBatch {
   /** Of the current request, and of the next. */
   #position = 0
   #next = 0
+  /** The messages that the current request has published. */
+  #messageCount = 0
   /** The log has dealt with the current request's reply. */
   #isLogged = false
   /** Infinity: a reply was not kept. */
@@ -94,6 +96,14 @@ export class BatchRunner implements RunningBatch {
 
   get waitedMs(): number {
     return this.#header.waitedMs
+  }
+
+  get isRepeat(): boolean {
+    return this.#header.attempt > 1
+  }
+
+  nameMessage(): string {
+    return `${this.#header.batch} ${this.#position} ${this.#messageCount++} ${this.#name}`
   }
 
   /** The header must not change until the next `begin` or `end`. `user`: the name of the session's user. */
@@ -135,12 +145,24 @@ export class BatchRunner implements RunningBatch {
     this.#position = this.#next
     this.#isLogged = false
     let verdict = this.#isSplit ? DONE : this.#admit(command, out)
-    if (verdict === RUNS) verdict = this.#source.run(request, out)
+    if (verdict === RUNS) verdict = this.#runNamed(request, out)
     if (verdict === DONE) this.#logReply(out, start, false)
     if (verdict === DONE || verdict === WAITING) this.#next++
     if (verdict === WAITING) this.#waits()
     if (verdict !== DONE || this.#next >= this.#header.writeEnd) this.close()
     return verdict
+  }
+
+  /** Messages leave before their request is replicated, so the next master may publish them again. */
+  #runNamed(request: Request, out: ReplyWriter): number {
+    const {pubsub} = this.#engine
+    this.#messageCount = 0
+    pubsub.source = this
+    try {
+      return this.#source.run(request, out)
+    } finally {
+      pubsub.source = null
+    }
   }
 
   #waits(): void {

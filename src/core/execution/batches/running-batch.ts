@@ -1,5 +1,6 @@
 /** What the engine sees of the batch that a forwarded session is running. batch-runner.ts implements it. */
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {MessageSource} from '../pubsub/message.ts'
 
 /** The part of `Context` that a batch needs. */
 export interface RunningCommand {
@@ -9,7 +10,7 @@ export interface RunningCommand {
   spend: ((steps: number) => void) | null
 }
 
-export interface RunningBatch {
+export interface RunningBatch extends MessageSource {
   readonly bucket: number
   /** How long its blocking request has waited at other masters. */
   readonly waitedMs: number

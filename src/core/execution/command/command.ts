@@ -147,7 +147,7 @@ const OPTION_BYTES_MAX = 16
 
 const FOR_SUBSCRIBERS = new Set([
   ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe'],
-  ...['ping', 'quit', 'reset', 'goodbye'],
+  ...['ping', 'quit', 'reset', 'goodbye', 'kvbatch|replay'],
 ])
 /** They use a database, and declare no keys. */
 const OF_WHOLE_DATABASE = new Set([
@@ -316,6 +316,6 @@ function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined, fullName: st
     (has('admin') ? IS_ADMIN : 0) |
     (has('skip_monitor') ? IS_SKIP_MONITOR : 0) |
     (!parent && CONTROL.has(spec.name) ? IS_TRANSACTION_CONTROL : 0) |
-    (!parent && FOR_SUBSCRIBERS.has(spec.name) ? IS_FOR_SUBSCRIBERS : 0)
+    (FOR_SUBSCRIBERS.has(fullName) ? IS_FOR_SUBSCRIBERS : 0)
   )
 }

@@ -18,6 +18,7 @@ import {endTransaction} from '../transaction/queue.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {BatchSender} from './batch-sender.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
+import {BLOCKED_NOTICE} from '../../../protocol/proxy-talk.ts'
 import {MAY_PUBLISH, MessageOrder} from './message-order.ts'
 import {leavesReceiptKey} from './older/older-attempts.ts'
 import {putBackOf, putBackRequest, type PutBack} from './put-back.ts'
@@ -375,6 +376,7 @@ export class Forwarder implements Router, Addressee {
 
   blocked(): void {
     this.#hasBlocked = true
+    if (this.session.proxyToken !== null) this.#connection.relay(BLOCKED_NOTICE, 0, BLOCKED_NOTICE.length)
     this.#connection.progressed?.()
   }
 

@@ -12,6 +12,8 @@ export interface Forwarding {
   readonly loop: EventLoop
   /** False below feature level 8, and while requests go to the old server of a migration. */
   readonly sendsBatches: boolean
+  /** False below feature level 9, and during a migration too. */
+  readonly getsNotices: boolean
   /** The session's client is a sender of its own, and may send batches from now on. */
   takeBatches(session: Session): void
   /** Of the clients whose commands go to the old server of a migration. */

@@ -1,5 +1,5 @@
 /**
- * Publish and subscribe. A message reaches the current subscribers at most once, and is not stored.
+ * Publish and subscribe. A message reaches the current subscribers at most once, also if its request runs again after a failover.
  *
  *   PUBLISH  -> subscribers here -> relay.ts -> every other node that serves clients -> subscribers there
  *   SPUBLISH -> subscribers here: both sides ask the master of the channel's bucket
@@ -9,10 +9,15 @@
  *
  * The standalone port has sharded channels of its own, which belong to no bucket and are relayed as the others are.
  */
+import {crc32} from 'node:zlib'
 import {matchesGlob} from '../../../base/glob.ts'
+import {RecentIds, formatCursor, messageId, type Cursor, type Place} from '../../../protocol/message-ids.ts'
+import {noticeOf} from '../../../protocol/proxy-talk.ts'
+import {TO_ALL, TO_CLUSTER_PORT, TO_CLUSTER_SHARD, TO_STANDALONE, TO_STANDALONE_SHARD} from './message.ts'
 import {CHANNEL, PATTERN, SHARD} from './subscriptions.ts'
 import {NO_DATABASE} from '../database/indexes.ts'
 import {Registry, ShardRegistry, subscriptionCount} from './registry.ts'
+import type {Message, MessageSource} from './message.ts'
 import type {Kind} from './subscriptions.ts'
 import type {Host} from '../host.ts'
 import type {Session} from '../session.ts'
@@ -21,15 +26,11 @@ import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 const SUBSCRIBED = ['subscribe', 'psubscribe', 'ssubscribe'] as const
 const UNSUBSCRIBED = ['unsubscribe', 'punsubscribe', 'sunsubscribe'] as const
 
-/** Whom a message is for. The last stays on its node. */
-export const TO_ALL = 0
-export const TO_STANDALONE = 1
-export const TO_STANDALONE_SHARD = 2
-export const TO_CLUSTER_PORT = 3
-
 /** Passes messages on to other nodes. */
 export interface Relay {
-  publish(channel: Buffer, message: Buffer, audience: number): void
+  readonly cursor: Cursor
+  /** Copies the bytes. Null: no other node gets the message. */
+  publish(message: Message): Place | null
 }
 
 /** About what a held message takes beside its bytes. */
@@ -37,7 +38,7 @@ const HELD_BYTES = 200
 
 /** The messages of a script that has not ended. */
 export class UncommittedMessages {
-  sends: (() => void)[] = []
+  messages: Message[] = []
   bytes = 0
 }
 
@@ -46,17 +47,22 @@ export class PubSub {
   readonly patterns = new Registry(PATTERN)
   readonly shardChannels = new ShardRegistry()
   readonly standaloneShards = new Registry(SHARD)
-  /** Messages that were published on this node. */
+  /** Messages that were published on this node, and how many of them were keyspace notifications. */
   publishedCount = 0
+  eventCount = 0
+  /** The request that runs now, if its sender may repeat it. */
+  source: MessageSource | null = null
   /** Null: there are no other nodes. */
   relay: Relay | null = null
-  readonly #host: Pick<Host, 'push'>
-  #copied: {readonly of: Buffer; readonly channel: Buffer; readonly message: Buffer} | null = null
+  readonly #host: Pick<Host, 'push' | 'sessions'>
+  /** The ids of delivered messages. Repeats are rare and so stay known longer: a frozen node may send the original late. */
+  readonly #originals = new RecentIds<true>()
+  readonly #repeats = new RecentIds<true>()
   readonly #ofShortScripts = new UncommittedMessages()
   /** Null: messages leave at once. */
   #held: UncommittedMessages | null = null
 
-  constructor(host: Pick<Host, 'push'>) {
+  constructor(host: Pick<Host, 'push' | 'sessions'>) {
     this.#host = host
   }
 
@@ -99,65 +105,110 @@ export class PubSub {
   release(isKept: boolean): void {
     const held = this.#held!
     this.#held = null
-    if (held.sends.length === 0) return
-    if (isKept) for (const send of held.sends) send()
-    held.sends = []
+    if (held.messages.length === 0) return
+    if (isKept) for (const message of held.messages) this.#send(message)
+    held.messages = []
     held.bytes = 0
-    this.#copied = null
   }
 
-  /** Returns how many subscribers of this node received it. */
-  publish(channel: Buffer, message: Buffer, audience = TO_ALL): number {
+  /** Returns how many subscribers of this node receive the message. */
+  publish(channel: Buffer, payload: Buffer, audience = TO_ALL): number {
+    const {source} = this
     this.publishedCount++
-    const relay = audience === TO_CLUSTER_PORT ? null : this.relay
-    if (this.#held === null) relay?.publish(channel, message, audience)
-    else if (relay) this.#later(channel, message, (...copies) => relay.publish(...copies, audience))
-    return this.deliver(channel, message, audience)
+    if (audience === TO_STANDALONE || audience === TO_CLUSTER_PORT) this.eventCount++
+    // A script that runs again may publish something else, which is then a new message.
+    const id = source === null ? '' : messageId(`${source.nameMessage()} ${crc32(channel)} ${crc32(payload)}`)
+    const message = {channel, payload, audience, id, isRepeat: source !== null && source.isRepeat}
+    if (this.#held === null) return this.#send(message)
+    const receivers = this.#eachReceiver(message)
+    if (receivers === 0 && !this.#isRelayed(message)) return 0
+    this.#held.messages.push({...message, channel: Buffer.from(channel), payload: Buffer.from(payload)})
+    this.#held.bytes += HELD_BYTES + channel.length + payload.length
+    return receivers
   }
 
-  /** For subscribers of this node; returns how many received it, one with several patterns counted as often. */
-  deliver(channel: Buffer, message: Buffer, audience = TO_ALL): number {
+  #isRelayed({audience}: Message): boolean {
+    return this.relay !== null && audience < TO_CLUSTER_PORT
+  }
+
+  /** A repeat is relayed even if this node has delivered the original, which may not have reached every node. */
+  #send(message: Message): number {
+    return this.deliver(message, this.#isRelayed(message) ? this.relay!.publish(message) : null)
+  }
+
+  /** Gives the message to the subscribers of this node, unless they have it. Returns the matching subscriptions. */
+  deliver(message: Message, place: Place | null): number {
+    if (message.id !== '' && !this.#isNew(message)) return this.#eachReceiver(message)
+    let notice: Buffer | null = null
+    return this.#eachReceiver(message, (session, head) => {
+      const isTold = place !== null && session.proxyToken !== null
+      this.#push(session, head, message, isTold ? (notice ??= placeNotice(message, place)) : null)
+    })
+  }
+
+  /** Gives one subscriber of a proxy a message that it has missed, once for each of its subscriptions that match. */
+  replay(session: Session, message: Message, place: Place): void {
+    const {names} = session.subscriptions!
+    const {channel, audience} = message
+    const push = (...head: string[]): void => this.#push(session, head, message, placeNotice(message, place))
+    const isSharded = audience === TO_STANDALONE_SHARD
+    if (names[isSharded ? SHARD : CHANNEL].has(channel.toString('latin1'))) push(isSharded ? 'smessage' : 'message')
+    if (isSharded) return
+    for (const pattern of names[PATTERN])
+      if (matchesGlob(Buffer.from(pattern, 'latin1'), channel)) push('pmessage', pattern)
+  }
+
+  /** Tells a proxy how far this node has delivered messages. */
+  get cursorNotice(): Buffer {
+    return noticeOf('at', this.relay === null ? '' : formatCursor(this.relay.cursor))
+  }
+
+  /** This node has missed messages of another. */
+  reportGap(): void {
+    for (const session of this.#host.sessions())
+      if (session.proxyToken !== null && session.subscriptions !== null)
+        this.#host.push(session, (out) => out.raw(noticeOf('gap')))
+  }
+
+  #isNew({id, isRepeat}: Message): boolean {
+    const isKnown = this.#originals.get(id) ?? this.#repeats.get(id)
+    const ids = isRepeat ? this.#repeats : this.#originals
+    ids.set(id, true)
+    return !isKnown
+  }
+
+  /** Visits and counts the subscriptions that match. `head`: the words before the channel in the subscriber's push. */
+  #eachReceiver({channel, audience}: Message, visit?: (session: Session, head: readonly string[]) => void): number {
+    const name = channel.toString('latin1')
+    if (audience === TO_STANDALONE_SHARD || audience === TO_CLUSTER_SHARD) {
+      const sessions = (audience === TO_CLUSTER_SHARD ? this.shardChannels : this.standaloneShards).of(name)
+      for (const session of sessions ?? []) visit?.(session, ['smessage'])
+      return sessions?.size ?? 0
+    }
     let receivers = 0
-    this.#copied = null
-    if (audience === TO_STANDALONE_SHARD) return this.deliverSharded(channel, message, this.standaloneShards)
-    for (const session of this.channels.of(channel.toString('latin1')) ?? []) {
+    for (const session of this.channels.of(name) ?? []) {
       if (!isAmong(session, audience)) continue
-      this.#send(session, ['message'], channel, message)
+      visit?.(session, ['message'])
       receivers++
     }
     for (const [pattern, sessions] of this.patterns.byName) {
       if (!matchesGlob(Buffer.from(pattern, 'latin1'), channel)) continue
       for (const session of sessions) {
         if (!isAmong(session, audience)) continue
-        this.#send(session, ['pmessage', pattern], channel, message)
+        visit?.(session, ['pmessage', pattern])
         receivers++
       }
     }
     return receivers
   }
 
-  deliverSharded(channel: Buffer, message: Buffer, registry: Registry = this.shardChannels): number {
-    const sessions = registry.of(channel.toString('latin1'))
-    for (const session of sessions ?? []) this.#send(session, ['smessage'], channel, message)
-    return sessions?.size ?? 0
-  }
-
-  #later(channel: Buffer, message: Buffer, send: (channel: Buffer, message: Buffer) => void): void {
-    // One copy for all its receivers.
-    if (this.#copied?.of !== message)
-      this.#copied = {of: message, channel: Buffer.from(channel), message: Buffer.from(message)}
-    const copied = this.#copied
-    this.#held!.sends.push(() => send(copied.channel, copied.message))
-    this.#held!.bytes += HELD_BYTES + channel.length + message.length
-  }
-
-  #send(session: Session, head: readonly string[], channel: Buffer, message: Buffer): void {
-    if (this.#held !== null) return this.#later(channel, message, (...copies) => this.#send(session, head, ...copies))
+  #push(session: Session, head: readonly string[], {channel, payload}: Message, notice: Buffer | null): void {
     this.#host.push(session, (out) => {
+      if (notice !== null) out.raw(notice)
       out.push(head.length + 2)
       for (const text of head) out.bulkBuffer(Buffer.from(text, 'latin1'))
       out.bulkBuffer(channel)
-      out.bulkBuffer(message)
+      out.bulkBuffer(payload)
     })
   }
 
@@ -170,6 +221,10 @@ export class PubSub {
       }
     }
   }
+}
+
+function placeNotice({id}: Message, {origin, number}: Place): Buffer {
+  return noticeOf('next', `${origin} ${number} ${id}`)
 }
 
 function isAmong({database}: Session, audience: number): boolean {

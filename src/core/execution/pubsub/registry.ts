@@ -1,6 +1,6 @@
 /** Which sessions of this node are subscribed to a channel, a pattern or a sharded channel. Names are kept by their bytes, as Latin-1. */
 import {NamesByBucket} from '../../storage/changes/names-by-bucket.ts'
-import {SHARD, Subscriptions, type Kind} from './subscriptions.ts'
+import {SHARD, Subscriptions, hearsWrites, type Kind} from './subscriptions.ts'
 import type {Session} from '../session.ts'
 
 /** What the session is subscribed to, counted as `Subscriptions.count` does. */
@@ -12,6 +12,8 @@ export function subscriptionCount({subscriptions}: Session, kind: Kind): number 
 export class Registry {
   /** The name has more subscribers, or fewer. */
   onChange: (name: string) => void = () => undefined
+  /** How many of the names may get the keyspace notification of a write. */
+  eventNames = 0
   readonly #kind: Kind
   readonly #sessions = new Map<string, Set<Session>>()
 
@@ -44,6 +46,7 @@ export class Registry {
     if (sessions) sessions.add(session)
     else {
       this.#sessions.set(name, new Set([session]))
+      if (hearsWrites(this.#kind, name)) this.eventNames++
       this.appeared(name)
     }
   }
@@ -56,6 +59,7 @@ export class Registry {
     sessions?.delete(session)
     if (sessions?.size === 0) {
       this.#sessions.delete(name)
+      if (hearsWrites(this.#kind, name)) this.eventNames--
       this.vanished(name)
     }
   }

@@ -1,92 +1,191 @@
 /**
- * Relays published messages between nodes. The messages of a turn are sent at its end, as one loose packet to each peer (peer/link.ts). They are not retried or
- * stored, and never delay replication. A peer that is slow and already has much output pending is skipped, so its subscribers miss these messages.
+ * Relays published messages between nodes. The messages of a turn are sent at its end, as one loose packet to each peer
+ * (peer/link.ts). They are not sent again, and never delay replication. Publishers of the standalone port wait for a
+ * slow peer. A peer that falls far behind all the same is skipped, and its subscribers miss these messages.
  *
- *   PUBLISH   any number of: channelLength u32, messageLength u32, channel, message
+ *   NUMBERED   the number of the first message f64, then frames (message.ts). An empty one is sent every second
+ *   PUBLISH    frames in the older format, for nodes before 0.9
  *
- * From feature level 5 on the two highest bits of channelLength say whom the message is for (TO_* of pubsub.ts).
+ * Nodes that hold no buckets (voters, data logs) have no subscribers and are sent nothing, unless they have a standalone
+ * port. A node that has left the cluster takes part until it disconnects, because it still has clients.
  *
- * Nodes that hold no buckets (voters, data logs) have no subscribers and are sent nothing, unless they have a standalone port.
- *
- * Channel and message together may have 32 MB, which is Redis' limit for a subscriber's output. A larger packet would delay heartbeats.
+ * Channel and message together may have 32 MB, which is Redis' limit for a subscriber's output. A larger packet would
+ * delay heartbeats.
  */
+import {LEVEL_NOTICES, levelOf} from '../../../base/feature-level.ts'
 import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../../constants.ts'
-import {MESSAGE_PUBLISH} from '../../cluster/peer/message.ts'
-import {Roster, hasSubscribers} from './roster.ts'
-import {TO_ALL} from './pubsub.ts'
+import {incarnationTag, type Link} from '../../cluster/peer/link.ts'
+import {MESSAGE_NUMBERED, MESSAGE_PUBLISH} from '../../cluster/peer/message.ts'
 import {LEVEL_DATABASES} from '../database/databases.ts'
-import type {PubSub, Relay} from './pubsub.ts'
+import {History} from './history.ts'
+import {TO_ALL, decodeFrames, encodeFrame, type Message} from './message.ts'
+import {Roster, hasSubscribers} from './roster.ts'
+import type {Cursor, Place} from '../../../protocol/message-ids.ts'
 import type {RelayContext} from '../../cluster/engine-port.ts'
+import type {PubSub, Relay} from './pubsub.ts'
 
-const HEAD_BYTES = 8
-const AUDIENCE_SHIFT = 30
-const LENGTH_MASK = (1 << AUDIENCE_SHIFT) - 1
+const NUMBER_BYTES = 8
+const BEAT_MS = 1_000
+/** The longest time for which clients wait for a peer that is slow, or has not connected since this node started. */
+export const PEER_WAIT_MS = 3_000
 
 export class PeerRelay implements Relay {
   readonly roster: Roster
-  readonly #pubsub: PubSub
-  readonly #c: RelayContext
-  #gathered: Buffer[] = []
-  #bytes = 0
+  /** Stays empty on a node without a standalone port. */
+  readonly history = new History()
   /** Times that a peer was passed over. */
   dropped = 0
+  readonly #pubsub: PubSub
+  readonly #c: RelayContext
+  readonly #origin: number
+  #lastNumber = 0
+  #gathered: Buffer[] = []
+  #bytes = 0
+  #wasMember = false
+  #hasMetPeers = false
+  /** The links that have been sent a packet since the last beat. */
+  readonly #greeted = new Set<Link>()
+  /** All three are monotonic ms. */
+  #startedAt: number | null = null
+  #congestedAt: number | null = null
+  #beatAt = Number.NEGATIVE_INFINITY
 
   constructor(pubsub: PubSub, context: RelayContext) {
     this.#pubsub = pubsub
     this.#c = context
+    this.#origin = incarnationTag(context.self.incarnation)
     this.roster = new Roster(pubsub, context)
     pubsub.relay = this
   }
 
-  /** The bytes are copied. */
-  publish(channel: Buffer, message: Buffer, audience = TO_ALL): void {
-    if (audience !== TO_ALL && this.#c.map().level < LEVEL_DATABASES) return
-    if (this.#bytes === 0 && this.#peers().length === 0) return
-    const head = Buffer.allocUnsafe(HEAD_BYTES)
-    head.writeInt32LE(channel.length | (audience << AUDIENCE_SHIFT), 0)
-    head.writeUInt32LE(message.length, 4)
-    const frame = Buffer.concat([head, channel, message])
+  /** The last message of each origin that this node has delivered. */
+  get cursor(): Cursor {
+    return this.history.cursor.set(this.#origin, this.#lastNumber)
+  }
+
+  /** True just after the start, while messages may not yet travel between this node and some peer. */
+  get isStarting(): boolean {
+    if (this.#hasMetPeers) return false
+    const {self} = this.#c
+    const now = this.#c.now()
+    const isMet = ({incarnation}: {incarnation: string}): boolean =>
+      levelOf(incarnation) < LEVEL_NOTICES || this.history.lastOf(incarnationTag(incarnation)) !== undefined
+    const map = this.#c.map()
+    const hasMetAll =
+      map.member(self.id)?.incarnation === self.incarnation &&
+      map.members.every((one) => !one || one.isDown || one.id === self.id || !hasSubscribers(one) || isMet(one))
+    this.#hasMetPeers = hasMetAll || !this.#keepsHistory || now - (this.#startedAt ??= now) > PEER_WAIT_MS
+    return !this.#hasMetPeers
+  }
+
+  /** True while a peer is so far behind that more messages would make this node skip it. */
+  get isCongested(): boolean {
+    return this.#congestedAt !== null && this.#c.now() - this.#congestedAt < PEER_WAIT_MS
+  }
+
+  get #keepsHistory(): boolean {
+    return this.#c.self.standalonePort !== undefined
+  }
+
+  publish(message: Message): Place | null {
+    if (message.audience !== TO_ALL && this.#c.map().level < LEVEL_DATABASES) return null
+    if (this.#bytes === 0 && this.#peers().length === 0) return null
+    const frame = encodeFrame(message, 'current')
+    const place = {origin: this.#origin, number: ++this.#lastNumber}
     this.#gathered.push(frame)
     this.#bytes += frame.length
     if (this.#bytes >= RELAY_GATHER_BYTES) this.flush()
     else this.#c.host.flushSoon()
+    return place
   }
 
-  /** Sends what has gathered. */
+  /** Sends the gathered messages. */
   flush(): void {
     this.roster.flush()
-    if (this.#bytes === 0) return
-    const body = this.#gathered.length === 1 ? this.#gathered[0]! : Buffer.concat(this.#gathered)
+    if (this.#bytes === 0 && this.#congestedAt === null) return
+    const peers = this.#peers()
+    if (this.#bytes > 0) this.#sendTo(peers)
+    const isBehind = (id: string): boolean =>
+      this.#c.host.queuedBytes(id) > RELAY_QUEUE_BYTES_MAX / 2 && !this.#c.map().member(id)?.isDown
+    this.#congestedAt = peers.some(isBehind) ? (this.#congestedAt ?? this.#c.now()) : null
+  }
+
+  #sendTo(peers: readonly string[]): void {
+    const body = this.#takePacket()
+    for (const id of peers) {
+      const link = this.#c.links.connectedTo(id)
+      if (!link || this.#c.host.queuedBytes(id) > RELAY_QUEUE_BYTES_MAX) this.dropped++
+      else if (takesNumbers(link)) link.sendLoose(MESSAGE_NUMBERED, body)
+      else link.sendLoose(MESSAGE_PUBLISH, olderPacket(body))
+    }
+  }
+
+  #takePacket(): Buffer {
+    const count = this.#gathered.length
+    const first = this.#lastNumber - count + 1
+    const body = Buffer.concat([Buffer.allocUnsafe(NUMBER_BYTES), ...this.#gathered])
+    body.writeDoubleLE(first)
     this.#gathered = []
     this.#bytes = 0
-    for (const id of this.#peers()) {
-      const link = this.#c.links.connectedTo(id)
-      if (link && this.#c.host.queuedBytes(id) <= RELAY_QUEUE_BYTES_MAX) link.sendLoose(MESSAGE_PUBLISH, body)
-      else this.dropped++
-    }
+    if (this.#keepsHistory)
+      this.history.add({origin: this.#origin, first, count, frames: body.subarray(NUMBER_BYTES)}, this.#c.now())
+    return body
   }
 
-  /** Ids of the other nodes that serve clients; none while this one is no member. */
+  /** `now`: monotonic ms. */
+  tick(now: number): void {
+    this.roster.tick(now)
+    this.#startedAt ??= now
+    if (now - this.#beatAt >= BEAT_MS) {
+      this.#beatAt = now
+      this.#wasMember ||= this.#c.map().member(this.#c.self.id) !== null
+      this.#greeted.clear()
+      this.history.tick(now)
+    }
+    for (const link of this.roster.peers) if (!this.#greeted.has(link)) this.#greet(link)
+  }
+
+  /** An empty packet shows the peer that messages reach it, and whether it has missed the last ones. */
+  #greet(link: Link): void {
+    this.#greeted.add(link)
+    if (!takesNumbers(link)) return
+    this.flush()
+    link.sendLoose(MESSAGE_NUMBERED, this.#takePacket())
+  }
+
+  /** Ids of the other nodes that serve clients; none before this node has joined. */
   #peers(): string[] {
-    const {selfId} = this.#c
-    const members = this.#c.map().members.filter((member) => member !== null)
-    if (!members.some(({id}) => id === selfId)) return []
-    return members.filter((member) => hasSubscribers(member) && member.id !== selfId).map(({id}) => id)
+    const {self, links} = this.#c
+    const map = this.#c.map()
+    if (!(this.#wasMember ||= map.member(self.id) !== null)) return []
+    const ids: string[] = []
+    for (const member of map.members) if (member && hasSubscribers(member) && member.id !== self.id) ids.push(member.id)
+    for (const {isConnected, peerId} of links.all) if (isConnected && links.isFormer(peerId, map)) ids.push(peerId)
+    return ids
   }
 
-  /** A packet of a peer: its messages are for subscribers here. A damaged rest is passed over. */
-  receive(body: Buffer): void {
-    for (let at = 0; at + HEAD_BYTES <= body.length;) {
-      const word = body.readInt32LE(at)
-      const channelEnd = at + HEAD_BYTES + (word & LENGTH_MASK)
-      const end = channelEnd + body.readUInt32LE(at + 4)
-      if (end > body.length) return
-      this.#pubsub.deliver(
-        body.subarray(at + HEAD_BYTES, channelEnd),
-        body.subarray(channelEnd, end),
-        word >>> AUDIENCE_SHIFT,
-      )
-      at = end
-    }
+  /** Delivers the messages in a peer's packet to the subscribers of this node. */
+  receive({incarnation}: Pick<Link, 'incarnation'>, type: number, body: Buffer): void {
+    if (type === MESSAGE_PUBLISH) for (const one of decodeFrames(body, 'older')) this.#pubsub.deliver(one, null)
+    else if (body.length >= NUMBER_BYTES) this.#receiveNumbered(incarnationTag(incarnation), body)
   }
+
+  #receiveNumbered(origin: number, body: Buffer): void {
+    const first = body.readDoubleLE()
+    const expected = (this.history.lastOf(origin) ?? first - 1) + 1
+    if (!Number.isSafeInteger(first) || first < expected) return
+    if (first > expected) this.#pubsub.reportGap()
+    const frames = body.subarray(NUMBER_BYTES)
+    const messages = decodeFrames(frames, 'current')
+    if (this.#keepsHistory) this.history.add({origin, first, count: messages.length, frames}, this.#c.now())
+    for (const [i, message] of messages.entries()) this.#pubsub.deliver(message, {origin, number: first + i})
+  }
+}
+
+function takesNumbers({incarnation}: Link): boolean {
+  return levelOf(incarnation) >= LEVEL_NOTICES
+}
+
+function olderPacket(body: Buffer): Buffer {
+  return Buffer.concat(decodeFrames(body.subarray(NUMBER_BYTES), 'current').map((one) => encodeFrame(one, 'older')))
 }

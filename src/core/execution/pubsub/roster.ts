@@ -11,7 +11,7 @@ import {matchesGlob} from '../../../base/glob.ts'
 import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../../constants.ts'
 import {LEVEL_DATABASES} from '../database/databases.ts'
 import {MESSAGE_SUBSCRIBERS} from '../../cluster/peer/message.ts'
-import {PATTERN} from './subscriptions.ts'
+import {PATTERN, hearsWrites} from './subscriptions.ts'
 import type {Link} from '../../cluster/peer/link.ts'
 import type {PubSub} from './pubsub.ts'
 import type {Kind} from './subscriptions.ts'
@@ -29,6 +29,8 @@ const NOTHING = Buffer.alloc(0)
 interface Heard {
   /** The number of the packet that follows. */
   next: number
+  /** As `Registry.eventNames`. */
+  eventNames: number
   /** By kind and name. */
   readonly counts: readonly Map<string, number>[]
 }
@@ -57,6 +59,16 @@ export class Roster {
         context.host.flushSoon()
       }
     }
+  }
+
+  get peers(): readonly Link[] {
+    return this.#peers
+  }
+
+  /** True if a subscriber on any node, this one included, may get the keyspace notification of a write. */
+  get hearsWrites(): boolean {
+    const isHere = this.#registries.some(({eventNames}) => eventNames > 0)
+    return isHere || this.#peers.some((link) => (this.#heard.get(link)?.eventNames ?? 0) > 0)
   }
 
   count(kind: Kind, name: string): number {
@@ -146,7 +158,7 @@ export class Roster {
   receive(link: Link, body: Buffer): void {
     if (body.length < NUMBER_BYTES) return void this.#told.delete(link)
     const number = body.readUInt32LE()
-    if (number === 0) this.#heard.set(link, {next: 0, counts: this.#registries.map(() => new Map())})
+    if (number === 0) this.#heard.set(link, {next: 0, eventNames: 0, counts: this.#registries.map(() => new Map())})
     const heard = this.#heard.get(link)
     if (heard?.next !== number) return link.sendLoose(MESSAGE_SUBSCRIBERS, NOTHING)
     heard.next++
@@ -156,6 +168,7 @@ export class Roster {
       const end = at + HEAD_BYTES + body.readUInt32LE(at + 5)
       if (counts === undefined || end > body.length) return
       const name = body.toString('latin1', at + HEAD_BYTES, end)
+      if (hearsWrites(body[at]!, name)) heard.eventNames += Number(count > 0) - Number(counts.has(name))
       if (count === 0) counts.delete(name)
       else counts.set(name, count)
       at = end

@@ -19,3 +19,12 @@ export class Subscriptions {
     return this.names.every((names) => names.size === 0)
   }
 }
+
+const EVENT_PREFIX = '__key'
+
+/** True if the channel or pattern may get the keyspace notification of a client's write. */
+export function hearsWrites(kind: number, name: string): boolean {
+  if (kind === SHARD || /^__keyevent@.{1,4}__:(expired|evicted)$/.test(name)) return false
+  const wildcardAt = kind === PATTERN ? name.search(/[*?[\\]/) : -1
+  return name.startsWith(EVENT_PREFIX) || (wildcardAt >= 0 && EVENT_PREFIX.startsWith(name.slice(0, wildcardAt)))
+}

@@ -123,7 +123,7 @@ export class SentinelWatch {
   }
 
   #publish(channel: string, message: string): void {
-    this.pubsub.deliver(Buffer.from(channel), Buffer.from(message))
+    this.pubsub.publish(Buffer.from(channel), Buffer.from(message))
   }
 
   #tellStandalone(before: Deployment, after: Deployment): void {

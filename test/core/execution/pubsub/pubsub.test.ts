@@ -1,14 +1,9 @@
 /** Publish and subscribe on one node: what subscribers are told, and when they are told nothing. The words are compared in test/compat. */
 import {describe, expect, it} from 'vitest'
 import {PUBLISH_BYTES_MAX} from '../../../../src/constants.ts'
-import {PeerRelay} from '../../../../src/core/execution/pubsub/relay.ts'
 import {ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING} from '../../../../src/core/cluster/replication/roles.ts'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {Stage} from '../../server-support.ts'
-import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
-import {Links} from '../../../../src/core/cluster/membership/links.ts'
-import {memberInfo} from '../../commands/cluster/cluster-support.ts'
-import type {Link} from '../../../../src/core/cluster/peer/link.ts'
 
 const bucketOf = (key: string): number => keyBucket(Buffer.from(key), 0, key.length)
 
@@ -112,67 +107,5 @@ describe('sharded channels of a bucket', () => {
     expect(stage.engine.pubsub.shardChannels.size).toBe(1)
     stage.engine.roles.set(bucketOf('t'), ROLE_FOREIGN, 0)
     expect(first.replies()).toEqual([['sunsubscribe', '{t}', 0]])
-  })
-})
-
-describe('the relay', () => {
-  /** A relay of node 1 in a cluster of nodes 1 to 4, of which 3 only votes and 4 keeps a log; what was sent to whom. */
-  function makeRelay(queued = 0): {relay: PeerRelay; stage: Stage; sent: [string, Buffer][]; flushes: number[]} {
-    const stage = new Stage()
-    const sent: [string, Buffer][] = []
-    const flushes: number[] = []
-    const members = [1, 2, 3, 4].map((n) => memberInfo(n))
-    const map = new ClusterMap()
-    map.apply({type: 'genesis', clusterId: 'c', replicas: 0, member: members[0]!})
-    map.apply({type: 'joined', member: members[1]!})
-    map.apply({type: 'joined', member: {...members[2]!, isVoterOnly: true}})
-    map.apply({type: 'joined', member: {...members[3]!, isVoterOnly: true, log: 'async'}})
-    const links = new Links((id) => {
-      const sendLoose = (_: number, body: Buffer): void => void sent.push([id, body])
-      const link = {isConnected: true, sendLoose, release: () => undefined}
-      return link as unknown as Link
-    })
-    for (const {id, incarnation} of members) links.of(id, incarnation)
-    const host = {queuedBytes: () => queued, flushSoon: () => void flushes.push(1)}
-    const relay = new PeerRelay(stage.engine.pubsub, {links, selfId: members[0]!.id, map: () => map, host})
-    return {relay, stage, sent, flushes}
-  }
-
-  it('sends the messages of a turn together, to nodes that serve clients', () => {
-    const {relay, stage, sent, flushes} = makeRelay()
-    const speaker = stage.connect()
-    speaker.call('PUBLISH', 'a', 'one')
-    speaker.call('PUBLISH', 'b', '')
-    expect(sent).toEqual([])
-    expect(flushes.length).toBeGreaterThan(0)
-    relay.flush()
-    expect(sent.map(([id]) => id)).toEqual([memberInfo(2).id])
-    const receiver = makeRelay()
-    const heard = receiver.stage.connect()
-    heard.call('PSUBSCRIBE', '*')
-    receiver.relay.receive(sent[0]![1])
-    expect(heard.replies()).toEqual([
-      ['pmessage', '*', 'a', 'one'],
-      ['pmessage', '*', 'b', ''],
-    ])
-    // What came from a peer goes no further.
-    receiver.relay.flush()
-    expect(receiver.sent).toEqual([])
-  })
-
-  it('passes over a peer for which much waits', () => {
-    const {relay, stage, sent} = makeRelay(64 * 1024 * 1024)
-    stage.connect().call('PUBLISH', 'a', 'one')
-    relay.flush()
-    expect([sent, relay.dropped]).toEqual([[], 1])
-  })
-
-  it('takes no harm from bytes that make no sense', () => {
-    const {relay, stage} = makeRelay()
-    const listener = stage.connect()
-    listener.call('PSUBSCRIBE', '*')
-    for (const bytes of [[], [1, 2, 3], new Array<number>(8).fill(255), new Array<number>(20).fill(9)])
-      relay.receive(Buffer.from(bytes))
-    expect(listener.replies()).toEqual([])
   })
 })

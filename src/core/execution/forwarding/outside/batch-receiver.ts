@@ -13,6 +13,7 @@
  */
 import {BATCH_HEADER_BYTES, BatchHeader} from '../../../../protocol/batch-header.ts'
 import {ERR_OUTCOME_UNKNOWN, handBackText, type HandBackReason} from '../../../../protocol/kvbatch.ts'
+import {BLOCKED_NOTICE} from '../../../../protocol/proxy-talk.ts'
 import {isOutside} from '../../../../record/receipt.ts'
 import {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import {ROLE_DOWN, ROLE_FOREIGN} from '../../../cluster/replication/roles.ts'
@@ -36,6 +37,7 @@ import {PassedAttempts} from './passed-attempts.ts'
 import {writeRequest} from '../protocol.ts'
 import {isUnrepeatable} from '../unanswered.ts'
 import type {Request} from '../../../../resp/request.ts'
+import type {MessageSource} from '../../pubsub/message.ts'
 import type {Session} from '../../session.ts'
 import type {BlockedRequest} from '../../waiting/blocking.ts'
 import type {Dispatch} from '../dispatch.ts'
@@ -45,6 +47,7 @@ const ERR_HEADER = 'ERR Protocol error: invalid header of KVBATCH RUN'
 /** In place of a database or bucket: the request cannot be part of a batch. */
 const NONE = -1
 const DOLLAR = 36
+const NAME_BYTES_MAX = 64
 
 export class BatchReceiver implements Router, BatchSource {
   /** A sender that closes a connection sends its unanswered requests again on another. */
@@ -68,6 +71,8 @@ export class BatchReceiver implements Router, BatchSource {
   #target = NONE
   /** The last request was one of a batch. */
   #isInBatch = false
+  /** From KVBATCH MESSAGE, for the next request. */
+  #messageSource: MessageSource | null = null
 
   constructor(dispatch: Dispatch, connection: ClientConnection, unfinished: Map<string, BatchRunner>) {
     this.#connection = connection
@@ -97,7 +102,32 @@ export class BatchReceiver implements Router, BatchSource {
     const isHeader = this.#isHeader(request)
     if ((isHeader || this.#isInBatch) && this.isWaiting) return this.#forwarder!.park()
     if (this.#isInBatch) this.#leaveBatch()
-    return isHeader ? this.#begin(request, out) : this.run(request, out)
+    if (isHeader) return this.#begin(request, out)
+    if (this.#messageSource !== null) return this.#runNamed(request, out)
+    return this.#takesName(request) ? DONE : this.run(request, out)
+  }
+
+  /** True if the request is KVBATCH MESSAGE. */
+  #takesName(request: Request): boolean {
+    const {argc, buf, off, len} = request
+    if (argc !== 4 || this.#engine.table.resolve(request)?.fullName !== 'kvbatch|message') return false
+    const word = (i: number): string => buf.toString('latin1', off[i], off[i]! + Math.min(len[i]!, NAME_BYTES_MAX))
+    const name = word(2)
+    let count = 0
+    this.#messageSource = {isRepeat: word(3) !== '1', nameMessage: () => `${name} ${count++}`}
+    return true
+  }
+
+  #runNamed(request: Request, out: ReplyWriter): number {
+    const {pubsub} = this.#engine
+    pubsub.source = this.#messageSource
+    try {
+      const verdict = this.run(request, out)
+      if (verdict !== PARKED) this.#messageSource = null
+      return verdict
+    } finally {
+      pubsub.source = null
+    }
   }
 
   run(request: Request, out: ReplyWriter): number {
@@ -205,7 +235,7 @@ export class BatchReceiver implements Router, BatchSource {
 
   #runHere(request: Request, out: ReplyWriter): number {
     const verdict = this.#runner.execute(request, out)
-    if (verdict === WAITING) return this.#rephrases(request) ? this.#handBack('unserved', out) : WAITING
+    if (verdict === WAITING) return this.#waits(request, out)
     if (verdict !== ELSEWHERE) return verdict
     if (this.#runner.isUnserved) return this.#handBack('unserved', out)
     const {roles, cluster} = this.#engine
@@ -214,6 +244,12 @@ export class BatchReceiver implements Router, BatchSource {
     if (isForeign && this.#forwarder === null) return this.#refuse(movedError(this.#engine, bucket, this.#session), out)
     this.#attempt.handedBack(isForeign ? 0 : (cluster?.master.promotedAt[bucket] ?? 0))
     return this.#handBack('back', out)
+  }
+
+  #waits(request: Request, out: ReplyWriter): number {
+    if (this.#rephrases(request)) return this.#handBack('unserved', out)
+    if (this.#session.proxyToken !== null && this.#engine.blocking.has(this.#session)) out.raw(BLOCKED_NOTICE)
+    return WAITING
   }
 
   /** True if the request was XREAD with `$`, and waits no longer. */

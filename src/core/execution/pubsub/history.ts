@@ -1,0 +1,150 @@
+/**
+ * The messages of the last seconds. Every node receives every message, so a subscriber of `kv proxy` can continue on any
+ * node from its cursor (protocol/message-ids.ts).
+ *
+ * The history keeps whole packets, which costs little. Only a replay decodes them, into an index by channel. All
+ * subscribers of a lost node arrive together and share that index.
+ */
+import {matchesGlob} from '../../../base/glob.ts'
+import {decodeFrames, type Message} from './message.ts'
+import {PATTERN, type Subscriptions} from './subscriptions.ts'
+import type {Cursor, Place} from '../../../protocol/message-ids.ts'
+
+/** Longer than a proxy looks for another node. */
+export const HISTORY_MS = 20_000
+export const HISTORY_BYTES_MAX = 32 * 1024 * 1024
+/** Each message counts with so many more bytes. That also bounds the time to build the index. */
+const MESSAGE_BYTES = 512
+const INDEX_MS = 2_000
+/** A running origin sends a packet every second. */
+const ORIGIN_MS = 3 * HISTORY_MS
+
+export interface Packet {
+  readonly origin: number
+  /** The number of the first message. In an empty packet: that of the origin's next message. */
+  readonly first: number
+  readonly count: number
+  readonly frames: Buffer
+}
+
+export interface KeptMessage extends Place {
+  readonly message: Message
+  /** When the message arrived, and its rank in the order of arrival. */
+  readonly at: number
+  readonly rank: number
+}
+
+interface KeptPacket extends Packet {
+  readonly at: number
+  next: KeptPacket | null
+}
+
+interface Origin {
+  last: number
+  /** The highest number that the history lacks. */
+  lacking: number
+  heardAt: number
+}
+
+/** All times are monotonic ms. */
+export class History {
+  readonly #origins = new Map<number, Origin>()
+  #oldest: KeptPacket | null = null
+  #newest: KeptPacket | null = null
+  #bytes = 0
+  /** By channel, in Latin-1. Null while no subscriber needs a replay. */
+  #index: Map<string, KeptMessage[]> | null = null
+  #indexedAt = 0
+  #indexedBytes = 0
+  #rank = 0
+
+  get cursor(): Cursor {
+    return new Map(Array.from(this.#origins, ([origin, {last}]) => [origin, last]))
+  }
+
+  /** The number of the origin's last message; undefined: no packet of it has come. */
+  lastOf(origin: number): number | undefined {
+    return this.#origins.get(origin)?.last
+  }
+
+  /** Copies the frames. The packet must begin behind `lastOf`. */
+  add({origin, first, count, frames}: Packet, now: number): void {
+    const known = this.#origins.get(origin)
+    const lacking = known?.last === first - 1 ? known.lacking : first - 1
+    this.#origins.set(origin, {last: first + count - 1, lacking, heardAt: now})
+    if (count === 0) return
+    // A buffer from Node.js' pool would keep its whole slab alive.
+    const kept: KeptPacket = {origin, first, count, frames: Buffer.allocUnsafeSlow(frames.length), at: now, next: null}
+    kept.frames.set(frames)
+    if (this.#newest === null) this.#oldest = kept
+    else this.#newest.next = kept
+    this.#newest = kept
+    this.#bytes += sizeOf(kept)
+    if (this.#indexedBytes > 2 * HISTORY_BYTES_MAX) this.#index = null
+    if (this.#index !== null) this.#addToIndex(this.#index, kept)
+    while (this.#bytes > HISTORY_BYTES_MAX) this.#dropOldest()
+  }
+
+  tick(now: number): void {
+    while (this.#oldest !== null && now - this.#oldest.at > HISTORY_MS) this.#dropOldest()
+    for (const [origin, {heardAt}] of this.#origins) if (now - heardAt > ORIGIN_MS) this.#origins.delete(origin)
+    if (now - this.#indexedAt > INDEX_MS) this.#index = null
+  }
+
+  /**
+   * False if the history lacks a message behind the cursor, on whichever channel. An origin that has been silent since
+   * `takenAt`, the time of the cursor, does not count: the subscriber had missed those messages on its last node.
+   */
+  reaches(cursor: Cursor, takenAt: number): boolean {
+    return [...this.#origins].every(
+      ([origin, {lacking, heardAt}]) => heardAt < takenAt || (cursor.get(origin) ?? lacking) >= lacking,
+    )
+  }
+
+  /**
+   * The messages behind the cursor on these channels and patterns, in the order of their arrival. An origin that the
+   * cursor lacks had either ended or not yet started when the cursor was taken. The time tells which.
+   */
+  behind(cursor: Cursor, takenAt: number, {names}: Subscriptions, now: number): KeptMessage[] {
+    const index = this.#index ?? this.#buildIndex(now)
+    const channels = new Set(names.flatMap((some, kind) => (kind === PATTERN ? [] : [...some])))
+    for (const name of names[PATTERN]) {
+      const pattern = Buffer.from(name, 'latin1')
+      for (const [channel, [kept]] of index) if (matchesGlob(pattern, kept!.message.channel)) channels.add(channel)
+    }
+    const isMissed = ({origin, number, at}: KeptMessage): boolean =>
+      cursor.has(origin) ? number > cursor.get(origin)! : at >= takenAt
+    return [...channels].flatMap((name) => index.get(name)?.filter(isMissed) ?? []).sort((a, b) => a.rank - b.rank)
+  }
+
+  #buildIndex(now: number): Map<string, KeptMessage[]> {
+    const index = (this.#index = new Map<string, KeptMessage[]>())
+    this.#indexedAt = now
+    this.#indexedBytes = 0
+    for (let packet = this.#oldest; packet !== null; packet = packet.next) this.#addToIndex(index, packet)
+    return index
+  }
+
+  #addToIndex(index: Map<string, KeptMessage[]>, packet: KeptPacket): void {
+    const {origin, first, frames, at} = packet
+    this.#indexedBytes += sizeOf(packet)
+    for (const [i, message] of decodeFrames(frames, 'current').entries()) {
+      const channel = message.channel.toString('latin1')
+      if (!index.has(channel)) index.set(channel, [])
+      index.get(channel)!.push({origin, number: first + i, message, at, rank: this.#rank++})
+    }
+  }
+
+  #dropOldest(): void {
+    const packet = this.#oldest!
+    const origin = this.#origins.get(packet.origin)!
+    origin.lacking = Math.max(origin.lacking, packet.first + packet.count - 1)
+    this.#bytes -= sizeOf(packet)
+    this.#oldest = packet.next
+    if (this.#oldest === null) this.#newest = null
+  }
+}
+
+function sizeOf({frames, count}: Packet): number {
+  return frames.length + count * MESSAGE_BYTES
+}

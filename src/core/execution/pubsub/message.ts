@@ -1,0 +1,78 @@
+/**
+ * A published message, and its frame in the packets between nodes (relay.ts). Little-endian:
+ *
+ *   channelLength u32, messageLength u32, run u8, [id], channel, message
+ *
+ * The two highest bits of channelLength are the audience. `run` is 0 without an id, 1 in the first attempt of a request,
+ * and 2 in a later one. The frames of nodes before 0.9 have neither `run` nor an id.
+ */
+import {MESSAGE_ID_BYTES} from '../../../protocol/message-ids.ts'
+
+/** The subscribers that a message is for. Only the first three audiences reach other nodes. */
+export const TO_ALL = 0
+export const TO_STANDALONE = 1
+export const TO_STANDALONE_SHARD = 2
+export const TO_CLUSTER_PORT = 3
+export const TO_CLUSTER_SHARD = 4
+
+const LENGTHS_BYTES = 8
+const AUDIENCE_SHIFT = 30
+const LENGTH_MASK = (1 << AUDIENCE_SHIFT) - 1
+const FIRST_RUN = 1
+const LATER_RUN = 2
+
+export interface Message {
+  readonly channel: Buffer
+  readonly payload: Buffer
+  readonly audience: number
+  /** See protocol/message-ids.ts. Empty: the message has none. */
+  readonly id: string
+  /** An earlier attempt of the request may have published the message too. */
+  readonly isRepeat: boolean
+}
+
+/** A running request that its sender may repeat. */
+export interface MessageSource {
+  readonly isRepeat: boolean
+  /** Names the request's next message. Every attempt gives the same names, and no other request does. */
+  nameMessage(): string
+}
+
+export type FrameFormat = 'current' | 'older'
+
+export function encodeFrame({channel, payload, audience, id, isRepeat}: Message, format: FrameFormat): Buffer {
+  const channelAt = LENGTHS_BYTES + (format === 'older' ? 0 : 1 + id.length)
+  const frame = Buffer.allocUnsafe(channelAt + channel.length + payload.length)
+  frame.writeInt32LE(channel.length | (audience << AUDIENCE_SHIFT), 0)
+  frame.writeUInt32LE(payload.length, 4)
+  if (format === 'current') {
+    frame[LENGTHS_BYTES] = id === '' ? 0 : isRepeat ? LATER_RUN : FIRST_RUN
+    if (id !== '') frame.write(id, LENGTHS_BYTES + 1, 'latin1')
+  }
+  frame.set(channel, channelAt)
+  frame.set(payload, channelAt + channel.length)
+  return frame
+}
+
+/** The messages share the bytes of the frames. A damaged rest is left out. */
+export function decodeFrames(frames: Buffer, format: FrameFormat): Message[] {
+  const messages: Message[] = []
+  const headBytes = LENGTHS_BYTES + (format === 'older' ? 0 : 1)
+  for (let at = 0; at + headBytes <= frames.length;) {
+    const word = frames.readInt32LE(at)
+    const run = format === 'older' ? 0 : frames[at + LENGTHS_BYTES]
+    const channelAt = at + headBytes + (run === 0 ? 0 : MESSAGE_ID_BYTES)
+    const payloadAt = channelAt + (word & LENGTH_MASK)
+    const end = payloadAt + frames.readUInt32LE(at + 4)
+    if (end > frames.length) break
+    messages.push({
+      channel: frames.subarray(channelAt, payloadAt),
+      payload: frames.subarray(payloadAt, end),
+      audience: word >>> AUDIENCE_SHIFT,
+      id: frames.toString('latin1', at + headBytes, channelAt),
+      isRepeat: run === LATER_RUN,
+    })
+    at = end
+  }
+  return messages
+}
