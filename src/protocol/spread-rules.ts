@@ -12,15 +12,25 @@ export const WHOLE_DATABASE_COMMANDS: ReadonlySet<string> = new Set([
   'flushall',
   'swapdb',
 ])
-/** A node splits a request in one step, during which it serves nobody else. */
-export const SPLIT_KEYS_MAX = 100_000
+/**
+ * These can wake a blocked client, because they add to a list, sorted set or stream, or can send a message. Each takes
+ * effect after its connection's earlier requests, whatever their buckets.
+ */
+export const WAKING_COMMANDS: ReadonlySet<string> = new Set([
+  ...['lpush', 'rpush', 'lpushx', 'rpushx', 'linsert', 'lmove', 'blmove', 'rpoplpush', 'brpoplpush', 'sort'],
+  ...['zadd', 'zincrby', 'zunionstore', 'zinterstore', 'zdiffstore', 'zrangestore', 'geoadd', 'geosearchstore'],
+  ...['georadius', 'georadiusbymember', 'xadd', 'xgroup|setid', 'rename', 'renamenx', 'copy', 'restore'],
+  ...['eval', 'evalsha', 'fcall', 'publish', 'spublish'],
+])
+/** A node splits a transaction in one step, during which it serves no other client. */
+export const SPLIT_ARGUMENTS_MAX = 400_000
 
 const CROSSSLOT = "CROSSSLOT Keys in request don't hash to the same slot"
 const USE_TAGS = 'give them one hash tag, as in {user:1}:a and {user:1}:b'
 export const ERR_CROSSES = `${CROSSSLOT}. This database is spread: ${USE_TAGS}`
 export const ERR_TRANSACTION_CROSSES = `${ERR_CROSSES}, or let kv split transactions without WATCH: kv config set spread-transactions split`
 export const ERR_SCRIPT_CROSSES = `ERR Script attempted to access keys that do not hash to the same slot. This database is spread: declare a key, and ${USE_TAGS}`
-export const ERR_TOO_MANY_KEYS = `ERR a request to a spread database may name ${SPLIT_KEYS_MAX} keys: send them in several`
+export const ERR_TOO_MANY_ARGUMENTS = `ERR a transaction over several buckets may have ${SPLIT_ARGUMENTS_MAX} arguments: send them in several`
 export const ERR_SPREADING = 'TRYAGAIN This database is being spread over all nodes: see kv database list'
 export const ERR_SWAPPED = 'TRYAGAIN The database was spread or swapped while this request waited'
 

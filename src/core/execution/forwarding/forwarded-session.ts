@@ -10,6 +10,7 @@ import {ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
 import {dropReceipt} from './older/receipt-keys.ts'
 import {isElsewhere} from '../database/reach.ts'
 import {untagged} from '../database/tagging.ts'
+import {mayHavePublished, messageCount} from '../pubsub/waking.ts'
 import {REPLY_ON} from '../session.ts'
 import {endWatches} from '../transaction/queue.ts'
 import {
@@ -20,10 +21,12 @@ import {
   CONTROL_UNWATCH,
   NOTE_BLOCKED,
   NOTE_HANDED_BACK,
+  NOTE_PUBLISHED,
   NOTE_REPHRASED,
   NOTE_SPLIT,
   NOTE_TRANSACTION,
   NOTE_UNSERVED,
+  insertNote,
   noteOf,
   writeNote,
   writeRequest,
@@ -85,11 +88,14 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     if (this.#isThrottled) return PARKED
     const start = out.pos
     const {attempt, inTransaction} = session
+    const messages = messageCount(this.#engine)
     const verdict = session.inTransaction ? this.#inTransaction(request, out) : this.#batches.execute(request, out)
     // The entry node has answered and counted MULTI, and has answered what was queued.
     if (session.inTransaction && !inTransaction) this.#engine.uncountLast()
     if (session.inTransaction) out.rewind(start)
     else if (attempt !== null && verdict !== PARKED && !this.#engine.blocking.has(session)) session.attempt = null
+    if (mayHavePublished(this.#engine, session, messages, verdict === WAITING))
+      insertNote(out, start, NOTE_PUBLISHED, String(this.#engine.cluster?.selfIndex))
     if (verdict === WAITING) this.#reportBlocked(out)
     // It may wait for a long time, and no confirmation gets past it.
     if (verdict === WAITING && attempt !== null) this.#dropReceipts(attempt.request - 1)

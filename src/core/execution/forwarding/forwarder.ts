@@ -7,10 +7,11 @@
 import {PRESUMED_BLOCKED_MS} from '../../../constants.ts'
 import {isSurelyPermitted} from '../acl/guard.ts'
 import {IS_BLOCKING, IS_TRANSACTION_CONTROL, MAY_REPLICATE, USES_DATABASE, mayWrite} from '../command/command.ts'
-import {DONE, ELSEWHERE, PARKED} from '../context.ts'
+import {DONE, ELSEWHERE, PARKED, WAITING} from '../context.ts'
 import {isElsewhere} from '../database/reach.ts'
 import {transactionDatabase} from '../database/route.ts'
 import {untagged} from '../database/tagging.ts'
+import {mayHavePublished, messageCount} from '../pubsub/waking.ts'
 import {MANY_BUCKETS, NO_BUCKET, REPLY_OFF, REPLY_ON} from '../session.ts'
 import {requestRefusal, spreadBucketOf, transactionBucketOf} from '../spread/buckets.ts'
 import {notePassed} from '../spread/foretell.ts'
@@ -19,14 +20,13 @@ import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {BatchSender} from './batch-sender.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {BLOCKED_NOTICE} from '../../../protocol/proxy-talk.ts'
-import {MAY_PUBLISH, MessageOrder} from './message-order.ts'
+import {MessageOrder} from './message-order.ts'
 import {leavesReceiptKey} from './older/older-attempts.ts'
 import {putBackOf, putBackRequest, type PutBack} from './put-back.ts'
 import {SessionStreams} from './session-streams.ts'
 import {Listening} from './spread/listening.ts'
 import {reroute} from './spread/reroute.ts'
 import {Scatter} from './spread/scatter.ts'
-import {splitTransaction} from './spread/split.ts'
 import {isUnrepeatable} from './unanswered.ts'
 import {UNKNOWN_REPLY, findUnknownOutcome} from './unknown-outcome.ts'
 import type {Command} from '../command/command.ts'
@@ -89,7 +89,7 @@ export class Forwarder implements Router, Addressee {
     this.#streams = new SessionStreams(dispatch, this)
     this.#listening = new Listening(dispatch, this.#streams, dispatch.listeners)
     this.#sender = new BatchSender(dispatch, this.#streams, this)
-    this.#order = new MessageOrder(this.#engine, this.session, () => connection.wake())
+    this.#order = new MessageOrder(dispatch, connection)
   }
 
   get isWaiting(): boolean {
@@ -133,12 +133,17 @@ export class Forwarder implements Router, Addressee {
     if (this.#isClosing || (switchPause.isOn && switchPause.holds(this.#connection))) return PARKED
     if (this.isWaiting) return this.#follow(request)
     const command = request.argc === 0 ? null : this.#engine.table.find(request)
-    if (command !== null && this.#waitsForMessages(command)) return PARKED
+    if (command?.spec.group === 'pubsub' && this.#waitsForRelay(command)) return PARKED
+    const mayPublish = command !== null && this.#order.mayPublish(command)
+    if (mayPublish && this.#order.mustWait(command, request)) return PARKED
+    const messages = mayPublish ? messageCount(this.#engine) : 0
     const {session} = this
     const {watchesElsewhere} = session
     const isExcepted = session.tracking !== null && session.tracking.isExcepted
     const verdict = this.#engine.execute(session, request, out)
     if (verdict === ELSEWHERE) return this.#begin(request, isExcepted)
+    if (mayPublish && mayHavePublished(this.#engine, session, messages, verdict === WAITING))
+      this.published(this.#engine.cluster!.selfIndex)
     if (watchesElsewhere && !session.watchesElsewhere) this.unwatch()
     this.changed()
     return verdict
@@ -150,8 +155,20 @@ export class Forwarder implements Router, Addressee {
     if (this.session.tracking !== null || this.session.isMonitor) this.#listening.listen()
   }
 
-  #waitsForMessages(command: Command): boolean {
-    return (command.bits & MAY_PUBLISH) !== 0 && this.#order.mustWait(command)
+  published(index: number): void {
+    this.#order.published(index)
+  }
+
+  #waitsForMessages(command: Command, request: Request): boolean {
+    return this.#order.mayPublish(command) && this.#order.mustWait(command, request)
+  }
+
+  /** True if a message would now be lost between this node and another. The connection is then woken soon. */
+  #waitsForRelay({bits}: Command): boolean {
+    const {relay} = this.#engine
+    const mustWait = relay !== null && (relay.isStarting || (relay.isCongested && (bits & MAY_REPLICATE) !== 0))
+    if (mustWait) this.#dispatch.wakeSoon(this.#connection)
+    return mustWait
   }
 
   #begin(request: Request, isExcepted: boolean): number {
@@ -214,7 +231,7 @@ export class Forwarder implements Router, Addressee {
     this.#engine.uncountLast()
     if (tracking !== null) tracking.isExcepted = false
     if (bucket === MANY_BUCKETS) {
-      this.#beginScatter(database).addSplit(splitTransaction(queue))
+      this.#beginScatter(database).addTransaction(queue)
       return DONE
     }
     unanswered.addTransaction(queue.map(({request}) => request))
@@ -261,7 +278,7 @@ export class Forwarder implements Router, Addressee {
     const isAway = this.session.isPassingOn || isElsewhere(roles, databases.of(sender.database).bucket)
     if (sender.exclusive !== null || sender.unanswered.isFull || !isAway || this.#isSpread(sender.database))
       return false
-    if (sender.keyBucket !== NO_BUCKET || this.#waitsForMessages(command)) return false
+    if (sender.keyBucket !== NO_BUCKET || this.#waitsForMessages(command, request)) return false
     this.#add(command, request)
     sender.plan()
     return true
@@ -272,9 +289,10 @@ export class Forwarder implements Router, Addressee {
     const scatter = this.#scatter!
     if (scatter.isFull || !this.#isSpread(scatter.database) || !command.acceptsArity(request.argc)) return false
     const bucket = spreadBucketOf(command, request)
-    if (bucket === NO_BUCKET) return false
+    if (bucket === NO_BUCKET || !scatter.takesNow(command, request, bucket)) return false
     if (bucket === MANY_BUCKETS && requestRefusal(this.#engine.databases.spread, command, request, bucket) !== null)
       return false
+    if (this.#waitsForMessages(command, request)) return false
     scatter.add(command, request, bucket)
     return true
   }

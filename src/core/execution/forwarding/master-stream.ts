@@ -5,6 +5,7 @@ import {
   CONTROL_STATE,
   NOTE_INVALIDATE,
   NOTE_MESSAGE,
+  NOTE_PUBLISHED,
   NOTE_SPLIT,
   NOTE_TRANSACTION,
   controlRequest,
@@ -22,7 +23,7 @@ const HEADER_AT = HEADER_REQUEST.length - BATCH_HEADER_BYTES - '\r\n'.length
 const END_OF_BATCH = controlRequest(CONTROL_BATCH)
 
 export interface MasterStreamOwner {
-  /** NOTE_INVALIDATE or NOTE_MESSAGE. */
+  /** NOTE_INVALIDATE, NOTE_MESSAGE or NOTE_PUBLISHED. */
   note(kind: number, body: Buffer): void
   leave(master: MasterStream, isLost: boolean): void
 }
@@ -144,7 +145,8 @@ export class MasterStream implements StreamReader, ReplySink {
 
   note(note: Buffer): void {
     const {kind, body} = readNote(note)
-    if (kind === NOTE_INVALIDATE || kind === NOTE_MESSAGE) return this.#owner?.note(kind, body)
+    if (kind === NOTE_INVALIDATE || kind === NOTE_MESSAGE || kind === NOTE_PUBLISHED)
+      return this.#owner?.note(kind, body)
     // After a split the rest of the batch gets no reply.
     this.#take(kind === NOTE_TRANSACTION ? 1 : kind === NOTE_SPLIT ? this.runMax : 0)?.note(this, kind, body)
   }

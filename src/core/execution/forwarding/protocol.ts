@@ -38,6 +38,8 @@ export const NOTE_REPHRASED = 6
 export const NOTE_SPLIT = 7
 /** The request has found nothing, and waits for a key. Entry nodes of 0.8 ignore this note. */
 export const NOTE_BLOCKED = 8
+/** Before the reply to a request that has published, with the master's index in decimal. 0.8 ignores it too. */
+export const NOTE_PUBLISHED = 9
 
 /** What the master must know of a session. */
 export interface SessionState {
@@ -79,6 +81,14 @@ export function writeNote(out: ReplyWriter, kind: number, write?: (out: ReplyWri
   out.buf[from] = kind
   out.buf.write(String(out.pos - from).padStart(LENGTH_DIGITS, '0'), start + 1, 'latin1')
   out.raw(CRLF)
+}
+
+/** As `writeNote`, in front of the bytes that were written from `at` on. */
+export function insertNote(out: ReplyWriter, at: number, kind: number, text: string): void {
+  const behind = Buffer.from(out.buf.subarray(at, out.pos))
+  out.rewind(at)
+  writeNote(out, kind, () => out.raw(Buffer.from(text)))
+  out.raw(behind)
 }
 
 /** As `writeNote`, for a body in pieces, which are not copied. */

@@ -5,7 +5,7 @@
  * When a stream ends, its watched keys count as changed, and the client's cache of its tracked keys is invalidated.
  */
 import {MasterStream, stateOf, type MasterStreamOwner} from './master-stream.ts'
-import {CONTROL_UNWATCH, NOTE_INVALIDATE, controlRequest} from './protocol.ts'
+import {CONTROL_UNWATCH, NOTE_INVALIDATE, NOTE_PUBLISHED, controlRequest} from './protocol.ts'
 import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
 import type {Session} from '../session.ts'
 import type {Origin} from './attempts.ts'
@@ -16,7 +16,10 @@ import type {Tunnel} from './tunnel.ts'
 const NOTHING = Buffer.alloc(0)
 const UNWATCH = controlRequest(CONTROL_UNWATCH)
 
-type Client = Pick<ClientConnection, 'session' | 'relay' | 'push'>
+interface Client extends Pick<ClientConnection, 'session' | 'relay' | 'push'> {
+  /** A request has published on the node with this index. */
+  published?(index: number): void
+}
 
 export class SessionStreams implements MasterStreamOwner, Origin {
   readonly session: Session
@@ -83,7 +86,8 @@ export class SessionStreams implements MasterStreamOwner, Origin {
       this.#dispatch.engine.tracking.pass(this.session, body.length === 0 ? null : body)
       // Relaying nothing puts the message right behind the reply before it, so that the client reads both at once.
       this.#client.relay(NOTHING, 0, 0)
-    } else if (this.session.isMonitor) this.#client.push((out) => out.raw(body))
+    } else if (kind === NOTE_PUBLISHED) this.#client.published?.(Number(body.toString()))
+    else if (this.session.isMonitor) this.#client.push((out) => out.raw(body))
   }
 
   /** `isLost` false: its master has handed a request back, and has run none behind it. */

@@ -47,13 +47,12 @@ export function nameRefusal(spread: Spread | null, bytes: Buffer, from = 0, leng
   return ownerOf(spread, bytes, from, length) === SPREAD_TAG ? null : rules.reservedName(tagOf(bytes, from, length))
 }
 
-/** Why the request cannot run because of its keys' names or number, or null. */
+/** Why the request cannot run because of its keys' names, or null. */
 export function keysRefusal(spread: Spread | null, command: Command, request: Request): string | null {
   const {argc, buf, off, len} = request
   const isDebug = command.firstKey === 0 && command.fullName.startsWith('debug|')
   const first = isDebug ? 2 : command.firstKeyOf(request)
   if (first === 0) return null
-  if (argc - 1 > rules.SPLIT_KEYS_MAX * command.keyStep && isSplit(command)) return rules.ERR_TOO_MANY_KEYS
   const last = isDebug ? argc - 1 : Math.min(command.lastKeyOf(request), argc - 1)
   for (let i = first; i <= last; i = isDebug ? i + 1 : command.nextKey(i, last)) {
     const refusal = nameRefusal(spread, buf, off[i], len[i])
@@ -87,7 +86,8 @@ export function transactionRefusal(
   }
   if (transactionBucketOf(transaction) !== MANY_BUCKETS) return null
   if (watchedBucket !== NO_BUCKET || !queue.every(mayBeSplit)) return rules.ERR_CROSSES
-  if (queue.reduce((sum, {request}) => sum + request.argc, 0) > 4 * rules.SPLIT_KEYS_MAX) return rules.ERR_TOO_MANY_KEYS
+  if (queue.reduce((sum, {request}) => sum + request.argc, 0) > rules.SPLIT_ARGUMENTS_MAX)
+    return rules.ERR_TOO_MANY_ARGUMENTS
   return spreadTransactions === 'split' ? null : rules.ERR_TRANSACTION_CROSSES
 }
 

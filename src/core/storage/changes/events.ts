@@ -77,6 +77,11 @@ function classesOf(bits: number): number {
   return (bits & (BY_KEY | BY_EVENT)) === 0 ? 0 : bits & ~(BY_KEY | BY_EVENT)
 }
 
+/** True if a client's write may cause a notification under this setting. */
+export function reportsWrites(bits: number): boolean {
+  return (classesOf(bits) & ~(EVENT_EXPIRED | EVENT_EVICTED | EVENT_MISS)) !== 0
+}
+
 export interface KeyEventListener {
   /** Publishes to the subscribers of standalone ports, or to those of this node's cluster port. */
   publish(channel: Buffer, message: Buffer, isOfDatabase: boolean): void

@@ -122,11 +122,11 @@ describe('keys', () => {
     expect(replies).toEqual([[long, large], long, 'OK', long, 'OK', ['1', '2']])
   })
 
-  test('a request may name 100,000 keys, and a million are refused at once', async () => {
-    const names = (count: number): string[] => Array.from({length: count}, (_, i) => `key:${i}`)
+  test('a request may name a million keys, and keeps its place in a pipeline', async () => {
+    const names = Array.from({length: 1_000_000}, (_, i) => `key:${i}`)
     await fill()
-    expect(await call(['EXISTS', ...names(rules.SPLIT_KEYS_MAX)])).toBe('300')
-    expect(await send(client, 'GET a', ['MGET', ...names(1_000_000)])).toEqual([null, rules.ERR_TOO_MANY_KEYS])
+    const replies = await send(client, 'GET key:7', ['DEL', ...names], 'SET key:7 new', 'DBSIZE')
+    expect(replies).toEqual(['key:7', '300', 'OK', '1'])
   })
 
   test('a blocked client is served through another node, wherever its key is', async () => {

@@ -16,11 +16,13 @@ export class Slot {
   /** Its pieces without a reply. */
   owed: number
   /** By piece. */
-  readonly replies: (readonly Buffer[])[] = []
+  replies: (readonly Buffer[])[] = []
   /** Of another sender's batch: why pieces were handed back. */
   handBacks: HandBack[] | null = null
   /** Of another sender's batch: a piece that may write has its reply. */
   hasRun = false
+  /** The pieces that were handed back, or have found no master. */
+  failedCount = 0
 
   constructor(pieces: number, merge: Slot['merge']) {
     this.owed = pieces

@@ -29,7 +29,8 @@ export class PassedPieces {
   position = 0
   readonly #dispatch: Dispatch
   readonly #attempt: PassedAttempts
-  readonly #held: BatchSender[] = []
+  /** Null once they are released. */
+  #held: BatchSender[] | null = []
   /** Null: no request was handed back so far. */
   #handBack: readonly Buffer[] | null = null
 
@@ -38,34 +39,47 @@ export class PassedPieces {
     this.#attempt = attempt
   }
 
-  beforeRequest(sender: BatchSender): void {
-    const {position} = this
+  /** Names the request that is being added. Each attempt gives it the same name. */
+  get requestName(): string {
+    const {session, batch} = this.#attempt.header
+    return `${batch} ${this.position} ${session}`
+  }
+
+  beforeRequest(sender: BatchSender, position: number): void {
     if (sender.passed === null) {
       const own = {bucket: sender.keyBucket, first: position, end: position, writeEnd: 0}
       const header = Object.assign(new BatchHeader(), this.#attempt.header, own)
       sender.passed = new PassedAttempts(this.#dispatch, header, () => sender)
-      this.#held.push(sender)
+      if (this.#held === null) sender.plan()
+      else this.#held.push(sender)
     }
     if (sender.passed.header.end < position)
       sender.unanswered.prefix(controlRequest(CONTROL_POSITION, String(position)))
   }
 
-  afterRequest({passed}: BatchSender, isWrite: boolean): void {
+  afterRequest({passed}: BatchSender, position: number, isWrite: boolean): void {
     const {header} = passed!
-    header.end = this.position + 1
+    header.end = position + 1
     if (isWrite) header.writeEnd = header.end
   }
 
   /** No further request joins this attempt. */
   release(): void {
-    for (const sender of this.#held.splice(0)) sender.plan()
+    for (const sender of this.#held ?? []) sender.plan()
+    this.#held = null
   }
 
-  /** A piece of the slot has its reply from this sender. */
-  note({passed}: BatchSender, slot: Slot): void {
+  /** A piece of the slot has its reply from this sender. True: that is a hand-back. */
+  note({passed}: BatchSender, slot: Slot): boolean {
     const {handBack, header} = passed!
     if (handBack !== null) (slot.handBacks ??= []).push(handBack)
     else slot.hasRun ||= header.writeEnd > 0
+    return handBack !== null
+  }
+
+  /** Pieces of the slot are not sent, because others were handed back. An earlier attempt may have run them. */
+  noteUnsent({handBacks}: Slot): void {
+    if (this.#attempt.header.attempt > 1) handBacks!.push({...handBacks![0]!, reason: 'back'})
   }
 
   /** What the sender gets in place of the reply to this request, or null. If a piece of it was handed back, all requests are settled. */

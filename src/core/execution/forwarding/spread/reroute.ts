@@ -3,7 +3,6 @@ import {ERR_OUTCOME_UNKNOWN} from '../../../../protocol/kvbatch.ts'
 import {ERR_SWAPPED} from '../../../../protocol/spread-rules.ts'
 import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand} from '../../session.ts'
 import {keysRefusal, spreadBucketOf, transactionBucketOf, transactionRefusal} from '../../spread/buckets.ts'
-import {splitTransaction} from './split.ts'
 import type {BatchSender} from '../batch-sender.ts'
 import type {ForwardingEngine} from '../host.ts'
 import type {Scatter} from './scatter.ts'
@@ -19,7 +18,7 @@ export function reroute({table, databases}: ForwardingEngine, sender: BatchSende
     if (bucket !== MANY_BUCKETS || kind !== 'transaction' || transactionRefusal(databases, transaction) !== null)
       return sender.sendTo(Math.max(0, bucket))
     sender.close()
-    return scatter.addSplit(splitTransaction(transaction.queue))
+    return scatter.addTransaction(transaction.queue)
   }
   const bucketOf = ({command, request}: (typeof requests)[number]): number =>
     command?.acceptsArity(request.argc) ? spreadBucketOf(command, request) : 0
@@ -35,7 +34,7 @@ export function reroute({table, databases}: ForwardingEngine, sender: BatchSende
     if (request.len[0] === 0) scatter.addRefused(ERR_OUTCOME_UNKNOWN)
     else {
       const refusal = bucket === NO_BUCKET ? ERR_SWAPPED : keysRefusal(databases.spread, command!, request)
-      if (refusal === null) scatter.add(command!, request, bucket)
+      if (refusal === null) scatter.addInTurn(command!, request, bucket)
       else scatter.addRefused(refusal)
     }
   }

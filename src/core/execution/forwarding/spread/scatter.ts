@@ -1,18 +1,23 @@
 /**
  * Forwards a session's requests to the spread database. Each bucket's requests go through a batch sender of their own (bucket-queue.ts), and the replies are put
- * back in order. So the requests for one bucket run in order and once, and different buckets have no order among each other.
+ * back in order. So the requests for one bucket run in order and once.
+ *
+ * Different buckets run in parallel, except that a write which can wake another client waits for all requests before it.
+ * A request for very many buckets leaves in waves, so that the nodes serve other clients in between.
  *
  * Hot path: `npm run bench -- spread`.
  */
+import {ERR_NO_MASTER} from '../../../../protocol/kvbatch.ts'
 import {isErrorReply} from '../../../../resp/reply-elements.ts'
 import {copyRequest, type Request} from '../../../../resp/request.ts'
 import {mayWrite, type Command} from '../../command/command.ts'
-import {MANY_BUCKETS} from '../../session.ts'
+import {mayWake} from '../../pubsub/waking.ts'
+import {MANY_BUCKETS, type QueuedCommand} from '../../session.ts'
 import {firstKeyBucket, isSplit} from '../../spread/buckets.ts'
 import {isGathered} from '../../spread/gather.ts'
 import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../limits.ts'
 import {Slot, type BucketQueue, type QueueOwner, type QueuePool} from './bucket-queue.ts'
-import {splitRequest, type Split} from './split.ts'
+import {splitRequest, splitTransaction, whole, type Piece, type Split} from './split.ts'
 import type {Addressee} from '../batch-sender.ts'
 import type {Dispatch} from '../dispatch.ts'
 import type {SessionStreams} from '../session-streams.ts'
@@ -20,6 +25,21 @@ import type {PassedPieces} from './passed-pieces.ts'
 
 /** A merged reply up to this size is copied into one piece. */
 const JOINED_BYTES_MAX = 256 * 1024
+const WAVE_BUCKETS = 512
+/** A master reads a gathered request in one step. */
+const GATHERED_KEYS_MAX = 100_000
+const NO_MASTER = [Buffer.from(`-${ERR_NO_MASTER}\r\n`)]
+
+/** A request whose pieces have not all been given to their senders. */
+interface Unsent {
+  readonly split: Split
+  readonly slot: Slot
+  /** In another sender's batch. */
+  readonly position: number
+  /** The first piece is sent only when everything before it is answered. */
+  readonly waits: boolean
+  next: number
+}
 
 export type ScatterClient = Pick<Addressee, 'relay' | 'relayPieces' | 'answered'>
 
@@ -41,6 +61,12 @@ export class Scatter implements QueueOwner {
   #bytes = 0
   /** The only request, while it is tried master by master (spread/gather.ts). */
   #gathered: {readonly command: Command; readonly request: Request} | null = null
+  readonly #unsent: Unsent[] = []
+  /**
+   * The last request of another sender that left in waves, unless it has its reply. Its next attempt sends only the
+   * missing pieces. While buckets move, no single attempt might get through all of them.
+   */
+  #resumable: {readonly name: string; readonly slot: Slot} | null = null
 
   constructor(dispatch: Dispatch, pool: QueuePool, streams: SessionStreams, client: ScatterClient) {
     this.#dispatch = dispatch
@@ -59,20 +85,44 @@ export class Scatter implements QueueOwner {
     return this.#slots.length >= TUNNEL_SESSION_REQUESTS || this.#bytes >= TUNNEL_SESSION_BYTES
   }
 
+  /** False: the request must wait until the earlier ones are answered. */
+  takesNow(command: Command, {argc}: Request, bucket: number): boolean {
+    const queues = this.#queues
+    // A bucket gets one header in each attempt of another sender, so no earlier request may share one with a later wave.
+    if (this.#unsent.length > 0 || (bucket === MANY_BUCKETS && argc > WAVE_BUCKETS)) return false
+    return (queues.size === 1 && queues.has(bucket)) || !mayWake(this.#dispatch.engine, command)
+  }
+
+  /** As `add`, for a request that may have to wait. Its bytes must not change. */
+  addInTurn(command: Command, request: Request, bucket: number): void {
+    const own = bucket === MANY_BUCKETS && !isSplit(command) ? firstKeyBucket(command, request) : bucket
+    const split = own === MANY_BUCKETS ? splitRequest(command, request) : whole({command, request}, own)
+    this.addSplit(split, mayWake(this.#dispatch.engine, command))
+  }
+
+  /** An older node would split a later attempt differently, so the order holds only when there is none. */
+  addTransaction(queue: readonly QueuedCommand[]): void {
+    const {engine, getsNotices} = this.#dispatch
+    this.addSplit(splitTransaction(queue, (command) => getsNotices && mayWake(engine, command)))
+  }
+
   /** `bucket`: as `spreadBucketOf` gives it, but not NO_BUCKET. A request for several that cannot be split goes to a master, which refuses it. */
   add(command: Command, request: Request, bucket: number): void {
     const last = request.argc - 1
     this.#bytes += request.off[last]! + request.len[last]! - request.off[0]!
     if (bucket === MANY_BUCKETS && isSplit(command)) return this.#addKeys(command, request)
-    const queue = this.#queueOf(bucket === MANY_BUCKETS ? firstKeyBucket(command, request) : bucket)
+    const position = this.passed?.position ?? 0
+    const queue = this.#queueOf(bucket === MANY_BUCKETS ? firstKeyBucket(command, request) : bucket, position)
     queue.sender.unanswered.add(request)
-    this.#added(queue, this.#open(1, null), 0, mayWrite(command))
+    queue.expect(this.#open(1, null), 0)
+    this.#added(queue, position, mayWrite(command))
   }
 
   #addKeys(command: Command, request: Request): void {
     const masters = this.#dispatch.engine.cluster?.map.master
-    if (!masters || this.count > 0 || this.passed !== null || !isGathered(command, request, this.#streams.session))
-      return this.addSplit(splitRequest(command, request))
+    const mayGather = this.count === 0 && this.passed === null && request.argc <= GATHERED_KEYS_MAX
+    if (!masters || !mayGather || !isGathered(command, request, this.#streams.session))
+      return this.addSplit(splitRequest(command, request.argc > WAVE_BUCKETS ? copyRequest(request) : request))
     this.#gathered = {command, request: copyRequest(request)}
     this.#bytes = Infinity
     this.addSplit(splitRequest(command, request, masters))
@@ -88,18 +138,60 @@ export class Scatter implements QueueOwner {
     return true
   }
 
-  addSplit({pieces, isTransaction, merge}: Split): void {
-    const slot = this.#open(pieces.length, merge)
-    if (isTransaction) this.#bytes = Infinity
-    for (const [i, {bucket, requests, isWrite}] of pieces.entries()) {
-      const queue = this.#queueOf(bucket)
-      const {sender} = queue
-      if (isTransaction) {
-        sender.unanswered.addTransaction(requests)
-        sender.exclusive = {kind: 'transaction', isExcepted: false, since: this.#dispatch.loop.now()}
-      } else sender.unanswered.add(requests[0]!)
-      this.#added(queue, slot, i, isWrite)
+  /** `waits`: until the earlier requests are answered. */
+  addSplit(split: Split, waits = false): void {
+    const slot = this.#open(split.count, split.merge)
+    const isLarge = split.count > WAVE_BUCKETS
+    if (split.isTransaction || isLarge) this.#bytes = Infinity
+    if (isLarge && this.passed !== null) this.#resume(this.passed.requestName, slot)
+    this.#unsent.push({split, slot, position: this.passed?.position ?? 0, waits, next: 0})
+    this.#sendWave()
+  }
+
+  #resume(name: string, slot: Slot): void {
+    const earlier = this.#resumable?.name === name ? this.#resumable.slot : null
+    this.#resumable = {name, slot}
+    if (earlier === null) return
+    slot.replies = earlier.replies
+    slot.hasRun = earlier.hasRun
+  }
+
+  /** Gives pieces to their senders, up to one that must wait. */
+  #sendWave(): void {
+    for (let one = this.#unsent[0]; one !== undefined; one = this.#unsent[0]) {
+      const {split, slot} = one
+      for (; one.next < split.count; one.next++) {
+        if (slot.replies[one.next] !== undefined) {
+          slot.owed--
+          continue
+        }
+        const piece = split.piece(one.next)
+        const waits = piece.waits || (one.waits && one.next === 0)
+        const limit = waits ? 1 : split.count > WAVE_BUCKETS ? WAVE_BUCKETS : Infinity
+        if (this.#queues.size >= limit) return
+        // Without masters each further wave would wait as long again.
+        if (slot.failedCount >= limit) this.#skip(one)
+        else this.#sendPiece(one, piece)
+      }
+      this.#unsent.shift()
     }
+  }
+
+  #sendPiece({split, slot, position, next}: Unsent, {bucket, requests, isWrite}: Piece): void {
+    const queue = this.#queueOf(bucket, position)
+    const {sender} = queue
+    if (split.isTransaction) {
+      sender.unanswered.addTransaction(requests)
+      sender.exclusive = {kind: 'transaction', isExcepted: false, since: this.#dispatch.loop.now()}
+    } else sender.unanswered.add(requests[0]!)
+    queue.expect(slot, next)
+    this.#added(queue, position, isWrite)
+  }
+
+  #skip({slot, next}: Unsent): void {
+    slot.owed--
+    if (slot.handBacks === null) slot.replies[next] = NO_MASTER
+    else this.passed!.noteUnsent(slot)
   }
 
   /** A request that gets this error in its turn. `flush` must follow. */
@@ -113,7 +205,7 @@ export class Scatter implements QueueOwner {
     return slot
   }
 
-  #queueOf(bucket: number): BucketQueue {
+  #queueOf(bucket: number, position: number): BucketQueue {
     let queue = this.#queues.get(bucket)
     if (queue === undefined) {
       this.#queues.set(bucket, (queue = this.#pool.take(this.#streams, this)))
@@ -121,28 +213,28 @@ export class Scatter implements QueueOwner {
       queue.sender.keyBucket = bucket
       queue.sender.isOneTry = this.#gathered !== null
     }
-    this.passed?.beforeRequest(queue.sender)
+    this.passed?.beforeRequest(queue.sender, position)
     return queue
   }
 
-  #added(queue: BucketQueue, slot: Slot, piece: number, isWrite: boolean): void {
-    const {sender} = queue
-    queue.expect(slot, piece)
+  #added({sender}: BucketQueue, position: number, isWrite: boolean): void {
     if (isWrite) sender.unanswered.markWrite()
     if (this.passed === null) sender.plan()
-    else this.passed.afterRequest(sender, isWrite)
+    else this.passed.afterRequest(sender, position, isWrite)
   }
 
   take(queue: BucketQueue, slot: Slot, piece: number, reply: readonly Buffer[]): void {
-    slot.replies[piece] = reply
+    const isHandedBack = this.passed?.note(queue.sender, slot)
     slot.owed--
-    this.passed?.note(queue.sender, slot)
+    if (!isHandedBack) slot.replies[piece] = reply
+    if (isHandedBack || lacksMaster(reply[0]!)) slot.failedCount++
   }
 
   answered(queue: BucketQueue): void {
     if (queue.sender.unanswered.count === 0) {
       this.#queues.delete(queue.sender.keyBucket)
       this.#pool.giveBack(queue)
+      if (this.#queues.size === 0) this.#sendWave()
     }
     this.flush()
   }
@@ -156,7 +248,10 @@ export class Scatter implements QueueOwner {
       // Why it is handed back depends on what has become of the requests behind it.
       if (slot.handBacks !== null && this.#queues.size > 0) return
       this.#relay(this.passed?.replyInstead(slots, this.#next) ?? replyOf(slot))
-      slot.replies.length = 0
+      if (slot.handBacks === null) {
+        slot.replies.length = 0
+        this.#resumable = null
+      }
       this.#next++
     }
     if (this.#next < slots.length || slots.length === 0) return
@@ -174,9 +269,13 @@ export class Scatter implements QueueOwner {
   close(): void {
     for (const {sender} of this.#queues.values()) sender.close()
     this.#queues.clear()
-    this.#gathered = null
-    this.#slots.length = this.#next = 0
+    this.#gathered = this.#resumable = null
+    this.#unsent.length = this.#slots.length = this.#next = 0
   }
+}
+
+function lacksMaster(reply: Buffer): boolean {
+  return isErrorReply(reply) && /^-(CLUSTERDOWN|ERR outcome unknown)/.test(reply.toString('latin1'))
 }
 
 function replyOf({merge, replies}: Slot): readonly Buffer[] {
