@@ -3,13 +3,23 @@ import {userOf} from '../../execution/acl/guard.ts'
 import {ERR_UNBLOCKED} from '../../execution/waiting/blocking.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {subcommandSyntax} from '../../execution/command/unknown.ts'
-import {askPeers, onAllNodes, peersOf, procedure} from '../../execution/waiting/whole-cluster.ts'
+import {
+  askPeers,
+  mayWait,
+  onAllNodes,
+  peersOf,
+  procedure,
+  type NodeProcedure,
+} from '../../execution/waiting/whole-cluster.ts'
 import {describeClient} from '../../execution/client-info.ts'
 import {localClient, nodesOfClient} from './find-client.ts'
+import {OK, okUnless, type Answer} from '../../execution/waiting/waits.ts'
 import type {Session} from '../../execution/session.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
 
 const TYPES = ['normal', 'master', 'replica', 'slave', 'pubsub']
+/** How long CLIENT KILL waits for the master of a blocked client. Less than a call between nodes waits. */
+const RECALL_MS = 1_000
 
 /** What a client must match; absent: anything. */
 interface Filter {
@@ -63,8 +73,8 @@ export function list(c: Context): void {
   onAllNodes(c, LIST, filter, (out, texts) => out.verbatim('txt', texts.join('')))
 }
 
-/** Returns how many were killed. The caller's connection closes by itself, after its reply. */
-function killMatching(engine: CommandPort, filter: Filter, caller: Session): number {
+/** Returns the killed clients. The caller's connection closes by itself, after its reply. */
+function killMatching(engine: CommandPort, filter: Filter, caller: Session): Session[] {
   const victims = matching(engine, filter).filter(({closesAfterReply}) => !closesAfterReply)
   for (const session of victims) {
     // It counts as gone from now on.
@@ -74,10 +84,27 @@ function killMatching(engine: CommandPort, filter: Filter, caller: Session): num
     if (session !== caller) engine.host.close(session)
   }
   if (filter.user !== undefined) engine.handedLogins.withdraw(filter.user)
-  return victims.length
+  return victims
 }
 
-const KILL = procedure('client-kill', ({engine, session}, filter: Filter) => killMatching(engine, filter, session))
+/** Calls `done` when no victim waits for a key on another node any more. Until then it could still take a job. */
+function afterRecall(engine: CommandPort, victims: readonly Session[], done: () => void): void {
+  const until = engine.now + RECALL_MS
+  const look = (): Answer | null => {
+    if (engine.now < until && victims.some((one) => engine.databases.forwarding?.isBlocked(one))) return null
+    done()
+    return OK
+  }
+  if (look() === null) engine.waits.add(null, {look}, 'turn')
+}
+
+const KILL: NodeProcedure<Filter, number> = {
+  name: 'client-kill',
+  run: ({engine, session}, filter, answer) => {
+    const victims = killMatching(engine, filter, session)
+    afterRecall(engine, victims, () => answer(victims.length))
+  },
+}
 
 export function kill(c: Context): void {
   const {engine, session} = c
@@ -88,13 +115,19 @@ export function kill(c: Context): void {
     if (error !== null) return c.fail(error)
   }
   const peers = filter.ids ? nodesOfClient(c, filter.ids[0]!) : peersOf(c)
-  // This node comes last, because the caller may be among the victims.
-  askPeers(c, peers, KILL, filter, (counts) => {
-    const killed = counts.reduce((sum, count) => sum + count, killMatching(engine, filter, session))
+  const replyFor = (killed: number): Answer => {
     if (!isOldForm) return (out) => out.integer(killed)
-    if (killed > 0) return (out) => out.ok()
-    engine.stats.countError('ERR')
-    return (out) => out.error('ERR No such client')
+    if (killed === 0) engine.stats.countError('ERR')
+    return okUnless(killed > 0 ? null : 'ERR No such client')
+  }
+  if (!mayWait(c) || peersOf(c).length === 0)
+    return askPeers(c, peers, KILL, filter, () => replyFor(killMatching(engine, filter, session).length))
+  const answer = c.defer()
+  engine.calls.call(peers, KILL, filter, ({results, error}) => {
+    if (error !== null) return answer(okUnless(error))
+    // This node comes last, because the caller may be among the victims.
+    const victims = killMatching(engine, filter, session)
+    afterRecall(engine, victims, () => answer(replyFor(results.reduce((sum, count) => sum + count, victims.length))))
   })
 }
 
