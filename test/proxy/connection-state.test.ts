@@ -227,6 +227,16 @@ describe('what the proxy answers itself', () => {
     expect([rig.read(), rig.isClosed]).toEqual(['*1|$-1|$1|b', true])
   })
 
+  test.each([
+    ['+OK', 'KVPROXY-REFUSED'],
+    ['-NOPERM no', 'SUBSCRIBE c'],
+  ])('behind a MULTI that gets %s, a subscription is sent as %s', (reply, sent) => {
+    const rig = Rig.connected()
+    rig.send('MULTI', 'SUBSCRIBE c')
+    rig.node.say(reply)
+    expect(rig.node.got()).toEqual(['MULTI', sent])
+  })
+
   test('at a stop a transaction may finish', () => {
     const rig = Rig.connected()
     rig.exchange('MULTI')

@@ -13,7 +13,7 @@ import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {SentBatch, type AttemptFlags} from '../../client/routing/sent-batch.ts'
 import {hasEffect, isBlocking, type Kind} from '../commands/kinds.ts'
 import {FLIGHT_BYTES_MAX} from '../limits.ts'
-import {ABORT, ABORTED, NO_RECEIVERS, OUTCOME_UNKNOWN, PING, WATCH_FAILED} from './replies.ts'
+import {ABORT, ABORTED, NO_RECEIVERS, OUTCOME_UNKNOWN, PING, SPOILER, WATCH_FAILED, errorReply} from './replies.ts'
 import type {HandBack} from '../../protocol/kvbatch.ts'
 import type {Channel, SessionHost} from '../host.ts'
 import type {QueuedRequest, RequestQueue} from './request-queue.ts'
@@ -245,11 +245,23 @@ export class Flight {
       const request = queue.unsent
       const {kind} = request
       if (kind === 'quit') return
-      if (kind === 'exec') this.#prepareExec(request, route, takesBatches)
+      if (kind === 'subscribe' || kind === 'monitor') {
+        // Only the reply to MULTI tells whether the request is inside a transaction.
+        if (!this.#transaction.isOpen) return
+        this.#refuseInTransaction(request)
+      } else if (kind === 'exec') this.#prepareExec(request, route, takesBatches)
       this.#transaction.note(kind)
       this.#isClosed = kind === 'exec' || kind === 'discard' || kind === 'reset' || this.isMultiRepeated
       queue.sendNext(route.channel)
     }
+  }
+
+  #refuseInTransaction(request: QueuedRequest): void {
+    this.#queue.rewrite(request, SPOILER)
+    request.kind = 'harmless'
+    request.ownReply = errorReply(
+      `ERR kv proxy does not allow ${request.command.name.toUpperCase()} inside a transaction`,
+    )
   }
 
   #prepareExec(exec: QueuedRequest, route: Route, takesBatches: boolean): void {

@@ -74,8 +74,7 @@ export class Intake {
     // A browser can be made to send an HTTP request here, with commands in its body.
     if (command === UNKNOWN_COMMAND && /^(POST|HOST:)$/i.test(wordAt(request, 0))) return this.end(NOTHING)
     if (command.name === 'client|reply' && request.argc === 3) return this.#setReplyMode(request, isMuted)
-    const isRefused =
-      command.kind === 'refused' || (this.#isInMulti && (command.kind === 'subscribe' || command.kind === 'monitor'))
+    const isRefused = command.kind === 'refused'
     const queued = isRefused
       ? this.#addOwn(SPOILER, refusalOf(command, request))
       : this.#add(command, request, bytes, at)
@@ -151,9 +150,8 @@ function hasWord(request: Request, first: number, word: string): boolean {
 }
 
 /** Clients that probe for a command expect Redis' words for an unknown one. */
-function refusalOf({name, kind}: KnownCommand, request: Request): Buffer {
+function refusalOf({name}: KnownCommand, request: Request): Buffer {
   const typed = wordAt(request, 0)
-  if (kind !== 'refused') return errorReply(`ERR kv proxy does not allow ${name.toUpperCase()} inside a transaction`)
   if (name.startsWith('client|')) return errorReply(`ERR unknown subcommand '${wordAt(request, 1)}'. Try CLIENT HELP.`)
   if (!name.startsWith('kvbatch'))
     return errorReply(`ERR kv proxy does not relay ${name.toUpperCase()}: connect to a node instead`)
