@@ -113,3 +113,29 @@ tests:
             exp_annotations:
               summary: No node of kv answers Prometheus.
               description: Check that the nodes run, and that their admin ports can be reached.
+
+  - name: proxies in trouble, beside one that has lost a node and closes idle clients
+    interval: 1m
+    input_series:
+      - {series: 'kv_proxy_node_up{job="proxy", instance="well", node="a"}', values: 0x30}
+      - {series: 'kv_proxy_node_up{job="proxy", instance="well", node="b"}', values: 1x30}
+      - {series: 'kv_proxy_disconnects_total{job="proxy", instance="well", reason="idle"}', values: 0+9x30}
+      - {series: 'kv_proxy_info{job="proxy", instance="gone"}', values: 1x5 stale}
+      - {series: 'up{job="proxy", instance="gone"}', values: 1x5 0x30}
+      - {series: 'kv_proxy_node_up{job="proxy", instance="cut", node="a"}', values: 0x30}
+      - {series: 'kv_proxy_unknown_outcomes_total{job="proxy", instance="cut"}', values: 0x30}
+      - {series: 'kv_proxy_no_master_total{job="proxy", instance="cut"}', values: 0+1x30}
+      - {series: 'kv_proxy_topology_known{job="proxy", instance="cut"}', values: 0x30}
+      - {series: 'kv_proxy_clients{job="proxy", instance="full"}', values: 95x30}
+      - {series: 'kv_proxy_max_clients{job="proxy", instance="full"}', values: 100x30}
+      - {series: 'kv_proxy_disconnects_total{job="proxy", instance="full", reason="refused"}', values: 0+1x30}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="KvProxyDown", instance="gone"}', value: 1}
+          - {labels: '{alertname="KvProxyHasNoNode", instance="cut"}', value: 1}
+          - {labels: '{alertname="KvProxyFailsRequests", instance="cut"}', value: 1}
+          - {labels: '{alertname="KvProxyCannotHideFailures", instance="cut"}', value: 1}
+          - {labels: '{alertname="KvProxyDropsClients", instance="full"}', value: 1}
+          - {labels: '{alertname="KvProxyNearMaxClients", instance="full"}', value: 1}

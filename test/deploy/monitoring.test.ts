@@ -1,6 +1,9 @@
 /** The alert rules and the Grafana dashboard. */
 import {expect, test} from 'vitest'
+import {proxyMetrics} from '../../src/cli/proxy/proxy-admin.ts'
 import {METRICS} from '../../src/node/admin/metrics.ts'
+import {SILENT_LOG} from '../../src/node/log.ts'
+import {Proxy} from '../../src/proxy/proxy.ts'
 import {folderWith} from '../cli/config/support.ts'
 import {run} from '../support/child.ts'
 import {REPO_ROOT} from '../support/paths.ts'
@@ -15,9 +18,13 @@ const QUERIES = panels.flatMap(({targets}) => targets.map(({expr}) => expr))
 test('every metric and label that they name is in /metrics', () => {
   const all = [...QUERIES, ...[...RULES.matchAll(/^ +expr: (.*)$/gm)].map(([, expr]) => expr!)]
   expect(all.length).toBeGreaterThan(40)
-  const labelsOf = new Map(
+  const labelsOf = new Map<string, string | readonly string[]>(
     METRICS.map(({name, type, labels = []}) => [type === 'histogram' ? `${name}_bucket` : name, labels]),
   )
+  const policy = {onUnknownOutcome: null, onMessageGap: 'close', allowsOpen: false} as const
+  const proxy = new Proxy({...policy, nodes: [], access: {}, maxClients: 1}, SILENT_LOG)
+  proxy.close()
+  for (const {name, points} of proxyMetrics(proxy)) labelsOf.set(name, Object.keys(points[0]?.labels ?? {}))
   for (const query of all) {
     const names = query.match(/\b(kv|process)_\w+/g)!
     expect(names.filter((name) => !labelsOf.has(name))).toEqual([])

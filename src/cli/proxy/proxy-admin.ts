@@ -6,7 +6,7 @@ import type {Proxy} from '../../proxy/proxy.ts'
 
 export function proxyRoutes(proxy: Proxy): Routes {
   return {
-    '/metrics': () => ({status: 200, type: METRICS_CONTENT_TYPE, body: metricsText(families(proxy))}),
+    '/metrics': () => ({status: 200, type: METRICS_CONTENT_TYPE, body: metricsText(proxyMetrics(proxy))}),
     '/livez': () => textAnswer(200, 'ok\n'),
     '/readyz': () => {
       if (proxy.isDraining) return textAnswer(503, 'the proxy is stopping\n')
@@ -15,7 +15,7 @@ export function proxyRoutes(proxy: Proxy): Routes {
   }
 }
 
-function families(proxy: Proxy): Family[] {
+export function proxyMetrics(proxy: Proxy): Family[] {
   const {counts, nodes, watch} = proxy
   const endpoints = [...nodes.endpoints.values()].filter(({health}) => health !== 'clusterPort')
   const {user, system} = process.cpuUsage()

@@ -160,3 +160,51 @@ groups:
         annotations:
           summary: 'The data log on {{ $labels.instance }} has missed changes.'
           description: It took snapshots instead, so it cannot restore to a time inside the gap.
+
+  - name: kv-proxy
+    rules:
+      - alert: KvProxyDown
+        expr: up == 0 and on (job, instance) max_over_time(kv_proxy_info[1d])
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The proxy {{ $labels.instance }} does not answer Prometheus.'
+          description: Check that it runs. Its applications cannot reach kv without it.
+
+      - alert: KvProxyHasNoNode
+        expr: max by (job, instance) (kv_proxy_node_up) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: 'The proxy {{ $labels.instance }} reaches no node.'
+          description: Its log names the problem with each node. If kv cluster check passes, check the network and TLS.
+
+      - alert: KvProxyFailsRequests
+        expr: increase(kv_proxy_unknown_outcomes_total[5m]) + increase(kv_proxy_no_master_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'The proxy {{ $labels.instance }} has answered CLUSTERDOWN or outcome unknown.'
+          description: kv events shows the outage that it could not hide.
+
+      - alert: KvProxyDropsClients
+        expr: increase(kv_proxy_disconnects_total{reason=~"output_limit|evicted|refused|login|no_node"}[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'The proxy {{ $labels.instance }} has disconnected clients ({{ $labels.reason }}).'
+          description: The page about the proxy in the manual explains each reason.
+
+      - alert: KvProxyNearMaxClients
+        expr: kv_proxy_clients / kv_proxy_max_clients > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The proxy {{ $labels.instance }} has over 90 % of the clients that it accepts.'
+          description: Raise --max-clients, or close leaked connections with kv config set timeout 300.
+
+      - alert: KvProxyCannotHideFailures
+        expr: kv_proxy_topology_known == 0 or kv_proxy_batches_enabled == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The proxy {{ $labels.instance }} cannot list the nodes, or cannot repeat writes.'
+          description: Give it a user with +kvbatch|nodes, and finish any migration or upgrade.
