@@ -1,18 +1,20 @@
 import {expect, test} from 'vitest'
 import {Traffic} from '../../src/tools/database/traffic.ts'
 
-/** Each line is `client word word ...`, for database 0. */
+/** Each line is `client word word ...`, for database 0. A line that begins with `+` has the time of the one before. */
 function findingsOf(...lines: string[]): string[] {
   const traffic = new Traffic(0, 16)
+  let time = 1_700_000_000
   for (const line of lines) {
-    const [client, ...words] = line.split(' ')
-    traffic.take(`1700000000.000001 [0 ${client}] ${words.map((word) => `"${word}"`).join(' ')}`)
+    const [client, ...words] = line.replace('+', '').split(' ')
+    if (!line.startsWith('+')) time++
+    traffic.take(`${time}.000001 [0 ${client}] ${words.map((word) => `"${word}"`).join(' ')}`)
   }
   return traffic.findings.map(({effect, what, count}) => `${effect}: ${what} x${count}`)
 }
 
 test.each<[string[], string[]]>([
-  [['c GET a', 'c RENAME {t}a {t}b', 'c KEYS *', 'c GET {0}a', 'c GET {16}a'], []],
+  [['c GET a', 'c RENAME {t}a {t}b', 'c SCAN 0', 'c GET {0}a', 'c GET {16}a'], []],
   [
     ['c MGET a b', 'c MGET a c', 'c RENAME a b'],
     ['refused: RENAME over several buckets x1', 'not-atomic: MGET over several buckets x2'],
@@ -30,6 +32,21 @@ test.each<[string[], string[]]>([
   [['lua GET {t}b', 'c EVAL x 1 {t}a'], []],
   [['lua GET b', 'c EVALSHA x 1 a', 'c EVALSHA x 1 a'], ['refused: EVALSHA over several buckets x1']],
   [['lua GET b', 'c EVAL x 0'], ['refused: EVAL that uses keys and declares none x1']],
+  [
+    ['c KEYS *', 'c FLUSHDB'],
+    ['not-atomic: KEYS over all buckets x1', 'not-atomic: FLUSHDB over all buckets x1'],
+  ],
+  [
+    ['c SET a 1', '+c SET b 1', '+c LPUSH q a', '+c LPUSH q b', '+d SET a 1'],
+    [
+      'reordered: SET right behind a request for another bucket x1',
+      'slower: LPUSH right behind a request for another bucket x1',
+    ],
+  ],
+  [['c MULTI', 'c SET a 1', 'c SET b 1', 'c INFO', 'c EXEC'], ['refused: MULTI over several buckets with INFO x1']],
+  [['c MOVE a 1', 'c MULTI', 'c COPY a a DB 1', 'c EXEC'], ['refused: MULTI over several databases x1']],
+  [['lua MOVE a 1', 'c EVAL x 1 a'], ['refused: EVAL over several databases x1']],
+  [['c SSUBSCRIBE a b', 'c MULTI', 'c SET a 1', 'c SPUBLISH b m', 'c EXEC'], []],
 ])('%j', (lines, wanted) => expect(findingsOf(...lines)).toEqual(wanted))
 
 test('it reads escaped bytes, and skips other databases', () => {

@@ -28,6 +28,8 @@ const EFFECTS: Readonly<Record<Effect, string>> = {
   refused: 'refused',
   'needs-setting': 'refused, or split',
   'not-atomic': 'not atomic',
+  reordered: 'reordered',
+  slower: 'slower',
 }
 const COLUMNS: readonly Column[] = [
   {title: 'WOULD BE'},
@@ -102,6 +104,15 @@ export function checkText(
       : []),
     ...(has('needs-setting')
       ? ['If those transactions need not be atomic: kv config set spread-transactions split']
+      : []),
+    ...(has('reordered')
+      ? [
+          'In a pipeline, plain requests for different buckets run in parallel. If another client relies on their order, give the keys one hash tag.',
+          'While a client subscribes to keyspace notifications of writes, all writes keep their order and are slower instead.',
+        ]
+      : []),
+    ...(has('slower')
+      ? ['In a pipeline, a push or script waits for the requests before it, unless they all have its hash tag.']
       : []),
   ]
   return [

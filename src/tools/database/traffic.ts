@@ -1,11 +1,20 @@
-/** Reads the lines of MONITOR, and finds the requests that a spread database would refuse or split (protocol/spread-rules.ts). It does no I/O. */
+/** Reads the lines of MONITOR, and finds the requests that a spread database would treat differently (protocol/spread-rules.ts). It does no I/O. */
 import {keyBucket} from '../../base/crc16.ts'
 import {NO_TAG, tagOf} from '../../base/database-tag.ts'
 import {keyPlaces, keysAt} from '../../client/commands/key-positions.ts'
-import {SPLIT_COMMANDS, WHOLE_DATABASE_COMMANDS} from '../../protocol/spread-rules.ts'
+import {
+  SPLIT_ARGUMENTS_MAX,
+  SPLIT_COMMANDS,
+  WAKING_COMMANDS,
+  WHOLE_DATABASE_COMMANDS,
+} from '../../protocol/spread-rules.ts'
 
-/** `needs-setting`: refused, unless `spread-transactions` is `split`, and then not atomic. */
-const EFFECTS = ['refused', 'needs-setting', 'not-atomic'] as const
+/**
+ *   needs-setting   refused, unless `spread-transactions` is `split`, and then not atomic
+ *   reordered       other clients may see the request take effect before the one that was pipelined in front of it
+ *   slower          the request keeps its order, and so waits for the one in front of it
+ */
+const EFFECTS = ['refused', 'needs-setting', 'not-atomic', 'reordered', 'slower'] as const
 export type Effect = (typeof EFFECTS)[number]
 
 export interface TrafficFinding {
@@ -21,14 +30,21 @@ export interface TrafficFinding {
 interface Seen {
   readonly name: string
   readonly keys: readonly string[]
+  readonly argumentCount: number
+  /** The request has keys in another database, or moves one there. */
+  readonly leavesDatabase: boolean
   /** Of a script: the commands that it has called. */
   readonly calls: readonly Seen[]
 }
 
-const LINE = /^[\d.]+ \[(\d+) (.+?)\] (".*)$/s
+const LINE = /^([\d.]+) \[(\d+) (.+?)\] (".*)$/s
 const WORD = /"((?:[^"\\]|\\.)*)"/gs
 const ESCAPES: Readonly<Record<string, string>> = {n: '\n', r: '\r', t: '\t', a: '\x07', b: '\b'}
 const SCRIPTS = /^(eval|evalsha|fcall)(_ro)?$/
+/** The commands without keys that a split transaction may have. */
+const SPLIT_WITHOUT_KEYS = /^(s?publish|ping|echo|time|lolwut|wait|waitaof)$/
+/** These see or change all buckets, one master after the other. */
+const NOT_AT_ONCE = /^(keys|dbsize|flushdb|flushall)$/
 const SHOWN_KEYS = 2
 /** Of clients with an open transaction or watched keys. One that disconnects in between is never heard of again. */
 const CLIENTS_MAX = 100_000
@@ -41,6 +57,8 @@ export class Traffic {
   readonly #open = new Map<string, {watched: string[]; queue: Seen[] | null}>()
   /** kv shows the calls of a script before the script. */
   readonly #calls: Seen[] = []
+  /** The last request with keys. A node gives all requests of one socket read the same time. */
+  #last: {readonly time: string; readonly client: string; readonly seen: Seen} | null = null
 
   /** `databases`: how many the cluster has. */
   constructor(database: number, databases: number) {
@@ -56,15 +74,23 @@ export class Traffic {
   }
 
   take(line: string): void {
-    const [, database, client, rest] = LINE.exec(line) ?? []
-    if (Number(database) !== this.#database) return
+    const [, time, database, client, rest] = LINE.exec(line) ?? []
+    if (client === undefined) return
+    const isHere = Number(database) === this.#database
     const words = Array.from(rest!.matchAll(WORD), ([, text]) => unescaped(text!))
     const name = words[0]!.toLowerCase()
-    const keys = keysAt(keyPlaces(name), words.length, (i) => words[i]!).flatMap((i) => words[i] ?? [])
-    if (/^(sort|georadius)/.test(name)) keys.push(...namedByOptions(words))
-    if (client === 'lua') return void this.#calls.push({name, keys, calls: []})
+    const keys = keysOf(name, words)
+    const movesKey = name === 'move' || (name === 'copy' && words.slice(3).some((word) => /^db$/i.test(word)))
+    const leavesDatabase = isHere ? movesKey : keys.length > 0
+    const calls = SCRIPTS.test(name) ? this.#calls.splice(0) : []
+    const seen = {name, keys: isHere ? keys : [], argumentCount: words.length, leavesDatabase, calls}
+    if (client === 'lua') return void this.#calls.push(seen)
+    const isQueued = this.#followTransaction(client, seen)
+    if (!isHere) return
     this.requests++
-    this.#request(client!, {name, keys, calls: SCRIPTS.test(name) ? this.#calls.splice(0) : []})
+    this.#command(client, seen, isQueued)
+    if (!isQueued && keys.length > 0 && name !== 'watch') this.#pipelined(time!, client, seen)
+    else this.#last = null
   }
 
   /** A key that the database holds. */
@@ -72,7 +98,8 @@ export class Traffic {
     if (this.#tagOf(key) !== NO_TAG) this.#note('refused', "a stored key that begins with a database's tag", [key], '')
   }
 
-  #request(client: string, seen: Seen): void {
+  /** True if the request is part of a transaction. */
+  #followTransaction(client: string, seen: Seen): boolean {
     const {name, keys} = seen
     if (this.#open.size > CLIENTS_MAX) this.#open.clear()
     const open = this.#open.get(client) ?? {watched: [], queue: null}
@@ -81,7 +108,17 @@ export class Traffic {
     else if (name === 'exec' && open.queue) this.#transaction(client, open.queue, open.watched)
     else open.queue?.push(seen)
     if (/^(exec|discard|unwatch|reset)$/.test(name)) this.#open.delete(client)
-    this.#command(client, seen, open.queue !== null)
+    return open.queue !== null
+  }
+
+  #pipelined(time: string, client: string, seen: Seen): void {
+    const last = this.#last
+    this.#last = {time, client, seen}
+    if (last?.time !== time || last.client !== client) return
+    const keys = crossing([last.seen.keys[0]!, seen.keys[0]!])
+    if (keys === null) return
+    const what = `${seen.name.toUpperCase()} right behind a request for another bucket`
+    this.#note(WAKING_COMMANDS.has(seen.name) ? 'slower' : 'reordered', what, keys, client)
   }
 
   #command(client: string, {name, keys, calls}: Seen, isQueued: boolean): void {
@@ -94,6 +131,9 @@ export class Traffic {
     if (reserved !== undefined)
       this.#note('refused', `${what} of a key that begins with another database's tag`, [reserved], client)
     else if (whole !== undefined) this.#note('refused', `${whole.toUpperCase()} in a transaction or script`, [], client)
+    else if (calls.some((call) => call.leavesDatabase))
+      this.#note('refused', `${what} over several databases`, used, client)
+    else if (NOT_AT_ONCE.test(name)) this.#note('not-atomic', `${what} over all buckets`, [], client)
     else if (keys.length === 0 && used.length > 0)
       this.#note('refused', `${what} that uses keys and declares none`, used, client)
     else if (crossing(used) !== null)
@@ -106,9 +146,24 @@ export class Traffic {
   }
 
   #transaction(client: string, queue: readonly Seen[], watched: readonly string[]): void {
-    const keys = crossing([...watched, ...queue.flatMap((seen) => seen.keys)])
+    const used = queue.flatMap((seen) => seen.keys)
+    if (used.length > 0 && queue.some((seen) => seen.leavesDatabase))
+      return this.#note('refused', 'MULTI over several databases', used, client)
+    const keys = crossing([...watched, ...used])
     if (keys === null) return
     if (watched.length > 0) return this.#note('refused', 'WATCH and MULTI over several buckets', keys, client)
+    const unsplit = queue.find(
+      ({name, keys}) => keys.length === 0 && !SPLIT_WITHOUT_KEYS.test(name) && !SCRIPTS.test(name),
+    )
+    if (unsplit)
+      return this.#note('refused', `MULTI over several buckets with ${unsplit.name.toUpperCase()}`, keys, client)
+    if (queue.reduce((sum, {argumentCount}) => sum + argumentCount, 0) > SPLIT_ARGUMENTS_MAX)
+      return this.#note(
+        'refused',
+        `MULTI over several buckets with over ${SPLIT_ARGUMENTS_MAX} arguments`,
+        keys,
+        client,
+      )
     this.#note(
       'needs-setting',
       `MULTI over several buckets, beginning with ${queue[0]!.name.toUpperCase()}`,
@@ -127,6 +182,13 @@ export class Traffic {
     if (known) known.count++
     else this.#findings.set(what, {effect, what, count: 1, keys: keys.slice(0, SHOWN_KEYS), client})
   }
+}
+
+function keysOf(name: string, words: readonly string[]): string[] {
+  // On the standalone port a sharded channel belongs to no bucket.
+  if (/^s(publish|(un)?subscribe)$/.test(name)) return []
+  const keys = keysAt(keyPlaces(name), words.length, (i) => words[i]!).flatMap((i) => words[i] ?? [])
+  return /^(sort|georadius)/.test(name) ? [...keys, ...namedByOptions(words)] : keys
 }
 
 /** Two of the keys that are in different buckets; null: there are none. */
