@@ -15,13 +15,14 @@ const SPREAD = {...OPTIONS, isSpread: true, buckets: 100}
 interface Cast {
   readonly route: Route
   readonly client: Client
-  /** Gives these one-letter keys their real names. */
+  /** Gives these one-letter keys their real names. `*` is a missing key in each bucket. */
   readonly named: (lines: readonly string[]) => string[]
   readonly bucketOf: (letter: 'a' | 'b' | 'c' | 'd') => number
 }
 
 interface Case {
   readonly lines: readonly string[]
+  readonly buckets?: number
   readonly replies: readonly Reply[]
   /** Of a, b, c and d afterwards. Each is 1 before. */
   readonly values: readonly Reply[]
@@ -47,6 +48,22 @@ const CASES: Readonly<Record<string, Case>> = {
     replies: [Array(12).fill('1'), 2, Array(3).fill(['1', '2', '1', '1']).flat()],
     values: ['1', '2', '1', '1'],
   },
+  'pushes between other requests': {
+    lines: ['GET a', 'DEL b', 'RPUSH b x', 'INCR a', 'RPUSH b y', 'GET c', 'LPOP b 9', 'INCR c'],
+    replies: ['1', 1, 1, 2, 2, '1', ['x', 'y'], 2],
+    values: ['2', null, '2', '1'],
+  },
+  'a DEL that leaves in waves': {
+    lines: ['GET b', 'DEL a c * b', 'INCR b'],
+    buckets: 600,
+    replies: ['1', 3, 1],
+    values: [null, '1', null, '1'],
+  },
+  'a split transaction with a push': {
+    lines: ['MULTI', 'DEL c', 'INCR a', 'RPUSH c x', 'EXEC'],
+    replies: [...QUEUED, [1, 2, 1]],
+    values: ['2', '1', null, '1'],
+  },
   'a transaction that is split': {
     lines: ['MULTI', 'INCR a', 'DEL b c', 'INCR d', 'EXEC'],
     replies: [...QUEUED, [2, 2, 2]],
@@ -61,8 +78,13 @@ function* open(stage: Stage): Generator<Step, Cast, void> {
     stage.sim.bucketsInPlay.filter((bucket) => isWanted(stage.nodeOf(stage.map.master[bucket]!)))
   const [a, b] = of((node) => node === master) as [number, number]
   const buckets = {a, b, c: of((node) => node !== master && node !== entry)[0]!, d: of((node) => node === entry)[0]!}
+  const missing = of(() => true)
+    .map((bucket) => `missing${keyOfBucket(bucket)}`)
+    .join(' ')
   const named: Cast['named'] = (lines) =>
-    lines.map((line) => line.replace(/\b[a-d]\b/g, (letter) => `k${keyOfBucket(buckets[letter as 'a'])}`))
+    lines.map((line) =>
+      line.replace(/\b[a-d]\b/g, (letter) => `k${keyOfBucket(buckets[letter as 'a'])}`).replace('*', missing),
+    )
   for (const node of stage.sim.running()) node.engine.databases.spreadTransactions = 'split'
   yield* route.client.call(named(['MSET a 1 b 1 c 1 d 1'])[0]!, 'OK')
   return {route, client: route.client, named, bucketOf: (letter) => buckets[letter]}
@@ -114,6 +136,27 @@ function* moveBetweenWrites(stage: Stage): Script {
   route.requests.destroy()
   yield* client.expect('OK', 'OK')
   yield* client.call(named(['GET a'])[0]!, 'second')
+}
+
+/** The first write does not reach its master. The push behind it waits, and a plain write does not. */
+function* pushWaits(stage: Stage, who: 'client' | 'sender', form: 'pipeline' | 'split transaction'): Script {
+  const {route, client, named} = yield* open(stage)
+  const sender = new Sender(route)
+  const producer = who === 'client' ? client : sender
+  const worker = route.connect(route.entry)
+  const lines = named(['SET a data', 'SET d plain', 'RPUSH c job'])
+  yield* sender.connect(route.entry)
+  producer.send(...named(['DEL c']))
+  yield* producer.expect(1)
+  route.requests.isMute = true
+  producer.send(...(form === 'pipeline' ? lines : ['MULTI', ...lines, 'EXEC']))
+  yield stage.wait(SETTLE_MS)
+  worker.send(...named(['GET d', 'LLEN c']))
+  yield* worker.expect('plain', 0)
+  route.requests.destroy()
+  yield* producer.expect(form === 'pipeline' ? 1 : ['OK', 'OK', 1])
+  worker.send(...named(['LPOP c 9', 'GET a']))
+  yield* worker.expect(['job'], 'data')
 }
 
 /** The written bucket is neither the first nor the last of its master's piece. */
@@ -186,15 +229,22 @@ export const spread: readonly Scenario[] = [
   {name: 'a sender is handed back a batch of which a part has run', options: SPREAD, script: partlyHandedBack},
   {name: 'the spread database is swapped between two attempts', options: SPREAD, script: swapInDoubt},
   {name: 'a database becomes the spread one while its requests wait', options: SPREAD, script: swapWhileWaiting},
+  ...(['client', 'sender'] as const).flatMap((who) =>
+    (['pipeline', 'split transaction'] as const).map((form) => ({
+      name: `a push in a ${who}'s ${form} to the spread database waits for its data`,
+      options: SPREAD,
+      script: (stage: Stage) => pushWaits(stage, who, form),
+    })),
+  ),
   ...Object.entries(CASES).flatMap(([name, one]) => [
     ...(['dies', 'is cut from the entry node'] as const).map((how) => ({
       name: `a master of the spread database ${how} before its reply to ${name} arrives`,
-      options: SPREAD,
+      options: {...SPREAD, buckets: one.buckets ?? SPREAD.buckets},
       script: (stage: Stage) => masterLost(stage, one, how),
     })),
     ...(['entry', 'master'] as const).map((lost) => ({
       name: `a sender loses the ${lost} before the spread database's reply to ${name} arrives`,
-      options: SPREAD,
+      options: {...SPREAD, buckets: one.buckets ?? SPREAD.buckets},
       script: (stage: Stage) => senderLoses(stage, one, lost),
     })),
   ]),
