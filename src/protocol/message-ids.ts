@@ -7,7 +7,7 @@
  * Its *id* is the same each time that its request runs. A request runs again after a failover, and its message then has
  * a second place. The messages of a request that no sender repeats have no id.
  */
-import {hash} from 'node:crypto'
+import {shortHash} from '../base/short-hash.ts'
 
 export const MESSAGE_ID_BYTES = 16
 /** `RecentIds` remembers between one and two times so many. */
@@ -30,7 +30,7 @@ export function parseCursor(text: string): Cursor {
 
 /** A hash, so that a subscriber cannot work out the id of another client's next message. */
 export function messageId(name: string): string {
-  return hash('sha256', name, 'base64url').slice(0, MESSAGE_ID_BYTES)
+  return shortHash(name, MESSAGE_ID_BYTES)
 }
 
 /** A map by message id that forgets its oldest entries. */
