@@ -1,6 +1,6 @@
 /** What must hold of every keyspace, checked node by node; and its contents as plain values. */
 // For each node: `expect` takes a hundred times as long.
-import {equal} from 'node:assert/strict'
+import {equal, ok} from 'node:assert/strict'
 import {expect} from 'vitest'
 import {BUCKET_COUNT} from '../../src/constants.ts'
 import {
@@ -34,6 +34,7 @@ interface Sums {
 /** Counts, links, slots and bytes of the keyspace agree with what is in it. */
 export function checkKeyspace(engine: Engine): void {
   const {keyspace} = engine
+  checkIndexes(engine)
   const all: Sums = {bytes: 0, nodes: 0, expiring: 0}
   let keys = 0
   let expiringKeys = 0
@@ -52,6 +53,33 @@ export function checkKeyspace(engine: Engine): void {
   if (keyspace.hasGarbage) return
   expect(keyspace.wheel.size).toBe(all.expiring)
   expect(keyspace.memory.usedBytes).toBe(emptyBytes() + all.bytes)
+}
+
+/** No table has a name twice, and each hint of the look-ahead leads to a node that is still in its table. */
+export function checkIndexes(engine: Engine): void {
+  const {keyspace} = engine
+  const {dict, memory} = keyspace
+  const tables = bucketsWithKeys(engine).map((bucket) => keyspace.table(bucket))
+  // The loop also visits the tables that it appends.
+  for (const table of tables) {
+    const names = new Set<string>()
+    for (const node of nodesOf(engine, table)) {
+      const name = latin1(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
+      ok(!names.has(name), `the name ${name} is in a table twice`)
+      names.add(name)
+      if (dict.owner(table) === 0 && isLarge(memory, node)) tables.push(tableOf(memory, node))
+    }
+  }
+  for (const [table, hints] of Map.groupBy(dict.hints(), (hint) => hint.table)) {
+    const nodes = new Set(nodesOf(engine, table))
+    for (const {node} of hints) ok(nodes.has(node), 'a hint leads to a freed node')
+  }
+}
+
+function nodesOf({keyspace: {dict}}: Engine, table: number): number[] {
+  const nodes: number[] = []
+  for (let slot = 0; slot < dict.slots(table); slot++) dict.visit(table, slot, (node) => nodes.push(node))
+  return nodes
 }
 
 /** Bytes in use by a keyspace without keys. */

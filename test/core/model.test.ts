@@ -41,7 +41,7 @@ test('engine: random commands answer and end as the model does, and everything i
 test('records: replayed once or twice they give the same state and the same seqs', () => {
   fc.assert(
     fc.property(steps, fc.integer(), (list, seed) => {
-      const subject = new TestEngine()
+      const subject = new TestEngine(seed)
       useSmallSteps(subject, seed)
       const model = new Model(START_MS)
       const writer = new RecordWriter()

@@ -2,6 +2,8 @@
  * An engine on a made-up host: no socket, no clock. Requests go through the real decoder and replies through an independent
  * reader, so that what a test sees is what a client sees.
  */
+import {SPREAD_PHASES, type SpreadPhase} from '../../src/base/spread.ts'
+import {NO_DATABASE} from '../../src/core/execution/database/indexes.ts'
 import {Engine} from '../../src/core/engine.ts'
 import {Session} from '../../src/core/execution/session.ts'
 import {PARKED, WAITING} from '../../src/core/execution/context.ts'
@@ -97,11 +99,26 @@ export class TestEngine {
   now = START_MS
   /** Of each step of background work. */
   workBudget = 2000
+  looksAhead: boolean
   #sessions = 0
 
-  constructor(seed = 1) {
-    this.engine = new Engine({nodeId: 'a'.repeat(40), seed, now: this.now}, this.host)
+  /** Random tests give a hash seed. Their requests run behind the look-ahead, and meet the hints of earlier ones. */
+  constructor(seed?: number) {
+    this.looksAhead = seed !== undefined
+    this.engine = new Engine({nodeId: 'a'.repeat(40), seed: seed ?? 1, now: this.now}, this.host)
     this.client = this.connect()
+  }
+
+  /** A client of the standalone port that has selected this database. */
+  connectTo(database: number): Client {
+    const client = this.connect()
+    client.session.database = database
+    return client
+  }
+
+  /** Takes database 0 through the phases of `kv database spread`, up to this one. No key is copied. */
+  spreadUntil(last: SpreadPhase): void {
+    for (const phase of SPREAD_PHASES.slice(0, SPREAD_PHASES.indexOf(last) + 1)) this.run('KVSPREAD', 0, phase)
   }
 
   connect(proto: 2 | 3 = 2): Client {
@@ -139,8 +156,19 @@ export class TestEngine {
   }
 
   execute(session: Session, bytes: Buffer): Buffer {
+    return this.pipeline(session, [decode(bytes)])[0]!
+  }
+
+  /** Runs requests that have arrived together, at most LOOK_AHEAD_REQUESTS, and returns their replies. */
+  pipeline(session: Session, requests: readonly Request[]): Buffer[] {
+    const {lookAhead, databases} = this.engine
+    const database = session.database === NO_DATABASE ? null : databases.of(session.database)
+    if (this.looksAhead) lookAhead.warm(requests, requests.length, database?.isSpread ? null : database)
+    return requests.map((one) => this.#execute(session, one))
+  }
+
+  #execute(session: Session, request: Request): Buffer {
     const {engine, out, host} = this
-    const request = decode(bytes)
     engine.setTime(this.now)
     for (let step = 0; step < STEPS_MAX; step++) {
       out.clear()

@@ -59,8 +59,8 @@ const SEGMENT_MASK = SEGMENT_SLOTS - 1
 const LOAD_MAX = 10
 const LOAD_MIN = 4
 
-const HINTS = 128
-const HINT_MASK = HINTS - 1
+/** One for each tag of a line. */
+const HINTS = 256
 
 /** Hardly any slot holds more nodes. */
 const FAIR_PLACES = 40
@@ -79,7 +79,10 @@ export class Dict {
     slots: new Int32Array(LINE_NODES),
   }
 
-  /** What the look-ahead has found, by the hash; table 0 = nothing. A node that leaves its table leaves here, too. */
+  /**
+   * The nodes that the look-ahead has found; table 0 = none. A hint may lead to another key's node, with which it
+   * shares only the tag. So hints are indexed by tag, and a node that leaves its table clears the only one it can have.
+   */
   readonly #hintHashes = new Int32Array(HINTS)
   readonly #hintTables = new Int32Array(HINTS)
   readonly #hintNodes = new Int32Array(HINTS)
@@ -133,7 +136,7 @@ export class Dict {
   /** The node with this key, or 0. */
   find(d: number, hash: number, bytes: Uint8Array, offset: number, length: number): number {
     const view = viewOf(bytes)
-    const hint = hash & HINT_MASK
+    const hint = tagOf(hash)
     if (this.#hintHashes[hint] === hash && this.#hintTables[hint] === d) {
       const node = this.#hintNodes[hint]!
       if (keyEquals(this.#memory, node, view, offset, length)) return node
@@ -178,11 +181,17 @@ export class Dict {
     const hits = hitsOf(words, at, tagsOf(hash))
     if (hits === 0) return 0
     const node = words[at + placeOf(hits)]!
-    const hint = hash & HINT_MASK
+    const hint = tagOf(hash)
     this.#hintHashes[hint] = hash
     this.#hintTables[hint] = d
     this.#hintNodes[hint] = node
     return node
+  }
+
+  /** The hints that `find` would follow, for checks of the keyspace. */
+  hints(): {table: number; node: number}[] {
+    const all = Array.from(this.#hintTables, (table, hint) => ({table, node: this.#hintNodes[hint]!}))
+    return all.filter(({table}) => table !== 0)
   }
 
   /** Adds a node whose key is not in the table yet; its flags are already in its head. */
@@ -212,7 +221,7 @@ export class Dict {
     const hash = hashOf(memory, node, this.#seed)
     const slot = this.#slotOf(d, hash)
     const line = this.#lineWith(d, slot, node)
-    this.#hintTables[hash & HINT_MASK] = 0
+    this.#hintTables[tagOf(hash)] = 0
     this.#fillPlace(d, slot, line, placeIn(memory, line, node))
     const count = word(memory, d, D_COUNT) - 1
     setWord(memory, d, D_COUNT, count)
@@ -229,7 +238,7 @@ export class Dict {
     if (was !== is) this.addExpiring(d, is !== 0 ? 1 : -1)
     const line = this.#lineWith(d, this.#slotOf(d, hash), node)
     setWord(memory, line, placeIn(memory, line, node), replacement)
-    this.#hintTables[hash & HINT_MASK] = 0
+    this.#hintTables[tagOf(hash)] = 0
   }
 
   /** Number of slots: what `visit` accepts. */

@@ -8,7 +8,7 @@ import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
-import {emptyBytes} from '../../keyspace-check.ts'
+import {checkIndexes, emptyBytes} from '../../keyspace-check.ts'
 import {replay} from '../../records.ts'
 import {TestEngine, bucketOf} from '../../support.ts'
 import {commands} from './commands.ts'
@@ -55,6 +55,7 @@ test('sorted sets: random commands answer and end as the model does, and everyth
       const subject = makeSubject(seed)
       const model = new PlainSortedSets()
       for (const words of list) take(subject, model, words)
+      checkIndexes(subject.engine)
       expect(contents(subject)).toEqual(model.contents())
       for (const key of model.keys.keys()) subject.run('del', key)
       subject.collect()

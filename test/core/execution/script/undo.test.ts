@@ -12,7 +12,7 @@ import {RANDOM_FAMILIES} from '../../../compat/differential/random-families.ts'
 import {sortedSetMakers} from '../../../compat/differential/random-sorted-sets.ts'
 import {streamMakers} from '../../../compat/differential/random-streams.ts'
 import {seededRandom, type Random} from '../../../support/random.ts'
-import {emptyBytes} from '../../keyspace-check.ts'
+import {checkIndexes, emptyBytes} from '../../keyspace-check.ts'
 import {groupSizes, replay} from '../../records.ts'
 import {TestEngine, type Plain} from '../../support.ts'
 import {everyNth, rounds} from '../../../support/scale.ts'
@@ -150,6 +150,7 @@ test.each(CASES)('%s, in %s scripts', (_name, way, [fill, make]) => {
       subject.run('INCR', `${KEY}n`)
       for (const script of [COMMANDS, CUT, random.pick([COMMANDS, CUT])]) run(script)
       subject.run('EXEC')
+      checkIndexes(subject.engine)
       const frames = writer.frame()
       expect(groupSizes(frames)).toHaveLength(1)
       replay(copy, frames)
