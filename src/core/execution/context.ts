@@ -97,6 +97,8 @@ export class Context {
   spend: ((steps: number) => void) | null = null
   /** It serves the commands of a script. */
   isOfScript = false
+  /** A script's command was refused because it reaches beyond the script's bucket. */
+  hasStrayed = false
   /** In a transaction or a long script: the job that the last command has left. It writes that command's reply. */
   pending: Job | null = null
 

@@ -34,6 +34,7 @@ import type {Command} from '../command/command.ts'
 import type {CommandPort} from '../context.ts'
 
 const ERR_OTHER_BUCKET = 'ERR Script attempted to access keys that do not hash to the same slot'
+const ERR_OTHER_DATABASE = `ERR a script ${NOT_ALL_HERE}`
 const ERR_OTHER_NODE = 'ERR Script attempted to access a non local key in a cluster node'
 
 export const ERR_KEYS_IN_USE = 'TRYAGAIN The keys of the script are in use: declare them, and it waits for them'
@@ -59,7 +60,6 @@ export interface Rights {
 export class Calls implements CallServer {
   /** NO_BUCKET until the script has declared or used a key. */
   bucket = NO_BUCKET
-  hasStrayed = false
   readonly undo: UndoLog
   /** Of its commands. A long script finds their jobs in `pending`. */
   readonly context: Context
@@ -90,6 +90,14 @@ export class Calls implements CallServer {
     this.context.isOfScript = true
     this.context.spend = isLong ? null : spend
     this.undo = new UndoLog(engine.keyspace, isLong ? () => undefined : spendBytes)
+  }
+
+  get hasStrayed(): boolean {
+    return this.context.hasStrayed
+  }
+
+  get endsAtStray(): boolean {
+    return this.#callerDatabase !== NO_DATABASE
   }
 
   /** `resume` follows. */
@@ -149,7 +157,7 @@ export class Calls implements CallServer {
   execute(request: Request, proto: 2 | 3): Buffer {
     const {context} = this
     const {out} = context
-    this.hasStrayed = false
+    context.hasStrayed = false
     context.request = request
     out.pos = 0
     const command = this.#engine.table.resolve(request)
@@ -193,8 +201,13 @@ export class Calls implements CallServer {
     if (bucket === NO_BUCKET) return (bits & IS_READ_ONLY) === 0 ? null : this.#enterAll()
     if (bucket >= 0 && namesReceipt(command, this.context.request, bucket)) return ERR_RECEIPT_KEY
     const elsewhere = bucket === this.bucket ? null : this.#enter(bucket)
-    this.hasStrayed = elsewhere !== null
-    return elsewhere ?? ((bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command))
+    if (elsewhere !== null) return this.#stray(elsewhere)
+    return (bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command)
+  }
+
+  #stray(error: string): string {
+    this.context.hasStrayed = true
+    return error
   }
 
   /** Gives the keys their tag; returns why the command cannot run, or null. */
@@ -218,13 +231,13 @@ export class Calls implements CallServer {
     const c = this.context
     const {fullName, bits} = command
     const {databases} = this.#engine
-    if (WHOLE_DATABASE_COMMANDS.has(fullName)) return needsAllBuckets(fullName)
+    if (WHOLE_DATABASE_COMMANDS.has(fullName)) return this.#stray(needsAllBuckets(fullName))
     if (c.database !== this.#home || reachOf(command, c.request, databases.count).length > 0)
-      return `ERR a script ${NOT_ALL_HERE}`
+      return this.#stray(ERR_OTHER_DATABASE)
     const refusal = keysRefusal(databases.spread, command, c.request)
-    if (refusal !== null) return refusal
+    if (refusal !== null) return this.#stray(refusal)
     const bucket = spreadBucketOf(command, c.request)
-    if (bucket !== NO_BUCKET && bucket !== this.bucket) return ERR_SCRIPT_CROSSES
+    if (bucket !== NO_BUCKET && bucket !== this.bucket) return this.#stray(ERR_SCRIPT_CROSSES)
     c.bucket = this.bucket
     return (bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command)
   }
@@ -237,8 +250,8 @@ export class Calls implements CallServer {
     const named = reachOf(command, this.context.request, databases.count).map((index) => databases.of(index))
     const strange = [selected, ...named].filter((database) => database !== home)
     const others = strange.map(({bucket}) => bucket).filter((bucket) => bucket !== this.bucket)
-    this.hasStrayed = strange.length > 0 && ![home, ...strange].every((database) => isOnlyHere(engine, database))
-    if (this.hasStrayed) return `ERR a script ${NOT_ALL_HERE}`
+    if (strange.length > 0 && ![home, ...strange].every((database) => isOnlyHere(engine, database)))
+      return this.#stray(ERR_OTHER_DATABASE)
     const held = others.find((bucket) => !parking.isFree(bucket))
     if (held !== undefined) throw new BucketHeld(held)
     for (const bucket of others) parking.stepping?.take(bucket)

@@ -7,7 +7,7 @@ import {allocate, endBudget} from '../../../lua/runtime/budget.ts'
 import {caught, position} from '../../../lua/runtime/stack.ts'
 import {Table} from '../../../lua/runtime/table.ts'
 import {first} from '../../../lua/runtime/value.ts'
-import {LuaCalls} from './lua-calls.ts'
+import {LuaCalls, Strayed} from './lua-calls.ts'
 import {STRICT, errorText, pcall, redisLibrary} from './redis-library.ts'
 import {Refusal} from './shebang.ts'
 import {failWith, replyValue} from './to-reply.ts'
@@ -81,7 +81,7 @@ export class Interpreter {
     } catch (error) {
       this.steps = endBudget()
       out.rewind(start)
-      const value = caught(error)
+      const value = error instanceof Strayed ? error.value : caught(error)
       const where = position(1) || position(2)
       failWith(caller, `${errorText(value)} script: ${program.name}${where && `, on @${where}`}.`, value)
       return !this.#calls.hasStrayed

@@ -68,7 +68,6 @@ export class LongScript implements Job, RunningScript {
   constructor(c: Context, program: Program, firstKey: number, keyCount: number, rights: Rights) {
     const {name, isFunction, source} = program
     const seed = Math.floor(c.engine.chance() * 2 ** 32)
-    const start = {name, isFunction, keyCount, seed, proto: c.session.proto}
     this.name = name
     this.isFunction = isFunction
     this.command = shownArguments(asSent(c.engine.table, c.request)).map((bytes) => bytes.toString('latin1'))
@@ -77,9 +76,10 @@ export class LongScript implements Job, RunningScript {
     this.startedAt = c.effects.time
     this.#engine = c.engine
     this.#command = c.command
-    this.#start = talk.packStart(start, source, c.request, firstKey, c.tagBytes)
     this.#calls = new Calls(c.engine, true)
     this.#calls.prepare(c, rights)
+    const start = {name, isFunction, keyCount, seed, proto: c.session.proto, endsAtStray: this.#calls.endsAtStray}
+    this.#start = talk.packStart(start, source, c.request, firstKey, c.tagBytes)
   }
 
   get isIdle(): boolean {

@@ -16,10 +16,27 @@ const MINUS = 45
 export interface CallServer {
   /** The keys of the last request lie outside the script's bucket. */
   readonly hasStrayed: boolean
+  /**
+   * Lua cannot catch the error of such a request. A script of the standalone port was written for one server, where
+   * the request works, so going on without it would leave half of the script's work.
+   */
+  readonly endsAtStray: boolean
   /** The reply begins at the first byte, and is valid until the next call. */
   execute(request: Request, proto: 2 | 3): Buffer
   /** Whether the script's user may make the request; null: there is no such command. */
   isPermitted(request: Request): boolean | null
+}
+
+/** Ends a script through every `pcall`. */
+export class Strayed extends Error {
+  override readonly name = 'Strayed'
+  /** The error of the request. */
+  readonly value: Value
+
+  constructor(value: Value) {
+    super()
+    this.value = value
+  }
 }
 
 export class LuaCalls {
@@ -46,7 +63,7 @@ export class LuaCalls {
     this.#request.buf = this.#bytes
   }
 
-  /** The reply; an error is a table with `err`. */
+  /** The reply; an error is a table with `err`. Throws Strayed. */
   call(args: readonly Value[]): Value {
     spend(CALL_STEPS)
     ensureHeadroom()
@@ -57,7 +74,9 @@ export class LuaCalls {
     const reply = this.#server.execute(this.#request, this.proto)
     this.hasFailed = reply[0] === MINUS
     this.hasStrayed = this.#server.hasStrayed
-    return this.#parser.parse(reply)
+    const value = this.#parser.parse(reply)
+    if (this.hasStrayed && this.#server.endsAtStray) throw new Strayed(value)
+    return value
   }
 
   /** Of the last request; null: there is no such command. */

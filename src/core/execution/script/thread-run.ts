@@ -29,7 +29,7 @@ export function runInThread(message: talk.Message, port: ThreadPort): readonly [
   const request = talk.unpackRequest({...message, bytes: Buffer.from(message.bytes.subarray(0, message.length))})
   const text = (i: number): string => request.buf.toString('latin1', request.off[i], request.off[i]! + request.len[i]!)
   const start = JSON.parse(text(0)) as talk.Start
-  const engine = new RemoteEngine(port, request)
+  const engine = new RemoteEngine(port, request, start.endsAtStray)
   const interpreter = new Interpreter(engine, engine, start.seed)
   const compiler: Compiler = {
     globals: interpreter.globals,
@@ -62,11 +62,13 @@ class RemoteEngine implements CallServer, Caller {
   readonly out = new ReplyWriter()
   readonly tagBytes = 0
   readonly request: Request
+  readonly endsAtStray: boolean
   hasStrayed = false
   hasFailed = false
   readonly #port: ThreadPort
 
-  constructor(port: ThreadPort, request: Request) {
+  constructor(port: ThreadPort, request: Request, endsAtStray: boolean) {
+    this.endsAtStray = endsAtStray
     this.#port = port
     this.request = request
   }

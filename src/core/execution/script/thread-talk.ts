@@ -36,6 +36,7 @@ export interface Start {
   readonly isFunction: boolean
   readonly keyCount: number
   readonly proto: 2 | 3
+  readonly endsAtStray: boolean
   /** Of `math.random`. */
   readonly seed: number
 }

@@ -22,6 +22,11 @@ function denied(option: string): string {
   return `ERR ${option} option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.`
 }
 
+function refuseStray(c: Context, error: string): null {
+  c.hasStrayed = c.isOfScript
+  return refuse(c, error)
+}
+
 function notPermitted(option: string): string {
   return `ERR ${option} option of SORT denied due to insufficient ACL permissions.`
 }
@@ -44,13 +49,13 @@ export function readSortOptions(c: Context, mayStore: boolean): SortOptions | nu
     } else if (c.is(i, 'BY') && left >= 1) {
       options.by = new Pattern(c, ++i)
       if (!options.by.readsKeys) options.sorts = false
-      else if (!options.by.staysInBucket) return refuse(c, denied('BY'))
-      else if (options.by.refusal !== null) return refuse(c, options.by.refusal)
+      else if (!options.by.staysInBucket) return refuseStray(c, denied('BY'))
+      else if (options.by.refusal !== null) return refuseStray(c, options.by.refusal)
       else if (!readsAllKeys(c)) return refuse(c, notPermitted('BY'))
     } else if (c.is(i, 'GET') && left >= 1) {
       const pattern = new Pattern(c, ++i)
-      if (!pattern.isElement && !pattern.staysInBucket) return refuse(c, denied('GET'))
-      if (pattern.refusal !== null) return refuse(c, pattern.refusal)
+      if (!pattern.isElement && !pattern.staysInBucket) return refuseStray(c, denied('GET'))
+      if (pattern.refusal !== null) return refuseStray(c, pattern.refusal)
       if (!readsAllKeys(c)) return refuse(c, notPermitted('GET'))
       options.gets.push(pattern)
     } else return refuse(c, ERR_SYNTAX)
