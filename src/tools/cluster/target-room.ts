@@ -4,6 +4,7 @@ import {LEVEL_RDB} from '../../base/feature-level.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isList, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {standalonePorts} from '../../client/routing/standalone-ports.ts'
+import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {formatBytes} from '../text/units.ts'
@@ -72,11 +73,29 @@ export async function syncLogs(link: ClusterLink, timeoutMs: number): Promise<vo
 
 /** The keys of the spread database on all masters that answer. */
 export async function spreadKeyCount(state: ClusterState, link: ClusterLink): Promise<number> {
+  return (await spreadCounts(state, link)).reduce((sum, {keys}) => sum + keys, 0)
+}
+
+/** True if every bucket was counted, and none has a key of the spread database. Old keys of a conversion do not count. */
+export async function isSpreadEmpty(state: ClusterState, link: ClusterLink): Promise<boolean> {
+  const empty = (await spreadCounts(state, link)).filter(({keys}) => keys === 0)
+  return new Set(empty.flatMap(({served}) => parseBuckets(served)!)).size === BUCKET_COUNT
+}
+
+/** A master's reply to DBCOUNT. */
+interface SpreadCount {
+  readonly served: string
+  readonly keys: number
+}
+
+/** Leaves out the masters that do not answer. */
+async function spreadCounts(state: ClusterState, link: ClusterLink): Promise<SpreadCount[]> {
   const masters = state.members.filter(({isDown, masters: count}) => !isDown && count > 0)
   const replies = await Promise.all(
     masters.map((member) => askMember(state, member, link, [['DBCOUNT', `0-${BUCKET_COUNT - 1}`, 0]])),
   )
-  return replies.reduce((sum, [reply]) => sum + Number(/"keys":(\d+)/.exec(replyText(reply) ?? '')?.[1] ?? 0), 0)
+  const texts = replies.map(([reply]) => replyText(reply) ?? '')
+  return texts.filter((text) => text.startsWith('{')).map((text) => JSON.parse(text) as SpreadCount)
 }
 
 /** As `ask`. The node that the link uses is reached by the link's address, because its own may be one for others. */

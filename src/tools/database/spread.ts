@@ -14,7 +14,7 @@ import {KvError} from '../../errors.ts'
 import {unfinishedText} from '../../datalog/rebuild/unfinished-spread.ts'
 import {keyInWords} from '../../redis-files/findings.ts'
 import {BucketTable, addressOf, type ClusterState} from '../cluster/cluster-state.ts'
-import {databaseCounts, requireLevel, roomsFor, syncLogs} from '../cluster/target-room.ts'
+import {databaseCounts, isSpreadEmpty, requireLevel, roomsFor, syncLogs} from '../cluster/target-room.ts'
 import {ReplayTarget} from '../replay/target.ts'
 import {formatBytes} from '../text/units.ts'
 import {OldKeys, eachName} from './old-keys.ts'
@@ -109,9 +109,7 @@ class Run {
     for await (const names of this.#old.pages()) {
       await eachName(names, async (name) => {
         this.#requireFreeName(name, Math.max(databases, this.#state.databaseTags?.length ?? 0))
-        const [size, hasTwin] = await Promise.all([this.#old.bytesOf(name), this.#old.hasTwin(name)])
-        if (hasTwin)
-          throw this.#unfit(name, 'is also the name of a key of the cluster port', 'Delete or rename one of the two.')
+        const [size] = await Promise.all([this.#old.bytesOf(name), this.#requireNoTwin(name)])
         if (size > VALUE_BYTES_MAX)
           throw this.#unfit(
             name,
@@ -131,6 +129,11 @@ class Run {
     const tag = tagOf(name, 0, name.length)
     if (isReceiptKey(name) || (tag !== NO_TAG && tag < databases))
       throw this.#unfit(name, "begins like kv's own stored names", 'Rename such keys. `kv database check` lists them.')
+  }
+
+  async #requireNoTwin(name: Buffer): Promise<void> {
+    if (await this.#old.hasTwin(name))
+      throw this.#unfit(name, 'is also the name of a key of the cluster port', 'Delete or rename one of the two.')
   }
 
   #unfit(name: Buffer, what: string, hint: string): KvError {
@@ -176,14 +179,23 @@ class Run {
     await this.#enter('done')
   }
 
-  /** Writers may have added a name since the first look. */
+  /** Writers on either port may have added a name since the first look. */
   async #checkAgain(): Promise<void> {
-    const {databases} = (await this.#options.link.state()).spread!
+    const {link} = this.#options
+    const state = await link.state()
+    const mayHaveTwins = !(await isSpreadEmpty(state, link))
     try {
-      for await (const names of this.#old.pages()) for (const name of names) this.#requireFreeName(name, databases)
+      for await (const names of this.#old.pages()) {
+        for (const name of names) this.#requireFreeName(name, state.spread!.databases)
+        if (mayHaveTwins) await eachName(names, (name) => this.#requireNoTwin(name))
+      }
     } catch (error) {
-      if (error instanceof KvError && error.code === 'E_TARGET') await this.#enter('none')
-      throw error
+      if (!(error instanceof KvError && error.code === 'E_TARGET')) throw error
+      // In a later phase another process has passed this check, and the twin is its copy.
+      if ((await link.state()).spread?.phase === 'checking') {
+        await this.#enter('none')
+        throw error
+      }
     }
     await this.#enter('copying')
   }
