@@ -47,6 +47,11 @@ export function isLive(spread: DatabaseLayout['spread']): spread is Spread & {re
   return spread?.phase === 'done' || spread?.phase === 'cleaning'
 }
 
+/** True from the first phase until the old keys are gone. */
+export function isConverting(spread: DatabaseLayout['spread']): boolean {
+  return !!spread && spread.phase !== 'done'
+}
+
 export function tagOfDatabase({databaseTags, spread}: DatabaseLayout, index: number): number {
   const tag = databaseTags?.[index] ?? index
   return isLive(spread) && tag === spread.tag ? SPREAD_TAG : tag

@@ -27,7 +27,7 @@ import {Restrictions} from './execution/acl/restrictions.ts'
 import {revoke} from './execution/acl/revoke.ts'
 import {Users} from './execution/acl/users.ts'
 import {jobOfBatch} from './execution/batches/recorded-job.ts'
-import {BlockedRequests} from './execution/waiting/blocked-requests.ts'
+import {FencedRequests} from './execution/fences/fenced-requests.ts'
 import {Blocking} from './execution/waiting/blocking.ts'
 import {Databases} from './execution/database/databases.ts'
 import {Locality} from './execution/database/locality.ts'
@@ -182,7 +182,7 @@ export class Engine {
     this.keyspace = new Keyspace(this.random.next32(), options.now)
     this.lookAhead = new LookAhead(this.keyspace, this.stats.buckets)
     this.effects = new Effects(this.keyspace, {
-      mayExpire: options.keepsExpired ? () => false : (bucket) => this.#mayExpire(bucket),
+      mayExpire: options.keepsExpired ? () => false : (bucket, node) => this.#mayExpire(bucket, node),
       publish: (channel, message, isOfDatabase) =>
         void this.pubsub.publish(channel, message, isOfDatabase ? TO_STANDALONE : TO_CLUSTER_PORT),
       indexOf: (tag) => this.databases.indexOf(tag),
@@ -193,7 +193,7 @@ export class Engine {
     this.roles = new Roles(this.parking, roleListener(this))
     this.pubsub = new PubSub(host)
     this.sentinel = new SentinelWatch(this, host)
-    this.blocking = new Blocking(host, this.effects.watches, new BlockedRequests(this))
+    this.blocking = new Blocking(host, this.effects.watches, new FencedRequests(this))
     this.tracking = new Tracking(this, this.effects.watches)
     const spare = (): boolean => this.cluster?.bucketRoles.stale.makeRoom() ?? false
     this.eviction = new Eviction(this.effects, this.random.fork(), this.roles, this.pause, spare)
@@ -380,7 +380,8 @@ export class Engine {
   tick(unixMs: number): void {
     this.setTime(unixMs)
     this.stats.usedBytesPeak = Math.max(this.stats.usedBytesPeak, this.keyspace.memory.usedBytes)
-    if (this.pause.tick(unixMs)) this.parking.wakePaused()
+    // Requests that wait at a fence are among the paused ones, and try again at each tick.
+    if (this.pause.tick(unixMs) || !this.pause.isOn) this.parking.wakePaused()
     if (this.tracking.owesKeys) this.tracking.tellOwed()
     if (++this.#ticks % TRIM_TICKS === 0) trimReceipts(this)
     this.keyspace.receipts.tick(unixMs)
@@ -409,10 +410,10 @@ export class Engine {
     return this.#isBusy || this.eviction.isOver || this.keyspace.wheel.size > 0
   }
 
-  #mayExpire(bucket: number): boolean {
+  #mayExpire(bucket: number, node: number): boolean {
     const {roles, effects} = this
     const isOurs = roles.isServing(bucket) || effects.uncommitted !== null
-    return isOurs && !this.#isStill && !roles.isFollowed(bucket) && effects.takesChanges(bucket)
+    return isOurs && !this.#isStill && !roles.isFenced(bucket, node) && effects.takesChanges(bucket)
   }
 
   /** Writes are paused. One that runs all the same, in a transaction with CLIENT PAUSE, needs what has expired out of its way. */

@@ -32,6 +32,7 @@ export const ERR_TRANSACTION_CROSSES = `${ERR_CROSSES}, or let kv split transact
 export const ERR_SCRIPT_CROSSES = `ERR Script attempted to access keys that do not hash to the same slot. This database is spread: declare a key, and ${USE_TAGS}`
 export const ERR_TOO_MANY_ARGUMENTS = `ERR a transaction over several buckets may have ${SPLIT_ARGUMENTS_MAX} arguments: send them in several`
 export const ERR_SPREADING = 'TRYAGAIN This database is being spread over all nodes: see kv database list'
+export const ERR_CONVERTING = 'ERR a database is being spread: see kv database list'
 export const ERR_SWAPPED = 'TRYAGAIN The database was spread or swapped while this request waited'
 
 export function needsAllBuckets(name: string): string {

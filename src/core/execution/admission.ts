@@ -25,11 +25,11 @@ import {isOpenSentinelTalk} from './sentinel/sentinel-access.ts'
 import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} from './command/unknown.ts'
 import {LEVEL_DATABASES, ERR_NO_CLUSTER} from './database/databases.ts'
 import {admitAttempt} from './forwarding/older/receipt-keys.ts'
-import {enterDatabase} from './database/route.ts'
+import {eachQueued, enterDatabase} from './database/route.ts'
 import {declaresNoWrites} from './script/no-writes.ts'
 import {REFUSE, RUN} from './waiting/pause.ts'
 import {ROLE_SERVING} from '../cluster/replication/roles.ts'
-import {MANY_BUCKETS, NO_BUCKET} from './session.ts'
+import {MANY_BUCKETS, NO_BUCKET, type Session} from './session.ts'
 import {abortTransaction, endTransaction, queueCommand, usesAllBuckets} from './transaction/queue.ts'
 import {ERR_IN_USE} from './forwarding/forwarding.ts'
 import {NO_DATABASE} from './database/indexes.ts'
@@ -37,7 +37,7 @@ import {ERR_RECEIPT_KEY} from '../../base/receipt-key.ts'
 import {WAITS_FOR_CLUSTER} from '../../constants.ts'
 import {bucketOfKeys, namesReceipt} from './database/key-buckets.ts'
 import {isPassedWithoutKeys} from './following.ts'
-import {isBesideRestore, isFenced} from './restore-fence.ts'
+import {fenceError, hasFence, waitsAtFence} from './fences/fences.ts'
 import type {Command} from './command/command.ts'
 import type {Context} from './context.ts'
 
@@ -121,14 +121,13 @@ function isPermitted(c: Context, command: Command): boolean {
   // By the error that follows CLUSTER, clients learn which kind of port this is.
   if (session.database !== NO_DATABASE && OF_HANDSHAKE.has(command.fullName)) return true
   session.lastCommand = command.fullName
-  const database = session.queuedDatabase === NO_DATABASE ? session.database : session.queuedDatabase
-  const why = denial(c, command, c.request, session.inTransaction ? 'multi' : 'toplevel', database)
+  const why = denial(c, command, c.request, session.inTransaction ? 'multi' : 'toplevel', selectedDatabase(session))
   return why === null || refuseOrAbort(c, `NOPERM ${why}`)
 }
 
 /** Finds the command's bucket; false if the request was answered or parked instead. */
 function route(c: Context, command: Command): boolean {
-  if (c.engine.roles.isFollowing && !leavesFollowedAlone(c, command)) return false
+  if (hasFence(c.engine) && !passesFences(c, command)) return false
   if (c.session.database !== NO_DATABASE) return routeToDatabase(c, command)
   const bucket = bucketOfKeys(command, c.request)
   if (bucket === MANY_BUCKETS) return refuse(c, "CROSSSLOT Keys in request don't hash to the same slot")
@@ -145,27 +144,40 @@ function route(c: Context, command: Command): boolean {
   return !parkOrRefuse(c, bucket)
 }
 
-/** During a migration or a restore. False if the request was refused, or is for the old server though it names no key. */
-function leavesFollowedAlone(c: Context, command: Command): boolean {
-  const {session, engine, request} = c
-  const {bits, fullName} = command
-  const {restore, refusal} = engine.following
-  if (restore) {
-    const target = {session, databases: engine.databases, bucket: bucketOfKeys(command, request)}
-    return !isFenced(restore, command, target) || refuse(c, refusal)
-  }
-  if (session.database !== NO_DATABASE) {
-    const isSubscriber = session.subscriptions !== null && session.proto === 2
-    if (!isPassedWithoutKeys(command) && (bits & USES_DATABASE) === 0) return true
-    if (!engine.roles.isPassing) return refuse(c, refusal)
-    if ((bits & USES_DATABASE) !== 0 || session.inTransaction || isSubscriber) return true
-    c.verdict = ELSEWHERE
-    return false
-  }
-  if (fullName === 'kvapply' || command.spec.group === 'pubsub') return true
-  const bucket = bucketOfKeys(command, request)
-  const isFollowed = bucket >= 0 ? engine.roles.isFollowed(bucket) : fullName === 'flushall' || fullName === 'flushdb'
-  return !isFollowed || refuse(c, refusal)
+/** False if the request was refused or parked, or is for the old server of a migration though it names no key. */
+function passesFences(c: Context, command: Command): boolean {
+  const {session, engine} = c
+  const error = fenceError(engine, selectedDatabase(session), c)
+  if (error !== null && !waitsAtFence(engine, c)) return refuse(c, error)
+  // A command of a transaction is queued; it is EXEC that waits.
+  if (session.inTransaction) return true
+  if (error !== null) return !parkAtFence(c)
+  const isSubscriber = session.subscriptions !== null && session.proto === 2
+  if (!engine.roles.isPassing || session.database === NO_DATABASE || isSubscriber || !isPassedWithoutKeys(command))
+    return true
+  c.verdict = ELSEWHERE
+  return false
+}
+
+function parkAtFence(c: Context): true {
+  c.engine.parking.waitForUnpause(c.session)
+  c.verdict = PARKED
+  return true
+}
+
+/** The database of the next command, after the SELECTs that are queued. */
+function selectedDatabase({queuedDatabase, database}: Session): number {
+  return queuedDatabase === NO_DATABASE ? database : queuedDatabase
+}
+
+/** For EXEC: the error of the first queued command that a fence keeps out, or null. */
+function queueFenceError({engine, session}: Context): string | null {
+  if (!hasFence(engine) || session.isTransactionBad) return null
+  let error: string | null = null
+  eachQueued(session, engine.databases.count, (queued, selected) => {
+    error ??= fenceError(engine, session.database === NO_DATABASE ? NO_DATABASE : selected, queued)
+  })
+  return error
 }
 
 /** SCAN and other reads of all buckets must not see half of a hold. True if the request was parked or refused. */
@@ -248,6 +260,7 @@ export function transactionWaits(c: Context): boolean {
   const {session} = c
   const {queue, transactionBucket: bucket} = session
   const {parking} = c.engine
+  if (queueFenceError(c) !== null && queue.every((queued) => waitsAtFence(c.engine, queued))) return parkAtFence(c)
   if (queue.some(({command}) => command.spec.group === 'scripting') && c.engine.scripting.runner.turns.mustWait(c))
     return true
   if (usesAllBuckets(session)) {
@@ -259,17 +272,12 @@ export function transactionWaits(c: Context): boolean {
 }
 
 /** For EXEC: why the transaction cannot run here, or null. */
-export function transactionProblem({engine, session}: Context): string | null {
+export function transactionProblem(c: Context): string | null {
+  const {engine, session} = c
   const bucket = session.transactionBucket
   if (bucket >= 0 && engine.roles.role[bucket] !== ROLE_SERVING) return movedError(engine, bucket, session)
-  if (
-    bucket >= 0 &&
-    engine.roles.isFollowed(bucket) &&
-    !isBesideRestore(engine.following.restore, session, engine.databases)
-  )
-    return engine.following.refusal
   const isWrite = session.queue.some(({command}) => (command.bits & IS_WRITE) !== 0)
-  return isWrite ? writeRefusal(engine, bucket) : null
+  return queueFenceError(c) ?? (isWrite ? writeRefusal(engine, bucket) : null)
 }
 
 export function rejectUnknown(c: Context): void {

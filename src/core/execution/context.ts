@@ -17,7 +17,7 @@ import type {Types} from '../storage/types/registry.ts'
 import type {Change} from '../../record/codec.ts'
 import type {Session} from './session.ts'
 import type {CommandTable} from './command/command-table.ts'
-import type {Command} from './command/command.ts'
+import {IS_WRITE, type Command} from './command/command.ts'
 import {parseInt64, parseSafeInteger} from '../../base/numbers.ts'
 import {Request} from '../../resp/request.ts'
 import {NO_DATABASE} from './database/indexes.ts'
@@ -172,7 +172,9 @@ export class Context {
     if (node === 0) return 0
     const memory = this.keyspace.memory
     if (expireAt(memory, node) <= this.now && !this.session.isOfOtherServer) {
-      this.effects.expire(this.bucket, node)
+      // A write may add the key again, so hiding the old one would leave two of that name.
+      if ((this.command.bits & IS_WRITE) !== 0) this.effects.deleteExpired(this.bucket, node)
+      else this.effects.expire(this.bucket, node)
       return 0
     }
     return node

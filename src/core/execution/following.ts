@@ -2,17 +2,20 @@
  * What a node knows of a migration (protocol/migration.ts): the agreed part, which says what it does with its buckets, and what `kv migrate` has told it directly.
  *
  * A followed bucket serves no client, expires nothing and evicts nothing. If the source is a single server, the standalone port passes its commands on to that
- * (node/passing/). A restore (core/commands/internal/restore/) fences its buckets in the same way. The two never run together.
+ * (node/passing/). A restore (core/commands/internal/restore/) fences its keys in the same way. The two never run together.
  */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
-import {bucketsOfTag} from '../../base/spread.ts'
+import {bucketsOfTag, ownerOf} from '../../base/spread.ts'
 import {isActive} from '../../protocol/migration.ts'
 import {ERR_RESTORING, type Restore} from '../../protocol/restore.ts'
+import {DatabaseKeys} from '../storage/keyspace/database-keys.ts'
 import {NO_DATABASE} from './database/indexes.ts'
 import type {Host} from './host.ts'
 import type {ApplyLimit, Crossing, FollowerReport, Migration, SourceLogin} from '../../protocol/migration.ts'
 import type {Command} from './command/command.ts'
 import type {Databases} from './database/databases.ts'
+import type {Catalog} from '../cluster/catalog/catalog.ts'
+import type {Effects} from '../storage/changes/effects.ts'
 import type {Roles} from '../cluster/replication/roles.ts'
 import type {Blocking} from './waiting/blocking.ts'
 
@@ -33,6 +36,7 @@ export interface Heard<T> {
 
 interface FollowingNode {
   readonly roles: Roles
+  readonly effects: Effects
   readonly databases: Databases
   readonly blocking: Blocking
   readonly host: Pick<Host, 'sessions' | 'close'>
@@ -54,26 +58,33 @@ export class Following {
   }
 
   /** The catalog's migration or restore takes effect. */
-  adopt(node: FollowingNode, {migration, restore}: Pick<Following, 'migration' | 'restore'>): void {
-    const {roles, databases, blocking} = node
+  adopt(node: FollowingNode, {migration, restore, spread}: Catalog): void {
+    const {roles, databases, effects} = node
     const before = this.migration
     if (migration === before && restore === this.restore) return
     const wasFollowing = roles.isFollowing
     this.migration = migration
     this.restore = restore
     const isOn = isActive(migration)
-    roles.follow(isOn ? parseBuckets(migration.buckets)! : restore ? bucketsOfTag(restore.into?.tag) : [])
+    const keys = restore?.into ? new DatabaseKeys(effects.keyspace, spread, restore.into.tag) : null
+    roles.follow(isOn ? parseBuckets(migration.buckets)! : restore ? bucketsOfTag(restore.into?.tag) : [], keys)
     roles.isPassing = isOn && migration.databases > 0
     if (!isOn) this.passwords.clear()
     if (!isOn) this.crossing = null
     if (!isOn || migration.source !== before?.source) this.login = null
-    // A client that was blocked before would pop what the follower pushes.
-    if (roles.isFollowing && !wasFollowing) {
-      const blocked = [...blocking.sessions].filter((session) => roles.isFollowed(blocking.of(session)!.bucket))
-      for (const session of blocked) blocking.handBack(session)
-    }
+    if (roles.isFollowing && !wasFollowing) handBackFenced(node)
     if (isActive(before) && before.databases > 0 && (migration?.gaps ?? 0) > (before.gaps ?? 0)) dropSubscribers(node)
     if (migration !== before) databases.forwarding?.migrationChanged()
+  }
+}
+
+/** Clients that are blocked on fenced keys are sent to the old server, or get an error. */
+function handBackFenced({roles, databases, blocking}: FollowingNode): void {
+  for (const session of [...blocking.sessions]) {
+    const {bucket, command, request} = blocking.of(session)!
+    const first = command.firstKeyOf(request)
+    const tag = ownerOf(databases.spread, request.buf, request.off[first], request.len[first])
+    if (roles.isDatabaseFenced(bucket, tag)) blocking.handBack(session)
   }
 }
 

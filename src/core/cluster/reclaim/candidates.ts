@@ -3,7 +3,7 @@
  * bucket, so replicas of other nodes' buckets cost nothing however large they are.
  *
  * Where few keys have an expiry, a volatile policy meets too few of them that way. It then looks in the expiry wheel. Replicas and hash fields may
- * hide the keys there too, so the last resort is to scan a bucket.
+ * hide the keys there too, so the last resort is to scan a bucket. The keys of a restore may hide the others under any policy.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {isFresh} from './receipt-age.ts'
@@ -88,8 +88,8 @@ export class Candidates {
       const node = keyspace.randomNode(keyspace.table(bucket), this.#chance(), this.#chance())
       if (node !== 0 && this.#mayEvict(bucket, node)) nodes.push(node)
     }
-    if (!this.#isVolatile) return nodes
-    if (nodes.length < size) keyspace.wheel.sample(this.#chance(), this.#collector(nodes, size))
+    if (!this.#isVolatile && this.#roles.fencedKeys === null) return nodes
+    if (this.#isVolatile && nodes.length < size) keyspace.wheel.sample(this.#chance(), this.#collector(nodes, size))
     if (nodes.length === 0) this.#scan(this.#drawBucket(), nodes)
     return nodes
   }
@@ -116,8 +116,8 @@ export class Candidates {
     let total = 0
     if (isVolatile && keyspace.expiringCount === 0) return
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      if (!this.#roles.isServing(bucket) || this.#roles.isFollowed(bucket)) continue
-      const count = isVolatile ? keyspace.bucketExpiring(bucket) : keyspace.bucketCount(bucket)
+      if (!this.#roles.isServing(bucket)) continue
+      const count = this.#countIn(bucket)
       if (count === 0 || !this.#includes(bucket)) continue
       if (this.#roles.isHeld(bucket) || this.#effects.isBusy(bucket)) this.isHindered = true
       else {
@@ -125,6 +125,14 @@ export class Candidates {
         this.#totals.push((total += count))
       }
     }
+  }
+
+  #countIn(bucket: number): number {
+    const {keyspace} = this.#effects
+    const count = this.#isVolatile ? keyspace.bucketExpiring(bucket) : keyspace.bucketCount(bucket)
+    if (count === 0 || !this.#roles.isFollowed(bucket)) return count
+    const fenced = this.#roles.fencedKeys?.countIn(bucket)
+    return fenced ? count - (this.#isVolatile ? fenced.expiring : fenced.keys) : 0
   }
 
   /** A visitor for the wheel that fills `nodes` up to this size. */

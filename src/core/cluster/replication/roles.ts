@@ -8,6 +8,7 @@
  *   DOWN      no node can serve it, or the wait took too long: CLUSTERDOWN
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
+import type {DatabaseKeys} from '../../storage/keyspace/database-keys.ts'
 import type {ParkedWork} from '../clients.ts'
 
 export const ROLE_SERVING = 0
@@ -35,6 +36,8 @@ export class Roles {
   /** Some buckets are followed (execution/following.ts); the standalone port passes its commands to the old server. */
   isFollowing = false
   isPassing = false
+  /** A restore into one database fences only these keys of the followed buckets. Null: all their keys are fenced. */
+  fencedKeys: DatabaseKeys | null = null
   readonly #followed = new Uint8Array(BUCKET_COUNT)
   readonly #listener: RoleListener
   readonly #parking: ParkedWork
@@ -86,11 +89,12 @@ export class Roles {
 
   /** True if this node may change this key now. */
   mayChange(bucket: number, node: number): boolean {
-    return this.role[bucket] === ROLE_SERVING && !this.isFollowed(bucket) && !this.#parking.protects(bucket, node)
+    return this.role[bucket] === ROLE_SERVING && !this.isFenced(bucket, node) && !this.#parking.protects(bucket, node)
   }
 
-  /** Only the follower of a migration, or a restore, changes these buckets from now on. */
-  follow(buckets: readonly number[]): void {
+  /** Only the follower of a migration, or a restore, changes these buckets, or these keys in them, from now on. */
+  follow(buckets: readonly number[], keys: DatabaseKeys | null): void {
+    this.fencedKeys = keys
     this.#followed.fill(0)
     for (const bucket of buckets) this.#followed[bucket] = 1
     this.isFollowing = buckets.length > 0
@@ -98,6 +102,16 @@ export class Roles {
 
   isFollowed(bucket: number): boolean {
     return this.isFollowing && this.#followed[bucket] === 1
+  }
+
+  /** True if the key must neither expire nor be evicted, because a migration or restore has written it. Node 0: any key. */
+  isFenced(bucket: number, node: number): boolean {
+    return this.isFollowed(bucket) && (node === 0 || (this.fencedKeys?.has(node) ?? true))
+  }
+
+  /** The same for all keys in this bucket of the database with this tag. */
+  isDatabaseFenced(bucket: number, tag: number): boolean {
+    return this.isFollowed(bucket) && (this.fencedKeys?.tag ?? tag) === tag
   }
 
   isServing(bucket: number): boolean {

@@ -60,7 +60,7 @@ function transferHere(c: Context, source: number, {index, name, mode}: Destinati
   if (isThere && mode !== 'REPLACE') return false
   effects.beginGroup()
   if (isThere) effects.delete(bucket, target)
-  else if (target !== 0) effects.expire(bucket, target)
+  else if (target !== 0) effects.deleteExpired(bucket, target)
   new DetachedValue(c, source).put(c, bucket, key)
   if (mode === 'MOVE') {
     effects.delete(c.bucket, source)

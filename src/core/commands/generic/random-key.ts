@@ -48,7 +48,7 @@ function sample(engine: CommandPort, database: Database | null, now: number): nu
   if (database !== null && keyspace.tags.of(node) !== database.tag) return SKIPPED
   if (!keyspace.isExpired(node, now)) return node
   const bucket = keyspace.bucketOf(node)
-  if (!roles.mayChange(bucket, node) || !effects.mayExpire(bucket)) return SKIPPED
+  if (!roles.mayChange(bucket, node) || !effects.mayExpire(bucket, node)) return SKIPPED
   effects.expire(bucket, node)
   return DELETED
 }

@@ -63,7 +63,7 @@ function countOne(c: Context): void {
   const count = estimate(registers)
   c.out.bigint(count)
   // GET shows the estimate, so keeping it is a change with a record. Only a master that may write now makes it.
-  const mayWrite = c.effects.mayExpire(c.bucket) && writeRefusal(c.engine, c.bucket) === null
+  const mayWrite = c.effects.mayExpire(c.bucket, node) && writeRefusal(c.engine, c.bucket) === null
   if (!mayWrite && !c.session.isOfOtherServer) return
   c.scratch.writeBigInt64LE(count)
   const patches = [patchOf(ESTIMATE_AT, c.scratch, 0, HEADER_BYTES - ESTIMATE_AT)]

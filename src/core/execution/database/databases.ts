@@ -1,6 +1,6 @@
 /** The databases of the standalone port. Each has a tag, which determines its bucket. The spread one (base/spread.ts) has neither prefix nor bucket. */
 import {NO_TAG, tagBucket, tagPrefix} from '../../../base/database-tag.ts'
-import {SPREAD_TAG, databaseOfTag, isLive, type Spread} from '../../../base/spread.ts'
+import {SPREAD_TAG, databaseOfTag, isConverting, isLive, type Spread} from '../../../base/spread.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import type {OnUnknownOutcome} from '../../../protocol/kvbatch.ts'
@@ -49,6 +49,8 @@ export class Databases {
   /** Of the database that is on its way to being spread, and when it last stopped taking a kind of request, Unix ms. */
   convertingTag = NO_TAG
   closedAt = 0
+  /** A conversion has begun, and has not deleted the keys under their old names yet. */
+  hasOldKeys = false
   /** The tag that the spread database had. */
   #retiredTag = NO_TAG
   readonly #byTag = new Array<Database | null>(DATABASES_MAX + 1).fill(null)
@@ -63,6 +65,7 @@ export class Databases {
     if (spread?.phase !== this.spread?.phase && (this.spread === null || spread?.phase === 'moving'))
       this.closedAt = now
     this.spread = spread
+    this.hasOldKeys = isConverting(spread)
     this.#retiredTag = isLive(spread) ? spread.tag : NO_TAG
     this.convertingTag = spread !== null && this.#retiredTag === NO_TAG ? spread.tag : NO_TAG
   }

@@ -20,7 +20,8 @@ export function isOnlyHere(
   {roles, cluster, databases}: ClusterPort & {readonly databases: Databases},
   {isSpread, tag, bucket}: Database,
 ): boolean {
-  if (isSpread || tag === databases.convertingTag || roles.isPassing || roles.isFollowed(bucket)) return false
+  if (isSpread || tag === databases.convertingTag || roles.isPassing || roles.isDatabaseFenced(bucket, tag))
+    return false
   const role = roles.role[bucket]
   return role !== ROLE_FOREIGN && role !== ROLE_DOWN && (cluster?.map.copyCount(bucket) ?? 1) === 1
 }

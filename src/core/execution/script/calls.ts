@@ -8,6 +8,7 @@ import {denial, lackOf, userOf} from '../acl/guard.ts'
 import {disabledError} from '../acl/restrictions.ts'
 import {ERR_SCRIPT_CROSSES, WHOLE_DATABASE_COMMANDS, needsAllBuckets} from '../../../protocol/spread-rules.ts'
 import {bucketOfKeys, namesReceipt} from '../database/key-buckets.ts'
+import {fenceError, hasFence} from '../fences/fences.ts'
 import {keysRefusal, spreadBucketOf} from '../spread/buckets.ts'
 import {levelRefusal, writeRefusal} from '../topology/route.ts'
 import {
@@ -48,6 +49,11 @@ export class BucketHeld extends Error {
     super()
     this.bucket = bucket
   }
+}
+
+/** A script has come to a fenced key. It is undone, and the message is its error. */
+export class KeyFenced extends Error {
+  override readonly name = 'KeyFenced'
 }
 
 /** How a script may use its bucket. */
@@ -153,7 +159,7 @@ export class Calls implements CallServer {
     stats.keyspaceMisses = this.#missesBefore
   }
 
-  /** Throws BucketHeld, before anything was done. */
+  /** Throws BucketHeld or KeyFenced, before anything was done. */
   execute(request: Request, proto: 2 | 3): Buffer {
     const {context} = this
     const {out} = context
@@ -197,6 +203,10 @@ export class Calls implements CallServer {
     if (!this.#mayWrite && (bits & (IS_WRITE | MAY_REPLICATE)) !== 0)
       return 'ERR Write commands are not allowed from read-only scripts.'
     if (this.#callerDatabase !== NO_DATABASE) return this.#enterDatabase(command)
+    const fenced = hasFence(this.#engine)
+      ? fenceError(this.#engine, NO_DATABASE, {command, request: this.context.request})
+      : null
+    if (fenced !== null) throw new KeyFenced(fenced)
     const bucket = (this.context.bucket = bucketOfKeys(command, this.context.request))
     if (bucket === NO_BUCKET) return (bits & IS_READ_ONLY) === 0 ? null : this.#enterAll()
     if (bucket >= 0 && namesReceipt(command, this.context.request, bucket)) return ERR_RECEIPT_KEY

@@ -11,7 +11,7 @@ import {clientText} from '../../cluster/events/wording.ts'
 import {UncommittedMessages} from '../pubsub/pubsub.ts'
 import {asSent} from '../stats/monitor.ts'
 import {shownArguments} from '../stats/slowlog.ts'
-import {BucketHeld, Calls, ERR_KEYS_IN_USE} from './calls.ts'
+import {BucketHeld, Calls, ERR_KEYS_IN_USE, KeyFenced} from './calls.ts'
 import * as talk from './thread-talk.ts'
 import type {Command} from '../command/command.ts'
 import type {CommandPort, Context} from '../context.ts'
@@ -187,6 +187,7 @@ export class LongScript implements Job, RunningScript {
     try {
       calls.execute(talk.unpackRequest(message, this.#request), message.kind === talk.CALL_2 ? 2 : 3)
     } catch (error) {
+      if (error instanceof KeyFenced) return this.#failWith(error.message)
       if (!(error instanceof BucketHeld)) throw error
       // Two holds that waited for each other's buckets would never end.
       if (this.#holder!.buckets.size > 0) return this.#failWith(ERR_KEYS_IN_USE)

@@ -14,7 +14,7 @@ import {writeRefusal} from '../topology/route.ts'
 import {IS_READ_ONLY} from '../command/command.ts'
 import {ERR_OUT_OF_MEMORY} from '../context.ts'
 import {beginHold} from '../waiting/hold.ts'
-import {BucketHeld, Calls, ERR_KEYS_IN_USE} from './calls.ts'
+import {BucketHeld, Calls, ERR_KEYS_IN_USE, KeyFenced} from './calls.ts'
 import {Interpreter} from './interpreter.ts'
 import {LongScript, OUT_OF_MEMORY, killedError} from './long-script.ts'
 import {RunningScripts, overTimeLimit} from './running-scripts.ts'
@@ -154,6 +154,10 @@ export class Runner implements ScriptRunner<Context> {
   /** The first run was undone. False: it only needs more time, and may have it. */
   #failed(c: Context, {name}: Program, error: unknown): boolean {
     const {running} = this
+    if (error instanceof KeyFenced) {
+      c.fail(error.message)
+      return true
+    }
     if (error instanceof BucketHeld) {
       if (c.session.inTransaction) c.fail(ERR_KEYS_IN_USE)
       else parkOrRefuse(c, error.bucket)

@@ -3,10 +3,10 @@
  * bucket that moves meanwhile is counted exactly once.
  */
 import {bucketsWhere, formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
-import {tagBucket} from '../../../base/database-tag.ts'
+import {SPREAD_TAG} from '../../../base/spread.ts'
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
-import type {Spread} from '../../../base/spread.ts'
+import {DatabaseKeys} from '../../storage/keyspace/database-keys.ts'
 import type {Databases} from '../database/databases.ts'
 import type {ClusterPort, DataPort} from '../ports.ts'
 
@@ -29,35 +29,19 @@ interface Count {
   readonly filled: string
 }
 
-/** The tags under which keys are stored that the spread database does not show. */
-export function hiddenTags({tag: own, databases, phase}: Spread): number[] {
-  return Array.from({length: databases}, (_, tag) => tag).filter((tag) => tag !== own || phase !== 'done')
-}
-
-/** Returns a function that counts the spread database's keys in a bucket, and those of them that expire. */
-export function keyCounter({keyspace, databases}: CensusEngine): (bucket: number) => {keys: number; expiring: number} {
-  const {tags} = keyspace
-  const hidden = Map.groupBy(databases.spread ? hiddenTags(databases.spread) : [], tagBucket)
-  return (bucket) => {
-    let keys = keyspace.visibleCount(bucket)
-    let expiring = keyspace.bucketExpiring(bucket) - tags.receiptCount(bucket)
-    for (const tag of hidden.get(bucket) ?? []) {
-      keys -= tags.keys[tag]!
-      expiring -= tags.expiring[tag]!
-    }
-    return {keys, expiring}
-  }
+export function spreadKeysOf({keyspace, databases}: CensusEngine): DatabaseKeys {
+  return new DatabaseKeys(keyspace, databases.spread, SPREAD_TAG)
 }
 
 /** On a master. A bucket that is in a hold is left for later, because its changes may be undone. */
 export function countHere(engine: CensusEngine, buckets: readonly number[], listsFilled: boolean): Count {
   const {keyspace, roles, parking} = engine
   const served = buckets.filter((bucket) => roles.isServing(bucket) && !parking.holderOf(bucket))
-  const count = keyCounter(engine)
+  const spreadKeys = spreadKeysOf(engine)
   const sum: Census = {keys: 0, expiring: 0, filled: []}
   for (const bucket of served) {
     if (keyspace.bucketCount(bucket) === 0) continue
-    const {keys, expiring} = count(bucket)
+    const {keys, expiring} = spreadKeys.countIn(bucket)
     sum.keys += keys
     sum.expiring += expiring
     if (listsFilled && keys > 0) sum.filled.push(bucket)

@@ -29,8 +29,8 @@ import type {UndoLog} from './undo-log.ts'
 import type {Types} from '../types/registry.ts'
 
 export interface EffectsOwner extends KeyEventListener {
-  /** False: the bucket stays as it is, since another node is its master or writes are paused; what has expired is only hidden. */
-  mayExpire(bucket: number): boolean
+  /** False: an expired key is only hidden, because another node is its master, writes are paused or it is fenced. */
+  mayExpire(bucket: number, node: number): boolean
 }
 
 /** For a keyspace that serves no client. */
@@ -66,8 +66,9 @@ export class Effects extends BatchFeed {
     this.#types = keyspace.types
   }
 
-  mayExpire(bucket: number): boolean {
-    return this.#owner.mayExpire(bucket)
+  /** Without a node it answers for every key of the bucket. */
+  mayExpire(bucket: number, node = 0): boolean {
+    return this.#owner.mayExpire(bucket, node)
   }
 
   /** Brings the change about. `change.node`: the key's node now, or 0. Returns its new node, 0 = the key is gone. */
@@ -249,7 +250,7 @@ export class Effects extends BatchFeed {
 
   /** The key's time has come. */
   expire(bucket: number, node: number): void {
-    if (this.mayExpire(bucket)) this.deleteExpired(bucket, node)
+    if (this.mayExpire(bucket, node)) this.deleteExpired(bucket, node)
   }
 
   deleteExpired(bucket: number, node: number): void {

@@ -23,11 +23,17 @@ for (let tag = 0; tag < DATABASES_MAX; tag++) {
   HAS_TAGS[bucket] = 1
 }
 
+const NO_TAGS: readonly number[] = []
 const NO_RECEIPTS: ReadonlySet<string> = new Set()
 
 /** Only such a bucket can hold a database, or a receipt. */
 export function hasTags(bucket: number): boolean {
   return HAS_TAGS[bucket] !== 0
+}
+
+/** The tags whose keys are in this bucket. */
+export function tagsIn(bucket: number): readonly number[] {
+  return TAGS_OF_BUCKET.get(bucket) ?? NO_TAGS
 }
 
 /** What the counts read of the key store. */
@@ -80,7 +86,7 @@ export class TagCounts {
   }
 
   cleared(bucket: number): void {
-    for (const tag of TAGS_OF_BUCKET.get(bucket) ?? []) this.keys[tag] = this.expiring[tag] = 0
+    for (const tag of tagsIn(bucket)) this.keys[tag] = this.expiring[tag] = 0
     this.#strangers.delete(bucket)
     this.receipts.delete(bucket)
   }

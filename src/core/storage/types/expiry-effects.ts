@@ -10,7 +10,7 @@ export interface ExpiryEffects {
   readonly watches: Watches
   readonly own: Change
   expiredFields: number
-  mayExpire(bucket: number): boolean
+  mayExpire(bucket: number, node: number): boolean
   keyFor(kinds: number, node: number): Buffer | null
   apply(change: Change): number
   delete(bucket: number, node: number): void

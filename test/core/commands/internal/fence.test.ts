@@ -5,7 +5,7 @@ import {BucketDigest} from '../../../../src/core/storage/keyspace/bucket-digest.
 import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {ERR_RESTORE_CHANGED, ERR_RESTORING, type Restore} from '../../../../src/protocol/restore.ts'
-import {START_MS, TestEngine, error, type Argument, type Client, type Plain} from '../../support.ts'
+import {START_MS, TestEngine, error, type Argument, type Plain} from '../../support.ts'
 
 const INTO_3 = {database: 3, tag: 3}
 const END = 'f'.repeat(16)
@@ -42,12 +42,6 @@ function recordsOf(...lines: string[]): Buffer {
   return writer.frame()
 }
 
-function inDatabase(kv: TestEngine, index: number): Client {
-  const client = kv.connect()
-  client.session.database = index
-  return client
-}
-
 test('no client reads or writes a key until the whole restore has finished', () => {
   const kv = new TestEngine()
   const early = kv.connect()
@@ -56,17 +50,17 @@ test('no client reads or writes a key until the whole restore has finished', () 
   const {fill, finish} = fenced(null, kv)
   expect(fill('LOAD', recordsOf('SET {3}a 1'))).toBe('OK')
   for (const line of ['GET a', 'SET a 1', 'KEYS *', 'SCAN 0', 'FLUSHALL', 'EVAL return 0'])
-    for (const client of [kv.client, inDatabase(kv, 3)])
+    for (const client of [kv.client, kv.connectTo(3)])
       expect(client.run(...line.split(' ')), line).toEqual(error(ERR_RESTORING))
   expect(early.run('EXEC')).toEqual({error: expect.stringContaining(ERR_RESTORING)})
-  expect([finish(), inDatabase(kv, 3).run('GET', 'a')]).toEqual(['OK', '1'])
+  expect([finish(), kv.connectTo(3).run('GET', 'a')]).toEqual(['OK', '1'])
 })
 
 test('a restore of one database leaves the others, and the other keys of its bucket, as they are', () => {
   const {kv, fill, finish} = fenced(INTO_3, engineWith('SET stranger{3} 1', 'SET {0}a 1'))
-  const other = inDatabase(kv, 0)
+  const other = kv.connectTo(0)
   expect([other.run('INCR', 'a'), kv.run('SET', 'plain', 1), fill('DIGEST')]).toEqual([2, 'OK', '0:0'])
-  expect(inDatabase(kv, 3).run('SET', 'a', 1)).toEqual(error(ERR_RESTORING))
+  expect(kv.connectTo(3).run('SET', 'a', 1)).toEqual(error(ERR_RESTORING))
   for (const line of ['SWAPDB 0 3', 'FLUSHALL', 'MOVE a 3'])
     expect(other.run(...line.split(' '))).toHaveProperty('error')
   expect([fill('LOAD', recordsOf('SET {3}a 1')), fill('CLEAR'), finish()]).toEqual(['OK', 'OK', 'OK'])

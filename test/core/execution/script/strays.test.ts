@@ -58,7 +58,7 @@ describe.each(['short', 'long'])('a %s script', (way) => {
   })
 
   test('is undone alone as a function in a transaction, and its error names the line', () => {
-    const {kv, client, writer} = spreadEngine()
+    const {client, writer} = spreadEngine()
     const library = `#!lua name=lib\nredis.register_function('f', function() ${start}\nredis.pcall(${STRAY}) end)`
     client.run('FUNCTION', 'LOAD', library)
     for (const line of ['MULTI', 'INCR k', 'FCALL f 1 k', 'INCR k']) client.run(...line.split(' '))

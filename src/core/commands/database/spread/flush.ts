@@ -1,11 +1,11 @@
 /** FLUSHDB on the spread database. Each bucket that has keys is emptied by itself, exactly once. */
-import {tagBucket} from '../../../../base/database-tag.ts'
 import {SPREAD_TAG, ownerOfTag} from '../../../../base/spread.ts'
 import {LEVEL_RESTORE} from '../../../../protocol/restore.ts'
 import {ERR_SWAPPED} from '../../../../protocol/spread-rules.ts'
 import {clientText, countText} from '../../../cluster/events/wording.ts'
-import {hiddenTags, takeCensus} from '../../../execution/spread/census.ts'
-import {hasTags} from '../../../storage/keyspace/tag-counts.ts'
+import {takeCensus} from '../../../execution/spread/census.ts'
+import {isHiddenTag} from '../../../storage/keyspace/database-keys.ts'
+import {tagsIn} from '../../../storage/keyspace/tag-counts.ts'
 import type {Context} from '../../../execution/context.ts'
 
 const OK = Buffer.from('+OK\r\n')
@@ -33,9 +33,7 @@ export function dbflush(c: Context): void {
 export function flushSpreadBucket({bucket, keyspace, effects, engine}: Context): void {
   const {tags} = keyspace
   const {spread} = engine.databases
-  const others = hasTags(bucket)
-    ? hiddenTags(spread!).filter((tag) => tags.keys[tag]! > 0 && tagBucket(tag) === bucket)
-    : []
+  const others = tagsIn(bucket).filter((tag) => tags.keys[tag]! > 0 && isHiddenTag(spread, tag))
   if (others.length === 0 && tags.receiptCount(bucket) === 0) effects.clear(bucket)
   else {
     effects.beginGroup()

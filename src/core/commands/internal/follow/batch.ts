@@ -15,7 +15,7 @@ import {
 import {Context} from '../../../execution/context.ts'
 import {NO_DATABASE, reachOf} from '../../../execution/database/indexes.ts'
 import {keysRefusal} from '../../../execution/spread/buckets.ts'
-import {keyCounter} from '../../../execution/spread/census.ts'
+import {spreadKeysOf} from '../../../execution/spread/census.ts'
 import {tagKeys} from '../../../execution/database/tagging.ts'
 import {expireAt} from '../../../storage/keyspace/node.ts'
 import {hasTags} from '../../../storage/keyspace/tag-counts.ts'
@@ -209,7 +209,7 @@ export class Batch implements Rest {
   /** Without the mark, which a reading batch has found. Only in the bucket of a tag is it counted as a receipt. */
   #countKeys(): void {
     const {keyspace, database, bucket, out} = this.#c
-    if (database?.isSpread) out.integer(keyCounter(this.#c.engine)(bucket).keys - (hasTags(bucket) ? 0 : 1))
+    if (database?.isSpread) out.integer(spreadKeysOf(this.#c.engine).countIn(bucket).keys - (hasTags(bucket) ? 0 : 1))
     else out.integer(database === null ? keyspace.bucketCount(bucket) - 1 : keyspace.tags.keys[database.tag]!)
     this.count++
   }

@@ -9,6 +9,8 @@
 import {LEVEL_RDB} from '../../../../base/feature-level.ts'
 import {isPermutation} from '../../../../record/catalog.ts'
 import {ERR_MIGRATION_CHANGED, FOLLOWER_SILENCE_MS, isActive, isMigration} from '../../../../protocol/migration.ts'
+import {isConverting} from '../../../../base/spread.ts'
+import {ERR_CONVERTING} from '../../../../protocol/spread-rules.ts'
 import {requireAllKeys} from '../../../execution/acl/guard.ts'
 import {levelRefusal} from '../../../execution/topology/route.ts'
 import {ERR_SYNTAX} from '../../../execution/context.ts'
@@ -67,6 +69,8 @@ function set(c: Context): void {
   try {
     changeCatalog(c, (catalog) => {
       if (catalog.tokens.includes(token)) return null
+      if (isActive(migration) && !isActive(catalog.migration) && isConverting(catalog.spread))
+        throw new Refusal(ERR_CONVERTING)
       if (catalog.restore) throw new Refusal('ERR a restore is under way: see kv cluster check')
       if ((catalog.migration?.token ?? '') !== follows) throw new Refusal(ERR_MIGRATION_CHANGED)
       return {type: 'migration', version: catalog.version, token, migration, ...(tags && {tags})}

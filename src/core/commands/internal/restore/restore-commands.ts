@@ -10,6 +10,8 @@
 import {isCatalogContent, isRecordedConfig, type RecordedCatalog} from '../../../../record/catalog.ts'
 import {isActive} from '../../../../protocol/migration.ts'
 import {ERR_RESTORE_CHANGED, LEVEL_RESTORE, isRestore} from '../../../../protocol/restore.ts'
+import {isConverting} from '../../../../base/spread.ts'
+import {ERR_CONVERTING} from '../../../../protocol/spread-rules.ts'
 import {requireAllKeys} from '../../../execution/acl/guard.ts'
 import {levelRefusal} from '../../../execution/topology/route.ts'
 import {mayUse} from '../../server/config/config-operator.ts'
@@ -56,7 +58,8 @@ function set(c: Context): void {
     if (restore?.token === wanted.token) out.integer(restore.revision)
     else out.error(ERR_RESTORE_CHANGED)
   }
-  const plan: Plan = ({migration, version}) => {
+  const plan: Plan = ({migration, restore, spread, version}) => {
+    if (!restore && isConverting(spread)) throw new Refusal(ERR_CONVERTING)
     if (isActive(migration)) throw new Refusal('ERR a migration is under way: see kv migrate status')
     return {restore: {...wanted, revision: version + 1}}
   }

@@ -40,7 +40,7 @@ export function expireField(
   from: number,
   length: number,
 ): number {
-  if (!effects.mayExpire(bucket)) return node
+  if (!effects.mayExpire(bucket, node)) return node
   effects.expiredFields++
   const key = effects.keyFor(EVENT_HASH | EVENT_GENERIC, node)
   effects.watches.isOfNode = true
@@ -52,7 +52,7 @@ export function expireField(
 
 /** The time of all fields of a hash has come. */
 export function expireHash(effects: ExpiryEffects, hashes: HashStore, bucket: number, node: number): void {
-  if (!effects.mayExpire(bucket)) return
+  if (!effects.mayExpire(bucket, node)) return
   effects.expiredFields += hashes.count(node)
   const key = effects.keyFor(EVENT_HASH | EVENT_GENERIC, node)
   effects.deleteOfNode(bucket, node)
