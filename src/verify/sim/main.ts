@@ -6,6 +6,7 @@ import {fork} from 'node:child_process'
 import {fileURLToPath} from 'node:url'
 import {parseArgs} from 'node:util'
 import {FAULTS} from './faults/faults.ts'
+import {FENCES} from './fences/fences.ts'
 import {runSeed} from './seed.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {SimulationResult} from './simulation.ts'
@@ -27,6 +28,8 @@ const {values} = parseArgs({
     long: {type: 'boolean', default: false},
     // Every seed has standalone clients and a spread database.
     spread: {type: 'boolean', default: false},
+    // Every seed has standalone clients, and restores, a conversion and migrations beside them.
+    fences: {type: 'boolean', default: false},
     trace: {type: 'boolean', default: false},
     'until-found': {type: 'boolean', default: false},
     json: {type: 'boolean', default: false},
@@ -59,6 +62,7 @@ function runOne(seed: number, trace?: (line: string) => void): SimulationResult 
     seconds: Number(values.seconds),
     isLong: values.long,
     ...(values.spread && {isMixed: false, isStandalone: true, isSpread: true}),
+    ...(values.fences && {isMixed: false, isStandalone: true, hasFences: true}),
     ...nodes,
     ...clients,
     ...injectedBugs,
@@ -81,9 +85,8 @@ function add(result: SimulationResult): void {
   const same = (['seconds', 'plant', 'faults', 'nodes', 'clients', 'fsync', 'turn-ms'] as const).flatMap((name) =>
     values[name] === undefined ? [] : [`--${name} ${values[name]}`],
   )
-  console.log(
-    `  again: npm run sim -- --seeds 1 --start ${result.seed} ${same.join(' ')}${values.long ? ' --long' : ''}${values.spread ? ' --spread' : ''} --trace`,
-  )
+  const switches = (['long', 'spread', 'fences'] as const).filter((name) => values[name]).map((name) => `--${name}`)
+  console.log(`  again: npm run sim -- --seeds 1 --start ${result.seed} ${[...same, ...switches].join(' ')} --trace`)
 }
 
 function finish(): void {
@@ -96,7 +99,9 @@ function finish(): void {
     )
     console.log(`faults: ${faults.join(', ')}; runs with lost buckets: ${totals.lost}; ${seconds.toFixed(0)} s`)
   }
-  const missing = values['all-faults'] ? [...FAULTS, 'clock-step'].filter((kind) => !totals.faults[kind]) : []
+  const missing = values['all-faults']
+    ? [...FAULTS, ...FENCES, 'clock-step'].filter((kind) => !totals.faults[kind])
+    : []
   if (missing.length > 0) console.log(`never came about: ${missing.join(', ')}`)
   process.exitCode = totals.found > 0 ? 8 : missing.length > 0 ? 3 : 0
 }

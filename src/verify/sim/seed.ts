@@ -33,7 +33,8 @@ function fullnessOf({seed, fsync, isMixed, isLong, buckets}: Omit<SimulationOpti
 
 /**
  * A whole run in which the seed decides what `options` does not: 3 to 7 nodes, one or two replicas of each bucket, a data-log node in every second, disks in every
- * second, two versions of kv in every fourth, and standalone clients in about half of the others. Half of those have a spread database.
+ * second, two versions of kv in every fourth, and standalone clients in about half of the others. Half of those have a spread database,
+ * and two in three have fences.
  * What the code throws meanwhile is a violation like a wrong answer: a real node would have ended with it.
  */
 export function runSeed(seed: number, options: Partial<SimulationOptions> & {seconds: number}): SimulationResult {
@@ -47,7 +48,9 @@ export function runSeed(seed: number, options: Partial<SimulationOptions> & {sec
   const kinds = isStandalone && !options.kinds ? [...chosen.kinds, 'swap' as const] : chosen.kinds
   const isOpen = options.isStandalone === undefined && options.level === undefined
   const {isSpread = isOpen && isStandalone && seed % 13 < 6} = options
-  const simulation = new Simulation({fullness: fullnessOf(chosen), ...chosen, isStandalone, isSpread, kinds})
+  // A run that names its faults or a bug is about those alone.
+  const {hasFences = isOpen && isStandalone && !options.faults && !options.injectedBugs && seed % 17 < 11} = options
+  const simulation = new Simulation({fullness: fullnessOf(chosen), ...chosen, isStandalone, isSpread, hasFences, kinds})
   try {
     return simulation.run()
   } catch (error) {

@@ -106,7 +106,7 @@ export class SimClient implements WorkClient {
 }
 
 export function encode(args: readonly string[]): Buffer {
-  return Buffer.from(`*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`)
+  return Buffer.from(`*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`, 'latin1')
 }
 
 /** RESP2 with values that hold no line ends. */

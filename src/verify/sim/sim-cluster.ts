@@ -33,6 +33,8 @@ export interface SimulationOptions {
   readonly isStandalone?: boolean
   /** With `isStandalone`: database 0 is spread. */
   readonly isSpread?: boolean
+  /** With `isStandalone`: restores, a conversion and migrations run beside writers in all databases. */
+  readonly hasFences?: boolean
   /** Kinds of operations, or all. */
   readonly kinds?: readonly Kind[]
   /** Ms between the operations of one client. */

@@ -12,6 +12,7 @@ import {compareJournals, compareLogs, unloggedIn} from './checks/compare-disks.t
 import {describeCluster} from './checks/describe-cluster.ts'
 import {Disk} from './world/disk.ts'
 import {Faults} from './faults/faults.ts'
+import {FENCE_BUCKETS, Fences} from './fences/fences.ts'
 import {FullMemory} from './world/full-memory.ts'
 import {Invariants} from './checks/invariants.ts'
 import {Network} from './world/network.ts'
@@ -90,6 +91,7 @@ export class Simulation implements SimCluster {
   readonly workload: Workload
   readonly invariants: Invariants
   readonly faults: Faults
+  readonly fences: Fences | null
   readonly versions: Versions
   readonly memory: FullMemory = new FullMemory(this)
   /** Processes that run, by node number. */
@@ -120,7 +122,7 @@ export class Simulation implements SimCluster {
       : null
     this.workload = this.#makeWorkload(random)
     this.invariants = new Invariants(
-      this.workload.buckets,
+      this.#checkedBuckets,
       () => this.running(),
       (text) => this.violated(text),
       this.logs,
@@ -128,6 +130,7 @@ export class Simulation implements SimCluster {
     this.invariants.comparesCopies = options.comparesCopies ?? true
     this.faults = new Faults(this, this.random.fork())
     this.versions = new Versions(this, options.isMixed ? this.random.fork() : null)
+    this.fences = options.hasFences ? new Fences(this, this.random.fork()) : null
     this.network.mayTalk = (a, b) => this.versions.mayTalk(a as SimNode, b as SimNode)
   }
 
@@ -155,11 +158,13 @@ export class Simulation implements SimCluster {
     this.workload.start(clients)
     this.faults.start()
     this.versions.start()
+    this.fences?.start()
     this.#renewImages(this.schedule.now + seconds * 1000)
     this.advance(seconds * 1000)
     this.faults.stop()
     this.trace('faults end')
-    this.heal()
+    this.fences?.stop()
+    this.heal(() => this.unhealed() ?? this.fences?.unfinished() ?? null)
     this.workload.stop()
     this.finish()
     return this.result()
@@ -178,7 +183,7 @@ export class Simulation implements SimCluster {
       violations: this.violations,
       operations: this.workload.counts,
       checked: this.checker.totals,
-      faults: {...this.faults.counts, ...(steps > 0 && {'clock-step': steps})},
+      faults: {...this.faults.counts, ...this.fences?.counts, ...(steps > 0 && {'clock-step': steps})},
       events: this.schedule.events,
       packets: this.network.packets,
       hash: this.hash >>> 0,
@@ -298,10 +303,14 @@ export class Simulation implements SimCluster {
     return `${(i + 10).toString(16).padStart(2, '0')}${digits}`.padEnd(40, '0')
   }
 
+  get #checkedBuckets(): readonly number[] {
+    return [...new Set([...this.workload.buckets, ...(this.options.hasFences ? FENCE_BUCKETS : [])])]
+  }
+
   /** Those of the workload and some others: a seed with all 16,384 would spend its time on moving empty ones. */
   get bucketsInPlay(): readonly number[] {
     const {buckets = 100} = this.options
-    const inPlay = new Set(this.workload.buckets)
+    const inPlay = new Set(this.#checkedBuckets)
     for (let i = 0; i < buckets; i++) inPlay.add(Math.floor((i * BUCKET_COUNT) / buckets))
     return [...inPlay].sort((a, b) => a - b)
   }

@@ -11,6 +11,7 @@ import {batches} from './scenarios/batches.scenario.ts'
 import {busy} from './scenarios/busy.scenario.ts'
 import {disks} from './scenarios/disks.scenario.ts'
 import {failover} from './scenarios/failover.scenario.ts'
+import {fences} from './scenarios/fences.scenario.ts'
 import {handoff} from './scenarios/handoff.scenario.ts'
 import {heavy} from './scenarios/heavy.scenario.ts'
 import {history} from './scenarios/history.scenario.ts'
@@ -50,6 +51,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   'forwarded batches': batches,
   'batches of outside senders': outside,
   'the spread database': spread,
+  fences,
   'heavy buckets': heavy,
   'full memory': memory,
   'most disks are gone': recover,
@@ -58,7 +60,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
 }
 
 /** `.ci/run` has time for a sample of these families. */
-const SAMPLED = [knownBugs, stops, memory, leases, batches, outside, spread]
+const SAMPLED = [knownBugs, stops, memory, leases, batches, outside, spread, fences]
 const SAMPLE_ONE_IN = 6
 
 const wanted = process.env['SCENARIO']
