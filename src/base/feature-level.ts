@@ -25,7 +25,8 @@
  *      the entry `lease`, and its terms in snapshots of the map;
  *      batches in tunnels, and the record RECEIPT, in savefiles of format 6 and logs of format 4; the command KVBATCH;
  *      the entry `spread`, and the field of that name in catalogs
- *   9  notes in tunnels for a request that has blocked or published; numbered messages; the call `hand-logins`
+ *   9  notes in tunnels for a request that has blocked or published; numbered messages; the call `hand-logins`;
+ *      the call `database-sizes`
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
  * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.

@@ -390,6 +390,7 @@ export class Engine {
     this.waits.look('tick')
     this.calls.tick()
     this.handedLogins.tick()
+    this.databaseSizes.tick()
     this.backups.tick()
     this.events.tick()
     this.stats.hotKeys.tick(unixMs)

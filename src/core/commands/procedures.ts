@@ -2,6 +2,7 @@
 import {HAND_LOGINS} from '../execution/acl/handed-logins.ts'
 import {MESSAGE_PROCEDURES} from '../execution/pubsub/delivery.ts'
 import {BUSY_PROCEDURES} from '../execution/database/busy-ping.ts'
+import {REPORT_SIZES} from '../execution/database/database-sizes.ts'
 import {CONFIG_PROCEDURES} from './server/config/config-cluster.ts'
 import {CLIENT_PROCEDURES} from './connection/other-clients.ts'
 import {TRACKING_PROCEDURES} from './connection/client-tracking.ts'
@@ -20,6 +21,7 @@ const ALL: readonly NodeProcedure<never, unknown>[] = [
   HOLD_CLIENTS,
   ...LOG_PROCEDURES,
   ...MESSAGE_PROCEDURES,
+  REPORT_SIZES,
   SET_EXPORT_PASSWORD,
   ...STATS_PROCEDURES,
   ...TRACKING_PROCEDURES,

@@ -24,7 +24,11 @@ export function jobListener(engine: CommandPort): JobListener {
 export function roleListener(engine: CommandPort): RoleListener {
   return {
     changedOwner: (bucket) => engine.stats.buckets.reset(bucket),
-    stoppedServing: (bucket) => engine.effects.watches.bucketLeft(bucket),
+    startedServing: (bucket) => engine.keyspace.setServed(bucket, true),
+    stoppedServing(bucket) {
+      engine.keyspace.setServed(bucket, false)
+      engine.effects.watches.bucketLeft(bucket)
+    },
     becameForeign(bucket) {
       engine.pubsub.bucketLeft(bucket)
       engine.blocking.bucketLeft()

@@ -138,6 +138,9 @@ export class Session implements Watcher {
   /** Null: it has not written through the cluster port. */
   written: WrittenBuckets | null = null
 
+  /** It has sent a command for a database since its last INFO keyspace, so the next one must be up to date. */
+  hasUsedDatabase = false
+
   readonly watched = new Set<string>()
   isDirty = false
   /** That of its watched keys, NO_DATABASE or MANY_DATABASES, and whether another node watches some for it. */

@@ -127,7 +127,10 @@ export class LogFeeds {
     return [...this.#feeds.values()].map((feed) => {
       const {index} = feed
       const link = this.#c.linkOf(index)
-      const buckets = this.#ours().filter((bucket) => !feed.isFollowing(bucket)).length
+      const {masterEpoch} = this.#c
+      // Every INFO comes here, so no list of buckets is built.
+      let buckets = 0
+      for (let one = 0; one < BUCKET_COUNT; one++) if (masterEpoch[one] !== 0 && !feed.isFollowing(one)) buckets++
       if (!link) return {index, buckets, records: 0, bytes: 0, ms: 0}
       const records = link.unackedRecords + link.pendingRecords + link.lanes.queuedRecords
       const bytes = link.unackedBytes + link.pendingBytes + link.lanes.queuedBytes

@@ -22,6 +22,7 @@ const IS_PARKED = [false, false, true, true, false]
 export interface RoleListener {
   /** The bucket became another node's, or is not any more. */
   changedOwner(bucket: number): void
+  startedServing(bucket: number): void
   /** The bucket is not served here any more, at least for now. */
   stoppedServing(bucket: number): void
   /** The bucket is another node's now, or nobody's. */
@@ -55,8 +56,10 @@ export class Roles {
     if (before === role) return
     this.role[bucket] = role
     if (role === ROLE_FOREIGN || before === ROLE_FOREIGN) this.#listener.changedOwner(bucket)
-    if (role === ROLE_SERVING) this.servingCount++
-    else if (before === ROLE_SERVING) {
+    if (role === ROLE_SERVING) {
+      this.servingCount++
+      this.#listener.startedServing(bucket)
+    } else if (before === ROLE_SERVING) {
       this.servingCount--
       this.#listener.stoppedServing(bucket)
     }

@@ -3,7 +3,7 @@ import {LEVEL_DATABASES} from '../../execution/database/databases.ts'
 import {SPREAD_COMMANDS} from './spread/spread-commands.ts'
 import {swapdb} from './swap.ts'
 import {dbtake, move} from './transfer.ts'
-import {databaseSize} from '../../execution/database/database-sizes.ts'
+import {reportSizes} from '../../execution/database/database-sizes.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -70,7 +70,6 @@ export const DATABASE_COMMANDS: readonly CommandSpec[] = [
 
 /** DBSIZES: `tag:size` of each database that is served here, with blanks between. */
 function dbsizes({engine, out}: Context): void {
-  const {databases, roles} = engine
-  const served = databases.indexes.map((index) => databases.of(index)).filter(({bucket}) => roles.isServing(bucket))
-  out.simple(served.map((database) => `${database.tag}:${databaseSize(engine, database)}`).join(' '))
+  const {sizes} = reportSizes(engine)
+  out.simple(sizes.map(([tag, size]) => `${tag}:${size}`).join(' '))
 }

@@ -172,28 +172,39 @@ export function replyInfo(c: Context, sections: readonly Section[]): void {
   const isAll = wanted.has('all') || wanted.has('everything')
   const isDefault = wanted.size === 0 || wanted.has('default')
   const chosen = sections.filter(([name, , , isInDefault]) => isAll || wanted.has(name) || (isDefault && isInDefault))
-  const parts = chosen.map(([, title, section]) => sectionText(title, section(c)))
   const reply = (out: ReplyWriter): void => out.verbatim('txt', parts.join('\r\n'))
+  const mayAsk = c.database !== null && mayWait(c)
   let later: LateReply | undefined
   let owed = 0
-  for (const [i, [name, title]] of c.database !== null && mayWait(c) ? chosen.entries() : []) {
+  const parts: string[] = chosen.map(([name, title, section], i) => {
     const done = (fields: readonly Field[]): void => {
       parts[i] = sectionText(title, fields)
       if (--owed === 0) later?.(reply)
     }
-    if (asksOtherNodes(c, name, done)) owed++
-  }
+    if (!mayAsk || !asksOtherNodes(c, name, wanted.has(name), done)) return sectionText(title, section(c))
+    owed++
+    return ''
+  })
   if (owed > 0) later = c.defer()
   else reply(c.out)
 }
 
 function sectionText(title: string, fields: readonly Field[]): string {
-  return `# ${title}\r\n${fields.map(([field, value]) => `${field}:${value}\r\n`).join('')}`
+  let text = `# ${title}\r\n`
+  for (const field of fields) text += `${field[0]}:${field[1]}\r\n`
+  return text
 }
 
 /** On the standalone port two sections need other nodes. If true, `done` gets the section's fields later. */
-function asksOtherNodes(c: Context, section: string, done: (fields: readonly Field[]) => void): boolean {
+function asksOtherNodes(
+  c: Context,
+  section: string,
+  isNamed: boolean,
+  done: (fields: readonly Field[]) => void,
+): boolean {
+  if (section !== 'keyspace') return section === 'commandstats' && clusterCommandstats(c, done)
   const {databaseSizes} = c.engine
-  if (section === 'keyspace') return databaseSizes.refresh(() => done(databaseSizes.fields()))
-  return section === 'commandstats' && clusterCommandstats(c, done)
+  const insists = isNamed && c.session.hasUsedDatabase
+  if (insists) c.session.hasUsedDatabase = false
+  return databaseSizes.refresh(() => done(databaseSizes.fields()), insists)
 }

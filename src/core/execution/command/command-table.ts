@@ -19,6 +19,7 @@ export class CommandTable {
   #lastLow = 0
   #lastHigh = 0
   #lastLength = 0
+  #all: readonly Command[] | null = null
 
   constructor(specs: readonly CommandSpec[]) {
     this.byName = new Map(specs.map((spec) => [spec.name, new Command(spec)]))
@@ -33,7 +34,7 @@ export class CommandTable {
 
   /** Subcommands included. */
   get all(): readonly Command[] {
-    return [...this.byName.values()].flatMap(({family}) => family)
+    return (this.#all ??= [...this.byName.values()].flatMap(({family}) => family))
   }
 
   /** The command that argument 0 names, or null. */

@@ -2,7 +2,14 @@
  * Where a request of the standalone port runs: on the master of its database, if it uses one, and else on the node that its client is connected to.
  * A transaction is queued on that node, too, and goes to the master as a whole. Keys have their tag only while their command runs, or waits for them.
  */
-import {IS_ADMIN, IS_BLOCKING, IS_TRANSACTION_CONTROL, USES_DATABASE, mayWrite} from '../command/command.ts'
+import {
+  CROSSES_DATABASES,
+  IS_ADMIN,
+  IS_BLOCKING,
+  IS_TRANSACTION_CONTROL,
+  USES_DATABASE,
+  mayWrite,
+} from '../command/command.ts'
 import {ELSEWHERE, PARKED} from '../context.ts'
 import {ERR_SPREADING} from '../../../protocol/spread-rules.ts'
 import {conversionVerdict} from '../spread/conversion.ts'
@@ -29,6 +36,7 @@ export function enterDatabase(c: Context, command: Command): boolean {
   const {session, engine} = c
   const {bits} = command
   c.bucket = NO_BUCKET
+  if ((bits & (USES_DATABASE | CROSSES_DATABASES)) !== 0) session.hasUsedDatabase = true
   if ((bits & USES_DATABASE) === 0 || session.inTransaction) return true
   // It is refused.
   if (session.subscriptions !== null && session.proto === 2) return true

@@ -1,27 +1,21 @@
 /** The keys that clients see on this node: those of the buckets of which it is master, without receipts. */
-import {BUCKET_COUNT} from '../../../constants.ts'
 import type {DataPort} from '../ports.ts'
 
 /** Random keys that are tried before the buckets are searched in order. */
 const RANDOM_TRIES = 100
 
 export function servedKeys(engine: DataPort): number {
-  const {keyspace} = engine
-  return countServed(engine, keyspace.keyCount, (bucket) => keyspace.bucketCount(bucket))
+  return engine.keyspace.served.keys - servedReceipts(engine)
 }
 
-/** Those that have an expiry. */
+/** The served keys that have an expiry. */
 export function servedExpiringKeys(engine: DataPort): number {
-  const {keyspace} = engine
-  return countServed(engine, keyspace.expiringCount, (bucket) => keyspace.bucketExpiring(bucket))
+  return engine.keyspace.served.expiring - servedReceipts(engine)
 }
 
-function countServed({keyspace, roles}: DataPort, all: number, countOf: (bucket: number) => number): number {
-  if (roles.servingCount === BUCKET_COUNT) return all - (keyspace.keyCount - keyspace.visibleKeys)
+function servedReceipts({keyspace, roles}: DataPort): number {
   let count = 0
-  for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {
-    if (roles.isServing(bucket)) count += countOf(bucket) - keyspace.tags.receiptCount(bucket)
-  }
+  for (const [bucket, names] of keyspace.tags.receipts) if (roles.isServing(bucket)) count += names.size
   return count
 }
 

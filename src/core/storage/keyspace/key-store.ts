@@ -35,6 +35,7 @@ import {
   writeHead,
 } from './node.ts'
 import {OP_CLEAR, OP_DELETE, OP_PERSIST} from '../../../record/op.ts'
+import {ServedCounts} from './served-counts.ts'
 import {TagCounts} from './tag-counts.ts'
 import {Usage} from './usage.ts'
 import type {Change} from '../../../record/codec.ts'
@@ -56,6 +57,7 @@ export abstract class KeyStore {
   readonly usage: Usage
   readonly seed: number
   readonly tags: TagCounts = new TagCounts(this)
+  readonly served = new ServedCounts()
 
   /** Keys, and keys with an expiry. */
   keyCount = 0
@@ -104,6 +106,11 @@ export abstract class KeyStore {
   /** Keys of the bucket that have an expiry. */
   bucketExpiring(bucket: number): number {
     return this.dict.expiring(this.table(bucket))
+  }
+
+  /** The bucket's keys count in `served` from now on, or no longer. */
+  setServed(bucket: number, isServed: boolean): void {
+    this.served.setServed(bucket, isServed, this.bucketCount(bucket), this.bucketExpiring(bucket))
   }
 
   /** The key's node, or 0; an expired key is still found. */
@@ -179,6 +186,7 @@ export abstract class KeyStore {
     const count = this.dict.count(table)
     if (count === 0) return
     this.expiringCount -= this.dict.expiring(table)
+    this.served.add(bucket, 0, -this.dict.expiring(table))
     this.#count(bucket, -count)
     this.tags.cleared(bucket)
     this.#garbage.push(this.dict.detach(table))
@@ -384,11 +392,13 @@ export abstract class KeyStore {
 
   #countExpiry(bucket: number, node: number, change: number): void {
     this.expiringCount += change
+    this.served.add(bucket, 0, change)
     this.tags.countExpiry(bucket, node, change)
   }
 
   #count(bucket: number, change: number): void {
     this.keyCount += change
+    this.served.add(bucket, change, 0)
     this.#groups[bucket >> GROUP_SHIFT]! += change
   }
 }

@@ -58,6 +58,7 @@ export class Invariants {
     if (this.#checks % COMPARE_EVERY !== 0) return
     this.compareCopies()
     this.compareMaps()
+    this.#checkCounts()
   }
 
   /** No node creates a second cluster, whatever has become of the first. */
@@ -148,6 +149,21 @@ export class Invariants {
       this.#violated(
         `R5: ${id.slice(0, 4)} serves bucket ${bucket} in epoch ${epoch}; ${other.id.slice(0, 4)} has not agreed`,
       )
+    }
+  }
+
+  /** The running totals behind INFO and DBSIZE are those of the buckets that each node serves. */
+  #checkCounts(): void {
+    for (const {id, engine} of this.#nodes()) {
+      const {keyspace, roles} = engine
+      let {keys, expiring} = keyspace.served
+      for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {
+        if (!roles.isServing(bucket)) continue
+        keys -= keyspace.bucketCount(bucket)
+        expiring -= keyspace.bucketExpiring(bucket)
+      }
+      if (keys !== 0 || expiring !== 0)
+        this.#violated(`${id.slice(0, 4)} counts ${keys} keys and ${expiring} expiring keys too many`)
     }
   }
 

@@ -1,0 +1,44 @@
+/**
+ * Running totals of the keys in the buckets that this node serves, receipt keys included. With them INFO and DBSIZE
+ * need not visit 16,384 buckets.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+
+/** A checksum of buckets is the sum of these numbers. They are scattered, so that different sets hardly ever agree. */
+function checksumOf(bucket: number): number {
+  const mixed = Math.imul(bucket + 1, 0x9e3779b1)
+  return Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b) >>> 0
+}
+
+function checksumOfAll(): number {
+  let sum = 0
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) sum += checksumOf(bucket)
+  return sum
+}
+
+/** The checksums of all nodes add up to this if each bucket is served exactly once. */
+export const ALL_BUCKETS_CHECKSUM = checksumOfAll()
+
+export class ServedCounts {
+  keys = 0
+  expiring = 0
+  /** Identifies the served buckets. At first they are all. */
+  checksum = ALL_BUCKETS_CHECKSUM
+  readonly #isServed = new Uint8Array(BUCKET_COUNT).fill(1)
+
+  /** The bucket has so many keys more, and so many more with an expiry. */
+  add(bucket: number, keys: number, expiring: number): void {
+    if (this.#isServed[bucket] === 0) return
+    this.keys += keys
+    this.expiring += expiring
+  }
+
+  /** `keys` and `expiring` are the bucket's counts. */
+  setServed(bucket: number, isServed: boolean, keys: number, expiring: number): void {
+    const sign = Number(isServed) - this.#isServed[bucket]!
+    this.#isServed[bucket] = Number(isServed)
+    this.keys += sign * keys
+    this.expiring += sign * expiring
+    this.checksum += sign * checksumOf(bucket)
+  }
+}
