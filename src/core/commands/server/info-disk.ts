@@ -3,11 +3,11 @@
  * buckets, so that old files can be deleted.
  */
 import type {Context} from '../../execution/context.ts'
+import type {HostFacts} from '../../execution/host.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
 
 /** Of a node that reads its log into memory: how far it is. */
-export function loadingFields({engine, now}: Context): readonly Field[] {
-  const {loading} = engine.host.facts()
+export function loadingFields({now}: Context, {loading}: HostFacts): readonly Field[] {
   if (!loading) return []
   const {startedAt, totalBytes, loadedBytes} = loading
   const elapsedS = (now - startedAt) / 1000
@@ -21,10 +21,9 @@ export function loadingFields({engine, now}: Context): readonly Field[] {
   ]
 }
 
-export function aofFields({engine}: Context): readonly Field[] {
+export function aofFields({engine}: Context, {ownLog}: HostFacts): readonly Field[] {
   const disk = engine.cluster?.disk ?? null
   const isOn = disk?.journal.isOn ?? false
-  const {ownLog} = engine.host.facts()
   const {count = 0, lastS = -1, currentS = -1} = ownLog?.rewrites ?? {}
   const fields: Field[] = [
     ['aof_enabled', isOn ? 1 : 0],

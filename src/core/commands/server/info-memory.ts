@@ -1,5 +1,6 @@
 /** INFO memory. `used_memory` is what keys, values and their tables take; the rest of the process is in `used_memory_rss`. */
 import type {Context} from '../../execution/context.ts'
+import type {HostFacts} from '../../execution/host.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
 
 /** Bytes as Redis shows them to people: `1.50M`. */
@@ -28,10 +29,10 @@ function percent(part: number, whole: number): string {
   return `${(whole === 0 ? 100 : (part * 100) / whole).toFixed(2)}%`
 }
 
-export function memory(c: Context): readonly Field[] {
+export function memory(c: Context, facts: HostFacts): readonly Field[] {
   const {keyspace, eviction, defrag, stats} = c.engine
   const {usedBytes, pageBytes, extentBytes} = keyspace.memory.stats()
-  const {residentBytes, heapBytes, systemBytes} = c.engine.host.facts().memory()
+  const {residentBytes, heapBytes, systemBytes} = facts.memory()
   const peak = Math.max(stats.usedBytesPeak, usedBytes)
   let clientBytes = 0
   for (const {owedBytes, queuedBytes} of c.engine.host.sessions()) clientBytes += owedBytes + queuedBytes

@@ -2,6 +2,7 @@
 import {REASONS, type Reason} from '../../execution/acl/denial-log.ts'
 import {peersOf, procedure} from '../../execution/waiting/whole-cluster.ts'
 import type {Context} from '../../execution/context.ts'
+import type {HostFacts} from '../../execution/host.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
 
 const DENIED: Partial<Record<Reason, string>> = {command: 'cmd', database: 'db'}
@@ -10,8 +11,7 @@ function kilobytes(bytes: number): string {
   return (bytes / 1024).toFixed(2)
 }
 
-export function stats(c: Context): readonly Field[] {
-  const facts = c.engine.host.facts()
+export function stats(c: Context, facts: HostFacts): readonly Field[] {
   const denied = c.engine.users.denials.counts
   const {effects, pubsub, tracking, stats: counters} = c.engine
   return [

@@ -15,7 +15,9 @@ import type {HostFacts} from '../../execution/host.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
 import type {LateReply} from '../../execution/waiting/waits.ts'
 
-type Section = readonly [name: string, title: string, fields: (c: Context) => readonly Field[], isDefault: boolean]
+/** `facts` collects the process's statistics only once for all sections. */
+type Fields = (c: Context, facts: () => HostFacts) => readonly Field[]
+type Section = readonly [name: string, title: string, fields: Fields, isDefault: boolean]
 
 /** Redis keeps so many bits of the seconds. */
 const LRU_CLOCK_BITS = 24
@@ -27,9 +29,8 @@ function otherPortOf({session, database}: Context, facts: HostFacts): number | u
   return database === null ? undefined : facts.standalonePort
 }
 
-function server(c: Context): readonly Field[] {
+function server(c: Context, facts: HostFacts): readonly Field[] {
   const {host} = c.engine
-  const facts = host.facts()
   const port = otherPortOf(c, facts)
   const zone = ownZone(c.engine)
   const uptimeS = Math.floor((c.now - facts.startedAt) / 1000)
@@ -59,7 +60,7 @@ function server(c: Context): readonly Field[] {
   ]
 }
 
-function clients(c: Context): readonly Field[] {
+function clients(c: Context, facts: HostFacts): readonly Field[] {
   const {blocking, cluster, host, parking, tracking} = c.engine
   let connected = 0
   let largestOutput = 0
@@ -76,7 +77,7 @@ function clients(c: Context): readonly Field[] {
   return [
     ['connected_clients', connected],
     ['cluster_connections', cluster?.links.all.filter(({isConnected}) => isConnected).length ?? 0],
-    ['maxclients', host.facts().maxClients],
+    ['maxclients', facts.maxClients],
     ['client_recent_max_output_buffer', largestOutput],
     ['blocked_clients', parking.waitingCount + blocking.count],
     ['tracking_clients', tracking.clientCount],
@@ -89,13 +90,12 @@ function clients(c: Context): readonly Field[] {
   ]
 }
 
-function persistence(c: Context): readonly Field[] {
-  const facts = c.engine.host.facts()
+function persistence(c: Context, facts: HostFacts): readonly Field[] {
   return [
     // Clients that look at this before they use a node wait until it is let in.
     ['loading', c.engine.isLoading || isWaiting(c.engine) ? 1 : 0],
     ['async_loading', 0],
-    ...loadingFields(c),
+    ...loadingFields(c, facts),
     ['rdb_changes_since_last_save', facts.saveFile === '' ? c.effects.changes : facts.changesSinceSave],
     ['rdb_bgsave_in_progress', facts.isSaving ? 1 : 0],
     ['rdb_last_save_time', facts.lastSaveAt],
@@ -104,7 +104,7 @@ function persistence(c: Context): readonly Field[] {
     ['rdb_current_bgsave_time_sec', facts.thisSaveTakesS],
     ['rdb_saves', facts.saves],
     ['rdb_last_cow_size', 0],
-    ...aofFields(c),
+    ...aofFields(c, facts),
   ]
 }
 
@@ -127,8 +127,8 @@ function replication(c: Context): readonly Field[] {
   ]
 }
 
-function cpu(c: Context): readonly Field[] {
-  const {process: whole, thread} = c.engine.host.facts().cpu()
+function cpu(facts: HostFacts): readonly Field[] {
+  const {process: whole, thread} = facts.cpu()
   const seconds = (us: number): string => (us / 1e6).toFixed(6)
   return [
     ['used_cpu_sys', seconds(whole.system)],
@@ -142,18 +142,18 @@ function cpu(c: Context): readonly Field[] {
 
 /** The sections that say nothing of the data. The sentinel port has them too. */
 export const PROCESS_SECTIONS: readonly Section[] = [
-  ['server', 'Server', server, true],
-  ['clients', 'Clients', clients, true],
+  ['server', 'Server', (c, facts) => server(c, facts()), true],
+  ['clients', 'Clients', (c, facts) => clients(c, facts()), true],
 ]
 
 const SECTIONS: readonly Section[] = [
   ...PROCESS_SECTIONS,
-  ['memory', 'Memory', memory, true],
-  ['persistence', 'Persistence', persistence, true],
-  ['stats', 'Stats', stats, true],
+  ['memory', 'Memory', (c, facts) => memory(c, facts()), true],
+  ['persistence', 'Persistence', (c, facts) => persistence(c, facts()), true],
+  ['stats', 'Stats', (c, facts) => stats(c, facts()), true],
   ['replication', 'Replication', replication, true],
   ['datalog', 'Datalog', datalogFields, true],
-  ['cpu', 'CPU', cpu, true],
+  ['cpu', 'CPU', (_, facts) => cpu(facts()), true],
   ['modules', 'Modules', () => [], true],
   ['commandstats', 'Commandstats', commandstats, false],
   ['errorstats', 'Errorstats', errorstats, true],
@@ -174,6 +174,8 @@ export function replyInfo(c: Context, sections: readonly Section[]): void {
   const chosen = sections.filter(([name, , , isInDefault]) => isAll || wanted.has(name) || (isDefault && isInDefault))
   const reply = (out: ReplyWriter): void => out.verbatim('txt', parts.join('\r\n'))
   const mayAsk = c.database !== null && mayWait(c)
+  let known: HostFacts | undefined
+  const facts = (): HostFacts => (known ??= c.engine.host.facts())
   let later: LateReply | undefined
   let owed = 0
   const parts: string[] = chosen.map(([name, title, section], i) => {
@@ -181,7 +183,7 @@ export function replyInfo(c: Context, sections: readonly Section[]): void {
       parts[i] = sectionText(title, fields)
       if (--owed === 0) later?.(reply)
     }
-    if (!mayAsk || !asksOtherNodes(c, name, wanted.has(name), done)) return sectionText(title, section(c))
+    if (!mayAsk || !asksOtherNodes(c, name, wanted.has(name), done)) return sectionText(title, section(c, facts))
     owed++
     return ''
   })

@@ -1,6 +1,6 @@
 /**
- * The requests with which `kv restore`, `kv database spread` and `kv migrate` raise a fence, work behind it and lift it.
- * The tools themselves await real sockets, so they cannot run on virtual time.
+ * The requests with which `kv restore`, `kv database spread` and `kv migrate` raise a fence, work behind it and lift
+ * it. The tools themselves await real sockets, so they cannot run on virtual time.
  */
 import {tagPrefix} from '../../../base/database-tag.ts'
 import {SPREAD_TAG} from '../../../base/spread.ts'
