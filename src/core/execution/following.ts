@@ -2,7 +2,8 @@
  * What a node knows of a migration (protocol/migration.ts): the agreed part, which says what it does with its buckets, and what `kv migrate` has told it directly.
  *
  * A followed bucket serves no client, expires nothing and evicts nothing. If the source is a single server, the standalone port passes its commands on to that
- * (node/passing/). A restore (core/commands/internal/restore/) fences its keys in the same way. The two never run together.
+ * (node/passing/). A restore (core/commands/internal/restore/) fences its keys in the same way. The two never run
+ * together.
  */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {bucketsOfTag, ownerOf} from '../../base/spread.ts'

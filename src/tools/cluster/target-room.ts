@@ -76,7 +76,7 @@ export async function spreadKeyCount(state: ClusterState, link: ClusterLink): Pr
   return (await spreadCounts(state, link)).reduce((sum, {keys}) => sum + keys, 0)
 }
 
-/** True if every bucket was counted, and none has a key of the spread database. Old keys of a conversion do not count. */
+/** True if every bucket was counted, and none has a key of the spread database. Its old keys do not count. */
 export async function isSpreadEmpty(state: ClusterState, link: ClusterLink): Promise<boolean> {
   const empty = (await spreadCounts(state, link)).filter(({keys}) => keys === 0)
   return new Set(empty.flatMap(({served}) => parseBuckets(served)!)).size === BUCKET_COUNT

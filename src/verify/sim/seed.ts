@@ -33,8 +33,8 @@ function fullnessOf({seed, fsync, isMixed, isLong, buckets}: Omit<SimulationOpti
 
 /**
  * A whole run in which the seed decides what `options` does not: 3 to 7 nodes, one or two replicas of each bucket, a data-log node in every second, disks in every
- * second, two versions of kv in every fourth, and standalone clients in about half of the others. Half of those have a spread database,
- * and two in three have fences.
+ * second, two versions of kv in every fourth, and standalone clients in about half of the others. Half of those have
+ * a spread database, and two in three have fences.
  * What the code throws meanwhile is a violation like a wrong answer: a real node would have ended with it.
  */
 export function runSeed(seed: number, options: Partial<SimulationOptions> & {seconds: number}): SimulationResult {

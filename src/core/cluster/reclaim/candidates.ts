@@ -3,7 +3,8 @@
  * bucket, so replicas of other nodes' buckets cost nothing however large they are.
  *
  * Where few keys have an expiry, a volatile policy meets too few of them that way. It then looks in the expiry wheel. Replicas and hash fields may
- * hide the keys there too, so the last resort is to scan a bucket. The keys of a restore may hide the others under any policy.
+ * hide the keys there too, so the last resort is to scan a bucket. The keys of a restore may hide the others
+ * under any policy.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {isFresh} from './receipt-age.ts'

@@ -107,7 +107,7 @@ export class Roles {
     return this.isFollowing && this.#followed[bucket] === 1
   }
 
-  /** True if the key must neither expire nor be evicted, because a migration or restore has written it. Node 0: any key. */
+  /** True if a migration or restore has the key, so it must neither expire nor be evicted. Node 0: any key. */
   isFenced(bucket: number, node: number): boolean {
     return this.isFollowed(bucket) && (node === 0 || (this.fencedKeys?.has(node) ?? true))
   }

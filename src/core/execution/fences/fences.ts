@@ -1,7 +1,7 @@
 /**
  * Keeps clients away from the keys that a tool is working on.
  *
- *   restore      all requests for its database, or for all keys, so that no client sees half of the data or adds its own
+ *   restore      all requests for its database, or for all keys, so no client sees half of the data or adds its own
  *   migration    all requests for its buckets, and those of the standalone port unless they go to the old server
  *   conversion   writes to the old names, which are deleted at the end, and to all names without a database's prefix,
  *                because a node cannot know which of them a copy will overwrite

@@ -32,7 +32,7 @@ function ofKey(command: string, key: string, ...args: string[]): {key: string; r
   return {key, request: [command, key, ...args]}
 }
 
-/** Loads one expiring key. Its bucket's checksum must then stay the same: no client writes there, and nothing expires. */
+/** Loads one expiring key. Its bucket's checksum must not change: no client writes there, and nothing expires. */
 export function* restore(sim: SimCluster, run: number, into: Restore['into'], name: string): Procedure {
   const key = into === null || into.tag === SPREAD_TAG ? name : tagPrefix(into.tag) + name
   const wanted: Restore = {token: tokenOf(run, 0), revision: 0, source: '', name, into, startedAt: 0, isWriting: true}
