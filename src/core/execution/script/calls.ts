@@ -80,7 +80,6 @@ export class Calls implements CallServer {
   #mayWrite = false
   #isFull = false
   #hasWritten = false
-  #callerProto: 2 | 3 = 2
   #wasInTransaction = false
   #callerDatabase = NO_DATABASE
   /** The database that it began in; null on the cluster port. */
@@ -115,7 +114,6 @@ export class Calls implements CallServer {
     this.#hasWritten = false
     this.#mayWrite = mayWrite
     this.#isFull = isFull
-    this.#callerProto = session.proto
     this.#database = this.#callerDatabase = session.database
     this.#home = this.context.database
     this.#wasInTransaction = session.inTransaction
@@ -135,7 +133,6 @@ export class Calls implements CallServer {
   suspend(): void {
     const {session, out} = this.context
     this.#database = session.database
-    session.proto = this.#callerProto
     session.database = this.#callerDatabase
     session.inTransaction = this.#wasInTransaction
     if (!this.#isLong) out.clear()
@@ -173,7 +170,8 @@ export class Calls implements CallServer {
       context.fail(refusal)
       return out.buf
     }
-    out.proto = context.session.proto = proto
+    // The session keeps its client's protocol, in which the client gets invalidations and messages.
+    out.proto = proto
     this.#engine.runInScript(context, command!)
     if (this.#isLong) return out.buf
     this.#executed[this.#count++] = command!

@@ -74,7 +74,7 @@ export class GeneratorJob implements Job, JobContext {
     this.isReadOnly = options.isReadOnly
     this.locksBucket = options.locksBucket ?? false
     this.#options = options
-    this.#proto = c.session.proto
+    this.#proto = c.out.proto
     this.#steps = body(this)
   }
 

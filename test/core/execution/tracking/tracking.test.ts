@@ -42,6 +42,15 @@ describe('a key that was read', () => {
     }
   })
 
+  it('is invalidated by a script of the tracking client, whichever protocol the script uses', () => {
+    const client = tracker(new Stage())
+    for (const proto of [2, 3]) {
+      client.call('GET', 'k')
+      client.send('EVAL', `redis.setresp(${proto}) redis.call('APPEND', KEYS[1], 'x') return 1`, '1', 'k')
+      expect(client.replies()).toEqual(expect.arrayContaining([1, forget('k')]))
+    }
+  })
+
   it('is told of when its time comes, and when room is needed', () => {
     const stage = new Stage()
     const [client, writer] = [tracker(stage), stage.connect()]
