@@ -7,7 +7,7 @@
  * Its *id* is the same each time that its request runs. A request runs again after a failover, and its message then has
  * a second place. The messages of a request that no sender repeats have no id.
  */
-import {shortHash} from '../base/short-hash.ts'
+import {shortHash} from '../base/sha1.ts'
 
 export const MESSAGE_ID_BYTES = 16
 /** `RecentIds` remembers between one and two times so many. */

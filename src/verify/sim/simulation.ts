@@ -29,6 +29,7 @@ import {WallClocks} from './world/wall-clocks.ts'
 import {bucketsOfDatabases} from '../workload/databases.ts'
 import {KINDS} from '../workload/kinds.ts'
 import {Workload} from '../workload/workload.ts'
+import {clusterProblem} from './cluster-problem.ts'
 import type {CheckerTotals} from '../checker/history.ts'
 import type {ClusterMap} from '../../core/cluster/map/cluster-map.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
@@ -340,27 +341,8 @@ export class Simulation implements SimCluster {
   /** What is not as it should be, or null. */
   unhealed(): string | null {
     const nodes = this.running()
-    const leaders = nodes.filter(({cluster}) => cluster.raft.role === 'leader')
-    if (leaders.length !== 1) return `${leaders.length} leaders`
-    const {map} = leaders[0]!.cluster
-    const outsider = nodes.find(({cluster}) => !cluster.isAdmitted)
-    if (outsider) return `${outsider.id.slice(0, 4)} is not admitted`
-    const isDown = nodes.find(({id}) => map.member(id)?.isDown)
-    if (isDown) return `${isDown.id.slice(0, 4)} runs, and is down in the map`
-    const stopping = nodes.find(({id}) => map.member(id)?.stop !== undefined)
-    if (stopping) return `${stopping.id.slice(0, 4)} is still stopping`
-    const behind = nodes.find(({cluster}) => cluster.map.revision !== map.revision)
-    if (behind) return `${behind.id.slice(0, 4)} has an old map`
-    const holders = nodes.filter(({cluster}) => !cluster.self.isVoterOnly)
-    const wanted = Math.min(this.options.replicas + 1, holders.length)
-    for (const bucket of this.workload.buckets) {
-      const slot = map.master[bucket]!
-      if (slot === NO_NODE) continue
-      const master = nodes.find(({cluster}) => cluster.selfIndex === slot)
-      if (!master) return `the master of bucket ${bucket} does not run`
-      if (!master.cluster.roles.isServing(bucket) || !master.holdsLease) return `bucket ${bucket} is not served`
-      if (map.copyCount(bucket) !== wanted) return `bucket ${bucket} has ${map.copyCount(bucket)} copies`
-    }
+    const problem = clusterProblem(nodes, this.workload.buckets, this.options.replicas)
+    if (problem !== null) return problem
     const {problem: unlogged, seqs} = unloggedIn(this, this.#seqs)
     this.#seqs = seqs
     if (unlogged !== null) return unlogged

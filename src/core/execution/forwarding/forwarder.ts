@@ -22,20 +22,19 @@ import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {BLOCKED_NOTICE} from '../../../protocol/proxy-talk.ts'
 import {MessageOrder} from './message-order.ts'
 import {leavesReceiptKey} from './older/older-attempts.ts'
-import {putBackOf, putBackRequest, type PutBack} from './put-back.ts'
+import {putBackOf} from './put-back.ts'
 import {SessionStreams} from './session-streams.ts'
 import {Listening} from './spread/listening.ts'
 import {reroute} from './spread/reroute.ts'
 import {Scatter} from './spread/scatter.ts'
 import {isUnrepeatable} from './unanswered.ts'
-import {UNKNOWN_REPLY, findUnknownOutcome} from './unknown-outcome.ts'
+import {ClientReplies, type PutBackDispatch} from './client-replies.ts'
 import type {Command} from '../command/command.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {QueuedCommand, Session} from '../session.ts'
 import type {ClientConnection, ForwardingEngine, Router} from './host.ts'
 import type {ExclusiveRequest, Outgoing} from './attempts.ts'
 import type {Addressee} from './batch-sender.ts'
-import type {Dispatch} from './dispatch.ts'
 import type {QueuePool} from './spread/bucket-queue.ts'
 import type {PassedPieces} from './spread/passed-pieces.ts'
 import type {PassedAttempts} from './outside/passed-attempts.ts'
@@ -46,12 +45,10 @@ const IS_EXCLUSIVE = IS_BLOCKING | IS_TRANSACTION_CONTROL
 /** What these do in a transaction on another node is done to the session here, too. */
 const CHANGES_SESSION = /^(select|auth|hello|[ps]?(un)?subscribe|client\|(setname|setinfo|tracking|no-touch|no-evict))$/
 
-export interface ForwarderDispatch extends Dispatch {
+export interface ForwarderDispatch extends PutBackDispatch {
   readonly switchPause: SwitchPause
   readonly queues: QueuePool
   readonly listeners: Set<Listening>
-  /** Has the master of the database execute this write exactly once. */
-  putBack(database: number, args: readonly (string | Buffer)[]): void
 }
 
 export class Forwarder implements Router, Addressee {
@@ -66,17 +63,9 @@ export class Forwarder implements Router, Addressee {
   #scatter: Scatter | null = null
   #passedPieces: PassedPieces | null = null
   readonly #order: MessageOrder
-  /** Undoes the last request that may block. */
-  #putBack: PutBack | null = null
-  /** That request has found its keys empty. */
+  readonly #replies: ClientReplies
+  /** The last request that may block has found its keys empty. */
   #hasBlocked = false
-  #isAbandoned = false
-  /** The unanswered requests fell under CLIENT REPLY OFF or SKIP. */
-  #isMuted = false
-  /** The first of them went to the old server of a migration. */
-  #wasPassing = false
-  /** An unknown outcome has ended the connection. */
-  #isClosing = false
   #isParked = false
   #sessionChanges: readonly QueuedCommand[] = []
   #whenDrained: (() => void) | null = null
@@ -90,6 +79,7 @@ export class Forwarder implements Router, Addressee {
     this.#listening = new Listening(dispatch, this.#streams, dispatch.listeners)
     this.#sender = new BatchSender(dispatch, this.#streams, this)
     this.#order = new MessageOrder(dispatch, connection)
+    this.#replies = new ClientReplies(dispatch, connection, this.#sender)
   }
 
   get isWaiting(): boolean {
@@ -130,7 +120,7 @@ export class Forwarder implements Router, Addressee {
 
   execute(request: Request, out: ReplyWriter): number {
     const {switchPause} = this.#dispatch
-    if (this.#isClosing || (switchPause.isOn && switchPause.holds(this.#connection))) return PARKED
+    if (this.#replies.isClosing || (switchPause.isOn && switchPause.holds(this.#connection))) return PARKED
     if (this.isWaiting) return this.#follow(request)
     const command = request.argc === 0 ? null : this.#engine.table.find(request)
     if (command?.spec.group === 'pubsub' && this.#waitsForRelay(command)) return PARKED
@@ -183,7 +173,7 @@ export class Forwarder implements Router, Addressee {
     if (session.inTransaction) return this.#takeTransaction(request, isExcepted)
     let kind: ExclusiveRequest['kind'] =
       (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
-    if (kind === 'blocking') this.#putBack = sender.passed === null ? putBackOf(lastCommand, request) : null
+    if (kind === 'blocking') this.#replies.putBack = sender.passed === null ? putBackOf(lastCommand, request) : null
     else if (isUnrepeatable(lastCommand, request)) kind = 'unrepeatable'
     const bucket = this.#isSpread(session.database) ? spreadBucketOf(lastCommand, request) : NO_BUCKET
     if (this.#passedPieces !== null || bucket === MANY_BUCKETS || (bucket >= 0 && kind === 'other' && !isExcepted)) {
@@ -242,9 +232,7 @@ export class Forwarder implements Router, Addressee {
   /** Before the first of the unanswered requests. */
   #start(): void {
     this.#hasBlocked = false
-    this.#wasPassing = this.#engine.roles.isPassing
-    this.#isMuted = this.session.isAnswerMuted
-    this.session.isAnswerMuted = false
+    this.#replies.start()
   }
 
   /** The sender has that request. `waitedMs`: what it has waited for a key. */
@@ -265,7 +253,7 @@ export class Forwarder implements Router, Addressee {
       (command.bits & (USES_DATABASE | IS_EXCLUSIVE)) !== USES_DATABASE ||
       !isSurelyPermitted(this.#engine, this.session, command, request) ||
       isUnrepeatable(command, request) ||
-      this.session.replyMode !== (this.#isMuted ? REPLY_OFF : REPLY_ON) ||
+      this.session.replyMode !== (this.#replies.isMuted ? REPLY_OFF : REPLY_ON) ||
       !(this.#sender.unanswered.count > 0 ? this.#joinsBatch(command, request) : this.#joinsScatter(command, request))
     if (this.#isParked) return PARKED
     this.session.activeAt = this.#engine.now
@@ -302,7 +290,7 @@ export class Forwarder implements Router, Addressee {
     if (blocked === null) return this.#connection.complete((out) => out.error(ERR_NO_MASTER))
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
     this.#sender.older.receiptIn = this.#engine.databases.of(this.session.database)
-    this.#putBack = putBackOf(blocked.command, blocked.request)
+    this.#replies.putBack = putBackOf(blocked.command, blocked.request)
     this.#add(blocked.command, untagged(blocked))
     this.#start()
     this.#hasBlocked = true
@@ -337,42 +325,15 @@ export class Forwarder implements Router, Addressee {
   }
 
   relay(bytes: Buffer, from: number, to: number): void {
-    if (this.#isAbandoned && this.isBlocked && this.#putsBack(this.#putBack, [bytes.subarray(from, to)])) return
-    if (this.#isMuted) return
-    const end = this.#closesWhenUnknown ? findUnknownOutcome(bytes, from, to) : -1
-    if (end >= 0) this.session.closesAfterReply = this.#isClosing = this.#isMuted = true
-    this.#connection.relay(bytes, from, end < 0 ? to : end)
-  }
-
-  /** During a migration it is the old server that fails, and the application knows that as a closed connection. */
-  get #closesWhenUnknown(): boolean {
-    const {roles, databases} = this.#engine
-    return (this.#wasPassing || roles.isPassing || databases.onUnknownOutcome === 'close') && !this.#sender.passed
+    this.#replies.relay(bytes, from, to)
   }
 
   relayPieces(pieces: readonly Buffer[]): void {
-    if (this.#isAbandoned && this.isBlocked && this.#putsBack(this.#putBack, pieces)) return
-    const bytes = pieces.reduce((sum, {length}) => sum + length, 0)
-    if (bytes === UNKNOWN_REPLY.length) this.relay(Buffer.concat(pieces), 0, bytes)
-    else if (!this.#isMuted) this.#connection.relayPieces(pieces)
+    this.#replies.relayPieces(pieces)
   }
 
   abandon(): void {
-    this.#isAbandoned = true
-    if (this.#sender.passed !== null) return
-    // This node may be the master, and may have read the push just before the EOF.
-    const served = this.#engine.blocking.takeReply(this.session)
-    if (served === null) return
-    const out = new ReplyWriter()
-    served.write(out)
-    this.#putsBack(putBackOf(served.blocked.command, served.blocked.request), [out.take()])
-  }
-
-  /** True if the reply has elements that were popped for the client that has left. They go back instead. */
-  #putsBack(name: PutBack | null, reply: readonly Buffer[]): boolean {
-    const request = name && putBackRequest(name, Buffer.concat(reply))
-    if (request !== null) this.#dispatch.putBack(this.session.database, request)
-    return request !== null
+    this.#replies.abandon()
   }
 
   push(write: (out: ReplyWriter) => void): void {
@@ -421,7 +382,7 @@ export class Forwarder implements Router, Addressee {
     this.#listening.stop()
     this.abandon()
     // The master may have popped something already: only its answer tells.
-    if (this.isBlocked && this.#putBack !== null) this.drain(() => this.#closeStreams())
+    if (this.isBlocked && this.#replies.putBack !== null) this.drain(() => this.#closeStreams())
     else this.#closeStreams()
   }
 

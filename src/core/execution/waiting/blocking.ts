@@ -12,11 +12,12 @@
  * A request stops blocking when its client disconnects, on timeout or on CLIENT UNBLOCK. If its bucket gets another master, it is redirected.
  */
 import {TYPE_PART} from '../../storage/keyspace/node.ts'
+import {WaitedKey} from './waited-key.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Command} from '../command/command.ts'
 import type {Host} from '../host.ts'
 import type {Session} from '../session.ts'
-import type {Watcher, Watches} from '../../storage/changes/watches.ts'
+import type {Watches} from '../../storage/changes/watches.ts'
 import type {Request} from '../../../resp/request.ts'
 
 /** Replies in one step of background work: each costs a write to a socket. */
@@ -61,47 +62,6 @@ export interface BlockingPort {
   sendOn(blocked: BlockedRequest): void
 }
 
-/** Those who wait for one key, in the order they came. */
-class WaitedKey implements Watcher {
-  readonly watched = new Set<string>()
-  readonly blocked = new Set<BlockedRequest>()
-  /** How many of them each group has. */
-  readonly groups = new Map<string, number>()
-  readonly bytes: Buffer
-  readonly bucket: number
-  readonly #changed: (key: WaitedKey) => void
-
-  constructor(bytes: Buffer, bucket: number, changed: (key: WaitedKey) => void) {
-    this.bytes = bytes
-    this.bucket = bucket
-    this.#changed = changed
-  }
-
-  add(blocked: BlockedRequest): void {
-    if (!this.blocked.has(blocked)) this.#count(blocked, 1)
-    this.blocked.add(blocked)
-  }
-
-  delete(blocked: BlockedRequest): void {
-    if (this.blocked.delete(blocked)) this.#count(blocked, -1)
-  }
-
-  #count({group}: BlockedRequest, change: number): void {
-    if (group === undefined) return
-    const count = (this.groups.get(group) ?? 0) + change
-    if (count === 0) this.groups.delete(group)
-    else this.groups.set(group, count)
-  }
-
-  get isDirty(): boolean {
-    return false
-  }
-
-  set isDirty(isDirty: boolean) {
-    if (isDirty) this.#changed(this)
-  }
-}
-
 interface Answer {
   readonly blocked: BlockedRequest
   /** Of which the reply speaks; -1: of none. */
@@ -119,8 +79,8 @@ export class Blocking {
   readonly #watches: Watches
   readonly #port: BlockingPort
   readonly #blocked = new Map<Session, BlockedRequest>()
-  readonly #keys = new Map<string, WaitedKey>()
-  #ready = new Set<WaitedKey>()
+  readonly #keys = new Map<string, WaitedKey<BlockedRequest>>()
+  #ready = new Set<WaitedKey<BlockedRequest>>()
   readonly #answers = new Map<Session, Answer>()
   /** A bucket has left since `deliver` was last called. */
   #hasForeign = false
@@ -202,7 +162,7 @@ export class Blocking {
       const name = bytes.toString('latin1')
       let key = this.#keys.get(name)
       if (!key) {
-        key = new WaitedKey(bytes, blocked.bucket, this.#changed)
+        key = new WaitedKey<BlockedRequest>(bytes, blocked.bucket, this.#changed)
         this.#keys.set(name, key)
         this.#watches.watch(key, name)
       }
@@ -212,7 +172,7 @@ export class Blocking {
 
   /** Who waits for the keys that have changed gets what they have. */
   serve(): void {
-    const later = new Set<WaitedKey>()
+    const later = new Set<WaitedKey<BlockedRequest>>()
     this.#hasOrphans = false
     while (this.#ready.size > 0) {
       const ready = this.#ready
@@ -230,7 +190,7 @@ export class Blocking {
   }
 
   /** False: the next in line cannot be executed now, perhaps because the one before it has started a job. */
-  #serveKey(key: WaitedKey): boolean {
+  #serveKey(key: WaitedKey<BlockedRequest>): boolean {
     const port = this.#port
     let type = port.typeOf(key.bucket, key.bytes)
     // Groups for which the key has nothing, and how many requests they have.
@@ -265,7 +225,7 @@ export class Blocking {
   }
 
   /** `give-twice`: the next who waits with the same command is told the same. */
-  #giveAgain({blocked}: WaitedKey, {command, bucket}: BlockedRequest, reply: Buffer): void {
+  #giveAgain({blocked}: WaitedKey<BlockedRequest>, {command, bucket}: BlockedRequest, reply: Buffer): void {
     const other = [...blocked].find((one) => one.command === command)
     if (!other || reply.length === 0) return
     this.#remove(other)
@@ -387,7 +347,7 @@ export class Blocking {
     }
   }
 
-  readonly #changed = (key: WaitedKey): void => {
+  readonly #changed = (key: WaitedKey<BlockedRequest>): void => {
     this.#ready.add(key)
     this.isReady = true
   }

@@ -38,13 +38,10 @@ import {OP_CLEAR, OP_DELETE, OP_PERSIST} from '../../../record/op.ts'
 import {ServedCounts} from './served-counts.ts'
 import {TagCounts} from './tag-counts.ts'
 import {Usage} from './usage.ts'
+import {BucketGroups} from './bucket-groups.ts'
 import type {Change} from '../../../record/codec.ts'
 
 const DESCRIPTOR_GRANULES = DESCRIPTOR_BYTES / 8
-/** Buckets are counted in groups, so that a random key or the next bucket with keys is found without 16,384 steps. */
-const GROUP_SHIFT = 7
-const GROUP_BUCKETS = 1 << GROUP_SHIFT
-const GROUPS = BUCKET_COUNT >> GROUP_SHIFT
 /** A value or bucket with fewer nodes is freed on the spot. */
 const FREE_NOW_MAX = 16
 /** Nodes of a table that are freed before what they brought with them is counted. */
@@ -64,7 +61,7 @@ export abstract class KeyStore {
   expiringCount = 0
 
   readonly #buckets: number
-  readonly #groups = new Int32Array(GROUPS)
+  readonly #groups = new BucketGroups((bucket) => this.bucketCount(bucket))
   /** Tables whose nodes wait to be freed. */
   readonly #garbage: number[] = []
   /** What else hung on values that are gone: each frees about so many blocks, and says whether that was all. */
@@ -265,20 +262,13 @@ export abstract class KeyStore {
 
   /** The first bucket at or after `from` that has keys, or -1. */
   nextBucket(from: number): number {
-    for (let bucket = from; bucket < BUCKET_COUNT; bucket++) {
-      if ((bucket & (GROUP_BUCKETS - 1)) === 0) {
-        while (bucket < BUCKET_COUNT && this.#groups[bucket >> GROUP_SHIFT] === 0) bucket += GROUP_BUCKETS
-        if (bucket >= BUCKET_COUNT) return -1
-      }
-      if (this.bucketCount(bucket) > 0) return bucket
-    }
-    return -1
+    return this.#groups.nextBucket(from)
   }
 
   /** A random key, each with nearly the same chance; 0 if there is none. `random` gives numbers of 0..1. */
   fairKey(random: () => number): number {
     if (this.keyCount === 0) return 0
-    return this.fairNode(this.table(this.#bucketAt(Math.floor(random() * this.keyCount))), random)
+    return this.fairNode(this.table(this.#groups.bucketAt(Math.floor(random() * this.keyCount))), random)
   }
 
   /** A node of the table, each with nearly the same chance. */
@@ -310,15 +300,6 @@ export abstract class KeyStore {
     )
     if (kept !== 0) setExpireAt(memory, fresh, expireAt(memory, node))
     return fresh
-  }
-
-  #bucketAt(index: number): number {
-    let left = index
-    let group = 0
-    while (left >= this.#groups[group]!) left -= this.#groups[group++]!
-    let bucket = group << GROUP_SHIFT
-    for (; left >= this.bucketCount(bucket); bucket++) left -= this.bucketCount(bucket)
-    return bucket
   }
 
   #allocNode(flags: number, key: Buffer, keyFrom: number, keyBytes: number, valueBytes: number): number {
@@ -399,6 +380,6 @@ export abstract class KeyStore {
   #count(bucket: number, change: number): void {
     this.keyCount += change
     this.served.add(bucket, change, 0)
-    this.#groups[bucket >> GROUP_SHIFT]! += change
+    this.#groups.add(bucket, change)
   }
 }
