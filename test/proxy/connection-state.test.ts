@@ -196,6 +196,17 @@ describe('what the proxy answers itself', () => {
     expect(rig.read()).toBe('+b|+OK')
   })
 
+  test.each([
+    ['+OK', '+OK|-ERR Command not allowed inside a transaction|+a|+b'],
+    ['-NOPERM no', '-NOPERM no|+b'],
+  ])('CLIENT REPLY behind a MULTI that gets %s', (reply, read) => {
+    const rig = Rig.connected()
+    rig.send('MULTI', 'CLIENT REPLY SKIP', 'GET a', 'GET b')
+    rig.node.say(reply)
+    rig.node.say('+PONG', '+a', '+b')
+    expect(rig.read()).toBe(read)
+  })
+
   test("a client's KVBATCH is an unknown command", () => {
     const rig = Rig.connected()
     rig.send('kvbatch RUN x')

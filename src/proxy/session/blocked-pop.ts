@@ -25,13 +25,13 @@ export class BlockedPop implements Task {
 
   /** Looks at a node's reply to the oldest request. True: it has dealt with it. */
   takes(request: QueuedRequest, bytes: Buffer, from: number, to: number): boolean {
-    const {putBack, isMuted} = request
+    const {putBack} = request
     if (request === this.#undoing) {
       this.#undoing = null
       if (bytes[from] === MINUS) this.#warn(lineText(bytes, from, to))
     }
-    if (putBack === null || !request.hasBlocked || isMuted || bytes[from] === MINUS || this.#talk.transaction.isOpen)
-      return false
+    if (putBack === null || !request.hasBlocked || bytes[from] === MINUS) return false
+    if (this.#talk.transaction.isOpen || this.#talk.replyMode.mutes(request)) return false
     this.#popped = {putBack, reply: Buffer.from(bytes.subarray(from, to))}
     this.#talk.finish(false)
     this.#host.afterReads(this)
@@ -61,7 +61,7 @@ export class BlockedPop implements Task {
     queue.clear()
     this.#undoing = queue.add(new QueuedRequest(UNKNOWN_COMMAND, encodeRequest(args)))
     this.#undoing.kind = 'write'
-    this.#undoing.isMuted = true
+    this.#talk.replyMode.set('off')
   }
 
   /** The session lives on only to deliver the element or to put it back, so a gap in its messages must not end it. */

@@ -8,6 +8,7 @@ import {Flight} from './flight.ts'
 import {MessageCursor} from './message-cursor.ts'
 import {ABORTED, lineText, MINUS, NO_MASTER, OK, OUTCOME_UNKNOWN, QUEUED, startsWith} from './replies.ts'
 import {RequestQueue, type QueuedRequest} from './request-queue.ts'
+import {ReplyMode} from './reply-mode.ts'
 import {Settings} from './settings.ts'
 import {Subscriptions} from './subscriptions.ts'
 import {Transaction} from './transaction.ts'
@@ -33,6 +34,7 @@ export class Conversation {
   readonly settings = new Settings()
   readonly transaction = new Transaction()
   readonly subscriptions = new Subscriptions()
+  readonly replyMode = new ReplyMode()
   readonly cursor: MessageCursor
   readonly flight: Flight
   readonly client: ClientEnd
@@ -67,7 +69,7 @@ export class Conversation {
     if (isError && request.kind === 'multi' && this.flight.isMultiRepeated)
       return this.owner.disconnect('unknown_outcome', 'a node refuses a MULTI that was sent again')
     if (request.kind === 'exec') this.transaction.applySettings(this.settings, bytes, from, to)
-    if (!request.isMuted) this.client.write(bytes, from, to)
+    if (!this.replyMode.mutes(request)) this.client.write(bytes, from, to)
     this.finish(isError)
   }
 
@@ -77,6 +79,7 @@ export class Conversation {
     const request = queue.shift()
     const {kind} = request
     this.flight.answered(request)
+    this.replyMode.answered(request)
     if (transaction.isOpen) this.#noteInTransaction(request, isError)
     else if (kind === 'read' || kind === 'write') this.settings.caching = null
     else this.#note(request, isError)

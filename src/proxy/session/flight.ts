@@ -245,7 +245,7 @@ export class Flight {
       const request = queue.unsent
       const {kind} = request
       if (kind === 'quit') return
-      if (kind === 'subscribe' || kind === 'monitor') {
+      if (kind === 'subscribe' || kind === 'monitor' || request.command.name === 'client|reply') {
         // Only the reply to MULTI tells whether the request is inside a transaction.
         if (!this.#transaction.isOpen) return
         this.#refuseInTransaction(request)
@@ -259,9 +259,10 @@ export class Flight {
   #refuseInTransaction(request: QueuedRequest): void {
     this.#queue.rewrite(request, SPOILER)
     request.kind = 'harmless'
-    request.ownReply = errorReply(
-      `ERR kv proxy does not allow ${request.command.name.toUpperCase()} inside a transaction`,
-    )
+    request.nextMode = null
+    const {name} = request.command
+    const refusal = name === 'client|reply' ? 'Command not allowed' : `kv proxy does not allow ${name.toUpperCase()}`
+    request.ownReply = errorReply(`ERR ${refusal} inside a transaction`)
   }
 
   #prepareExec(exec: QueuedRequest, route: Route, takesBatches: boolean): void {

@@ -13,6 +13,7 @@ import {UNKNOWN_COMMAND, commandOf, isBlocking, type KnownCommand} from '../comm
 import {OK, PING, SPOILER, errorReply} from './replies.ts'
 import {QueuedRequest, type RequestQueue} from './request-queue.ts'
 import type {Counts} from '../host.ts'
+import type {ReplyMode} from './reply-mode.ts'
 
 const STAR = 42
 /** Of an argument that is compared with a word or quoted in an error. */
@@ -24,12 +25,13 @@ export class Intake {
   readonly #counts: Counts
   readonly #queue: RequestQueue
   readonly #decoder = new RequestDecoder()
-  #replyMode: 'on' | 'off' | 'skip' = 'on'
-  /** The last MULTI that was taken has no EXEC yet. */
+  readonly #replyMode: ReplyMode
+  /** The last MULTI that was taken has no EXEC yet. The node may have refused it. */
   #isInMulti = false
   #isInline = false
 
-  constructor(queue: RequestQueue, counts: Counts) {
+  constructor(queue: RequestQueue, replyMode: ReplyMode, counts: Counts) {
+    this.#replyMode = replyMode
     this.#counts = counts
     this.#queue = queue
   }
@@ -67,19 +69,14 @@ export class Intake {
 
   #take(request: Request, bytes: Buffer, at: number): void {
     const command = commandOf(request)
-    const isMuted = this.#replyMode !== 'on'
-    if (this.#replyMode === 'skip') this.#replyMode = 'on'
     this.#counts.requests++
-    if (command.kind === 'quit') return this.end(isMuted ? NOTHING : OK)
+    if (command.kind === 'quit') return this.end(OK)
     // A browser can be made to send an HTTP request here, with commands in its body.
     if (command === UNKNOWN_COMMAND && /^(POST|HOST:)$/i.test(wordAt(request, 0))) return this.end(NOTHING)
-    if (command.name === 'client|reply' && request.argc === 3) return this.#setReplyMode(request, isMuted)
-    const isRefused = command.kind === 'refused'
-    const queued = isRefused
-      ? this.#addOwn(SPOILER, refusalOf(command, request))
-      : this.#add(command, request, bytes, at)
-    queued.isMuted = isMuted
-    if (!isRefused && command.kind !== 'read') this.#refine(queued, request)
+    if (command.name === 'client|reply' && request.argc === 3) return this.#setReplyMode(command, request)
+    if (command.kind === 'refused') return void this.#addOwn(SPOILER, refusalOf(command, request))
+    const queued = this.#add(command, request, bytes, at)
+    if (command.kind !== 'read') this.#refine(queued, request)
   }
 
   #add(command: KnownCommand, request: Request, bytes: Buffer, at: number): QueuedRequest {
@@ -96,8 +93,8 @@ export class Intake {
   }
 
   /** The node gets a stand-in, so that the reply keeps its place. */
-  #addOwn(standIn: Buffer, reply: Buffer): QueuedRequest {
-    const queued = new QueuedRequest(UNKNOWN_COMMAND, standIn)
+  #addOwn(standIn: Buffer, reply: Buffer, command = UNKNOWN_COMMAND): QueuedRequest {
+    const queued = new QueuedRequest(command, standIn)
     queued.kind = 'harmless'
     queued.ownReply = reply
     return this.#queue.add(queued)
@@ -116,21 +113,18 @@ export class Intake {
     else if (kind === 'multi' || kind === 'discard' || kind === 'reset') {
       if (request.argc > 1) queued.kind = 'harmless'
       else this.#isInMulti = kind === 'multi'
-      if (queued.kind !== 'reset') return
-      this.#replyMode = 'on'
-      queued.isMuted = false
     }
   }
 
-  #setReplyMode(request: Request, isMuted: boolean): void {
+  #setReplyMode(command: KnownCommand, request: Request): void {
     const mode = wordAt(request, 2).toLowerCase()
-    if (this.#isInMulti)
-      this.#addOwn(SPOILER, errorReply('ERR Command not allowed inside a transaction')).isMuted = isMuted
-    else if (mode === 'on') {
-      this.#replyMode = mode
-      this.#addOwn(PING, OK)
-    } else if (mode !== 'off' && mode !== 'skip') this.#addOwn(PING, errorReply('ERR syntax error')).isMuted = isMuted
-    else if (this.#replyMode !== 'off') this.#replyMode = mode
+    const {tail} = this.#queue
+    if (mode !== 'on' && mode !== 'off' && mode !== 'skip') this.#addOwn(PING, errorReply('ERR syntax error'), command)
+    else if (mode === 'on' || this.#isInMulti || tail?.nextMode)
+      this.#addOwn(PING, mode === 'on' ? OK : NOTHING, command).nextMode = mode
+    // A stand-in would end the batch, so SKIP before each write would cost a round trip.
+    else if (tail === null) this.#replyMode.set(mode)
+    else tail.nextMode = mode
   }
 }
 

@@ -230,7 +230,7 @@ export class NodeEnd implements UplinkOwner {
     // Nothing may be written between its pieces.
     this.#pop.deliver()
     this.#streamed = role === 'reply' ? request : null
-    this.#isStreamMuted = this.#streamed?.isMuted ?? !this.#talk.cursor.admits()
+    this.#isStreamMuted = this.#streamed ? this.#talk.replyMode.mutes(this.#streamed) : !this.#talk.cursor.admits()
     if (!this.#isStreamMuted) this.#talk.client.write(start)
     return true
   }

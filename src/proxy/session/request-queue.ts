@@ -10,6 +10,8 @@ import type {PutBack} from '../../protocol/put-back.ts'
 import type {Kind, KnownCommand} from '../commands/kinds.ts'
 import type {Channel} from '../host.ts'
 
+export type Mode = 'on' | 'off' | 'skip'
+
 const CHUNK_BYTES_MIN = 512
 const CHUNK_BYTES_MAX = 64 * 1024
 const NO_BYTES = Buffer.alloc(0)
@@ -22,8 +24,8 @@ export class QueuedRequest {
   bytes: Buffer
   from: number
   to: number
-  /** The client gets no reply. */
-  isMuted = false
+  /** The mode of CLIENT REPLY after this request's reply, if it changes. */
+  nextMode: Mode | null = null
   /** The client gets this instead of the node's reply. */
   ownReply: Buffer | null = null
   /** Of a setting or a subscription: its arguments, in Latin-1. */
@@ -62,7 +64,7 @@ export class RequestQueue {
   /** The first that is not in flight. */
   unsent: QueuedRequest | null = null
   sentCount = 0
-  #tail: QueuedRequest | null = null
+  tail: QueuedRequest | null = null
   #count = 0
   #bytes = 0
   #sentBytes = 0
@@ -95,9 +97,9 @@ export class RequestQueue {
   }
 
   add(request: QueuedRequest): QueuedRequest {
-    if (this.#tail === null) this.head = request
-    else this.#tail.next = request
-    this.#tail = request
+    if (this.tail === null) this.head = request
+    else this.tail.next = request
+    this.tail = request
     this.unsent ??= request
     this.#count++
     this.#bytes += request.length
@@ -130,7 +132,7 @@ export class RequestQueue {
     const request = this.head!
     this.head = request.next
     request.next = null
-    if (this.head === null) this.#tail = null
+    if (this.head === null) this.tail = null
     this.#count--
     this.#bytes -= request.length
     if (this.sentCount === 0) this.unsent = this.head
@@ -145,14 +147,14 @@ export class RequestQueue {
   keepOnlyHead(): void {
     const head = this.head!
     head.next = null
-    this.#tail = head
+    this.tail = head
     this.unsent = this.sentCount === 0 ? head : null
     this.#count = 1
     this.#bytes = head.length
   }
 
   clear(): void {
-    this.head = this.unsent = this.#tail = null
+    this.head = this.unsent = this.tail = null
     this.#count = this.#bytes = this.sentCount = this.#sentBytes = 0
   }
 

@@ -48,7 +48,7 @@ export class Session implements ChannelListener, Owner {
     this.#client = new ClientEnd(host, channel, () => this.#outputLimit)
     this.#talk = new Conversation(host, this.#client, this)
     this.#queue = this.#talk.queue
-    this.#intake = new Intake(this.#queue, host.counts)
+    this.#intake = new Intake(this.#queue, this.#talk.replyMode, host.counts)
     this.#pop = new BlockedPop(host, this.#talk)
     this.#node = new NodeEnd(host, this.#talk, this.#pop)
   }
@@ -197,7 +197,7 @@ export class Session implements ChannelListener, Owner {
     if (mustNotWait && !this.#recall(head)) return this.#end()
     if (head.kind !== 'quit' || sentCount > 0) return this.#node.send()
     if (this.#node.uplink.link?.reader.isStreaming) return false
-    this.#client.write(head.ownReply!)
+    if (!this.#talk.replyMode.mutes(head)) this.#client.write(head.ownReply!)
     return this.#end()
   }
 
