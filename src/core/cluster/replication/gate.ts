@@ -115,11 +115,11 @@ export class Gate {
     this.#touchedCount = count + 1
   }
 
-  /** The command read or changed all buckets. */
-  touchAll(isWrite: boolean): void {
+  /** The command read or changed all buckets, or all of this range. */
+  touchAll(isWrite: boolean, first = 0, last = BUCKET_COUNT - 1): void {
     this.#note(ALL)
     const {ticketOf} = this.#effects
-    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (ticketOf[bucket] !== 0) this.touch(bucket, isWrite)
+    for (let bucket = first; bucket <= last; bucket++) if (ticketOf[bucket] !== 0) this.touch(bucket, isWrite)
   }
 
   /**

@@ -45,7 +45,7 @@ export function dbscan(c: Context): void {
   out.array(found.length)
   for (const name of found) out.bulkBuffer(name)
   out.integer(Math.max(0, Math.min(options.count - seen, Math.ceil(slots / SLOTS_PER_KEY))))
-  engine.gate?.touchAll(false)
+  engine.gate?.touchAll(false, c.bucket, Math.min(bucket, BUCKET_COUNT - 1))
 }
 
 /** A node without a cluster has no epochs, but another seed after each start. */
