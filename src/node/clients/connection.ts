@@ -311,7 +311,7 @@ export class Connection implements ClientConnection, Recipient {
   /** Sends what may leave now, then closes. A request that waits is dropped. */
   end(): void {
     if (this.#isEnding || this.#isClosed) return
-    if (this.router?.isWaiting) return this.#endAfter(this.router, () => undefined)
+    if (this.router?.isWaiting) return this.#endAfter(this.router, null)
     if (this.#leaving?.isGone) return this.destroy()
     this.router?.beforeEnd?.()
     this.#pool.turn.flush()
@@ -339,12 +339,13 @@ export class Connection implements ClientConnection, Recipient {
     return !this.#isServing && !this.isWaiting && !this.router?.isWaiting && this.#backlog.isEmpty
   }
 
-  /** Executes nothing more, and ends with these words when the other node has answered. */
-  #endAfter(router: Router, write: (out: ReplyWriter) => void): void {
+  /** Executes nothing more, and ends when the other node has answered. An error follows all earlier replies. */
+  #endAfter(router: Router, error: string | null): void {
     this.#dropWaiting()
     router.drain(() => {
-      this.complete(write)
-      this.end()
+      this.complete((out) => error !== null && out.error(error))
+      if (error === null) this.end()
+      else this.#endAfterReplies()
     })
   }
 
@@ -438,7 +439,7 @@ export class Connection implements ClientConnection, Recipient {
       if (result === NEED_MORE) this.session.activeAt = engine.now
       if (result === BAD) {
         if (decoder.error === NO_TLS) this.#pool.spokeTls(this.session)
-        if (this.router?.isWaiting) return this.#endAfter(this.router, (out) => out.error(`ERR ${decoder.error}`))
+        if (this.router?.isWaiting) return this.#endAfter(this.router, `ERR ${decoder.error}`)
         turn.writer.proto = this.session.proto
         turn.writer.error(`ERR ${decoder.error}`)
         this.session.closesAfterReply = true

@@ -33,6 +33,14 @@ describe.each(CASES)('database $database through node $node', ({database, node})
     await expect.poll(() => reader.call('CLIENT', 'LIST')).not.toContain('flags=x')
   })
 
+  test('a protocol error comes after the replies to all earlier requests', async () => {
+    for (let i = 0; i < 30; i++) {
+      const client = await open()
+      client.socket.write(Buffer.concat([encode(`SET first${i} 1`, `GET none${i}`), Buffer.from('*x\r\n')]))
+      expect(String(await client.untilClosed())).toBe('+OK\r\n$-1\r\n-ERR Protocol error: invalid multibulk length\r\n')
+    }
+  })
+
   test('after a half-close, requests run up to the first one that blocks', async () => {
     const [client, reader] = [await open(), await open()]
     client.socket.end(encode('RPUSH q a', 'BLPOP q 0', 'SET last 1', 'BLPOP q 0', 'SET last 2'))
