@@ -549,6 +549,7 @@ export class Engine {
   #endTracked({session, verdict}: Context, command: Command | null): void {
     this.tracking.current = null
     if (session.inTransaction || verdict === PARKED || command?.spec.name === 'client') return
+    session.tracking!.didRemember = session.tracking!.remembers
     session.tracking!.isExcepted = false
   }
 

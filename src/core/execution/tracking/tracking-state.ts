@@ -20,6 +20,8 @@ export class TrackingState<Target = unknown> {
   readonly prefixes: string[] = []
   /** CLIENT CACHING was sent: of the next command the opposite holds. */
   isExcepted = false
+  /** `remembers` during the last command. A blocked command reads again after CLIENT CACHING has run out. */
+  didRemember = false
   /** The session that it redirects to is gone. */
   isBroken = false
 

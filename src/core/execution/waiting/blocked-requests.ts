@@ -4,6 +4,7 @@ import {TYPE_PART, typeOf} from '../../storage/keyspace/node.ts'
 import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING} from '../../cluster/replication/roles.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../../../resp/reply-writer.ts'
 import {denial, userOf} from '../acl/guard.ts'
+import {IS_READ_ONLY} from '../command/command.ts'
 import {untagged} from '../database/tagging.ts'
 import {movedError} from '../topology/route.ts'
 import {runWithReceipt} from '../forwarding/older/receipt-keys.ts'
@@ -69,6 +70,9 @@ export class BlockedRequests implements BlockingPort {
     }
     if (beganMs >= 0) session.blockedUs += (this.#engine.host.cpuMs() - beganMs) * 1000
     tracking.current = current
+    // The write that woke the request has invalidated its keys.
+    if (session.tracking?.didRemember && (command.bits & IS_READ_ONLY) !== 0)
+      tracking.remember(session, command, request, bucket)
     return Buffer.from(out.buf.subarray(0, out.pos))
   }
 

@@ -51,6 +51,23 @@ describe('a key that was read', () => {
     }
   })
 
+  it.each([
+    {options: [], caching: null, isTracked: true},
+    {options: ['OPTIN'], caching: 'YES', isTracked: true},
+    {options: ['OPTIN'], caching: null, isTracked: false},
+    {options: ['OPTOUT'], caching: 'NO', isTracked: false},
+  ])('by a woken XREAD is tracked like any other: %j', ({options, caching, isTracked}) => {
+    const stage = new Stage()
+    const [client, writer] = [tracker(stage, ...options), stage.connect()]
+    if (caching !== null) client.call('CLIENT', 'CACHING', caching)
+    client.send('XREAD', 'BLOCK', '0', 'STREAMS', 's', '$')
+    writer.call('XADD', 's', '1-0', 'f', 'v')
+    while (stage.engine.work(10_000));
+    client.replies()
+    writer.call('XADD', 's', '2-0', 'f', 'v')
+    expect(client.replies()).toEqual(isTracked ? [forget('s')] : [])
+  })
+
   it('is told of when its time comes, and when room is needed', () => {
     const stage = new Stage()
     const [client, writer] = [tracker(stage), stage.connect()]
