@@ -42,8 +42,10 @@ test('clients of a small database see only a pause, also behind the proxy', {...
   const proxy = await ProxyProcess.start(trial.cluster.nodes.map(({standalonePort}) => standalonePort))
   onTestFinished(() => proxy.stop())
   const counting = new Counting(proxy.port)
-  const seen = JSON.parse(await trial.succeed('database', 'check', 0, '--for', '1s', '--json')) as {findings: unknown[]}
-  expect(seen.findings).toMatchObject([{effect: 'not-atomic'}, {effect: 'not-atomic'}])
+  const seen = JSON.parse(await trial.succeed('database', 'check', 0, '--for', '1s', '--json')) as {
+    findings: {effect: string}[]
+  }
+  expect(seen.findings.map(({effect}) => effect).join()).toMatch(/^not-atomic,not-atomic(,reordered)+$/)
   expect(await trial.succeed('database', 'spread', 0, '--yes')).toContain(
     'Database 0 is spread over all nodes, with 605 keys',
   )
