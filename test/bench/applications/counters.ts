@@ -11,6 +11,11 @@ export function damageOfJobs(acknowledged: readonly string[], done: readonly str
   return {lost: acknowledged.filter((job) => !distinct.has(job)).length, doubled: done.length - distinct.size}
 }
 
+/** A broadcast is not stored, so the messages from before the receiver's first one were not meant for it. */
+export function damageOfBroadcasts(sent: readonly string[], received: readonly string[]): Damage {
+  return damageOfJobs(sent.slice(Math.max(0, sent.indexOf(received[0] ?? ''))), received)
+}
+
 /** Each line has the number of a call, from 0, and the value that its increment returned. A call without a line has failed, and may have counted once. */
 export function damageOfCounts(lines: readonly string[]): Damage {
   let [lost, doubled, lastCall, lastValue] = [0, 0, -1, 0]

@@ -2,7 +2,7 @@
 import {join} from 'node:path'
 import {APPLICATION_TOOLS, nodeBinary} from '../../support/paths.ts'
 import {prepareGitea} from './gitea.ts'
-import type {Recipe} from './subject.ts'
+import type {Programs, Recipe} from './subject.ts'
 
 const PYTHON = '/usr/bin/python3'
 const GLIDE = [nodeBinary(), 'glide-counter.ts', join(APPLICATION_TOOLS, 'package.json')] as const
@@ -10,6 +10,11 @@ const TOOLS = 'the tools of .ci/application-tools'
 
 /** Its default timeout of 250 ms is shorter than a failover. */
 export const IMPATIENT = 'valkey-glide'
+
+export const SOCKET_IO: readonly Recipe[] = [
+  {name: 'Socket.IO', needs: [], prepare: () => socketIo()},
+  {name: 'Socket.IO, sharded adapter', needs: [], lacksSentinel: true, prepare: () => socketIo('sharded')},
+]
 
 /** The position is the number of the database. */
 export const RECIPES: readonly Recipe[] = [
@@ -47,4 +52,10 @@ export const RECIPES: readonly Recipe[] = [
     lacksSentinel: true,
     prepare: () => ({producer: [...GLIDE, '2000']}),
   },
+  ...SOCKET_IO,
 ]
+
+function socketIo(...args: string[]): Programs {
+  const program = [nodeBinary(), 'socket-io.ts'] as const
+  return {producer: [...program, 'producer', ...args], worker: [...program, 'worker', ...args], isBroadcast: true}
+}

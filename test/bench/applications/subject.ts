@@ -8,13 +8,14 @@ import {startChild, type Child} from '../../support/child.ts'
 import {REPO_ROOT} from '../../support/paths.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
-import {damageOfCounts, damageOfJobs, type Damage} from './counters.ts'
+import {damageOfBroadcasts, damageOfCounts, damageOfJobs, type Damage} from './counters.ts'
 import {HOST, MASTER_NAME, type Entrance} from './deployment.ts'
 
 /** Between two calls of a producer. */
 const PAUSE_MS = 10
 /** BullMQ takes up to a minute to find a stalled job. */
 const QUIET_MS = 70_000
+const BROADCAST_QUIET_MS = 2_000
 const PATIENCE = {timeoutMs: 180_000, intervalMs: 200}
 
 type CommandLine = readonly [string, ...string[]]
@@ -29,6 +30,8 @@ export interface Site {
 export interface Programs {
   readonly producer: CommandLine
   readonly worker?: CommandLine
+  /** The worker gets messages that no server stores. It must survive, and receive again after each kill. */
+  readonly isBroadcast?: boolean
   readonly env?: Readonly<Record<string, string>>
   close?(): void
 }
@@ -83,6 +86,8 @@ export class Subject {
   async goesOn(): Promise<void> {
     const wanted = this.#lines('acknowledged').length + 5
     await this.#until('calls succeed', () => this.#lines('acknowledged').length >= wanted)
+    if (this.#programs.isBroadcast)
+      await this.#until('messages arrive', () => Number(this.#lines('done').at(-1)) >= wanted)
   }
 
   /** Stops the producer, and lets the worker finish. */
@@ -90,7 +95,7 @@ export class Subject {
     writeFileSync(join(this.#site.folder, 'stop'), '')
     await this.#until('the producer ends', () => this.#producer.process.exitCode === 0)
     const missing = await this.#drain()
-    if (missing > 0 && this.#programs.worker) {
+    if (missing > 0 && this.#programs.worker && !this.#programs.isBroadcast) {
       await this.#worker?.stop(30_000)
       this.#worker = this.#launch(this.#programs.worker)
       await this.#drain()
@@ -111,11 +116,12 @@ export class Subject {
   /** Resolves to the number of missing jobs, when there is none or none has run for long. */
   async #drain(): Promise<number> {
     if (!this.#worker) return 0
+    const quietMs = this.#programs.isBroadcast ? BROADCAST_QUIET_MS : QUIET_MS
     let [missing, sinceMs] = [Infinity, 0]
     const isOver = (): boolean => {
       const {lost} = this.#damage()
       if (lost < missing) [missing, sinceMs] = [lost, performance.now()]
-      return missing === 0 || performance.now() - sinceMs > QUIET_MS
+      return missing === 0 || performance.now() - sinceMs > quietMs
     }
     await waitFor(`${this.name} runs its jobs`, isOver, {...PATIENCE, timeoutMs: 1_800_000})
     return missing
@@ -123,7 +129,8 @@ export class Subject {
 
   #damage(): Damage {
     if (!this.#worker) return damageOfCounts(this.#lines('counts'))
-    return damageOfJobs(this.#lines('acknowledged'), this.#lines('done'))
+    const damageOf = this.#programs.isBroadcast ? damageOfBroadcasts : damageOfJobs
+    return damageOf(this.#lines('acknowledged'), this.#lines('done'))
   }
 
   #launch([program, ...args]: CommandLine): Child {
@@ -146,7 +153,8 @@ export class Subject {
   }
 
   async #until(what: string, isSo: () => boolean): Promise<void> {
-    const hasFailed = (): boolean => !!this.#producer.process.exitCode
+    const needed = this.#programs.isBroadcast ? [this.#producer, this.#worker] : [this.#producer]
+    const hasFailed = (): boolean => needed.some((child) => child?.process.exitCode)
     await waitFor(what, () => isSo() || hasFailed(), PATIENCE).catch(() => undefined)
     if (isSo()) return
     const output = [this.#producer, this.#worker].flatMap((child) => (child ? [child.stdout(), child.stderr()] : []))
