@@ -13,15 +13,16 @@ export default class Chaos extends BaseCommand {
     Starts a cluster of real processes on this machine and runs many clients against it. Meanwhile it stops, kills,
     pauses, partitions, moves and replaces nodes, at random and several at a time, within the limits that a cluster
     promises to survive. It checks every reply during the run: no acknowledged write may be lost, and no read may be
-    stale. At the end it heals all faults, reads everything back and compares it, replays the data log, and restarts
-    from the savefile.
+    stale. An error, a long wait or a missed message is a violation too, unless the tester's own faults explain it. At
+    the end it heals all faults, reads everything back and compares it, replays the data log, and restarts from the
+    savefile.
 
     Each kind of fault takes about 10 s. A run that is too short for all of them uses the most effective ones, and
     lists the skipped ones when it starts.
 
     The verdict is pass (exit code 0), violation (8) or inconclusive (3; "void" in JSON), which means that too little
-    happened to prove anything. Ctrl-C heals the faults, stops everything and still writes the report. The evidence of
-    a violation is kept in the report folder.
+    happened to prove anything, or that the machine was overloaded. Ctrl-C heals the faults, stops everything and still
+    writes the report. The evidence of a violation is kept in the report folder.
 
     A long run need not be one sitting. --pause-after pauses it, and so does Ctrl-C if it is planned for more than 10
     minutes. --resume continues it with the same nodes and data, and gives one verdict for all sittings.
@@ -70,7 +71,7 @@ export default class Chaos extends BaseCommand {
     }),
     proxy: Flags.boolean({
       default: false,
-      description: 'As --standalone, but through two kv proxy processes. A client error is then a violation.',
+      description: 'As --standalone, but through two kv proxy processes, which must hide the death of any node.',
     }),
     fsync: Flags.option({
       options: ['always', 'everysec', 'no'] as const,
@@ -79,7 +80,7 @@ export default class Chaos extends BaseCommand {
     keys: Flags.string({default: '2k', helpValue: 'number', description: 'Total number of keys, of all kinds.'}),
     work: Flags.string({
       helpValue: 'kinds',
-      description: 'Comma-separated workloads: queue, stream, score, register ... Default: all.',
+      description: 'Comma-separated workloads: queue, stream, message, score, register ... Default: all.',
     }),
     clients: wholeNumber({
       char: 'c',

@@ -10,7 +10,7 @@ import {processesOf} from '../../src/verify/chaos/drivers/leftovers.ts'
 import {startChild, type Child} from '../support/child.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'
-import {waitFor, within} from '../support/wait.ts'
+import {sleep, waitFor, within} from '../support/wait.ts'
 import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
 /** For runs that are not about what load does: the default keeps two cores busy. */
@@ -64,7 +64,8 @@ test('clients of a proxy see no error while nodes are killed and cut off', async
   const faults = ['--faults', 'kill,bounce,isolate-leader', '--every', '5s']
   const run = startChaos('--proxy', '--seconds', '20', '--nodes', '3', ...faults, ...LIGHT)
   expect(await run.child.exited, run.child.stdout()).toBe(0)
-  expect(run.child.stdout()).toMatch(/ok +clients of the proxies see no error/)
+  expect(run.child.stdout()).toMatch(/ok +the tester's faults explain every error/)
+  expect(run.child.stdout()).toMatch(/ok +subscribers get only published messages/)
 })
 
 test('a machine whose wall clock is set forward again and again is no violation: keys expire by it', async () => {
@@ -109,6 +110,21 @@ async function tokenOf({folder}: Run): Promise<string> {
     }
   })
 }
+
+test.each([[[]], [['--standalone']], [['--proxy']]])(
+  'an outage that the tester did not cause is a violation: %j',
+  async (mode) => {
+    const run = startChaos(...mode, '--seconds', '20', '--nodes', '1', '--replicas', '0', '--faults', 'none', ...LIGHT)
+    await waitFor('clients work', () => run.child.stderr().includes('running'), {timeoutMs: 90_000})
+    const {pid} = JSON.parse(readFileSync(join(run.folder, 'cluster/pids/n1.json'), 'utf8')) as {pid: number}
+    process.kill(pid, 'SIGSTOP')
+    await sleep(6_000)
+    process.kill(pid, 'SIGCONT')
+    expect(await run.child.exited, run.child.stdout()).toBe(8)
+    expect(run.child.stdout()).toMatch(/WRONG +the tester's faults explain/)
+    expect(recordOf(run).incidents).toContainEqual(expect.objectContaining({isInStall: false}))
+  },
+)
 
 describe('nothing survives it', () => {
   test('when it is interrupted: it heals, reports and ends', async () => {

@@ -6,7 +6,7 @@ import type {Address} from '../../base/address.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Prng} from '../../base/prng.ts'
 import type {Access} from '../../client/connection/access.ts'
-import type {Moment} from './service.ts'
+import type {Moment, Period} from './outages/moments.ts'
 
 /** What is done to a cluster on purpose. What each does exactly: `FAULTS` in faults.ts. */
 export type FaultKind =
@@ -82,9 +82,11 @@ export interface Driver {
   /** Which faults it can do, in this shape (a log node's only where there is one). */
   readonly faultKinds: readonly FaultKind[]
   readonly places: readonly Place[]
-  /** The `kv proxy` processes that the clients use, and the last 30 s of what the tester did; absent or empty without proxies. */
+  /** The `kv proxy` processes that the clients use; absent or empty without proxies. */
   readonly proxies?: readonly Place[]
+  /** What the tester did lately, and when the machine was overloaded. Without this record no outage is judged. */
   readonly moments?: readonly Moment[]
+  readonly stalls?: readonly Period[]
   /** All faults so far, in order; those under way have no end yet. */
   readonly faults: readonly FaultRecord[]
   /** Processes that ended though nobody ended them, one sentence each; absent where the processes are not ours. */

@@ -6,6 +6,10 @@ export const CHAOS_CONNECT_TIMEOUT_MS = 1_000
 export const CHAOS_REPLY_TIMEOUT_MS = 2_000
 /** Both, for clients of a proxy. Longer than the 10 s that a cluster waits for a busy master, and the failover after that. */
 export const CHAOS_PROXY_TIMEOUT_MS = 15_000
+/** A request may wait so long without a fault that explains it. A node that is silent for longer counts as failed. */
+export const CHAOS_WAIT_MS = 1_000
+/** The tester keeps the record of its faults for longer than a client's timeout and the longest excuse together. */
+export const CHAOS_RECORD_KEPT_MS = 45_000
 /** A key that gave no good answer for so long was unavailable. */
 export const CHAOS_OUTAGE_MS = 200
 /** After the last fault the cluster must be healthy within this, or the run fails. */

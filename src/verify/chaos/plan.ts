@@ -72,7 +72,7 @@ export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => nu
     ...(flags.proxy && {isStandalone: true, hasProxies: true}),
     fsync: flags.fsync,
     keys: positive('keys', amountOf('count', 'keys', flags.keys)),
-    ...(flags.work !== undefined && {work: parseWork(flags.work)}),
+    ...parseWork(flags.work ?? 'all', target.kind === 'kv'),
     clients: flags.clients,
     rate: positive('rate', amountOf('count', 'rate', flags.rate)),
     valueBytes: valueBytes(flags['value-size']),

@@ -1,6 +1,7 @@
 /** The record of a tester's run. report.json stores it, and report.html displays it. */
 import type {CheckerTotals, Finding} from '../checker/history.ts'
 import type {FaultKind, FaultRecord} from './driver.ts'
+import type {Complaint} from './outages/trouble.ts'
 
 export type Verdict = 'pass' | 'violation' | 'void'
 
@@ -26,6 +27,21 @@ export interface Outage {
   readonly during: readonly FaultKind[]
   /** How many attempts on the key ended in each way: "unanswered by n2". */
   readonly attempts: Readonly<Record<string, number>>
+}
+
+/** A series of troubles of one kind that no fault explains. `text`, `time` and `record` describe the first. */
+export interface Incident {
+  readonly kind: Complaint['kind']
+  readonly text: string
+  /** The wall-clock time of `beganMs`, to find the place in the nodes' logs. */
+  readonly time: string
+  readonly beganMs: number
+  endedMs: number
+  count: number
+  /** The machine was overloaded, so this is inconclusive and not a violation. */
+  readonly isInStall: boolean
+  /** The faults, the states of nodes and links, and the bucket's copies around that time. */
+  readonly record: readonly string[]
 }
 
 /** Something that was looked at besides the answers: at the end, mostly. */
@@ -76,6 +92,8 @@ export interface RunRecord {
   readonly outages: readonly Outage[]
   readonly checks: readonly Check[]
   readonly findings: readonly Finding[]
+  /** Absent for simulated clusters. */
+  readonly incidents?: readonly Incident[]
   /** Tester's own resident memory, MB, with the time of each sample, ms. */
   readonly memory: readonly (readonly [number, number])[]
   /** Absent for simulated clusters, as is `sittings`. */

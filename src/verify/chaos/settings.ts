@@ -21,6 +21,8 @@ export interface Settings {
   readonly keys: number
   /** What clients work with; undefined: all kinds. */
   readonly work?: readonly Kind[] | undefined
+  /** Further clients publish and subscribe. */
+  readonly hasSubscribers?: boolean
   readonly clients: number
   /** Operations per second of all clients together. */
   readonly rate: number
@@ -56,14 +58,27 @@ export function parseFaults(text: string, known: readonly FaultKind[], system: s
   return names.includes('all') ? [...known] : known.filter((kind) => names.includes(kind))
 }
 
-/** Kinds of keys, or `all`. Errors: E_USAGE. */
-export function parseWork(text: string): readonly Kind[] | undefined {
+/** The name of the publishers and subscribers in --work. */
+const MESSAGE = 'message'
+
+/** Kinds of keys, `message`, or `all`. `canSubscribe`: the tester starts kv processes. Errors: E_USAGE. */
+export function parseWork(text: string, canSubscribe: boolean): Pick<Settings, 'work' | 'hasSubscribers'> {
   const names = typedList(text.toLowerCase())
-  const known = `There are ${ALL_KINDS.join(', ')}, and all.`
+  const known = `There are ${ALL_KINDS.join(', ')}, ${MESSAGE}, and all.`
   if (names.length === 0) throw new KvError('E_USAGE', '--work names nothing.', known)
-  const unknown = names.find((name) => name !== 'all' && !ALL_KINDS.includes(name as Kind))
+  const unknown = names.find((name) => ![...ALL_KINDS, MESSAGE, 'all'].includes(name))
   if (unknown !== undefined) throw new KvError('E_USAGE', `Clients cannot work with "${unknown}".`, known)
-  return names.includes('all') ? undefined : ALL_KINDS.filter((kind) => names.includes(kind))
+  const hasSubscribers = names.includes(MESSAGE)
+  if (hasSubscribers && !canSubscribe)
+    throw new KvError(
+      'E_USAGE',
+      '--work message is for kv processes that the tester starts.',
+      'Leave out --driver and --attach.',
+    )
+  if (names.includes('all')) return canSubscribe ? {hasSubscribers: true} : {}
+  const work = ALL_KINDS.filter((kind) => names.includes(kind))
+  // The verdict and the final checks need some keys.
+  return {work: work.length > 0 ? work : ['register'], ...(hasSubscribers && {hasSubscribers})}
 }
 
 /** How long: hours, minutes and seconds together; `none` if none is given. Ms. Errors: E_USAGE. */

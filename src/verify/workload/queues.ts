@@ -15,7 +15,7 @@ import type {Actor, Sender, Then, What} from './sender.ts'
 import type {Outcome, Reply, Request} from './types.ts'
 import type {Values} from './values.ts'
 
-const WAIT_MS_MAX = 300
+export const WAIT_MS_MAX = 300
 /** Jobs that are taken, or pushed, at once. */
 const COUNT_MAX = 3
 /** Their jobs must outlast the faults of some minutes. */

@@ -5,6 +5,8 @@ import {Prng} from '../../../src/base/prng.ts'
 import {ChaosClient} from '../../../src/verify/chaos/clients/client.ts'
 import {ReplyDecoder} from '../../../src/client/protocol/decoder.ts'
 import type {Address} from '../../../src/base/address.ts'
+import type {Complaint} from '../../../src/verify/chaos/outages/trouble.ts'
+import {waitFor} from '../../support/wait.ts'
 import type {Outcome, Reply, Request} from '../../../src/verify/workload/types.ts'
 
 const servers: Server[] = []
@@ -176,4 +178,36 @@ test('a second round goes over the same connection, and is not redirected', asyn
   })
   expect(outcome).toBe('failed')
   expect(sockets.length).toBe(1)
+})
+
+async function complaintsAt(address: Address, isStandalone = false): Promise<Complaint[]> {
+  const complaints: Complaint[] = []
+  const options = {addresses: () => [address], random: new Prng(1), ports: {isStandalone}, replyTimeoutMs: 1_100}
+  const client = new ChaosClient({...options, complain: (complaint) => complaints.push(complaint)})
+  clients.push(client)
+  await send(client, ['GET', 'k'])
+  return complaints
+}
+
+test.each([
+  ['-OOM no room\r\n', 'error'],
+  ['close', 'closed'],
+  [null, 'wait'],
+])('after a redirect, the answer %j is a complaint about the node that redirected', async (answer, kind) => {
+  const master = await serve(() => answer)
+  const {address} = await serve(() => `-MOVED 7629 127.0.0.1:${master.address.port}\r\n`)
+  expect(await complaintsAt(address)).toMatchObject([{kind, commands: ['GET'], addresses: [address], bucket: 7629}])
+})
+
+test('a client complains of endless redirects, and of any redirect on the standalone port', async () => {
+  const {address}: {address: Address} = await serve(() => `-MOVED 7629 127.0.0.1:${address.port}\r\n`)
+  expect(await complaintsAt(address)).toMatchObject([{text: 'MOVED too many times'}])
+  expect(await complaintsAt(address, true)).toMatchObject([{text: `MOVED 7629 127.0.0.1:${address.port}`}])
+})
+
+test('a client complains when an idle connection is closed', async () => {
+  const complaints = await complaintsAt((await serve(() => '+OK\r\n')).address)
+  expect(complaints).toEqual([])
+  for (const socket of sockets) socket.end()
+  expect(await waitFor('it complains', () => complaints[0])).toMatchObject({kind: 'closed', commands: []})
 })

@@ -59,6 +59,17 @@ describe('a plan', () => {
     expect(() => planChaos({...FLAGS, work: 'queues'}, '1')).toThrow('cannot work with "queues"')
   })
 
+  test('has subscribers by default or by name, if the tester starts kv processes', () => {
+    expect(planChaos(FLAGS, '1').settings.hasSubscribers).toBe(true)
+    expect(planChaos({...FLAGS, work: 'message'}, '1').settings).toMatchObject({
+      work: ['register'],
+      hasSubscribers: true,
+    })
+    expect(planChaos({...FLAGS, work: 'queue'}, '1').settings.hasSubscribers).toBeUndefined()
+    expect(planChaos({...FLAGS, driver: 'sim'}, '1').settings.hasSubscribers).toBeUndefined()
+    expect(() => planChaos({...FLAGS, driver: 'sim', work: 'message'}, '1')).toThrow('--work message is for kv')
+  })
+
   test('takes all faults that the cluster can have: those of a log node only with one', () => {
     const long = {...FLAGS, hours: '1'}
     expect(planChaos(long, '1').settings.faults).not.toContain('log-kill')

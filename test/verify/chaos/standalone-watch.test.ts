@@ -1,11 +1,10 @@
 import {expect, test} from 'vitest'
 import {databaseOf, storedKey, withoutTags} from '../../../src/verify/workload/databases.ts'
-import {StandaloneWatch, type Trouble} from '../../../src/verify/chaos/clients/standalone-watch.ts'
+import {StandaloneWatch} from '../../../src/verify/chaos/clients/standalone-watch.ts'
 import {transfer} from '../../../src/verify/workload/scripts.ts'
-import type {FaultKind, FaultRecord, Place} from '../../../src/verify/chaos/driver.ts'
+import type {FaultKind, FaultRecord} from '../../../src/verify/chaos/driver.ts'
 
 const address = {host: '127.0.0.1', port: 1}
-const places: Place[] = [{name: 'n1', address, standalone: address, state: 'up', pid: null}]
 
 function fault(kind: FaultKind, place = 'n1', beganMs = 1_000): FaultRecord {
   return {kind, places: [place], beganMs, endedMs: beganMs + 2_000, note: '', error: ''}
@@ -17,24 +16,18 @@ test('keys that are used together have one database, and no hash tag', () => {
   expect(withoutTags(transfer('pair:1', 5))[1]).toContain("'(' .. KEYS[1] .. ')'")
 })
 
-test.each<[string, Trouble['kind'], string, FaultRecord[], boolean]>([
-  ['a redirect, whatever goes on', 'error', 'GET: MOVED 1 a:1', [fault('kill')], true],
-  ['an error in a move', 'error', 'GET: CLUSTERDOWN', [fault('move')], true],
-  ['an error in a move beside a kill', 'error', 'GET: CLUSTERDOWN', [fault('move'), fault('kill')], false],
-  ['a connection that ends in a move', 'closed', '', [fault('move')], true],
-  ['one that ends when another node stops', 'closed', '', [fault('stop', 'n2')], true],
-  ['one that ends when its own node stops', 'closed', '', [fault('stop')], false],
-  ['a timeout', 'late', '', [fault('move')], false],
-])('is it a violation: %s', (_, kind, text, faults, isWrong) => {
-  const watch = new StandaloneWatch({faults, places}, () => 2_000)
-  watch.troubled({kind, text, address, database: 0, waitedMs: 0})
-  expect(watch.checks().some(({result}) => result === 'wrong')).toBe(isWrong)
+test('a redirect is a violation during any fault', () => {
+  const watch = new StandaloneWatch({faults: [fault('kill')]}, () => 2_000)
+  watch.complain({text: 'CLUSTERDOWN The cluster is down', addresses: [address]})
+  expect(watch.checks()[0]!.result).toBe('ok')
+  watch.complain({text: 'MOVED 1 a:1', addresses: [address]})
+  expect(watch.checks()[0]!.result).toBe('wrong')
 })
 
 test('the gap is that of kills without another fault', () => {
   let nowMs = 0
   const faults = [fault('kill'), fault('kill', 'n1', 9_000), fault('partition', 'n1', 9_000)]
-  const watch = new StandaloneWatch({faults, places}, () => nowMs)
+  const watch = new StandaloneWatch({faults}, () => nowMs)
   for (nowMs of [990, 1_010, 2_610, 8_990, 14_000]) watch.ended({key: 'a', outcome: 'ok', isRead: false})
   expect(watch.checks().at(-1)!.detail).toMatch(/^1 kill .* worst 1,600 ms, target 1,500 ms: missed$/)
 })

@@ -14,19 +14,17 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../../base/address.ts'
-import {Connection} from '../../../client/connection/connection.ts'
+import type {Connection} from '../../../client/connection/connection.ts'
 import {ClientError, isOutcomeUnknown} from '../../../client/errors.ts'
 import {bucketOf} from '../../../client/routing/key-bucket.ts'
 import {isError, isList, replyText} from '../../../client/protocol/reply.ts'
 import {parseMoved} from '../../../client/routing/slot-map.ts'
-import {databaseOf, unitOf, withoutTags} from '../../workload/databases.ts'
-import {CHAOS_CONNECT_TIMEOUT_MS, CHAOS_PROXY_TIMEOUT_MS, CHAOS_REPLY_TIMEOUT_MS} from '../limits.ts'
+import {bucketOfUnit, databaseOf, unitOf, withoutTags} from '../../workload/databases.ts'
 import {SPREAD_TAG} from '../../../base/spread.ts'
-import type {StandaloneWatch, Trouble} from './standalone-watch.ts'
+import {Dialler, errorsIn, type DiallerOptions, type Errand} from './dialler.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {Reply as WireReply} from '../../../client/protocol/reply.ts'
 import type {Finish, Leave, Next, Outcome, Reply, Request, WorkClient} from '../../workload/types.ts'
-import type {Access} from '../../../client/connection/access.ts'
 
 /** Nodes that one operation is tried at, if each says that it did nothing. */
 const CHAOS_REDIRECTS_MAX = 6
@@ -53,23 +51,16 @@ const REFUSALS: ReadonlySet<string> = new Set([
   'WRONGTYPE',
 ])
 
-export interface ChaosClientOptions {
+export interface ChaosClientOptions extends DiallerOptions {
   /** Where one may connect now. */
   readonly addresses: () => readonly Address[]
-  readonly access?: Access | undefined
   readonly random: Prng
   /** An error reply that nobody expects: for the report. */
   readonly onOddReply?: (text: string) => void
-  readonly connectTimeoutMs?: number
-  readonly replyTimeoutMs?: number
   /** Where every operation is tried first, whatever is known. */
   readonly first?: Address
   /** It asks a node that did not answer again, about other buckets: there must be some who meet one that comes back. */
   readonly isStubborn?: boolean
-  /** The addresses are standalone ports; this is told of every request that fails. */
-  readonly standalone?: Pick<StandaloneWatch, 'troubled' | 'isSpread'> | undefined
-  /** The addresses are proxies, so it also reports connections that fail or end between requests, and outwaits every fault. */
-  readonly isProxied?: boolean | undefined
 }
 
 interface Answer {
@@ -98,18 +89,17 @@ export class ChaosClient implements WorkClient {
   readonly #connections = new Map<string, Connection>()
   /** By bucket, or database. */
   readonly #routes = new Map<number, Address>()
-  /** Of a request that it may leave alone. */
-  #waiting: Connection | undefined
+  readonly #dialler: Dialler
+  readonly #isStandalone: boolean
   readonly #selected = new WeakMap<Connection, number>()
-  /** Connections that it has closed itself, or whose end it has reported. */
-  readonly #cut = new WeakSet<Connection>()
-  /** The bucket or database of the operation in flight. */
-  #place = 0
+  /** These two describe the operation in flight. */
   #unit = 0
-  #isClosed = false
+  #errand: Errand = {bucket: null}
 
   constructor(options: ChaosClientOptions) {
     this.#options = options
+    this.#dialler = new Dialler(options)
+    this.#isStandalone = options.ports?.isStandalone === true
   }
 
   send(key: string, requests: readonly Request[], then: Finish): void {
@@ -141,19 +131,18 @@ export class ChaosClient implements WorkClient {
   }
 
   async #waitAndLeave(key: string, request: Request, waitMs: number): Promise<Left> {
-    const bucket = (this.#place = this.#placeOf(key))
+    const bucket = this.#begin(key)
     const address = this.#routeOf(bucket)
-    const waiting = address && (await this.#connect(address))
+    const waiting = address && (await this.#dialler.connect(address, this.#errand))
     if (!waiting) return FAILED
-    this.#waiting = waiting
     try {
       const id = await this.#ask(waiting, [['CLIENT', 'ID']], this.#selecting(waiting, bucket))
       if (!('outcome' in id) || id.outcome !== 'ok') return FAILED
       const asked = this.#ask(waiting, [request])
       const answer = await Promise.race([asked, sleep(waitMs)])
-      if (!answer && this.#options.standalone) return await this.#unblock(address, String(id.replies[0]), asked)
+      if (!answer && this.#isStandalone) return await this.#unblock(address, String(id.replies[0]), asked)
       if (answer) return 'outcome' in answer ? answer : FAILED
-      waiting.close()
+      this.#dialler.hangUp(waiting)
       const other = await this.#connectionTo(address)
       const kill = ['CLIENT', 'KILL', 'ID', String(id.replies[0])]
       const killed = other && (await this.#ask(other, [kill]))
@@ -177,18 +166,19 @@ export class ChaosClient implements WorkClient {
 
   /** Cuts all connections; operations under way end. */
   close(): void {
-    this.#isClosed = true
-    for (const connection of this.#connections.values()) connection.close()
-    this.#waiting?.close()
+    this.#dialler.close()
   }
 
   /** One round, at the master if it can be found. */
   async #exchange(key: string, requests: readonly Request[]): Promise<Answer> {
-    const bucket = (this.#place = this.#placeOf(key))
+    const bucket = this.#begin(key)
     let address = this.#options.first ?? this.#routeOf(bucket)
     let isAsking = false
+    const beganMs = performance.now()
+    const asked: Address[] = []
     for (let tries = 0; tries <= CHAOS_REDIRECTS_MAX; tries++) {
-      if (!address || this.#isClosed) return FAILED
+      if (!address || this.#dialler.isClosed) return FAILED
+      asked.push(address)
       const connection = await this.#connectionTo(address)
       const ahead: Request | undefined = isAsking ? ['ASKING'] : connection && this.#selecting(connection, bucket)
       const answer: Answer | Elsewhere = connection ? await this.#ask(connection, requests, ahead) : ELSEWHERE
@@ -200,31 +190,29 @@ export class ChaosClient implements WorkClient {
       if (answer.to && !answer.isAsk) this.#routes.set(bucket, answer.to)
       else if (!answer.to) this.#routes.delete(bucket)
       isAsking = answer.isAsk
+      this.#errand = {...this.#errand, referrer: answer.to && address}
       address = answer.to ?? this.#anybody()
+    }
+    if (this.#errand.referrer) {
+      const what = {kind: 'error', commands: requests.map(([name]) => name!), text: 'MOVED too many times'} as const
+      this.#options.complain?.({...what, addresses: asked, bucket, waitedMs: performance.now() - beganMs})
     }
     return FAILED
   }
 
-  #placeOf(key: string): number {
-    this.#unit = unitOf(key, this.#options.standalone?.isSpread)
-    return this.#options.standalone ? databaseOf(key) : bucketOf(key)
+  /** Begins an operation on this key. Returns its bucket, or its database on standalone ports. */
+  #begin(key: string): number {
+    this.#unit = unitOf(key, this.#options.ports?.isSpread)
+    const bucket = this.#isStandalone ? bucketOfUnit(this.#unit) : bucketOf(key)
+    this.#errand = {bucket}
+    return this.#isStandalone ? databaseOf(key) : bucket
   }
 
   /** What must be sent first, so that the connection has this database. */
   #selecting(connection: Connection, database: number): Request | undefined {
-    if (!this.#options.standalone || (this.#selected.get(connection) ?? 0) === database) return undefined
+    if (!this.#isStandalone || (this.#selected.get(connection) ?? 0) === database) return undefined
     this.#selected.set(connection, database)
     return ['SELECT', String(database)]
-  }
-
-  #tell(kind: Trouble['kind'], text: string, address: Address, names: readonly unknown[], beganMs: number): void {
-    const trouble = {kind, text: `${names.join(' ')}: ${text}`, address, database: this.#place, unit: this.#unit}
-    if (!this.#isClosed) this.#options.standalone?.troubled({...trouble, waitedMs: performance.now() - beganMs})
-  }
-
-  #cutOff(connection: Connection): void {
-    this.#cut.add(connection)
-    connection.close()
   }
 
   #forget(bucket: number, address: Address, outcome: Outcome): void {
@@ -254,57 +242,25 @@ export class ChaosClient implements WorkClient {
     const name = formatAddress(address)
     const known = this.#connections.get(name)
     if (known?.isOpen) return known
-    if (known && this.#options.isProxied && !this.#cut.has(known))
-      this.#tell('closed', 'the connection was closed', address, ['idle'], performance.now())
-    const made = await this.#connect(address)
+    const made = await this.#dialler.connect(address, this.#errand)
     if (made) this.#connections.set(name, made)
     else this.#connections.delete(name)
     return made
   }
 
-  async #connect(address: Address): Promise<Connection | undefined> {
-    const patienceMs = this.#options.isProxied ? CHAOS_PROXY_TIMEOUT_MS : undefined
-    const {access, connectTimeoutMs = patienceMs ?? CHAOS_CONNECT_TIMEOUT_MS} = this.#options
-    const {replyTimeoutMs = patienceMs ?? CHAOS_REPLY_TIMEOUT_MS} = this.#options
-    const beganMs = performance.now()
-    const made = await Connection.connect(address, {connectTimeoutMs, replyTimeoutMs, resp: 2, ...access}).catch(
-      (error: unknown) => {
-        if (this.#options.isProxied) this.#tell('closed', (error as Error).message, address, ['connect'], beganMs)
-        return undefined
-      },
-    )
-    if (this.#isClosed) made?.close()
-    return made
-  }
-
   /** Sends a round and judges what came back. */
   async #ask(connection: Connection, requests: readonly Request[], ahead?: Request): Promise<Answer | Elsewhere> {
-    const named = this.#options.standalone && this.#unit < SPREAD_TAG ? requests.map(withoutTags) : requests
+    const named = this.#isStandalone && this.#unit < SPREAD_TAG ? requests.map(withoutTags) : requests
     const sent = ahead ? [ahead, ...named] : named
-    const beganMs = performance.now()
-    const tell = (kind: Trouble['kind'], text: string): void =>
-      this.#tell(
-        kind,
-        text,
-        connection.address,
-        sent.map(([name]) => name),
-        beganMs,
-      )
     let replies: readonly WireReply[]
     try {
-      replies = await Promise.all(sent.map((request) => connection.send(request)))
+      replies = await this.#dialler.ask(connection, this.#errand, sent)
     } catch (error) {
-      // What comes later on this connection belongs to nobody.
-      this.#cutOff(connection)
-      if (error instanceof ClientError) tell(error.code === 'E_TIMEOUT' ? 'late' : 'closed', error.message)
       return error instanceof ClientError && error.outcome === 'none' ? ELSEWHERE : {...UNKNOWN, connection}
     }
     const own = ahead ? replies.slice(1) : replies
-    // Those inside the reply of EXEC, too: what else the transaction did is done.
-    const errors = replies.flatMap((reply) => (isList(reply) ? reply : [reply])).filter(isError)
-    const texts = errors.map(({text}) => text)
-    if (errors.length > 0) tell('error', texts[0]!)
-    if (errors.length > 0) return this.#judge(connection, own.at(-1)!, texts, sent.length > 1)
+    const errors = errorsIn(replies)
+    if (errors.length > 0) return this.#judge(connection, own.at(-1)!, errors, sent.length > 1)
     return {outcome: 'ok', replies: own.map(plain), connection}
   }
 
@@ -315,13 +271,13 @@ export class ChaosClient implements WorkClient {
     isTransaction: boolean,
   ): Answer | Elsewhere {
     // It may still watch a key, or queue commands.
-    if (isTransaction) this.#cutOff(connection)
+    if (isTransaction) connection.close()
     // Of several requests the last does it: an error of that is given before anything is applied.
     if (!isRefusal(isError(last) ? last.text : '')) {
       if (!isOutcomeUnknown(errors[0]!)) this.#options.onOddReply?.(errors[0]!)
       return {...UNKNOWN, connection}
     }
-    if (this.#options.standalone) return {...FAILED, connection}
+    if (this.#isStandalone) return {...FAILED, connection}
     const isAsk = errors[0]!.startsWith('ASK ')
     const texts = errors.map((text) => text.replace(/^ASK /, 'MOVED '))
     const moved = texts.map((text) => parseMoved(text, connection.address)).find(Boolean)

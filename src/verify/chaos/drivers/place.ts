@@ -50,6 +50,8 @@ export abstract class ProcessPlace implements Place {
   nodeId = ''
   /** A fault is being done to its process. */
   isBusy = false
+  /** The tester has killed its process, and the next one does not serve yet. */
+  isKilled = false
   /** When it came up, or was disturbed last; monotonic ms. */
   disturbedMs = 0
   readonly #options: PlaceOptions
@@ -113,6 +115,7 @@ export abstract class ProcessPlace implements Place {
     }
     this.disturbedMs = this.#options.now()
     this.state = 'up'
+    this.isKilled = false
     this.#hasServed = true
     return null
   }
@@ -169,6 +172,7 @@ export abstract class ProcessPlace implements Place {
   /** SIGKILL; when it resolves nothing of the process is left. */
   async kill(): Promise<void> {
     this.#isEndAsked = true
+    if (this.pid !== null) this.isKilled = true
     this.#running?.signal('SIGKILL')
     await this.#running?.exited
     this.state = 'down'

@@ -136,6 +136,10 @@ export class Network {
     )
   }
 
+  get longestDelayMs(): number {
+    return Math.max(0, ...[...this.#links.values()].map(({delayMs}) => delayMs))
+  }
+
   /** Connections that are put through or wait for that. */
   get callCount(): number {
     return this.#calls.size

@@ -10,7 +10,6 @@ import {counted} from '../../../tools/text/units.ts'
 import {restore} from '../../../tools/restore/restore.ts'
 import {KvError} from '../../../errors.ts'
 import {ChaosClient} from '../clients/client.ts'
-import {StandaloneWatch} from '../clients/standalone-watch.ts'
 import {workAddresses, type DriverOptions} from '../driver.ts'
 import {KvDriver} from '../drivers/kv/kv-driver.ts'
 import {BACKUP_NODE} from '../limits.ts'
@@ -72,7 +71,7 @@ export async function backUpUnderLoad(
 async function answer(reads: Read[], fresh: KvDriver, options: DriverOptions): Promise<void> {
   const client = new ChaosClient({
     addresses: () => workAddresses(fresh),
-    standalone: options.isStandalone ? new StandaloneWatch(fresh, () => options.now(), options.isSpread) : undefined,
+    ports: {isStandalone: options.isStandalone, isSpread: options.isSpread},
     access: fresh.access,
     random: new Prng(1),
     isStubborn: false,

@@ -29,14 +29,12 @@ import {untilOver} from './overtime.ts'
 import {judgeRun} from './verdict.ts'
 import type {CheckerTotals, Finding} from '../../checker/history.ts'
 import type {Address} from '../../../base/address.ts'
-import {workAddresses} from '../driver.ts'
 import type {Judge} from '../clients/judge.ts'
 import type {Check, RunRecord} from '../run-record.ts'
 import type {RunOptions} from './run-options.ts'
 import type {Phase, Status} from './status.ts'
 import {shown} from '../settings.ts'
-import {ProxyWatch} from '../clients/proxy-watch.ts'
-import {StandaloneWatch} from '../clients/standalone-watch.ts'
+import {Service} from './service.ts'
 import {BACKUP_NODE, CHAOS_HEAL_TIMEOUT_MS, CHAOS_STEP_TIMEOUT_MS} from '../limits.ts'
 
 /** Just enough to outlast the first run of a script and the first slice of a transaction, and to be copied in steps. */
@@ -61,7 +59,7 @@ export class ChaosRun {
   readonly #o: RunOptions
   readonly #judge: Judge
   readonly #meter: Meter
-  readonly #standalone: StandaloneWatch | undefined
+  readonly #service: Service
   readonly #sampler: Sampler
   readonly #workload: Workload
   readonly #clients = new Set<ChaosClient>()
@@ -91,9 +89,11 @@ export class ChaosRun {
     })
     this.#random = new Prng(settings.seed + earlierCount)
     this.#meter = new Meter(driver)
-    if (settings.hasProxies) this.#standalone = new ProxyWatch(driver, clock.now, options.events.add, settings.isSpread)
-    else if (settings.isStandalone) this.#standalone = new StandaloneWatch(driver, clock.now, settings.isSpread)
-    const sampled = (): void => this.#workload.advance()
+    this.#service = new Service(options)
+    const sampled = (): void => {
+      this.#workload.advance()
+      this.#service.advance()
+    }
     this.#sampler = new Sampler({...options, meter: this.#meter, sampled, halt: this.#halt.resolve})
     const shape = {
       keys: shareKeys(settings.keys, settings.work),
@@ -110,7 +110,7 @@ export class ChaosRun {
     this.#workload = new Workload(clock, this.#random.fork(), makeClient, this.#judge, shape, (ended) => {
       if (ended.span.node === BACKUP_NODE) return
       this.#meter.ended(ended)
-      this.#standalone?.ended(ended)
+      this.#service.ended(ended)
     })
     void this.#interrupted.promise.then(this.#halt.resolve)
     signal.addEventListener('abort', () => this.#interrupt(), {once: true})
@@ -130,7 +130,8 @@ export class ChaosRun {
   /** Of the keys that are used most. */
   get hotBuckets(): readonly number[] {
     const {hotBuckets} = this.#workload
-    return this.#standalone ? [...DATABASE_BUCKETS, ...(this.#standalone.isSpread ? hotBuckets : [])] : hotBuckets
+    const {isStandalone, isSpread} = this.#o.settings
+    return isStandalone ? [...DATABASE_BUCKETS, ...(isSpread ? hotBuckets : [])] : hotBuckets
   }
 
   get status(): Status {
@@ -170,6 +171,7 @@ export class ChaosRun {
     this.#workBeganMs = clock.now()
     this.#enter('running')
     this.#workload.start(settings.clients)
+    this.#service.subscribers?.start()
     const {faults: kinds, everyMs} = settings
     const durationMs = settings.durationMs - workedMsOf(sitting?.earlier)
     if (sitting && sitting.pauseAfterMs < durationMs)
@@ -219,12 +221,13 @@ export class ChaosRun {
     this.#enter('healing')
     this.#note(...(await healAll(ending, Math.min(CHAOS_HEAL_TIMEOUT_MS, this.#patienceMs))))
     const checkBackup = this.#isBroken() || this.#isPausing ? undefined : await this.#o.backUp?.(this.#workload)
-    await this.#idle()
+    await Promise.all([this.#idle(), this.#service.subscribers?.finish()])
     if (checkBackup) this.#note(await checkBackup())
     if (this.#mustPreserve()) return this.#preserve()
     this.#enter('checking')
     if (this.#o.memory) this.#note(await this.#o.memory.finish())
     this.#note(...(await readBack(ending)))
+    this.#service.close()
     // A value may have expired before its client was told of it: its end is noted a whole life after that.
     await new Promise<void>((resolve) => clock.after(this.#workload.expiryNotedMs, resolve))
     this.#workload.advance()
@@ -262,6 +265,7 @@ export class ChaosRun {
     const {driver, events} = this.#o
     events.add('an answer was wrong; faults stop, all processes are stopped where they are')
     this.#workload.stop()
+    this.#service.close()
     this.#evidence = await gatherEvidence(driver, this.#findings, this.#o.settings)
     driver.freeze()
   }
@@ -282,11 +286,12 @@ export class ChaosRun {
     const {settings, driver, clock, events, about, sitting} = this.#o
     // What is under way has ended now: as unknown, if it was sent.
     this.#areClientsClosed = true
+    this.#service.close()
     for (const client of this.#clients) client.close()
     await sleep(CLOSE_MS)
     this.#workload.close()
     const {totals, findings} = await this.#judged()
-    this.#checks.push(...(this.#standalone?.checks() ?? []), countCrashes(driver), decided(totals))
+    this.#checks.push(...this.#service.checks(), countCrashes(driver), decided(totals))
     this.#enter('over')
     const {usage} = this.#sampler
     const seen = joinRecords(sitting?.earlier, {
@@ -319,6 +324,7 @@ export class ChaosRun {
       ...seen,
       checks: [...seen.checks, ...growthChecks(seen)],
       findings,
+      incidents: this.#service.incidents,
       ...(isPaused && {verdict: 'void', reasons: [paused], resume: sitting!.resumeCommand}),
       ...(this.#evidence && {evidence: this.#evidence}),
     }
@@ -353,12 +359,9 @@ export class ChaosRun {
   }
 
   #makeClient(first: Address | undefined): ChaosClient {
-    const {driver, events} = this.#o
+    const {events} = this.#o
     const client = new ChaosClient({
-      addresses: () => workAddresses(driver),
-      standalone: this.#standalone,
-      isProxied: this.#o.settings.hasProxies,
-      access: driver.access,
+      ...this.#service.clientOptions,
       random: this.#random.fork(),
       isStubborn: this.#clients.size % STUBBORN_ONE_IN === 0,
       onOddReply: (text) => events.add(`a node answered: ${text}`),

@@ -21,7 +21,7 @@ import {withCluster} from '../../../../cli/connection/connect.ts'
 import {formatAddress, type Address} from '../../../../base/address.ts'
 import type {Access} from '../../../../client/connection/access.ts'
 import type {CopyHash, Driver, FaultKind, FaultRecord, Place} from '../../driver.ts'
-import type {Moment} from '../../service.ts'
+import type {Moment, Period} from '../../outages/moments.ts'
 import type {Settings} from '../../settings.ts'
 import type {KvDriverOptions, KvFaultTools} from './kv-cluster.ts'
 
@@ -61,6 +61,10 @@ export class KvDriver implements Driver {
     return this.#momentLog.moments
   }
 
+  get stalls(): readonly Period[] {
+    return this.#momentLog.stalls.periods
+  }
+
   get faults(): readonly FaultRecord[] {
     return this.#book.records
   }
@@ -94,8 +98,7 @@ export class KvDriver implements Driver {
       () => this.#options.now(),
       READY_TIMEOUT_MS,
     )
-    if (cluster.proxies.length === 0) return
-    this.#momentLog.start()
+    await this.#momentLog.start()
     const nodes = cluster.places.flatMap(({isSpare, standalone}) => (standalone && !isSpare ? [standalone] : []))
     await Promise.all(cluster.proxies.map((proxy) => proxy.start(() => nodes)))
   }

@@ -1,32 +1,41 @@
-/** Records ten times a second what the tester is doing to the nodes and links, and where the newest cluster map has the voters and the databases. */
-import {bucketOfUnit} from '../../../workload/databases.ts'
+/** Records each change in what the tester does to nodes and links, and in the newest cluster map. */
+import {LEASE_MS_DEFAULT} from '../../../../constants.ts'
 import {pause} from '../../deadline.ts'
+import {CHAOS_RECORD_KEPT_MS} from '../../limits.ts'
+import {processorWaits, Stalls} from '../../outages/stalls.ts'
 import {stateOf} from './kv-states.ts'
 import type {ClusterState} from '../../../../tools/cluster/cluster-state.ts'
-import type {Moment} from '../../service.ts'
+import type {Moment} from '../../outages/moments.ts'
 import type {KvCluster} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 
-const RECORD_MS = 100
+const RECORD_MS = 50
 const ASK_MS = 300
-/** Longer than a client waits for a reply. */
-const KEPT_MS = 30_000
+/** A node that has read its journal counts as running after this time, so a slow admission excuses no outage. */
+const ADMISSION_MS = 3_000
 
 export class MomentLog {
   /** Oldest first. */
   readonly moments: Moment[] = []
+  readonly stalls = new Stalls()
   readonly #cluster: KvCluster
   readonly #now: () => number
+  /** By starting node: since when it has answered without LOADING. */
+  readonly #loadedMs = new Map<string, number>()
   #revision = -1
-  #map: Pick<Moment, 'voters' | 'copies'> = {voters: [], copies: new Map()}
+  #term = -1
+  #raft: Pick<Moment, 'leader' | 'voters'> = {leader: '', voters: []}
+  #copiesOf: Moment['copiesOf'] = () => []
+  #last = {atMs: 0, text: ''}
 
   constructor(cluster: KvCluster, now: () => number) {
     this.#cluster = cluster
     this.#now = now
   }
 
-  /** It runs until the cluster ends. Each node is asked separately, so that a silent one delays no other. */
-  start(): void {
+  /** The log runs until the cluster ends. Each node is asked separately, so that a silent one delays no other. */
+  async start(): Promise<void> {
+    await Promise.all(this.#cluster.places.map((place) => this.#ask(place)))
     for (const place of this.#cluster.places) void this.#repeat(ASK_MS, () => this.#ask(place))
     void this.#repeat(RECORD_MS, () => this.#record())
   }
@@ -36,32 +45,71 @@ export class MomentLog {
   }
 
   async #ask(place: KvPlace): Promise<void> {
-    const state = place.state === 'up' ? await stateOf(place).catch(() => null) : null
-    if (state?.isAdmitted && state.revision >= this.#revision) this.#learn(state)
+    const state = place.pid !== null && place.state !== 'paused' ? await stateOf(place).catch(() => null) : null
+    if (place.state !== 'starting' || !state) this.#loadedMs.delete(place.name)
+    else if (!this.#loadedMs.has(place.name)) this.#loadedMs.set(place.name, this.#now())
+    if (state?.isAdmitted && place.state !== 'starting' && state.revision >= this.#revision) this.#learn(state, place)
   }
 
-  #learn({revision, members, ranges}: ClusterState): void {
-    const names = new Map(members.map(({slot, id}) => [slot, this.#cluster.placeOf(id)?.name ?? '']))
-    const copiesOf = (bucket: number): string[] => {
-      const [, , master = -1, replicas = []] = ranges.find(([first, last]) => bucket >= first && bucket <= last) ?? []
-      return [master, ...replicas].flatMap((slot) => names.get(slot) ?? [])
-    }
+  #learn({revision, term, leader, members, ranges}: ClusterState, from: KvPlace): void {
+    const nameOf = (id: string | null): string => this.#cluster.placeOf(id)?.name ?? ''
+    const names = new Map(members.map(({slot, id}) => [slot, nameOf(id)]))
     this.#revision = revision
-    this.#map = {
-      voters: members.filter(({isVoter}) => isVoter).map(({slot}) => names.get(slot)!),
-      copies: {get: (unit) => copiesOf(bucketOfUnit(unit))},
-    }
+    this.#copiesOf = (bucket) => slotsOf(ranges, bucket).flatMap((slot) => names.get(slot) ?? [])
+    // The voters change without a new revision, and a follower may know older ones.
+    if (term < this.#term || (term === this.#term && leader !== from.nodeId)) return
+    this.#term = term
+    this.#raft = {leader: nameOf(leader), voters: members.filter(({isVoter}) => isVoter).map(({id}) => nameOf(id))}
   }
 
   #record(): void {
-    const {places, network} = this.#cluster
-    const atMs = this.#now()
-    const running = places.filter(({state}) => state === 'up' || state === 'stopping').map(({name}) => name)
-    const stopping = places.filter(({state}) => state === 'stopping').map(({name}) => name)
-    const busy = places.filter(({isOccupied}) => isOccupied).map(({name}) => name)
-    const full = places.filter(({isDiskFull}) => isDiskFull).map(({name}) => name)
-    const [cut, throttled] = [network.heldLinks(), network.throttledNames()]
-    this.moments.push({atMs, running, stopping, busy, full, throttled, cut, ...this.#map})
-    while (this.moments[0]!.atMs < atMs - KEPT_MS) this.moments.shift()
+    const nowMs = this.#now()
+    const {places, proxies} = this.#cluster
+    const pids = [...places, ...proxies].flatMap(({pid, state}) => (state === 'paused' ? [] : (pid ?? [])))
+    this.stalls.look(nowMs, processorWaits([process.pid, ...pids]))
+    const moment = {...faultsOf(this.#cluster, this.#loadedMs, nowMs), ...this.#raft, copiesOf: this.#copiesOf}
+    const text = JSON.stringify([moment, this.#revision])
+    // The change happened at some time since the last look. A longer time than a lease is a stall, and excuses nothing.
+    const atMs = Math.max(this.#last.atMs, nowMs - LEASE_MS_DEFAULT)
+    if (text !== this.#last.text) this.moments.push({atMs, ...moment})
+    this.#last = {atMs: nowMs, text}
+    while ((this.moments[1]?.atMs ?? nowMs) < nowMs - CHAOS_RECORD_KEPT_MS) this.moments.shift()
   }
+}
+
+/** The part of a moment that the tester knows without asking a node. */
+export function faultsOf(
+  {places, network}: Pick<KvCluster, 'places' | 'network'>,
+  loadedMs: ReadonlyMap<string, number>,
+  nowMs: number,
+): Omit<Moment, 'atMs' | 'leader' | 'voters' | 'copiesOf'> {
+  const names = (isSo: (place: KvPlace) => boolean): string[] => places.filter(isSo).map(({name}) => name)
+  return {
+    running: names(({name, state, isKilled}) =>
+      state === 'starting'
+        ? nowMs - (loadedMs.get(name) ?? nowMs) > ADMISSION_MS
+        : state !== 'off' && state !== 'down' && !isKilled,
+    ),
+    starting: names(({state}) => state === 'starting'),
+    stopping: names(({state}) => state === 'stopping'),
+    killed: names(({isKilled}) => isKilled),
+    paused: names(({state, isOccupied}) => state === 'paused' && !isOccupied),
+    busy: names(({isOccupied}) => isOccupied),
+    full: names(({isDiskFull}) => isDiskFull),
+    throttled: network.throttledNames(),
+    cut: network.heldLinks(),
+    delayMs: network.longestDelayMs,
+  }
+}
+
+/** A binary search, because each failed request looks its bucket up in every moment. */
+function slotsOf(ranges: ClusterState['ranges'], bucket: number): number[] {
+  for (let [low, high] = [0, ranges.length - 1]; low <= high;) {
+    const middle = (low + high) >> 1
+    const [first, last, master, replicas] = ranges[middle]!
+    if (bucket < first) high = middle - 1
+    else if (bucket > last) low = middle + 1
+    else return [master, ...replicas]
+  }
+  return []
 }

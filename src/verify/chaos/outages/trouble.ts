@@ -1,0 +1,24 @@
+/** A client's report that it was not served as by one healthy server. */
+import type {Address} from '../../../base/address.ts'
+import type {Period, Route} from './moments.ts'
+
+export interface Complaint {
+  /**
+   * `wait`: a slow reply, or a timeout. `closed`: the connection ended, or could not be opened. `gap`: a subscriber
+   * missed a message; the times are those of its PUBLISH.
+   */
+  readonly kind: 'error' | 'wait' | 'closed' | 'gap'
+  /** The names of the commands in flight. */
+  readonly commands: readonly string[]
+  /** The error reply, or a description. */
+  readonly text: string
+  /** Where the route's entries listen. */
+  readonly addresses: readonly Address[]
+  readonly bucket: number | null
+  readonly waitedMs: number
+  /** The time since that wait ended. Default: 0. */
+  readonly agoMs?: number
+}
+
+/** A complaint, in the names and times of the tester's record. */
+export interface Trouble extends Pick<Complaint, 'kind' | 'commands' | 'text'>, Route, Period {}

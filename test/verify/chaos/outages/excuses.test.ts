@@ -1,0 +1,166 @@
+import {describe, expect, test} from 'vitest'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
+import {excuseOf, STALL, type Excuse} from '../../../../src/verify/chaos/outages/excuses.ts'
+import {CALM, cutOff, killed, NODES, NOW_MS, since, stopped} from './record.ts'
+import type {Moment, Period} from '../../../../src/verify/chaos/outages/moments.ts'
+import type {Trouble} from '../../../../src/verify/chaos/outages/trouble.ts'
+
+type Port = Trouble['port']
+type Seen = Partial<Trouble>
+type Story = [Seen, ...Moment[]]
+
+const ALL: Port[] = ['cluster', 'standalone', 'proxy']
+const DIRECT: Port[] = ['cluster', 'standalone']
+const HIDING: Port[] = ['standalone', 'proxy']
+
+const wait = (ms: number): Seen => ({kind: 'wait', beganMs: NOW_MS - ms})
+const error = (text: string, ms = 0, command = 'INCR'): Seen => ({text, beganMs: NOW_MS - ms, commands: [command]})
+const unknown = (ms: number, command?: string): Seen => error(ERR_OUTCOME_UNKNOWN, ms, command)
+const REFUSED = error(ERR_NO_MASTER)
+const GAVE_UP = error(ERR_NO_MASTER, 5_000)
+const NO_DISK = error('MISCONF Errors writing to the AOF file')
+const OOM = error('OOM command not allowed', 5_000)
+const CLOSED: Seen = {kind: 'closed'}
+const GAP: Seen = {kind: 'gap', bucket: null}
+const PUBLISH: Seen = {...unknown(1_000, 'PUBLISH'), bucket: null}
+const NO_COPY = cutOff('n1', 'n2')
+const TWO_MASTERS = [since(900, killed('n1')), since(400, {...killed('n1', 'n2'), copiesOf: () => ['n2', 'n3']})]
+
+/** The client uses n5 or p1. A message goes from n5 to n4. */
+function judge(port: Port, [seen, ...moments]: Story, stalls: Period[] = []): Excuse | null {
+  const entries = port === 'proxy' ? ['p1'] : seen.kind === 'gap' ? ['n5', 'n4'] : ['n5']
+  const usual = {kind: 'error', commands: [], text: '', bucket: 1, beganMs: NOW_MS, endedMs: NOW_MS} as const
+  return excuseOf({...usual, port, entries, ...seen}, [CALM, ...moments], stalls)
+}
+
+/** A long fault that ended so many ms ago. */
+const after =
+  (seen: Seen, fault: Partial<Moment>) =>
+  (ms: number): Story => [seen, since(30_000, fault), since(ms)]
+/** A fault that began so many ms ago. */
+const into =
+  (seen: Seen, fault: Partial<Moment>) =>
+  (ms: number): Story => [seen, since(ms, fault)]
+/** A wait that began with the fault. */
+const waitIn =
+  (fault: Partial<Moment>) =>
+  (ms: number): Story => [wait(ms), since(ms, fault)]
+
+test.each<[Excuse, string, number, Port[], (ms: number) => Story]>([
+  ['a failover', 'a wait after a kill', 3_000, ALL, waitIn(killed('n1'))],
+  ['a failover', 'a wait for a master that is cut off', 3_000, ALL, waitIn(cutOff('n1'))],
+  ['a failover', 'a wait for a suspended master', 3_000, ALL, waitIn({paused: ['n1']})],
+  ['a failover', 'a wait for a leader with a full disk', 3_000, ALL, waitIn({full: ['n3']})],
+  ['a failover', 'a refusal', 2_000, ['cluster'], into(REFUSED, killed('n1'))],
+  ['a failover', 'a redirect to the dead master', 2_000, ['cluster'], into(CLOSED, killed('n1'))],
+  ['a failover', 'a missed message', 2_000, ['proxy'], into(GAP, killed('n1'))],
+  ['a failover', 'a message from before the kill', 500, ['proxy'], (ms) => [GAP, since(-ms, killed('n1'))]],
+  [
+    'no copy with a majority',
+    'a wait after 100 ms of it',
+    3_100,
+    ALL,
+    (ms) => [wait(ms), since(ms, NO_COPY), since(ms - 100)],
+  ],
+  ['no copy with a majority', 'a refusal after it', 2_000, ['cluster'], after(REFUSED, NO_COPY)],
+  ['no copy with a majority', 'giving up after it', 2_500, HIDING, after(GAVE_UP, NO_COPY)],
+  ['no copy with a majority', 'giving up early', 500, HIDING, (ms) => [GAVE_UP, since(5_000 - ms, NO_COPY)]],
+  ['no copy with a majority', 'giving up when all copies are back', 2_500, HIDING, after(GAVE_UP, killed('n1', 'n2'))],
+  [
+    'the wait for a newer copy',
+    'giving up',
+    12_500,
+    HIDING,
+    (ms) => [GAVE_UP, since(30_000, killed('n1', 'n2')), since(ms, killed('n1'))],
+  ],
+  ['a busy master', 'a refusal', 12_000, ['cluster'], into(REFUSED, {busy: ['n1']})],
+  ['a busy master', 'a last wait', 13_000, ALL, into(wait(2_000), {busy: ['n1']})],
+  ['a busy replica', 'a last wait', 5_000, ALL, into(wait(2_000), {busy: ['n2']})],
+  ['a throttled link', 'a wait after it', 3_000, ALL, after(wait(2_000), {throttled: ['n2']})],
+  ['a delayed link', 'a wait at 100 ms', 2_600, ALL, waitIn({delayMs: 100})],
+  ["a fault of the client's node", 'an error after it', 2_000, DIRECT, after(REFUSED, cutOff('n5'))],
+  ["a fault of the client's node", 'a missed message after it', 2_000, DIRECT, after(GAP, {paused: ['n4']})],
+  ["the client's node is not running", 'an error after it', 500, DIRECT, after(REFUSED, stopped('n5'))],
+  ["the client's node stops", 'a close after it', 500, DIRECT, after(CLOSED, {stopping: ['n5']})],
+  [
+    'a fault between publisher and subscriber',
+    'a missed message after it',
+    2_000,
+    ALL,
+    after(GAP, {cut: [['n5', 'n4']]}),
+  ],
+  ['no copy has room on its disk', 'MISCONF after it', 3_000, ALL, after(NO_DISK, {full: ['n1', 'n2']})],
+  [
+    'the request outlived two masters',
+    'a start after the first death',
+    499,
+    HIDING,
+    (ms) => [unknown(900 - ms), ...TWO_MASTERS],
+  ],
+  ['the request outlived a busy master', 'an error', 12_000, HIDING, into(GAVE_UP, {busy: ['n1']})],
+  ['a read outlived two nodes', 'an error', 499, ['proxy'], into(unknown(0, 'GET'), killed('n4', 'n5'))],
+  ['an administrative command was in flight', 'an error', 2_000, ['proxy'], into(unknown(0, 'CLIENT'), killed('n4'))],
+])('"%s" excuses %s for %i ms, and no longer', (excuse, _, limitMs, ports, story) => {
+  for (const port of ports) {
+    expect(judge(port, story(limitMs)), port).toBe(excuse)
+    expect(judge(port, story(limitMs + 1)), port).toBeNull()
+  }
+})
+
+describe.each<[string, Moment[]]>([
+  ['without a fault', []],
+  ['in a move', [since(100, {copiesOf: () => ['n2', 'n3']})]],
+  ['while the master stops', [since(6_000, {stopping: ['n1']})]],
+  ['when a node has stopped gracefully', [since(100, stopped('n1'))]],
+  ['when the cluster loses a bucket by itself', [since(9_000, {copiesOf: () => []})]],
+])('%s', (_, moments) => {
+  test.each(ALL)('nothing is excused on the %s port', (port) => {
+    for (const seen of [wait(1_001), GAVE_UP, OOM, NO_DISK, CLOSED, GAP, PUBLISH, unknown(0, 'CLIENT')])
+      expect(judge(port, [seen, ...moments]), JSON.stringify(seen)).toBeNull()
+  })
+})
+
+test.each<[string, Port[], Story]>([
+  ['OOM in an outage', ALL, [OOM, since(9_000, NO_COPY)]],
+  [
+    'OOM of a transaction in an outage',
+    ALL,
+    [error('EXECABORT Transaction discarded because of: OOM', 5_000), since(9_000, NO_COPY)],
+  ],
+  ['5 s of silence after 100 ms of outage', HIDING, [GAVE_UP, since(5_000, NO_COPY), since(4_900)]],
+  ['an error in a failover', HIDING, [unknown(100), since(100, killed('n1'))]],
+  ['a close in a failover', HIDING, [CLOSED, since(10, killed('n1'))]],
+  ['an error of PUBLISH in two failovers', HIDING, [PUBLISH, ...TWO_MASTERS]],
+  ['a proxy that does not wait in an outage', ['proxy'], [REFUSED, since(9_000, NO_COPY)]],
+  ['giving up on a busy master', HIDING, [GAVE_UP, since(5_000, {busy: ['n1']})]],
+  ['giving up on a throttled master', HIDING, [GAVE_UP, since(6_000, {throttled: ['n1']})]],
+  ['an error on a delayed link', ALL, [GAVE_UP, since(6_000, {delayMs: 250})]],
+  ['a wait while an unrelated node is throttled', DIRECT, [wait(2_000), since(6_000, {throttled: ['n4']})]],
+  ['a lost write when two other nodes die', ['proxy'], [unknown(60), since(50, killed('n4', 'n5'))]],
+  ['a lost read when one node dies', ['proxy'], [unknown(60, 'GET'), since(50, killed('n4'))]],
+  ['MISCONF while a replica has room', ALL, [NO_DISK, since(3_000, {full: ['n1']})]],
+  ["an error while the client's node stops", DIRECT, [REFUSED, since(100, {stopping: ['n5']})]],
+  ["a missed message while the publisher's node stops", DIRECT, [GAP, since(100, {stopping: ['n5']})]],
+  ['a missed message when a third node dies', DIRECT, [GAP, since(100, killed('n1'))]],
+])('a violation: %s', (_, ports, story) => {
+  for (const port of ports) expect(judge(port, story), port).toBeNull()
+})
+
+test.each<[string, Partial<Moment>]>([
+  ['most voters are dead', killed('n3', 'n4', 'n5')],
+  ['the proxy reaches no node', {cut: NODES.map((name) => ['p1', name])}],
+  ['the last copy stops', {...killed('n2'), stopping: ['n1']}],
+  ['the last copy is throttled', {...killed('n2'), throttled: ['n1']}],
+  ['too few voters can write', {...killed('n4', 'n5'), full: ['n3']}],
+  ['too few voters are free to vote', {...killed('n4', 'n5'), busy: ['n3']}],
+])('it is an outage if %s', (_, fault) => {
+  expect(judge('proxy', [GAVE_UP, since(5_000, fault)])).toBe('no copy with a majority')
+})
+
+test.each(ALL)('a stall leaves open only what it can have caused, on the %s port', (port) => {
+  const stalls = [{beganMs: NOW_MS - 3_000, endedMs: NOW_MS - 2_000}]
+  expect(judge(port, [wait(4_000)], stalls)).toBe(STALL)
+  expect(judge(port, [wait(4_001)], stalls)).toBeNull()
+  expect(judge(port, [OOM], stalls)).toBeNull()
+  expect(judge(port, [NO_DISK], stalls)).toBeNull()
+})

@@ -1,0 +1,51 @@
+import {expect, test} from 'vitest'
+import {OutageWatch} from '../../../../src/verify/chaos/outages/outage-watch.ts'
+import {Stalls} from '../../../../src/verify/chaos/outages/stalls.ts'
+import {CALM, killed, NOW_MS, since} from './record.ts'
+import type {Moment, Period} from '../../../../src/verify/chaos/outages/moments.ts'
+
+const address = {host: '127.0.0.1', port: 1}
+const SLOW = {kind: 'wait', commands: ['GET'], text: 'late', addresses: [address], bucket: 7, waitedMs: 2_000} as const
+
+function watchOf(moments: Moment[], stalls: Period[] = []): OutageWatch {
+  const driver = {faults: [], places: [{name: 'n5', address, state: 'up', pid: null} as const], moments, stalls}
+  return new OutageWatch(driver, 'cluster', {now: () => NOW_MS, wallMs: () => NOW_MS}, () => undefined)
+}
+
+test('unexplained troubles become one incident that shows the record', () => {
+  const watch = watchOf([CALM, since(9_000, killed('n1'))])
+  watch.complain(SLOW)
+  watch.complain(SLOW)
+  const detail = '2 unexplained; at 40.00 s, GET for bucket 7 through n5, after 2,000 ms: late (2 times)'
+  expect(watch.check()).toMatchObject({result: 'wrong', detail})
+  expect(watch.incidents).toMatchObject([{count: 2, time: '1970-01-01T00:00:38.000Z'}])
+  expect(watch.incidents[0]!.record.at(-1)).toMatch(/^31.00 s: copies n1 n2; leader n3; .*killed n1$/)
+})
+
+test('a fault counts although a client noticed it before the tester recorded it', () => {
+  const moments = [CALM]
+  const watch = watchOf(moments)
+  watch.complain({...SLOW, kind: 'closed', waitedMs: 0})
+  watch.advance()
+  moments.push(since(10, killed('n1')))
+  expect(watch.check()).toMatchObject({result: 'ok', detail: '1 excused: a failover'})
+})
+
+test('a trouble in a stall is no pass, and hides no violation', () => {
+  const watch = watchOf([CALM], [{beganMs: NOW_MS - 2_000, endedMs: NOW_MS}])
+  watch.complain(SLOW)
+  expect(watch.check().result).toBe('missed')
+  watch.complain({...SLOW, waitedMs: 9_000})
+  expect(watch.check().result).toBe('wrong')
+})
+
+test.each([
+  [300, 0, 0],
+  [301, 0, 1],
+  [50, 0.5, 0],
+  [50, 0.51, 1],
+])('looks every %i ms at a process that waits for %d of the time find %i stalls', (everyMs, share, count) => {
+  const stalls = new Stalls()
+  for (let atMs = 0; atMs < 3_000; atMs += everyMs) stalls.look(atMs, new Map([[1, share * atMs]]))
+  expect(stalls.periods).toHaveLength(count)
+})
