@@ -16,7 +16,14 @@
  * failover.
  */
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
-import {ACK_TIMEOUT_MS, BUCKET_COUNT, CLOCK_DRIFT, LEASE_MS_MAX, PROPOSAL_RETRY_MS} from '../../../constants.ts'
+import {
+  ACK_TIMEOUT_MS,
+  BUCKET_COUNT,
+  CLOCK_DRIFT,
+  FAILURE_TIMEOUT_MS,
+  LEASE_MS_MAX,
+  PROPOSAL_RETRY_MS,
+} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../map/cluster-map.ts'
 import {Weigher} from '../planner/weigher.ts'
 import {MESSAGE_SERVING, REFUSED_GAP, encodeEpochs} from '../peer/message.ts'
@@ -44,8 +51,11 @@ import type {ParkedWork} from '../clients.ts'
 const BUSY_REPLICA_MS_MAX = 2_000
 /** A handoff that is not decided by then is withdrawn. */
 const HANDOFF_TIMEOUT_MS = 500
-/** The source of a handoff keeps parked requests until the target serves, but no longer than this. */
-const HANDOFF_SERVING_MS = 200
+/**
+ * The source of a handoff keeps parked requests until the target serves, but no longer than this. A target that has not
+ * heard of the move would redirect them back, so the source waits for as long as a healthy node may be silent.
+ */
+const HANDOFF_SERVING_MS = FAILURE_TIMEOUT_MS
 /** Buckets of one master that are handed over at once. */
 const HANDOFF_BUCKETS_MAX = 256
 /** A node hands its last bucket over so long after the one before it. */
