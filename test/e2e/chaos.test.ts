@@ -116,7 +116,7 @@ test.each([[[]], [['--standalone']], [['--proxy']]])(
   async (mode) => {
     const run = startChaos(...mode, '--seconds', '20', '--nodes', '1', '--replicas', '0', '--faults', 'none', ...LIGHT)
     await waitFor('clients work', () => run.child.stderr().includes('running'), {timeoutMs: 90_000})
-    const {pid} = JSON.parse(readFileSync(join(run.folder, 'cluster/pids/n1.json'), 'utf8')) as {pid: number}
+    const {pid} = processesOf(await tokenOf(run)).find(({name}) => name === 'n1')!
     process.kill(pid, 'SIGSTOP')
     await sleep(6_000)
     process.kill(pid, 'SIGCONT')
