@@ -75,6 +75,10 @@ const RULES = {
     },
     afterMs: DISK_RETRY_MS + FAILOVER_MS,
   },
+  'a master cannot sync': {
+    find: ({moment, copies}) => moment.full.filter((name) => moment.syncsAlways && name === copies[0]),
+    maxMs: FAILOVER_MS,
+  },
 } satisfies Record<string, Rule>
 
 export type Cause = keyof typeof RULES

@@ -60,10 +60,11 @@ function judge(c: Case): Excuse | null {
   if (kind === 'wait') return excuseWait(c)
   if (kind === 'gap') return excuseGap(c)
   const end = {beganMs: endedMs, endedMs}
-  if (text.startsWith('MISCONF')) return causeIn(c, end, ['no copy has room on its disk'])
+  const unsynced: Cause[] = port === 'proxy' ? [] : ['a master cannot sync']
+  if (text.startsWith('MISCONF')) return causeIn(c, end, ['no copy has room on its disk', ...unsynced])
   const isRedirect = port === 'cluster' && text.startsWith('MOVED')
   if (kind === 'error' && !isRedirect && !NO_MASTER.test(text)) return null
-  const own = causeIn(c, end, kind === 'closed' ? ["the client's node stops", ...OWN_NODE] : OWN_NODE)
+  const own = causeIn(c, end, kind === 'closed' ? ["the client's node stops", ...OWN_NODE, ...unsynced] : OWN_NODE)
   // Only the cluster port lets a client see a failover.
   return (
     own ??
@@ -89,8 +90,9 @@ function excuseGap(c: Case): Excuse | null {
 
 /** A node or a proxy gives up after 5 s without a master. An outage, with the failovers around it, must fill them. */
 function excuseGivingUp(c: Case): Excuse | null {
-  const {port, beganMs, endedMs} = c.trouble
-  if (port === 'proxy' && endedMs - beganMs < DATABASE_PATIENCE_MS - IN_TRANSIT_MS) return null
+  const {port, commands, beganMs, endedMs} = c.trouble
+  // A proxy counts the time for each request. An idle connection has no such time.
+  if (port === 'proxy' && commands.length > 0 && endedMs - beganMs < DATABASE_PATIENCE_MS - IN_TRANSIT_MS) return null
   const patience = {beganMs: endedMs - DATABASE_PATIENCE_MS, endedMs}
   const periods = [...OUTAGES, 'a failover' as const].flatMap(c.periodsOf)
   return uncoveredMs(patience, periods) <= IN_TRANSIT_MS ? causeIn(c, patience, OUTAGES) : null

@@ -5,7 +5,7 @@ export const NOW_MS = 40_000
 export const NODES = ['n1', 'n2', 'n3', 'n4', 'n5']
 export const CALM: Moment = {
   ...{atMs: 0, running: NODES, starting: [], stopping: [], killed: [], paused: [], busy: [], full: [], throttled: []},
-  ...{cut: [], delayMs: 0, leader: 'n3', voters: NODES, copiesOf: () => ['n1', 'n2']},
+  ...{cut: [], delayMs: 0, syncsAlways: false, leader: 'n3', voters: NODES, copiesOf: () => ['n1', 'n2']},
 }
 
 export function stopped(...names: string[]): Partial<Moment> {

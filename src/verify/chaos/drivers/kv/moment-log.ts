@@ -79,7 +79,7 @@ export class MomentLog {
 
 /** The part of a moment that the tester knows without asking a node. */
 export function faultsOf(
-  {places, network}: Pick<KvCluster, 'places' | 'network'>,
+  {places, network, fsync}: Pick<KvCluster, 'places' | 'network' | 'fsync'>,
   loadedMs: ReadonlyMap<string, number>,
   nowMs: number,
 ): Omit<Moment, 'atMs' | 'leader' | 'voters' | 'copiesOf'> {
@@ -96,6 +96,7 @@ export function faultsOf(
     paused: names(({state, isOccupied}) => state === 'paused' && !isOccupied),
     busy: names(({isOccupied}) => isOccupied),
     full: names(({isDiskFull}) => isDiskFull),
+    syncsAlways: fsync === 'always',
     throttled: network.throttledNames(),
     cut: network.heldLinks(),
     delayMs: network.longestDelayMs,
