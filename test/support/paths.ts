@@ -6,11 +6,13 @@ import {fileURLToPath} from 'node:url'
 
 export const REPO_ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
+const CACHE = process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache')
+
 /** Where .ci/application-tools installs Gitea and valkey-glide. */
-export const APPLICATION_TOOLS = join(
-  process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'),
-  'kv-application-tools',
-)
+export const APPLICATION_TOOLS = join(CACHE, 'kv-application-tools')
+
+/** Where .ci/valkey installs Valkey. */
+export const CACHED_VALKEY = join(CACHE, 'kv-valkey-9.1/bin/valkey-server')
 
 /** The pinned runtime; tests may be started by another node. */
 export function nodeBinary(): string {
