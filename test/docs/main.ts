@@ -1,12 +1,13 @@
 /** `npm run docs`: writes the pages and the tables of commands that are made from the code. Build first. */
 import {readFileSync, writeFileSync} from 'node:fs'
-import {COMMANDS_PAGE, commandsPage, ERRORS_PAGE, errorsPage, filled, WIRE_PAGE, wireTables} from './pages.ts'
+import {COMMANDS_PAGE, commandsPage, ERRORS_PAGE, errorsPage, filled, tablesByPage} from './pages.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {KEY_TABLE_FILE, keyTableFile} from './key-table.ts'
 import {KIND_TABLE_FILE, kindTableFile} from './kind-table.ts'
 
 writeFileSync(REPO_ROOT + COMMANDS_PAGE, commandsPage())
 writeFileSync(REPO_ROOT + ERRORS_PAGE, errorsPage())
-writeFileSync(REPO_ROOT + WIRE_PAGE, filled(readFileSync(REPO_ROOT + WIRE_PAGE, 'utf8'), wireTables()))
+for (const [path, tables] of tablesByPage())
+  writeFileSync(REPO_ROOT + path, filled(readFileSync(REPO_ROOT + path, 'utf8'), tables))
 writeFileSync(REPO_ROOT + KEY_TABLE_FILE, keyTableFile())
 writeFileSync(REPO_ROOT + KIND_TABLE_FILE, kindTableFile())

@@ -2,7 +2,7 @@
 import {existsSync, readFileSync} from 'node:fs'
 import {dirname, join} from 'node:path'
 import {expect, test} from 'vitest'
-import {COMMANDS_PAGE, commandsPage, ERRORS_PAGE, errorsPage, filled, WIRE_PAGE, wireTables} from './pages.ts'
+import {COMMANDS_PAGE, commandsPage, ERRORS_PAGE, errorsPage, filled, tablesByPage} from './pages.ts'
 import {REPO_ROOT} from '../support/paths.ts'
 import {projectFiles} from '../support/project-files.ts'
 
@@ -18,10 +18,10 @@ test('the page of exit codes and error codes is, too', () => {
   expect(page(ERRORS_PAGE)).toBe(errorsPage())
 })
 
-test('the tables of the wire page are what `npm run docs` makes', () => {
-  const text = page(WIRE_PAGE)
-  expect(Object.keys(wireTables()).filter((name) => !text.includes(`<!-- made: ${name} -->`))).toEqual([])
-  expect(text).toBe(filled(text, wireTables()))
+test.each(tablesByPage())('the tables of %s are what `npm run docs` makes', (path, tables) => {
+  const text = page(path)
+  expect(Object.keys(tables).filter((name) => !text.includes(`<!-- made: ${name} -->`))).toEqual([])
+  expect(text).toBe(filled(text, tables))
 })
 
 const PAGES = projectFiles().filter((path) => path.endsWith('.md'))

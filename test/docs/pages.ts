@@ -1,13 +1,13 @@
-/** The pages of the manual that are made from the code: commands.md and errors.md whole, and the tables of wire.md. `npm run docs` writes them, a test compares. */
+/** The pages of the manual that are made from the code: commands.md and errors.md whole, and the tables of others. `npm run docs` writes them, a test compares. */
 import {readFileSync} from 'node:fs'
 import {ALL_COMMANDS} from '../../src/core/commands/all.ts'
 import {ERROR_KINDS, EXIT} from '../../src/errors.ts'
+import {ALLOWED} from '../compat/conversations/allowed.ts'
 import {KNOWN_DIFFERENCES} from '../compat/differential/known-differences.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 
 export const COMMANDS_PAGE = 'src/docs/commands.md'
 export const ERRORS_PAGE = 'src/docs/errors.md'
-export const WIRE_PAGE = 'src/docs/wire.md'
 
 interface Flag {
   readonly name: string
@@ -206,9 +206,17 @@ export function filled(page: string, made: Readonly<Record<string, string>>): st
   })
 }
 
-/** The tables of wire.md. */
-export function wireTables(): Readonly<Record<string, string>> {
-  return {commands: dataCommandsTable(), differences: differencesTable()}
+/** The generated tables of each page that is otherwise written by hand. */
+export function tablesByPage(): [path: string, tables: Readonly<Record<string, string>>][] {
+  return [
+    ['src/docs/wire.md', {commands: dataCommandsTable(), differences: differencesTable()}],
+    ['src/docs/differences.md', {allowed: allowedTable()}],
+  ]
+}
+
+function allowedTable(): string {
+  const rows = Object.values(ALLOWED).map(({where, text}) => `| ${where} | ${cell(text)} |`)
+  return ['| where | difference |', '|---|---|', ...rows].join('\n')
 }
 
 function dataCommandsTable(): string {

@@ -21,18 +21,14 @@ export class ProxyProcess {
     this.adminPort = started.adminPort
   }
 
-  static async start(ports: readonly number[], ...flags: string[]): Promise<ProxyProcess> {
+  static start(ports: readonly number[], ...flags: string[]): Promise<ProxyProcess> {
+    return ProxyProcess.startWith(`${REPO_ROOT}bin/kv`, ports, flags)
+  }
+
+  /** `kv`: the program, which may belong to another checkout. */
+  static async startWith(kv: string, ports: readonly number[], flags: readonly string[]): Promise<ProxyProcess> {
     const nodes = ports.flatMap((port) => ['--node', `127.0.0.1:${port}`])
-    const child = startChild(`${REPO_ROOT}bin/kv`, [
-      'proxy',
-      ...nodes,
-      '--port',
-      '0',
-      '--admin-port',
-      '0',
-      '--json',
-      ...flags,
-    ])
+    const child = startChild(kv, ['proxy', ...nodes, '--port', '0', '--admin-port', '0', '--json', ...flags])
     await waitFor('the proxy serves', () => {
       if (child.process.exitCode !== null) throw new Error(`the proxy ended: ${child.stdout()}${child.stderr()}`)
       return child.stdout().includes('"started"')

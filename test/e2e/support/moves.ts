@@ -22,16 +22,19 @@ export async function moveSome(nodes: ProcessCluster, port: number, first: numbe
   })
 }
 
-export async function moveDatabase(
+export function moveDatabase(nodes: ProcessCluster, tag: number, to: NodeProcess, timeoutMs?: number): Promise<void> {
+  return moveTo(nodes, [tagBucket(tag)], to, timeoutMs)
+}
+
+export async function moveTo(
   nodes: ProcessCluster,
-  tag: number,
+  buckets: readonly number[],
   {port}: NodeProcess,
   timeoutMs = MOVE_TIMEOUT_MS,
 ): Promise<void> {
   const {signal} = new AbortController()
   await nodes.linked(async (link) => {
     const toId = (await link.state()).members.find((member) => member.port === port)!.id
-    const buckets = [tagBucket(tag)]
     const {blocked} = await moveBuckets({
       link,
       buckets,
