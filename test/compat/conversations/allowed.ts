@@ -6,7 +6,7 @@
  */
 import {bucketOf} from '../../../src/client/routing/key-bucket.ts'
 import {SPREAD_DATABASE, type Situation} from './routes.ts'
-import {ALL_KEYS, BROKEN_REDIRECT, CLOSE, type Frame} from './frame.ts'
+import {ALL_KEYS, BROKEN_REDIRECT, type Frame} from './frame.ts'
 import type {Request} from './step.ts'
 
 /** The frames that one client has received in one step, from Valkey and from kv. */
@@ -52,7 +52,7 @@ const LIST = {
     where: 'everywhere',
     text: 'A client that quits may miss the pushes that its own last requests cause on another node.',
     relax: ({wanted, got}) => {
-      if (got.at(-1) !== CLOSE || !wanted.some(({kind}) => kind === 'reply')) return {wanted, got}
+      if (got.at(-1)?.kind !== 'close' || !wanted.some(({kind}) => kind === 'reply')) return {wanted, got}
       const arrived = Map.groupBy(got, ({kind, source}) => kind + source)
       const isDue = ({kind, source}: Frame): boolean =>
         kind === 'reply' || arrived.get(kind + source)?.pop() !== undefined
