@@ -21,11 +21,18 @@ interface Client extends Pick<ClientConnection, 'session' | 'relay' | 'push'> {
   published?(index: number): void
 }
 
+/** Holds replies back until the earlier requests are answered. */
+interface ReplyOrder {
+  /** Calls `then` when the replies that have arrived so far have gone to the client. */
+  afterArrived(then: () => void): void
+}
+
 export class SessionStreams implements MasterStreamOwner, Origin {
   readonly session: Session
   state = ''
   /** The one whose master watches keys for the session. */
   watching: MasterStream | null = null
+  replyOrder: ReplyOrder | null = null
   readonly #dispatch: Dispatch
   readonly #client: Client
   #masters: MasterStream[] = []
@@ -82,19 +89,28 @@ export class SessionStreams implements MasterStreamOwner, Origin {
   }
 
   note(kind: number, body: Buffer): void {
-    if (kind === NOTE_INVALIDATE) {
-      this.#dispatch.engine.tracking.pass(this.session, body.length === 0 ? null : body)
+    if (kind === NOTE_INVALIDATE) this.invalidate(body.length === 0 ? null : Buffer.from(body))
+    else if (kind === NOTE_PUBLISHED) this.#client.published?.(Number(body.toString()))
+    else if (this.session.isMonitor) this.#client.push((out) => out.raw(body))
+  }
+
+  /** `keys`: an array in RESP, or null for all. A cache would keep a stale value if this overtook the value's reply. */
+  invalidate(keys: Buffer | null): void {
+    if (this.session.tracking === null) return
+    const pass = (): void => {
+      this.#dispatch.engine.tracking.pass(this.session, keys)
       // Relaying nothing puts the message right behind the reply before it, so that the client reads both at once.
       this.#client.relay(NOTHING, 0, 0)
-    } else if (kind === NOTE_PUBLISHED) this.#client.published?.(Number(body.toString()))
-    else if (this.session.isMonitor) this.#client.push((out) => out.raw(body))
+    }
+    if (this.replyOrder === null) pass()
+    else this.replyOrder.afterArrived(pass)
   }
 
   /** `isLost` false: its master has handed a request back, and has run none behind it. */
   leave(master: MasterStream, isLost: boolean): void {
     const senders = master.close()
     this.#masters = this.#masters.filter((other) => other !== master)
-    this.#dispatch.engine.tracking.pass(this.session, null)
+    this.invalidate(null)
     if (master === this.watching) {
       this.watching = null
       this.session.isDirty ||= this.session.watchesElsewhere

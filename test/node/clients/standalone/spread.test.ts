@@ -286,6 +286,15 @@ describe('listeners hear all nodes', () => {
     expect(await untilHeard(cache, names)).toContain('invalidate')
   })
 
+  test('an invalidation does not overtake a reply that waits for another master', async () => {
+    for (const name of names) {
+      await call(['SET', name, 'cached'])
+      const cache = await open(0, 'HELLO 3', 'CLIENT TRACKING ON')
+      cache.write(`INCR a\r\nINCR b\r\nINCR c\r\nGET ${name}\r\nSET ${name} new\r\n`)
+      expect(await untilHeard(cache, ['cached', name])).toMatch(/cached.*invalidate/s)
+    }
+  })
+
   test.each([
     ['MONITOR', ['MONITOR']],
     ['BCAST', ['HELLO 3', 'CLIENT TRACKING ON BCAST PREFIX key:']],

@@ -23,6 +23,8 @@ export class Slot {
   hasRun = false
   /** The pieces that were handed back, or have found no master. */
   failedCount = 0
+  /** Invalidations that must follow the reply. */
+  followers: (() => void)[] | null = null
 
   constructor(pieces: number, merge: Slot['merge']) {
     this.owed = pieces

@@ -26,7 +26,7 @@ export class Listening {
     const heard = (this.#heard = this.#tunnels().map((tunnel) => this.#streams.listenOver(tunnel)))
     const isSame = heard.length === before.length && heard.every((master, i) => master === before[i])
     // It may have missed changes.
-    if (!isSame && this.#all.has(this)) this.#dispatch.engine.tracking.pass(session, null)
+    if (!isSame && this.#all.has(this)) this.#streams.invalidate(null)
     this.#all.add(this)
   }
 

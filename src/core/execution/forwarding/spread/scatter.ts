@@ -73,6 +73,7 @@ export class Scatter implements QueueOwner {
     this.#pool = pool
     this.#streams = streams
     this.#client = client
+    streams.replyOrder = this
   }
 
   /** Of the client's requests that have no reply yet. */
@@ -129,11 +130,12 @@ export class Scatter implements QueueOwner {
   }
 
   /** True if that try has failed, and the request is sent again bucket by bucket. */
-  #gathersAgain({replies}: Slot): boolean {
+  #gathersAgain({replies, followers}: Slot): boolean {
     const {command, request} = this.#gathered!
     this.#gathered = null
     if (!replies.some((reply) => isErrorReply(reply[0]!))) return false
     this.#slots.length = this.#next = 0
+    followers?.forEach((then) => then())
     this.addSplit(splitRequest(command, request))
     return true
   }
@@ -239,6 +241,14 @@ export class Scatter implements QueueOwner {
     this.flush()
   }
 
+  afterArrived(then: () => void): void {
+    const last = this.#slots.findLastIndex(({replies}) => replies.length > 0)
+    // A later attempt must read again, because the values that it would take over may be stale.
+    if (!this.#resumable?.slot.hasRun) this.#resumable = null
+    if (last < this.#next) then()
+    else (this.#slots[last]!.followers ??= []).push(then)
+  }
+
   /** Sends the replies whose turn it is. */
   flush(): void {
     const slots = this.#slots
@@ -253,6 +263,7 @@ export class Scatter implements QueueOwner {
         this.#resumable = null
       }
       this.#next++
+      slot.followers?.forEach((then) => then())
     }
     if (this.#next < slots.length || slots.length === 0) return
     slots.length = this.#next = this.#bytes = 0
