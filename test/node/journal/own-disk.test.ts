@@ -119,6 +119,29 @@ test.each(['always', 'everysec'] as const)(
 )
 
 test(
+  'with fsync always, writes wait while other nodes take the buckets of a full disk',
+  {timeout: 100_000},
+  async () => {
+    const first = await nodeChild({dataDir: makeFolder(), fsync: 'always'})
+    const join = [{host: HOST, port: first.port}]
+    await nodeChild({dataDir: makeFolder(), join})
+    const failing = await nodeChild({dataDir: makeFolder(), join})
+    const [early, late] = [await connectTo(failing.port), await connectTo(failing.port)]
+    const writes = Array.from({length: 50}, (_, i) => ['SET', `key${i}`, 'v'])
+    await waitFor(
+      'the node has its buckets',
+      async () => (await pipeline(early, writes)).includes('+OK\r\n') && isAtRest(await late.call('CLUSTER', 'STATE')),
+      {timeoutMs: 60_000},
+    )
+    limitFiles(failing.process.pid!, 1)
+    // The writes that meet the full disk have an unknown outcome, so their connection closes.
+    void pipeline(early, writes).catch(() => undefined)
+    await waitFor('the node notices', async () => (await late.call('INFO', 'persistence')).includes('write_status:err'))
+    expect((await pipeline(late, writes)).filter((reply) => !reply.startsWith('-MOVED'))).toEqual([])
+  },
+)
+
+test(
   'a log with a missing or damaged file is not half loaded, and the words say what to type',
   {timeout: 60_000},
   async () => {

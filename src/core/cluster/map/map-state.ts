@@ -165,6 +165,6 @@ export class MapState {
 }
 
 /** It could hold all buckets, on its disk too. */
-function isSound({isDown, isLeaving, isVoterOnly, hasBadDisk}: Member): boolean {
+export function isSound({isDown, isLeaving, isVoterOnly, hasBadDisk}: Member): boolean {
   return !isDown && !isLeaving && !isVoterOnly && !hasBadDisk
 }

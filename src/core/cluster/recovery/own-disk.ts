@@ -3,12 +3,13 @@
  * while the disk fails.
  *
  *   fails   the log writes nothing --> shortly after, the node proposes `disk`: the planner moves its buckets away, as for a leaving node
- *           meanwhile, or if there is no other node: writes that would reach no disk in time are refused, and reads continue
+ *           with `always`, writes wait for that; if no node takes over, writes that would reach no disk are refused
  *   works   the log catches up --> everything is on disk: the node reports that in the map, and buckets come back
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {Journal} from '../replication/journal.ts'
 import {levelNeeded} from '../map/entry.ts'
+import {isSound} from '../map/map-state.ts'
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {LogPositions} from '../../../record/log-position.ts'
 import type {Position} from '../peer/message.ts'
@@ -24,6 +25,8 @@ import type {ClusterEngine} from '../engine-port.ts'
 
 /** A node's own disk that fails for longer costs it its buckets; and with `everysec` changes that are on no other disk are refused then. */
 const DISK_GRACE_MS = 1_000
+/** With `always`, writes wait while other nodes take the buckets. They are refused if none has left for so long. */
+const RELIEF_MS = 5_000
 
 export class OwnDisk {
   readonly journal: Journal
@@ -32,23 +35,24 @@ export class OwnDisk {
   problem = ''
   readonly #replica: Replica
   readonly #sets: ReplicaSets
+  readonly #engine: ClusterEngine
+  #isWindowFull = false
+  /** Another node could take this node's buckets. */
+  #hasRelief = false
+  #awaitsRelief = false
+  #servingCount = 0
   /** Monotonic ms. */
   #failedAt = 0
+  #relievedAt = 0
   #proposedAt = Number.NEGATIVE_INFINITY
 
-  constructor(
-    {effects, pause, parking, blocking}: ClusterEngine,
-    {sink, whole, lives}: JournalOptions,
-    replica: Replica,
-    sets: ReplicaSets,
-  ) {
+  constructor(engine: ClusterEngine, {sink, whole, lives}: JournalOptions, replica: Replica, sets: ReplicaSets) {
+    this.#engine = engine
     const onFull = (isFull: boolean): void => {
-      pause.forDisk(isFull)
-      if (isFull) return
-      parking.wakePaused()
-      blocking.lookAgain()
+      this.#isWindowFull = isFull
+      this.#pauseWrites()
     }
-    this.journal = new Journal(effects, sink, whole, {flushChanges: () => sets.flush(), onFull})
+    this.journal = new Journal(engine.effects, sink, whole, {flushChanges: () => sets.flush(), onFull})
     // The disk of an earlier cluster may have held writes.
     onFull(false)
     this.kept = {lives, whole: formatBuckets(whole)}
@@ -86,9 +90,33 @@ export class OwnDisk {
 
   /** A write failed. `problem`: the system's words; `now`: monotonic ms. */
   fail(problem: string, now: number): void {
-    if (this.problem === '') this.#failedAt = now
+    if (this.problem === '') this.#failedAt = this.#relievedAt = now
     this.problem = problem
+    this.#awaitRelief(now)
     this.journal.fail()
+  }
+
+  #awaitRelief(now: number): void {
+    const {servingCount} = this.#engine.roles
+    if (this.#awaitsRelief && servingCount < this.#servingCount) {
+      this.#relievedAt = now
+      this.#engine.parking.wakePaused()
+    }
+    this.#servingCount = servingCount
+    const isFailing = this.problem !== '' && this.journal.mode === 'always'
+    const awaits = isFailing && this.#hasRelief && servingCount > 0 && now - this.#relievedAt < RELIEF_MS
+    if (awaits === this.#awaitsRelief) return
+    this.#awaitsRelief = awaits
+    this.#pauseWrites()
+  }
+
+  #pauseWrites(): void {
+    const {pause, parking, blocking} = this.#engine
+    const isPaused = this.#isWindowFull || this.#awaitsRelief
+    pause.forDisk(isPaused)
+    if (isPaused) return
+    parking.wakePaused()
+    blocking.lookAgain()
   }
 
   /** It takes writes again, and has the log up to `positions`. */
@@ -110,6 +138,8 @@ export class OwnDisk {
     isMute: boolean,
     propose: (entry: MapEntry) => void,
   ): void {
+    this.#hasRelief = map.members.some((other) => other !== null && other.id !== node && isSound(other))
+    this.#awaitRelief(now)
     const wasBad = map.member(node)?.hasBadDisk ?? false
     const isFailing = this.problem === '' ? wasBad && !this.journal.isComplete : this.#isOverdue(now)
     const mayStay = isMute && this.journal.mode === 'everysec'

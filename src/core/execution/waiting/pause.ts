@@ -4,7 +4,8 @@
  *   CLIENT PAUSE    data commands, or only writes and messages, until a time; a second pause can only make it longer and stricter
  *   stop            writes, while a node that stops saves its data; no client can end it
  *   backup          writes, for the few milliseconds of a cut (backup/backups.ts)
- *   disk            writes, while the node's own log is too far ahead of its disk (replication/disk-window.ts)
+ *   disk            writes, while the node's own log is too far ahead of its disk (replication/disk-window.ts),
+ *                   or while other nodes take the buckets of a disk that fails (recovery/own-disk.ts)
  *
  * The data does not change meanwhile: expired keys are hidden but not deleted, and nothing is evicted. When the final save is done, waiting requests are
  * refused, because a write would be lost by then.

@@ -61,7 +61,7 @@ function judge(c: Case): Excuse | null {
   if (kind === 'gap') return excuseGap(c)
   const end = {beganMs: endedMs, endedMs}
   const unsynced: Cause[] = port === 'proxy' ? [] : ['a master cannot sync']
-  if (text.startsWith('MISCONF')) return causeIn(c, end, ['no copy has room on its disk', ...unsynced])
+  if (text.startsWith('MISCONF')) return causeIn(c, end, ['no copy has room on its disk'])
   const isRedirect = port === 'cluster' && text.startsWith('MOVED')
   if (kind === 'error' && !isRedirect && !NO_MASTER.test(text)) return null
   const own = causeIn(c, end, kind === 'closed' ? ["the client's node stops", ...OWN_NODE, ...unsynced] : OWN_NODE)

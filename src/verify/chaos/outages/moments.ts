@@ -21,7 +21,7 @@ export interface Moment {
   readonly busy: readonly string[]
   /** Nodes whose disk is full. They do not vote. */
   readonly full: readonly string[]
-  /** The fsync mode is `always`, so a master with a full disk refuses writes until it is replaced. */
+  /** The fsync mode is `always`, so a master with a full disk disconnects the writers that wait for it. */
   readonly syncsAlways: boolean
   /** Nodes whose links carry a few bytes at a time. They may fall behind the Raft log, and so get no lease. */
   readonly throttled: readonly string[]

@@ -89,7 +89,7 @@ test.each<[Excuse, string, number, Port[], (ms: number) => Story]>([
     ALL,
     after(GAP, {cut: [['n5', 'n4']]}),
   ],
-  ['a master cannot sync', 'MISCONF', 4_000, DIRECT, into(NO_DISK, {full: ['n1'], syncsAlways: true})],
+  ['a master cannot sync', 'a close', 4_000, ['standalone'], into(CLOSED, {full: ['n1'], syncsAlways: true})],
   ['no copy with a majority', 'an idle close after it', 2_500, HIDING, after(CLOSED, NO_COPY)],
   ['no copy has room on its disk', 'MISCONF after it', 3_000, ALL, after(NO_DISK, {full: ['n1', 'n2']})],
   [
@@ -140,7 +140,7 @@ test.each<[string, Port[], Story]>([
   ['a wait while an unrelated node is throttled', DIRECT, [wait(2_000), since(6_000, {throttled: ['n4']})]],
   ['a lost write when two other nodes die', ['proxy'], [unknown(60), since(50, killed('n4', 'n5'))]],
   ['a lost read when one node dies', ['proxy'], [unknown(60, 'GET'), since(50, killed('n4'))]],
-  ['MISCONF of one master behind a proxy', ['proxy'], [NO_DISK, since(100, {full: ['n1'], syncsAlways: true})]],
+  ['MISCONF of one master that syncs always', ALL, [NO_DISK, since(100, {full: ['n1'], syncsAlways: true})]],
   ['MISCONF while a replica has room', ALL, [NO_DISK, since(3_000, {full: ['n1']})]],
   ["an error while the client's node stops", DIRECT, [REFUSED, since(100, {stopping: ['n5']})]],
   ["a missed message while the publisher's node stops", DIRECT, [GAP, since(100, {stopping: ['n5']})]],
