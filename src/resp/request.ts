@@ -46,9 +46,15 @@ export function copyRequest(request: Request): Request {
 }
 
 export function requestOf(...words: readonly (string | Buffer)[]): Request {
-  const args = words.map((word) => Buffer.from(word))
+  return requestOfList(words)
+}
+
+/** As `requestOf`, for more words than a call can take. */
+export function requestOfList(words: readonly (string | Buffer)[]): Request {
+  const args = words.map((word) => (typeof word === 'string' ? Buffer.from(word) : word))
   const len = args.map(({length}) => length)
-  const off = len.map((_, i) => len.slice(0, i).reduce((sum, length) => sum + length, 0))
+  let end = 0
+  const off = len.map((length) => (end += length) - length)
   return Object.assign(new Request(), {buf: Buffer.concat(args), argc: args.length, off, len})
 }
 

@@ -6,12 +6,11 @@ import {helpReply} from '../shared/help.ts'
 import {inTurn, isFlushMode, keyCountOf, sourceArgument} from '../../execution/script/access.ts'
 import {changeCatalog} from '../../execution/script/catalog-change.ts'
 import {kill} from '../../execution/script/kill.ts'
+import {SHA_CHARS, type Script} from '../../execution/script/script-cache.ts'
 import {EVAL_SPECS, SCRIPT_SPEC} from './script-specs.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Script} from '../../execution/script/script-cache.ts'
 
-const SHA_CHARS = 40
 const ERR_NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.'
 
 function scriptArgument(c: Context, i: number): Script {

@@ -25,6 +25,7 @@ import {leavesReceiptKey} from './older/older-attempts.ts'
 import {putBackOf} from './put-back.ts'
 import {SessionStreams} from './session-streams.ts'
 import {Listening} from './spread/listening.ts'
+import {withNewScripts} from './spread/new-scripts.ts'
 import {reroute} from './spread/reroute.ts'
 import {Scatter} from './spread/scatter.ts'
 import {isUnrepeatable} from './unanswered.ts'
@@ -176,8 +177,8 @@ export class Forwarder implements Router, Addressee {
     if (kind === 'blocking') this.#replies.putBack = sender.passed === null ? putBackOf(lastCommand, request) : null
     else if (isUnrepeatable(lastCommand, request)) kind = 'unrepeatable'
     const bucket = this.#isSpread(session.database) ? spreadBucketOf(lastCommand, request) : NO_BUCKET
-    if (this.#passedPieces !== null || bucket === MANY_BUCKETS || (bucket >= 0 && kind === 'other' && !isExcepted)) {
-      this.#beginScatter(session.database).add(lastCommand, request, bucket)
+    if (this.#passedPieces !== null || bucket === MANY_BUCKETS || (bucket >= 0 && kind === 'other')) {
+      this.#beginScatter(session.database, isExcepted).add(lastCommand, request, bucket)
       return DONE
     }
     if (kind === 'unrepeatable') sender.unanswered.add(request)
@@ -192,10 +193,11 @@ export class Forwarder implements Router, Addressee {
     return databases.of(index).isSpread && !roles.isPassing
   }
 
-  #beginScatter(database: number): Scatter {
+  #beginScatter(database: number, isExcepted: boolean): Scatter {
     const scatter = this.#needScatter()
     this.#sender.older.receiptIn = null
     scatter.database = database
+    scatter.isExcepted = isExcepted
     scatter.passed = this.#passedPieces
     return scatter
   }
@@ -220,11 +222,12 @@ export class Forwarder implements Router, Addressee {
     endTransaction({session, effects})
     this.#engine.uncountLast()
     if (tracking !== null) tracking.isExcepted = false
+    const sent = bucket === NO_BUCKET ? queue : withNewScripts(this.#engine, queue)
     if (bucket === MANY_BUCKETS) {
-      this.#beginScatter(database).addTransaction(queue)
+      this.#beginScatter(database, isExcepted).addTransaction(sent)
       return DONE
     }
-    unanswered.addTransaction(queue.map(({request}) => request))
+    unanswered.addTransaction(sent.map(({request}) => request))
     if (queue.some(({command}) => mayWrite(command) || (command.bits & MAY_REPLICATE) !== 0)) unanswered.markWrite()
     return this.#send(database, bucket, watchesElsewhere ? 'watched transaction' : 'transaction', isExcepted)
   }

@@ -1,6 +1,7 @@
 /** Compiled scripts by SHA-1. When the cache is full, the least recently run are evicted (second chance). The catalog may still have their source. */
 import type {Program} from './program.ts'
 
+export const SHA_CHARS = 40
 /** Scripts that a node keeps compiled, and the bytes of their sources. */
 export const SCRIPT_CACHE_SCRIPTS_MAX = 1_000
 const SCRIPT_CACHE_BYTES_MAX = 8 * 1024 * 1024
@@ -8,6 +9,8 @@ const SCRIPT_CACHE_BYTES_MAX = 8 * 1024 * 1024
 export interface Script {
   readonly program: Program
   readonly source: string
+  /** Unix ms. */
+  readonly compiledAt: number
   wasUsed: boolean
 }
 

@@ -19,6 +19,8 @@ const SCRIPT_SHARE_BYTES_MAX = 64 * 1024
 const SCRIPT_SHARE_MS = 250
 /** A catalog that is full of loaded scripts takes none of EVAL: no node tries for ever. */
 const SHARE_TRIES_MAX = 20
+/** Another node's catalog may be behind this one's for so long after a script's first EVAL. */
+const NEW_SCRIPT_MS = 2_000
 
 export class Scripting<Caller> {
   readonly runner: ScriptRunner<Caller>
@@ -61,13 +63,25 @@ export class Scripting<Caller> {
     return (this.cache.get(sha) ?? this.catalog.scripts.get(sha))?.source
   }
 
+  /** The source of a script that this node has and another may lack. */
+  newSourceOf(sha: string): string | undefined {
+    const [script, shared] = [this.cache.get(sha), this.catalog.scripts.get(sha)]
+    if (script === undefined || shared?.isLoaded) return undefined
+    return shared === undefined || this.#engine.now - script.compiledAt < NEW_SCRIPT_MS ? script.source : undefined
+  }
+
   /** Throws a Refusal. */
   compiled(sha: string, source: string): Script {
     return this.cache.get(sha) ?? this.#compile(sha, source)
   }
 
   #compile(name: string, source: string): Script {
-    const script = {program: scriptProgram(this.runner, name, source), source, wasUsed: false}
+    const script = {
+      program: scriptProgram(this.runner, name, source),
+      source,
+      compiledAt: this.#engine.now,
+      wasUsed: false,
+    }
     this.#cache.add(script)
     return script
   }

@@ -3,6 +3,7 @@
  *
  * @module-tag ci
  */
+import {hash} from 'node:crypto'
 import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {tagBucket} from '../../../../src/base/database-tag.ts'
@@ -256,6 +257,17 @@ describe('the other databases', () => {
     ])
   })
 
+  test('EVALSHA finds a script on every master right after its EVAL', async () => {
+    for (const first of NAMES.slice(0, 4)) {
+      const source = `return KEYS[1] -- é ${first}`
+      const [sha, names] = [hash('sha1', source), NAMES.slice(10, 20)]
+      await call(['EVAL', source, 1, first])
+      expect((await send(client, 'MULTI', `EVALSHA ${sha} 1 a`, 'EXEC')).at(-1)).toEqual(['a'])
+      expect(await send(client, ...names.map((name) => `EVALSHA_RO ${sha} 1 ${name}`))).toEqual(names)
+      expect((await send(client, 'SCRIPT FLUSH', `EVALSHA ${sha} 1 a`))[1]).toMatch(/^NOSCRIPT/)
+    }
+  })
+
   test('a second one cannot be spread', async () => {
     expect(await callOnce(cluster.nodes[0]!.address.port, 'KVSPREAD', 1, 'checking')).toContain('can have only one')
   })
@@ -284,6 +296,24 @@ describe('listeners hear all nodes', () => {
     const cache = await open(0, 'HELLO 3', 'CLIENT TRACKING ON', ['MGET', ...names])
     await write()
     expect(await untilHeard(cache, names)).toContain('invalidate')
+  })
+
+  test.each<[string, Line[]]>([
+    ['MGET', [['MGET', ...names]]],
+    ['transaction', ['MULTI', ...names.map((name) => `GET ${name}`), 'EXEC']],
+  ])('CLIENT CACHING covers all of a split %s, and no later request', async (_, reads) => {
+    await call('CONFIG SET spread-transactions split')
+    const cache = await open(
+      0,
+      'HELLO 3',
+      'CLIENT TRACKING ON OPTIN',
+      'CLIENT CACHING YES',
+      ...reads,
+      'MGET {a}late {b}late',
+    )
+    await call('MSET {a}late 1 {b}late 1')
+    await write()
+    expect(await untilHeard(cache, names)).not.toContain('late')
   })
 
   test('an invalidation does not overtake a reply that waits for another master', async () => {

@@ -12,6 +12,7 @@ export function reroute({table, databases}: ForwardingEngine, sender: BatchSende
   const requests = sender.unanswered.requests().map((request) => ({command: table.resolve(request), request}))
   const kind = sender.exclusive?.kind
   scatter.database = sender.database
+  scatter.isExcepted = sender.exclusive?.isExcepted ?? false
   if (kind === 'transaction' || kind === 'watched transaction') {
     const transaction = {queue: requests.slice(1, -1) as QueuedCommand[], watchedBucket: NO_BUCKET}
     const bucket = transactionBucketOf(transaction)

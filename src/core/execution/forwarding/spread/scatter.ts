@@ -17,6 +17,7 @@ import {firstKeyBucket, isSplit} from '../../spread/buckets.ts'
 import {isGathered} from '../../spread/gather.ts'
 import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../limits.ts'
 import {Slot, type BucketQueue, type QueueOwner, type QueuePool} from './bucket-queue.ts'
+import {withNewScript} from './new-scripts.ts'
 import {splitRequest, splitTransaction, whole, type Piece, type Split} from './split.ts'
 import type {Addressee} from '../batch-sender.ts'
 import type {Dispatch} from '../dispatch.ts'
@@ -48,6 +49,8 @@ export class Scatter implements QueueOwner {
   database = 0
   /** Null: the requests are not those of another sender's batch. The same holds for it. */
   passed: PassedPieces | null = null
+  /** CLIENT CACHING applies to the only request. */
+  isExcepted = false
   readonly #dispatch: Dispatch
   readonly #pool: QueuePool
   readonly #streams: SessionStreams
@@ -83,7 +86,7 @@ export class Scatter implements QueueOwner {
 
   /** It stays so until all requests are answered. */
   get isFull(): boolean {
-    return this.#slots.length >= TUNNEL_SESSION_REQUESTS || this.#bytes >= TUNNEL_SESSION_BYTES
+    return this.isExcepted || this.#slots.length >= TUNNEL_SESSION_REQUESTS || this.#bytes >= TUNNEL_SESSION_BYTES
   }
 
   /** False: the request must wait until the earlier ones are answered. */
@@ -108,7 +111,8 @@ export class Scatter implements QueueOwner {
   }
 
   /** `bucket`: as `spreadBucketOf` gives it, but not NO_BUCKET. A request for several that cannot be split goes to a master, which refuses it. */
-  add(command: Command, request: Request, bucket: number): void {
+  add(command: Command, given: Request, bucket: number): void {
+    const request = withNewScript(this.#dispatch.engine, command, given)
     const last = request.argc - 1
     this.#bytes += request.off[last]! + request.len[last]! - request.off[0]!
     if (bucket === MANY_BUCKETS && isSplit(command)) return this.#addKeys(command, request)
@@ -184,7 +188,7 @@ export class Scatter implements QueueOwner {
     const {sender} = queue
     if (split.isTransaction) {
       sender.unanswered.addTransaction(requests)
-      sender.exclusive = {kind: 'transaction', isExcepted: false, since: this.#dispatch.loop.now()}
+      sender.exclusive = {kind: 'transaction', isExcepted: this.isExcepted, since: this.#dispatch.loop.now()}
     } else sender.unanswered.add(requests[0]!)
     queue.expect(slot, next)
     this.#added(queue, position, isWrite)
@@ -215,6 +219,7 @@ export class Scatter implements QueueOwner {
       queue.sender.keyBucket = bucket
       queue.sender.isOneTry = this.#gathered !== null
     }
+    if (this.isExcepted) queue.sender.exclusive = {kind: 'other', isExcepted: true, since: this.#dispatch.loop.now()}
     this.passed?.beforeRequest(queue.sender, position)
     return queue
   }
