@@ -196,9 +196,10 @@ export class EngineHost implements Host {
   }
 
   get clientLimits(): ClientLimits {
-    const {outputLimits, idleTimeoutS, clientMemory} = this.#live.server
+    const {outputLimits, idleTimeoutS, clientMemory, engine} = this.#live.server
     const {normal, pubsub} = outputLimits
-    return {normal, pubsub, idleMs: idleTimeoutS * 1000, totalBytes: clientMemory.limitBytes}
+    const inputBytes = engine.restrictions.requestBytesMax
+    return {normal, pubsub, idleMs: idleTimeoutS * 1000, totalBytes: clientMemory.limitBytes, inputBytes}
   }
 
   close(session: Session): void {

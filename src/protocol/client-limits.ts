@@ -1,5 +1,6 @@
 /** The settings that limit a client's connection. A node applies them to its clients, and `kv proxy` to its own. */
 import {
+  REQUEST_BYTES_MAX,
   UNREAD_MESSAGE_BYTES_MAX,
   UNREAD_MESSAGE_BYTES_SOFT,
   UNREAD_MESSAGE_SOFT_MS,
@@ -21,6 +22,8 @@ export interface ClientLimits {
   /** `timeout` and `maxmemory-clients`; 0: no limit. */
   readonly idleMs: number
   readonly totalBytes: number
+  /** `client-query-buffer-limit`. */
+  readonly inputBytes: number
 }
 
 export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
@@ -28,6 +31,7 @@ export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
   pubsub: {hardBytes: UNREAD_MESSAGE_BYTES_MAX, softBytes: UNREAD_MESSAGE_BYTES_SOFT, softMs: UNREAD_MESSAGE_SOFT_MS},
   idleMs: 0,
   totalBytes: 0,
+  inputBytes: REQUEST_BYTES_MAX,
 }
 
 /** Decides whether one client has too much unread output. */

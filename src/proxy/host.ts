@@ -62,7 +62,7 @@ export interface Counts {
 
 const DISCONNECT_REASONS = [
   ...(['unknown_outcome', 'gap', 'login', 'cut_reply', 'no_node', 'stalled', 'refused'] as const),
-  ...(['by_node', 'idle', 'output_limit', 'evicted'] as const),
+  ...(['by_node', 'idle', 'input_limit', 'output_limit', 'evicted'] as const),
 ]
 export type DisconnectReason = (typeof DISCONNECT_REASONS)[number]
 

@@ -187,7 +187,7 @@ groups:
           description: kv events shows the outage that it could not hide.
 
       - alert: KvProxyDropsClients
-        expr: increase(kv_proxy_disconnects_total{reason=~"output_limit|evicted|refused|login|no_node"}[5m]) > 0
+        expr: increase(kv_proxy_disconnects_total{reason=~"input_limit|output_limit|evicted|refused|login|no_node"}[5m]) > 0
         labels: {severity: warning}
         annotations:
           summary: 'The proxy {{ $labels.instance }} has disconnected clients ({{ $labels.reason }}).'

@@ -16,7 +16,7 @@ import {NO_TLS} from '../../base/tls-words.ts'
 import {DONE, PARKED, WAITING} from '../../core/execution/context.ts'
 import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
 import {LOOK_AHEAD_REQUESTS} from '../../core/execution/look-ahead.ts'
-import {Backlog} from './backlog.ts'
+import {Backlog} from '../../resp/backlog.ts'
 import {LeavingClient} from './leaving-client.ts'
 import {lateRequest, meterChunk, meterLateReply, meterSizes, type LateRequest} from './chunk-meter.ts'
 import {BAD, COMPLETE, NEED_MORE, RequestDecoder} from '../../resp/request-decoder.ts'
@@ -119,7 +119,7 @@ export class Connection implements ClientConnection, Recipient {
     this.#pool.clientMemory.note(this)
     if (this.isWaiting) {
       this.#backlog.add(bytes.subarray(0, length))
-      return !this.#backlog.isFull
+      return !this.#backlog.isFull || this.#readsOnBlocked()
     }
     this.#begin()
     try {
@@ -128,6 +128,15 @@ export class Connection implements ClientConnection, Recipient {
     } catch (error) {
       this.#giveUp(error)
     }
+    return true
+  }
+
+  /** The backlog is full. True if the node must read on, to notice when a blocked client leaves. */
+  #readsOnBlocked(): boolean {
+    const {router, session} = this
+    const {blocking, restrictions} = this.#pool.engine
+    if (!blocking.has(session) && !(router?.isBlocked && router.stopsAtClose)) return false
+    if (this.#backlog.exceeds(restrictions.requestBytesMax)) this.cutOff('client-query-buffer-limit')
     return true
   }
 
@@ -281,6 +290,7 @@ export class Connection implements ClientConnection, Recipient {
   }
 
   progressed(): void {
+    if (this.isWaiting && this.#backlog.isFull && this.#readsOnBlocked()) this.transport.resume()
     if (this.#leaving !== null) queueMicrotask(() => this.#endIfDone())
   }
 

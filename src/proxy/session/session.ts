@@ -10,6 +10,7 @@
  * Hot path: `npm run bench -- proxy`.
  */
 import {PRESUMED_BLOCKED_MS} from '../../constants.ts'
+import {Backlog} from '../../resp/backlog.ts'
 import {STALL_MS, UNREAD_BYTES_MAX} from '../limits.ts'
 import {BlockedPop} from './blocked-pop.ts'
 import {ClientEnd} from './client-end.ts'
@@ -36,6 +37,8 @@ export class Session implements ChannelListener, Owner {
   readonly #talk: Conversation
   readonly #queue: RequestQueue
   readonly #intake: Intake
+  /** The input that came while the queue was full. Raw bytes take far less memory than queued requests. */
+  readonly #backlog = new Backlog()
   readonly #pop: BlockedPop
   readonly #node: NodeEnd
   #isPlanned = false
@@ -55,21 +58,40 @@ export class Session implements ChannelListener, Owner {
 
   /** The memory that counts toward `maxmemory-clients`. */
   get bufferedBytes(): number {
-    return this.#client.unreadBytes + this.#intake.heldBytes + this.#queue.bytes + this.#talk.transaction.bytes
+    const inputBytes = this.#backlog.bytes + this.#intake.heldBytes + this.#queue.bytes + this.#talk.transaction.bytes
+    return inputBytes + this.#client.unreadBytes
   }
 
   receive(bytes: Buffer, length: number): void {
     if (this.isOver) return
     this.#client.activeAtMs = this.#host.clock.nowMs
-    this.#intake.read(bytes, length)
-    this.#client.setPaused(this.#queue.isFull || this.#awaitsLogin)
+    if (this.#queue.isFull || !this.#backlog.isEmpty) this.#backlog.add(bytes.subarray(0, length))
+    else this.#intake.read(bytes, length)
+    this.#client.setPaused(this.#mustPause)
     this.wake()
+  }
+
+  /** The proxy reads on behind a blocked command, to notice when the client leaves. */
+  get #mustPause(): boolean {
+    return (this.#queue.isFull && !this.#queue.head!.hasBlocked) || this.#awaitsLogin
+  }
+
+  #takeBacklog(): void {
+    const backlog = this.#backlog
+    while (!backlog.isEmpty && !this.#queue.isFull) {
+      const bytes = backlog.take()
+      this.#intake.read(bytes, bytes.length)
+    }
+    if (backlog.isEmpty && this.#client.hasEnded) this.#intake.stop()
+    else if (backlog.exceeds(this.#limits.inputBytes))
+      this.cutOff('input_limit', 'its requests behind a blocked command exceed client-query-buffer-limit')
   }
 
   /** The requests that have come still run. */
   ended(): void {
     this.#client.hasEnded = true
-    this.#intake.stop()
+    // Nothing behind a blocked command runs any more.
+    if (this.#backlog.isEmpty || this.#pop.isHolding || this.#queue.head?.hasBlocked) this.#intake.stop()
     this.wake()
   }
 
@@ -95,7 +117,7 @@ export class Session implements ChannelListener, Owner {
     if (this.#client.isTooSlow) this.cutOff('output_limit', 'its unread replies exceed client-output-buffer-limit')
     while (!this.isOver && this.#step());
     if (this.isOver) return this.#closeWhenRead()
-    this.#client.setPaused(this.#queue.isFull || this.#awaitsLogin)
+    this.#client.setPaused(this.#mustPause)
     uplink.link?.channel.setPaused(this.#leavesRestWithNode)
   }
 
@@ -119,7 +141,7 @@ export class Session implements ChannelListener, Owner {
     this.#client.tick()
     this.#closeIfIdle(nowMs - this.#client.activeAtMs)
     if (this.isOver) return
-    if (this.#client.isTooSlow) this.wake()
+    if (this.#client.isTooSlow || !this.#backlog.isEmpty) this.wake()
     this.#node.tick()
     this.#presumeBlocked(nowMs)
     if (nowMs - this.#node.uplink.heardAtMs > IDLE_MS) this.#queue.shrink()
@@ -189,6 +211,8 @@ export class Session implements ChannelListener, Owner {
 
   /** True if there may be more to do at once. */
   #step(): boolean {
+    if (!this.#backlog.isEmpty) this.#takeBacklog()
+    if (this.isOver) return false
     const {head, sentCount} = this.#queue
     if (head === null) return this.#whenIdle()
     // As in Redis, a blocking command that finds an element at once runs although its client has closed.
@@ -240,6 +264,7 @@ export class Session implements ChannelListener, Owner {
     this.#intake.stop()
     this.#node.uplink.close()
     this.#queue.clear()
+    this.#backlog.clear()
     this.#talk.flight.release()
     this.wake()
     return false

@@ -3,14 +3,19 @@
  *
  * @module-tag ci
  */
-import {afterAll, beforeAll, describe, expect, test} from 'vitest'
+import {afterAll, beforeAll, describe, expect, onTestFinished, test} from 'vitest'
+import {ProxyProcess} from '../../../proxy/proxy-process.ts'
 import {DatabaseNodes, callOnce} from '../../../support/database-nodes.ts'
 import {encodeCommand, type RawConnection} from '../../../support/raw-connection.ts'
 import {connectTo} from '../../live-node.ts'
 
 const cluster = new DatabaseNodes()
-beforeAll(() => cluster.start(3, {spread: 0}), 60_000)
-afterAll(() => cluster.stop())
+let proxy: ProxyProcess
+beforeAll(async () => {
+  await cluster.start(3, {spread: 0})
+  proxy = await ProxyProcess.start(cluster.nodes.map(({standalone}) => standalone!.port))
+}, 60_000)
+afterAll(() => Promise.all([proxy.stop(), cluster.stop()]))
 
 const encode = (...lines: string[]): Buffer => Buffer.concat(lines.map((line) => encodeCommand(line.split(' '))))
 const CASES = [0, 1].flatMap((database) => [0, 1, 2].map((node) => ({database, node})))
@@ -48,6 +53,38 @@ describe.each(CASES)('database $database through node $node', ({database, node})
     expect(await reader.call('GETDEL', 'last')).toBe('$1\r\n1\r\n')
     await reader.call('RPUSH', 'q', 'b')
     expect(await reader.call('LPOP', 'q')).toBe('$1\r\nb\r\n')
+  })
+})
+
+// The proxy learns a new limit a moment late, so it comes before the tests that change one.
+describe.each(['the proxy', 0, 1, 2] as const)('a long pipeline behind a blocked command, through %s', (node) => {
+  const writes = Array.from({length: 5_000}, (_, i) => `SET behind ${'x'.repeat(1_000)}${i}`)
+  const open = (): Promise<RawConnection> =>
+    connectTo(node === 'the proxy' ? proxy.port : cluster.nodes[node]!.standalone!.port)
+
+  test('does not hide that its client has left', async () => {
+    const [client, other] = [await open(), await open()]
+    client.socket.end(encode('BLPOP jobs 0', ...writes))
+    expect(String(await client.untilClosed())).toBe('')
+    await other.call('RPUSH', 'jobs', 'a')
+    expect([await other.call('LPOP', 'jobs'), await other.call('EXISTS', 'behind')]).toEqual(['$1\r\na\r\n', ':0\r\n'])
+  })
+
+  test('runs in order when the command is served', async () => {
+    const [client, other] = [await open(), await open()]
+    await new Promise((written) => client.socket.write(encode('BLPOP jobs 0', ...writes, 'GETDEL behind'), written))
+    await other.call('RPUSH', 'jobs', 'a')
+    expect(String(await client.reply())).toContain('jobs')
+    client.socket.end()
+    expect(String(await client.untilClosed(30_000))).toMatch(/^(\+OK\r\n){5000}\$1004\r\nx+4999\r\n$/)
+  })
+
+  test('is limited by client-query-buffer-limit', async () => {
+    const [client, other] = [await open(), await open()]
+    await other.call('CONFIG', 'SET', 'client-query-buffer-limit', '1mb')
+    onTestFinished(async () => void (await other.call('CONFIG', 'SET', 'client-query-buffer-limit', '1gb')))
+    client.socket.write(encode('BLPOP jobs 0', ...writes))
+    expect(String(await client.untilClosed())).toBe('')
   })
 })
 

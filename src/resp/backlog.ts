@@ -1,8 +1,9 @@
 /**
  * The input that a connection has received while one of its requests waits.
  *
- * The node reads on until the backlog is full, for two reasons. It must notice that a blocked client has left. And the
- * requests of a client that closes without reading must be out of the kernel before a reply resets the connection.
+ * A server reads on until the backlog is full, because the requests of a client that closes without reading must be out
+ * of the kernel before a reply resets the connection. For a blocked client it reads up to `client-query-buffer-limit`,
+ * or it would not notice that the client has left.
  */
 
 const BYTES_MAX = 1024 * 1024
@@ -18,7 +19,11 @@ export class Backlog {
   }
 
   get isFull(): boolean {
-    return this.bytes + this.#pieces.length * PIECE_BYTES >= BYTES_MAX
+    return this.exceeds(BYTES_MAX)
+  }
+
+  exceeds(limitBytes: number): boolean {
+    return this.bytes + this.#pieces.length * PIECE_BYTES > limitBytes
   }
 
   /** Copies the bytes to the end. */
