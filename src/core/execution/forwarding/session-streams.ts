@@ -89,18 +89,21 @@ export class SessionStreams implements MasterStreamOwner, Origin {
   }
 
   note(kind: number, body: Buffer): void {
-    if (kind === NOTE_INVALIDATE) this.invalidate(body.length === 0 ? null : Buffer.from(body))
+    if (kind === NOTE_INVALIDATE) this.invalidate(body.length === 0 ? null : Buffer.from(body), true)
     else if (kind === NOTE_PUBLISHED) this.#client.published?.(Number(body.toString()))
     else if (this.session.isMonitor) this.#client.push((out) => out.raw(body))
   }
 
-  /** `keys`: an array in RESP, or null for all. A cache would keep a stale value if this overtook the value's reply. */
-  invalidate(keys: Buffer | null): void {
+  /**
+   * `keys`: an array in RESP, or null for all. A cache would keep a stale value if this overtook the value's reply.
+   * `isOfMaster`: a master has sent it, so no request is running now.
+   */
+  invalidate(keys: Buffer | null, isOfMaster = false): void {
     if (this.session.tracking === null) return
     const pass = (): void => {
       this.#dispatch.engine.tracking.pass(this.session, keys)
       // Relaying nothing puts the message right behind the reply before it, so that the client reads both at once.
-      this.#client.relay(NOTHING, 0, 0)
+      if (isOfMaster) this.#client.relay(NOTHING, 0, 0)
     }
     if (this.replyOrder === null) pass()
     else this.replyOrder.afterArrived(pass)

@@ -316,6 +316,12 @@ describe('listeners hear all nodes', () => {
     expect(await untilHeard(cache, names)).not.toContain('late')
   })
 
+  test('a SELECT that makes BCAST hear other masters gets its reply', async () => {
+    const cache = await open(0, 'HELLO 3', 'CLIENT TRACKING ON BCAST')
+    cache.write('SELECT 1\r\nSELECT 0\r\nECHO last\r\n')
+    expect((await untilHeard(cache, ['last'])).match(/\+OK/g)).toHaveLength(2)
+  })
+
   test('an invalidation does not overtake a reply that waits for another master', async () => {
     for (const name of names) {
       await call(['SET', name, 'cached'])
