@@ -90,6 +90,21 @@ describe('batches', () => {
     }
   })
 
+  test('an open transaction is not lost at a node that is still loading', () => {
+    const rig = Rig.connected()
+    rig.send('MULTI', 'GET a')
+    rig.node.say('+OK', '+QUEUED')
+    rig.node.die()
+    rig.send('EXEC')
+    for (const reply of ['-LOADING wait', '+QUEUED']) {
+      rig.node.greet()
+      expect(rig.node.greet()).toEqual(['MULTI'])
+      expect(rig.node.got()).toEqual(['GET a'])
+      rig.node.say(reply)
+    }
+    expect([rig.node.got().at(-1), rig.links.length]).toEqual(['EXEC', 3])
+  })
+
   test('the wait for its turn to dial does not use up the patience', () => {
     const rig = Rig.connected()
     const {handshakes} = rig.nodes

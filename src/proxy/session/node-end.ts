@@ -306,7 +306,7 @@ export class NodeEnd implements UplinkOwner {
     const request = this.#awaited
     this.#avoided = endpoint
     if (request !== null) this.#fail(nowMs)
-    else if (isShakingHands) this.#patience.fail(nowMs)
+    else if (isShakingHands || (transaction.isOpen && this.#queue.head !== null)) this.#patience.fail(nowMs)
     const isPlanned = cause === 'goodbye'
     this.#connectsAtMs = nowMs + (isPlanned ? 0 : IDLE_CONNECT_MS)
     if (isPlanned && request !== null) flight.notRun()

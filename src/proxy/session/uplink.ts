@@ -13,7 +13,7 @@ import {NOTICE_START, type Entry, type Replay} from '../../protocol/proxy-talk.t
 import {CONNECT_MS} from '../limits.ts'
 import {turnsAway} from '../nodes/probe.ts'
 import {Link} from './link.ts'
-import {MINUS, MULTI, PING, errorReply, lineText} from './replies.ts'
+import {MINUS, MULTI, PING, errorReply, lineText, startsWith} from './replies.ts'
 import {ReplyReader, type FrameSink} from './reply-reader.ts'
 import type {Channel, ChannelListener, SessionHost} from '../host.ts'
 import type {Endpoint} from '../nodes/node-list.ts'
@@ -150,7 +150,12 @@ export class Uplink implements ChannelListener {
 
   /** Takes a reply while `isBusy`. */
   take(bytes: Buffer, from: number, to: number): void {
-    if (this.#skipCount > 0) return void this.#skipCount--
+    if (this.#skipCount > 0) {
+      this.#skipCount--
+      // A node that refuses a repeated command for this reason would abort the transaction.
+      if (startsWith(bytes, from, to, '-LOADING')) this.#fail(lineText(bytes, from, to))
+      return
+    }
     const link = this.link!
     this.#awaited.shift()!(lineText(bytes, from, to), bytes[from] === MINUS)
     if (link !== this.link || this.isBusy || !link.isShakingHands) return
