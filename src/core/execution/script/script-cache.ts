@@ -9,7 +9,7 @@ const SCRIPT_CACHE_BYTES_MAX = 8 * 1024 * 1024
 export interface Script {
   readonly program: Program
   readonly source: string
-  /** Unix ms. */
+  /** Monotonic ms. */
   readonly compiledAt: number
   wasUsed: boolean
 }

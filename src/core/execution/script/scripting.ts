@@ -67,7 +67,9 @@ export class Scripting<Caller> {
   newSourceOf(sha: string): string | undefined {
     const [script, shared] = [this.cache.get(sha), this.catalog.scripts.get(sha)]
     if (script === undefined || shared?.isLoaded) return undefined
-    return shared === undefined || this.#engine.now - script.compiledAt < NEW_SCRIPT_MS ? script.source : undefined
+    return shared === undefined || (this.#engine.cluster?.now ?? 0) - script.compiledAt < NEW_SCRIPT_MS
+      ? script.source
+      : undefined
   }
 
   /** Throws a Refusal. */
@@ -79,7 +81,7 @@ export class Scripting<Caller> {
     const script = {
       program: scriptProgram(this.runner, name, source),
       source,
-      compiledAt: this.#engine.now,
+      compiledAt: this.#engine.cluster?.now ?? 0,
       wasUsed: false,
     }
     this.#cache.add(script)
