@@ -8,14 +8,17 @@ import {CHAOS_CONNECT_TIMEOUT_MS, CHAOS_REPLY_TIMEOUT_MS} from '../limits.ts'
 import type {Driver} from '../driver.ts'
 
 const PAUSE_MS = 20
+/** All writes at once would hold up the clients, and the links between the nodes, which pass through this thread. */
+const IN_FLIGHT_MAX = 512
 
 /** One key for each bucket. */
 export function bucketKeys(prefix: string): readonly string[] {
   const keys: string[] = Array.from({length: BUCKET_COUNT}, () => '')
+  const bytes = Buffer.alloc(Buffer.byteLength(prefix) + 32)
   let missing = BUCKET_COUNT
   for (let i = 0; missing > 0; i++) {
     const key = `${prefix}probe:${i}`
-    const bucket = keyBucket(Buffer.from(key), 0, key.length)
+    const bucket = keyBucket(bytes, 0, bytes.write(key))
     if (keys[bucket] !== '') continue
     keys[bucket] = key
     missing--
@@ -62,11 +65,17 @@ async function open(driver: Pick<Driver, 'addresses' | 'access'>): Promise<Route
   return Router.connect(addresses, timeouts).catch(() => null)
 }
 
-/** All at once: in turns, the time of a turn on a busy machine would be taken for that of the buckets. */
 async function writeOnce(client: Router, keys: readonly string[]): Promise<string[]> {
-  const replies = await Promise.all(keys.map((key) => client.send(['SET', key, '1'], key).catch(() => null)))
-  return keys.filter((_, i) => {
-    const reply = replies[i]!
-    return reply === null || isError(reply)
-  })
+  const refused: string[] = []
+  const left = keys.values()
+  const write = async (): Promise<void> => {
+    for (const key of left) {
+      const reply = await client.send(['SET', key, '1'], key).catch(() => null)
+      if (reply === null || isError(reply)) refused.push(key)
+      // A node that hangs would cost a timeout for each further key.
+      if (reply === null) return
+    }
+  }
+  await Promise.all(Array.from({length: IN_FLIGHT_MAX}, write))
+  return [...refused, ...left]
 }

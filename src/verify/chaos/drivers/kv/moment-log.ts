@@ -22,6 +22,7 @@ export class MomentLog {
   readonly #now: () => number
   /** By starting node: since when it has answered without LOADING. */
   readonly #loadedMs = new Map<string, number>()
+  #leaderHeardMs = -Infinity
   #revision = -1
   #term = -1
   #raft: Pick<Moment, 'leader' | 'voters'> = {leader: '', voters: []}
@@ -45,7 +46,12 @@ export class MomentLog {
   }
 
   async #ask(place: KvPlace): Promise<void> {
+    // The answer costs a node some milliseconds, and no follower knows more than its leader.
+    const isLeader = place.name === this.#raft.leader
+    if (!isLeader && place.state !== 'starting' && this.#now() - this.#leaderHeardMs < 2 * ASK_MS)
+      return void this.#loadedMs.delete(place.name)
     const state = place.pid !== null && place.state !== 'paused' ? await stateOf(place).catch(() => null) : null
+    if (isLeader) this.#leaderHeardMs = state?.leader === place.nodeId ? this.#now() : -Infinity
     if (place.state !== 'starting' || !state) this.#loadedMs.delete(place.name)
     else if (!this.#loadedMs.has(place.name)) this.#loadedMs.set(place.name, this.#now())
     if (state?.isAdmitted && place.state !== 'starting' && state.revision >= this.#revision) this.#learn(state, place)

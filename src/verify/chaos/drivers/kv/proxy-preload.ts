@@ -3,6 +3,9 @@
  * replaces those ports as the proxy connects. KV_CHAOS_VIA has the replacements: `{"6379": 40001}`.
  */
 import {Socket} from 'node:net'
+import {demoteCompilerThreads} from './compiler-threads.ts'
+
+demoteCompilerThreads()
 
 const via = JSON.parse(process.env['KV_CHAOS_VIA'] ?? '{}') as Readonly<Record<string, number>>
 const connect = Reflect.get(Socket.prototype, 'connect') as (this: Socket, ...args: unknown[]) => Socket
