@@ -163,11 +163,11 @@ export class PubSub {
     return noticeOf('at', this.relay === null ? '' : formatCursor(this.relay.cursor))
   }
 
-  /** This node has missed messages of another. */
-  reportGap(): void {
+  /** Sends a notice to each subscriber behind a proxy. */
+  tellProxies(notice: Buffer): void {
     for (const session of this.#host.sessions())
       if (session.proxyToken !== null && session.subscriptions !== null)
-        this.#host.push(session, (out) => out.raw(noticeOf('gap')))
+        this.#host.push(session, (out) => out.raw(notice))
   }
 
   #isNew({id, isRepeat}: Message): boolean {

@@ -14,6 +14,7 @@
  */
 import {LEVEL_NOTICES, levelOf} from '../../../base/feature-level.ts'
 import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../../constants.ts'
+import {noticeOf} from '../../../protocol/proxy-talk.ts'
 import {incarnationTag, type Link} from '../../cluster/peer/link.ts'
 import {MESSAGE_NUMBERED, MESSAGE_PUBLISH} from '../../cluster/peer/message.ts'
 import {LEVEL_DATABASES} from '../database/databases.ts'
@@ -174,11 +175,13 @@ export class PeerRelay implements Relay {
     const first = body.readDoubleLE()
     const expected = (this.history.lastOf(origin) ?? first - 1) + 1
     if (!Number.isSafeInteger(first) || first < expected) return
-    if (first > expected) this.#pubsub.reportGap()
+    if (first > expected) this.#pubsub.tellProxies(noticeOf('gap'))
     const frames = body.subarray(NUMBER_BYTES)
     const messages = decodeFrames(frames, 'current')
     if (this.#keepsHistory) this.history.add({origin, first, count: messages.length, frames}, this.#c.now())
     for (const [i, message] of messages.entries()) this.#pubsub.deliver(message, {origin, number: first + i})
+    // Otherwise a subscriber's next node would replay the missed messages, long after their publisher's later ones.
+    if (first > expected) this.#pubsub.tellProxies(this.#pubsub.cursorNotice)
   }
 }
 

@@ -132,7 +132,7 @@ describe('the relay', () => {
     expect(listener.replies()).toEqual([])
   })
 
-  test("tells a proxy's subscriber that a packet was lost", () => {
+  test("tells a proxy's subscriber that a packet was lost, and moves its cursor past it", () => {
     const [sender, receiver] = [new RelayNode(1), new RelayNode(2)]
     const listener = receiver.listener('other')
     listener.session.proxyToken = 'token'
@@ -140,7 +140,7 @@ describe('the relay', () => {
       sender.publish('a', 'one')
       sender.sendTo(target)
     }
-    expect(listener.replies()).toEqual([['kv-gap']])
+    expect(listener.replies()).toEqual([['kv-gap'], [expect.stringMatching(/^kv-at \d+:3,/)]])
   })
 })
 
