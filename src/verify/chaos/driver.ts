@@ -84,7 +84,7 @@ export interface Driver {
   readonly places: readonly Place[]
   /** The `kv proxy` processes that the clients use; absent or empty without proxies. */
   readonly proxies?: readonly Place[]
-  /** What the tester did lately, and when the machine was overloaded. Without this record no outage is judged. */
+  /** The tester's recent faults, and the periods of overload. Without this record no outage is judged. */
   readonly moments?: readonly Moment[]
   readonly stalls?: readonly Period[]
   /** All faults so far, in order; those under way have no end yet. */

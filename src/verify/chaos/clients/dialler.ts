@@ -21,7 +21,7 @@ export interface DiallerOptions {
   readonly complain?: (complaint: Complaint) => void
 }
 
-/** What a client needs a node for. */
+/** The bucket that a request is for, and the node that redirected it. */
 export interface Errand {
   readonly bucket: number | null
   /**
