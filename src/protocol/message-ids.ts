@@ -6,6 +6,8 @@
  *
  * Its *id* is the same each time that its request runs. A request runs again after a failover, and its message then has
  * a second place. The messages of a request that no sender repeats have no id.
+ *
+ * A message that a proxy's client publishes also names its *publisher*, so that subscribers' proxies can keep its order.
  */
 import {shortHash} from '../base/sha1.ts'
 
@@ -16,6 +18,18 @@ export const RECENT_IDS = 32_768
 export interface Place {
   readonly origin: number
   readonly number: number
+}
+
+export interface Publisher {
+  /** As long as a message id. */
+  readonly id: string
+  /** How many nodes the client has lost. Such a node may still deliver the client's earlier messages. */
+  readonly epoch: number
+}
+
+/** The earliest known message of a publisher's epoch from one origin. */
+export interface EpochStart extends Place {
+  readonly epoch: number
 }
 
 export type Cursor = Map<number, number>

@@ -5,7 +5,8 @@
  *   STATUS                      the reply of HELLO, a space, and a `NodeStatus` in JSON
  *   ATTACH token previous user isMove
  *                               marks the connection as that of one client of a proxy. The reply is an `Entry`
- *   MESSAGE name attempt        no reply. Names the next request, so that its messages arrive once however often it runs
+ *   MESSAGE name attempt publisher epoch
+ *                               no reply. Names the next request, so that its messages arrive once however often it runs
  *   REPLAY cursor ageMs         sends the messages that the subscriber has missed. The reply is a `Replay`
  *
  * `token` is a secret name of the connection, and `previous` that of the client's last connection. `isMove` is 1 if the
@@ -17,7 +18,8 @@
  *   closed REASON           the node closes the connection on purpose, so the proxy closes its client too
  *   goodbye                 the node closes the connection because it stops. No request without a reply has run
  *   at CURSOR               the subscriber has been sent all its messages up to this cursor (message-ids.ts)
- *   next ORIGIN NUMBER ID   the place and id of the message that follows
+ *   next ORIGIN NUMBER [ID [PUBLISHER EPOCH]]
+ *                           the place, id and publisher of the message that follows
  *   gap                     the node has missed messages of another node
  */
 import type {ClientLimits} from './client-limits.ts'

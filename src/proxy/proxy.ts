@@ -9,7 +9,7 @@ import {randomBytes, randomUUID} from 'node:crypto'
 import {connect, type Socket} from 'node:net'
 import {connectSecurely} from '../client/connection/tls.ts'
 import {TCP_KEEPALIVE_S} from '../constants.ts'
-import {RecentIds, type Place} from '../protocol/message-ids.ts'
+import {RecentIds, type EpochStart, type Place} from '../protocol/message-ids.ts'
 import {RetrySessions} from '../protocol/retry-sessions.ts'
 import {turnAway} from '../sockets/linger.ts'
 import {Clock} from './clock.ts'
@@ -49,6 +49,7 @@ export class Proxy implements SessionHost {
   readonly counts = newCounts()
   readonly retrySessions = new RetrySessions(randomBytes(8).toString('hex'), 'outside')
   readonly seenMessages = new RecentIds<Place[]>()
+  readonly epochStarts = new RecentIds<EpochStart[]>()
   readonly nodes: NodeList
   readonly watch: NodeWatch
   readonly policy: Policy

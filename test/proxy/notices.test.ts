@@ -74,21 +74,35 @@ describe('publishers', () => {
   test.each(['PUBLISH c m', 'SPUBLISH c m'])('a lost %s is sent again under its name', (request) => {
     const rig = Rig.attached()
     rig.send(request)
-    expect(rig.node.got()).toEqual(['KVBATCH MESSAGE t2 1', request])
+    expect(rig.node.got()).toEqual(['KVBATCH MESSAGE t2 1 t2 0', request])
     rig.node.die()
     rig.node.greet()
-    expect(rig.node.got()).toEqual(['KVBATCH MESSAGE t2 2', request])
+    expect(rig.node.got()).toEqual(['KVBATCH MESSAGE t2 2 t2 1', request])
     rig.node.say(':3')
     expect(rig.read()).toBe(':3')
   })
 
-  test('so is a transaction that only publishes', () => {
+  test.each([
+    ['dies', 1],
+    ['stops', 0],
+  ])('after its idle node %s, a publisher is in epoch %i', (end, epoch) => {
+    const rig = Rig.attached()
+    rig.send('PUBLISH c m')
+    rig.node.say(':0')
+    if (end === 'dies') rig.node.die()
+    else rig.node.say(notice('goodbye'))
+    rig.send('PUBLISH c m')
+    rig.node.greet()
+    expect(rig.node.got()[0]).toBe(`KVBATCH MESSAGE t4 1 t2 ${epoch}`)
+  })
+
+  test('a lost transaction that only publishes is sent again', () => {
     const rig = Rig.attached()
     rig.send('MULTI', 'PUBLISH c m', 'EXEC')
     rig.node.die()
     rig.node.greet()
     rig.node.say('+OK')
-    expect(rig.node.got()).toEqual(['MULTI', 'PUBLISH c m', 'KVBATCH MESSAGE t2 2', 'EXEC'])
+    expect(rig.node.got()).toEqual(['MULTI', 'PUBLISH c m', 'KVBATCH MESSAGE t2 2 t2 1', 'EXEC'])
   })
 
   test.each(['connected', 'attached'] as const)('older nodes get no repeat, and the client no error: %s', (kind) => {
@@ -121,6 +135,26 @@ describe('subscribers', () => {
     rig.node.say(numbered('3 10', 'c'), notice('at 1:10,2:20,3:10'))
     rig.node.say(numbered('2 21', 'b'), numbered('3 11 first', 'a'), numbered('2 22', 'd'))
     expect([rig.read(), rig.counts.gaps]).toEqual([['a', 'b', 'c', 'd'].map(message).join('|'), 1])
+  })
+
+  test("a message from a publisher's lost node does not come after one from its next node", () => {
+    const rig = subscriber()
+    rig.node.say(numbered('1 11 a P 0', 'a'), numbered('2 21 c P 1', 'c'))
+    rig.node.say(numbered('1 12 b P 0', 'b'), numbered('1 13 x other 0', 'x'), numbered('2 22 d P 1', 'd'))
+    expect([rig.read(), rig.counts.gaps]).toEqual([['a', 'c', 'x', 'd'].map(message).join('|'), 1])
+  })
+
+  test('a late original does not stand in for its repeat', () => {
+    const rig = subscriber()
+    rig.node.say(numbered('2 21 a P 1', 'a'), numbered('1 11 a P 0', 'a'))
+    rig.node.say(numbered('1 12 b P 0', 'b'), numbered('2 22 b P 1', 'b'))
+    expect(rig.read()).toBe(['a', 'b'].map(message).join('|'))
+  })
+
+  test('a late message closes its subscriber under the policy close', () => {
+    const rig = subscriber({onMessageGap: 'close'})
+    rig.node.say(numbered('2 21 c P 1', 'c'), numbered('1 11 b P 0', 'b'))
+    expect([rig.read(), rig.isClosed]).toEqual([message('c'), true])
   })
 
   test('a message that matches two subscriptions comes for both', () => {

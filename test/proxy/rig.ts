@@ -2,7 +2,7 @@
 import {BatchHeader} from '../../src/protocol/batch-header.ts'
 import {handBackText, type HandBack} from '../../src/protocol/kvbatch.ts'
 import {DEFAULT_CLIENT_LIMITS} from '../../src/protocol/client-limits.ts'
-import {RecentIds, type Place} from '../../src/protocol/message-ids.ts'
+import {RecentIds, type EpochStart, type Place} from '../../src/protocol/message-ids.ts'
 import {RetrySessions} from '../../src/protocol/retry-sessions.ts'
 import {Clock} from '../../src/proxy/clock.ts'
 import {
@@ -144,6 +144,7 @@ export class Rig implements SessionHost {
   readonly session: Session
   readonly links: FakeNode[] = []
   readonly seenMessages = new RecentIds<Place[]>()
+  readonly epochStarts = new RecentIds<EpochStart[]>()
   #tokens = 0
   #soon: Task[] = []
   readonly #later = new Set<Task>()

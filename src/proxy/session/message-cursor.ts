@@ -1,13 +1,19 @@
 /**
- * Follows which messages a subscriber has got (protocol/message-ids.ts), so that its next node can replay the rest. It
- * also filters out the messages that this node sends and the last one had sent already.
+ * Follows which messages a subscriber has got (protocol/message-ids.ts), so that its next node can replay the rest. The
+ * cursor also filters out repeats, and messages that their publisher's later ones have overtaken.
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
-import {formatCursor, parseCursor, type Cursor, type Place} from '../../protocol/message-ids.ts'
+import {formatCursor, parseCursor, type Cursor, type EpochStart, type Place} from '../../protocol/message-ids.ts'
 import type {SessionHost} from '../host.ts'
 
 /** Covers the time that the cursor took to get here, and that the request for a replay takes. */
 const TRAVEL_MS = 250
+const EPOCH_STARTS_MAX = 8
+
+interface Announced extends EpochStart {
+  readonly id: string
+  readonly publisher: string
+}
 
 export class MessageCursor {
   readonly #host: SessionHost
@@ -17,7 +23,9 @@ export class MessageCursor {
   #left: Cursor | null = null
   /** When a node last sent a whole cursor, by the clock's `realMs`. */
   #takenAtMs = 0
-  #next: (Place & {readonly id: string}) | null = null
+  #next: Announced | null = null
+  /** The fate of the announced message. An ignored one does not move the cursor. */
+  #verdict: 'deliver' | 'drop' | 'ignore' = 'deliver'
   /** The node is about to replay, and that includes the messages which it sends until then. */
   #awaitsReplay = false
 
@@ -49,30 +57,60 @@ export class MessageCursor {
     this.#takenAtMs = this.#host.clock.realMs
   }
 
-  /** Takes the notice `next`. */
-  announce(text: string): void {
-    const [origin, number, id = ''] = text.split(' ')
-    this.#next = {origin: Number(origin), number: Number(number), id}
+  /** Takes the notice `next`. False: the message is overtaken, so the subscriber misses it. */
+  announce(text: string): boolean {
+    if (this.#cursor === null) return true
+    const [origin, number, id = '', publisher = '', epoch = 0] = text.split(' ')
+    const next = (this.#next = {origin: Number(origin), number: Number(number), id, publisher, epoch: Number(epoch)})
+    this.#verdict = this.#awaitsReplay || covers(this.#left, next) ? 'ignore' : 'drop'
+    if (this.#verdict === 'ignore' || this.#wasDeliveredElsewhere(next)) return true
+    if (this.#isOvertaken(next)) return false
+    this.#verdict = 'deliver'
+    return true
   }
 
   /** A message has come. False: the subscriber must not get it. */
   admits(): boolean {
-    const [place, cursor] = [this.#next, this.#cursor]
+    const next = this.#next
     this.#next = null
-    if (place === null || cursor === null) return true
-    if (this.#awaitsReplay || covers(this.#left, place)) return false
-    cursor.set(place.origin, place.number)
-    return place.id === '' || !this.#wasDeliveredElsewhere(place.id, place)
+    if (next === null) return true
+    if (this.#verdict !== 'ignore') this.#cursor!.set(next.origin, next.number)
+    if (this.#verdict !== 'deliver') return false
+    if (next.id !== '') this.#notePlace(next)
+    if (next.epoch > 0) this.#noteEpoch(next)
+    return true
   }
 
   /** Nodes drop a repeated message too, but this subscriber may have got the original from a node that was cut off. */
-  #wasDeliveredElsewhere(id: string, place: Place): boolean {
-    const {seenMessages} = this.#host
-    const known = seenMessages.get(id) ?? []
-    const others = known.filter(({origin, number}) => origin !== place.origin || number !== place.number)
-    if (others.length === known.length) seenMessages.set(id, [...known, place])
-    return others.some((other) => covers(this.#cursor, other) || covers(this.#left, other))
+  #wasDeliveredElsewhere(next: Announced): boolean {
+    return this.#host.seenMessages.get(next.id)?.some((one) => !isSame(one, next) && this.#hasPassed(one)) ?? false
   }
+
+  #isOvertaken({publisher, epoch}: Announced): boolean {
+    return this.#host.epochStarts.get(publisher)?.some((one) => one.epoch > epoch && this.#hasPassed(one)) ?? false
+  }
+
+  #hasPassed(place: Place): boolean {
+    return covers(this.#cursor, place) || covers(this.#left, place)
+  }
+
+  #notePlace(next: Announced): void {
+    const {seenMessages} = this.#host
+    const known = seenMessages.get(next.id) ?? []
+    if (!known.some((one) => isSame(one, next))) seenMessages.set(next.id, [...known, next])
+  }
+
+  #noteEpoch(next: Announced): void {
+    const {epochStarts} = this.#host
+    const known = epochStarts.get(next.publisher) ?? []
+    if (known.some(({epoch, origin, number}) => epoch >= next.epoch && origin === next.origin && number <= next.number))
+      return
+    epochStarts.set(next.publisher, [...known, next].slice(-EPOCH_STARTS_MAX))
+  }
+}
+
+function isSame(a: Place, b: Place): boolean {
+  return a.origin === b.origin && a.number === b.number
 }
 
 function covers(cursor: Cursor | null, {origin, number}: Place): boolean {

@@ -204,8 +204,9 @@ export class NodeEnd implements UplinkOwner {
     const {cursor, flight, owner} = this.#talk
     const kind = line.split(' ', 1)[0] as NoticeKind
     const text = line.slice(kind.length + 1)
-    if (kind === 'next') cursor.announce(text)
-    else if (kind === 'at') cursor.moveTo(text)
+    if (kind === 'next') {
+      if (!cursor.announce(text)) this.#talk.noteGap()
+    } else if (kind === 'at') cursor.moveTo(text)
     else if (kind === 'gap') this.#talk.noteGap()
     else if (kind === 'closed') owner.cutOff('by_node', `its node has closed it because of ${text}`)
     else if (kind === 'goodbye' && this.uplink.link!.entry !== null) this.uplink.leave('goodbye')
@@ -311,6 +312,7 @@ export class NodeEnd implements UplinkOwner {
     this.#connectsAtMs = nowMs + (isPlanned ? 0 : IDLE_CONNECT_MS)
     if (isPlanned && request !== null) flight.notRun()
     else flight.lost()
+    if (!isPlanned) flight.epoch++
     transaction.lose()
     if (isShakingHands) return
     this.#host.counts[isPlanned ? 'moves' : 'losses']++

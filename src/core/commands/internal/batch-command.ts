@@ -112,9 +112,9 @@ export const BATCH_COMMAND: CommandSpec = {
     {
       ...FOR_PROXY,
       name: 'message',
-      arity: 4,
+      arity: 6,
       summary: 'Names the next request, so that its messages arrive once.',
-      args: [text('name'), text('attempt')],
+      args: [text('name'), text('attempt'), text('publisher'), text('epoch')],
       run: message,
     },
     {

@@ -1,12 +1,12 @@
 /**
  * A published message, and its frame in the packets between nodes (relay.ts). Little-endian:
  *
- *   channelLength u32, messageLength u32, run u8, [id], channel, message
+ *   channelLength u32, messageLength u32, run u8, [id], [publisher, epoch u32], channel, message
  *
  * The two highest bits of channelLength are the audience. `run` is 0 without an id, 1 in the first attempt of a request,
- * and 2 in a later one. The frames of nodes before 0.9 have neither `run` nor an id.
+ * and 2 in a later one, plus 4 with a publisher. In the frames of nodes before 0.9, the channel follows the lengths.
  */
-import {MESSAGE_ID_BYTES} from '../../../protocol/message-ids.ts'
+import {MESSAGE_ID_BYTES, type Publisher} from '../../../protocol/message-ids.ts'
 
 /** The subscribers that a message is for. Only the first three audiences reach other nodes. */
 export const TO_ALL = 0
@@ -20,6 +20,9 @@ const AUDIENCE_SHIFT = 30
 const LENGTH_MASK = (1 << AUDIENCE_SHIFT) - 1
 const FIRST_RUN = 1
 const LATER_RUN = 2
+const HAS_PUBLISHER = 4
+const EPOCH_BYTES = 4
+const PUBLISHER_BYTES = MESSAGE_ID_BYTES + EPOCH_BYTES
 
 export interface Message {
   readonly channel: Buffer
@@ -29,25 +32,32 @@ export interface Message {
   readonly id: string
   /** An earlier attempt of the request may have published the message too. */
   readonly isRepeat: boolean
+  /** Only a message with an id has one. */
+  readonly publisher: Publisher | null
 }
 
 /** A running request that its sender may repeat. */
 export interface MessageSource {
   readonly isRepeat: boolean
+  readonly publisher?: Publisher
   /** Names the request's next message. Every attempt gives the same names, and no other request does. */
   nameMessage(): string
 }
 
 export type FrameFormat = 'current' | 'older'
 
-export function encodeFrame({channel, payload, audience, id, isRepeat}: Message, format: FrameFormat): Buffer {
-  const channelAt = LENGTHS_BYTES + (format === 'older' ? 0 : 1 + id.length)
+export function encodeFrame(
+  {channel, payload, audience, id, isRepeat, publisher}: Message,
+  format: FrameFormat,
+): Buffer {
+  const channelAt = LENGTHS_BYTES + (format === 'older' ? 0 : 1 + id.length + (publisher ? PUBLISHER_BYTES : 0))
   const frame = Buffer.allocUnsafe(channelAt + channel.length + payload.length)
   frame.writeInt32LE(channel.length | (audience << AUDIENCE_SHIFT), 0)
   frame.writeUInt32LE(payload.length, 4)
   if (format === 'current') {
-    frame[LENGTHS_BYTES] = id === '' ? 0 : isRepeat ? LATER_RUN : FIRST_RUN
-    if (id !== '') frame.write(id, LENGTHS_BYTES + 1, 'latin1')
+    frame[LENGTHS_BYTES] = id === '' ? 0 : (isRepeat ? LATER_RUN : FIRST_RUN) | (publisher ? HAS_PUBLISHER : 0)
+    if (id !== '') frame.write(id + (publisher?.id ?? ''), LENGTHS_BYTES + 1, 'latin1')
+    if (publisher) frame.writeUInt32LE(publisher.epoch, channelAt - EPOCH_BYTES)
   }
   frame.set(channel, channelAt)
   frame.set(payload, channelAt + channel.length)
@@ -60,8 +70,9 @@ export function decodeFrames(frames: Buffer, format: FrameFormat): Message[] {
   const headBytes = LENGTHS_BYTES + (format === 'older' ? 0 : 1)
   for (let at = 0; at + headBytes <= frames.length;) {
     const word = frames.readInt32LE(at)
-    const run = format === 'older' ? 0 : frames[at + LENGTHS_BYTES]
-    const channelAt = at + headBytes + (run === 0 ? 0 : MESSAGE_ID_BYTES)
+    const run = format === 'older' ? 0 : frames[at + LENGTHS_BYTES]!
+    const publisherAt = at + headBytes + (run === 0 ? 0 : MESSAGE_ID_BYTES)
+    const channelAt = publisherAt + (run & HAS_PUBLISHER ? PUBLISHER_BYTES : 0)
     const payloadAt = channelAt + (word & LENGTH_MASK)
     const end = payloadAt + frames.readUInt32LE(at + 4)
     if (end > frames.length) break
@@ -69,10 +80,16 @@ export function decodeFrames(frames: Buffer, format: FrameFormat): Message[] {
       channel: frames.subarray(channelAt, payloadAt),
       payload: frames.subarray(payloadAt, end),
       audience: word >>> AUDIENCE_SHIFT,
-      id: frames.toString('latin1', at + headBytes, channelAt),
-      isRepeat: run === LATER_RUN,
+      id: frames.toString('latin1', at + headBytes, publisherAt),
+      isRepeat: (run & LATER_RUN) !== 0,
+      publisher: run & HAS_PUBLISHER ? readPublisher(frames, publisherAt) : null,
     })
     at = end
   }
   return messages
+}
+
+function readPublisher(frames: Buffer, at: number): Publisher {
+  const epochAt = at + MESSAGE_ID_BYTES
+  return {id: frames.toString('latin1', at, epochAt), epoch: frames.readUInt32LE(epochAt)}
 }

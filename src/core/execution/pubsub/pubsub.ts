@@ -118,7 +118,8 @@ export class PubSub {
     if (audience === TO_STANDALONE || audience === TO_CLUSTER_PORT) this.eventCount++
     // A script that runs again may publish something else, which is then a new message.
     const id = source === null ? '' : messageId(`${source.nameMessage()} ${crc32(channel)} ${crc32(payload)}`)
-    const message = {channel, payload, audience, id, isRepeat: source !== null && source.isRepeat}
+    const publisher = source?.publisher ?? null
+    const message = {channel, payload, audience, id, publisher, isRepeat: source !== null && source.isRepeat}
     if (this.#held === null) return this.#send(message)
     const receivers = this.#eachReceiver(message)
     if (receivers === 0 && !this.#isRelayed(message)) return 0
@@ -223,8 +224,8 @@ export class PubSub {
   }
 }
 
-function placeNotice({id}: Message, {origin, number}: Place): Buffer {
-  return noticeOf('next', `${origin} ${number} ${id}`)
+function placeNotice({id, publisher}: Message, {origin, number}: Place): Buffer {
+  return noticeOf('next', `${origin} ${number} ${id}${publisher ? ` ${publisher.id} ${publisher.epoch}` : ''}`)
 }
 
 function isAmong({database}: Session, audience: number): boolean {

@@ -13,6 +13,7 @@
  */
 import {BATCH_HEADER_BYTES, BatchHeader} from '../../../../protocol/batch-header.ts'
 import {ERR_OUTCOME_UNKNOWN, handBackText, type HandBackReason} from '../../../../protocol/kvbatch.ts'
+import {messageId} from '../../../../protocol/message-ids.ts'
 import {BLOCKED_NOTICE} from '../../../../protocol/proxy-talk.ts'
 import {isOutside} from '../../../../record/receipt.ts'
 import {ReplyWriter} from '../../../../resp/reply-writer.ts'
@@ -71,6 +72,8 @@ export class BatchReceiver implements Router, BatchSource {
   #target = NONE
   /** The last request was one of a batch. */
   #isInBatch = false
+  /** Saves a hash for each message. */
+  #publisher: {readonly secret: string; readonly id: string} | null = null
   /** From KVBATCH MESSAGE, for the next request. */
   #messageSource: MessageSource | null = null
 
@@ -110,11 +113,14 @@ export class BatchReceiver implements Router, BatchSource {
   /** True if the request is KVBATCH MESSAGE. */
   #takesName(request: Request): boolean {
     const {argc, buf, off, len} = request
-    if (argc !== 4 || this.#engine.table.resolve(request)?.fullName !== 'kvbatch|message') return false
+    if (argc !== 6 || this.#engine.table.resolve(request)?.fullName !== 'kvbatch|message') return false
     const word = (i: number): string => buf.toString('latin1', off[i], off[i]! + Math.min(len[i]!, NAME_BYTES_MAX))
     const name = word(2)
     let count = 0
-    this.#messageSource = {isRepeat: word(3) !== '1', nameMessage: () => `${name} ${count++}`}
+    const secret = word(4)
+    if (this.#publisher?.secret !== secret) this.#publisher = {secret, id: messageId(secret)}
+    const publisher = {id: this.#publisher.id, epoch: Number(word(5)) >>> 0}
+    this.#messageSource = {publisher, isRepeat: word(3) !== '1', nameMessage: () => `${name} ${count++}`}
     return true
   }
 
