@@ -24,6 +24,9 @@
  */
 import type {ClientLimits} from './client-limits.ts'
 
+/** A node has refused the request without running it. */
+export const ERR_LOADING = 'LOADING Redis is loading the dataset in memory'
+
 export interface NodeStatus {
   /** How long the node's own clients would now wait for a master. */
   readonly patienceMs: number

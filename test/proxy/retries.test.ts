@@ -3,6 +3,7 @@ import {describe, expect, test} from 'vitest'
 import {DATABASE_PATIENCE_MS, RECEIPT_MS} from '../../src/constants.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../src/protocol/kvbatch.ts'
 import {DOUBT_PATIENCE_MS} from '../../src/proxy/limits.ts'
+import {ERR_LOADING} from '../../src/protocol/proxy-talk.ts'
 import {Rig} from './rig.ts'
 
 const UNKNOWN = `-${ERR_OUTCOME_UNKNOWN}`
@@ -103,6 +104,25 @@ describe('batches', () => {
       rig.node.say(reply)
     }
     expect([rig.node.got().at(-1), rig.links.length]).toEqual(['EXEC', 3])
+  })
+
+  test.each(['GET a', 'INCR a', 'EVAL x 0'])('a transaction leaves a loading node that refuses %s', (request) => {
+    const rig = Rig.connected()
+    rig.send('MULTI', request, 'EXEC')
+    rig.node.say('+OK', `-${ERR_LOADING}`)
+    rig.node.greet()
+    expect(rig.node.greet()).toEqual(['MULTI'])
+    expect(rig.node.got().filter((line) => line !== 'RUN')).toEqual([request, 'EXEC'])
+    rig.node.say('+QUEUED', '*1', ':1')
+    expect(rig.read()).toBe('+OK|+QUEUED|*1|:1')
+  })
+
+  test('a script that only reads leaves a loading node', () => {
+    const rig = Rig.connected()
+    rig.send('EVAL_RO x 0')
+    rig.node.say(`-${ERR_LOADING}`)
+    rig.node.greet()
+    expect([rig.read(), rig.node.got()]).toEqual(['', ['EVAL_RO x 0']])
   })
 
   test('the wait for its turn to dial does not use up the patience', () => {

@@ -37,6 +37,7 @@ import {ERR_RECEIPT_KEY} from '../../base/receipt-key.ts'
 import {WAITS_FOR_CLUSTER} from '../../constants.ts'
 import {bucketOfKeys, namesReceipt} from './database/key-buckets.ts'
 import {isPassedWithoutKeys} from './following.ts'
+import {ERR_LOADING} from '../../protocol/proxy-talk.ts'
 import {fenceError, hasFence, waitsAtFence} from './fences/fences.ts'
 import type {Command} from './command/command.ts'
 import type {Context} from './context.ts'
@@ -104,7 +105,7 @@ function redirectsWhileStarting(c: Context, command: Command): boolean {
 function passesLoading(c: Context, command: Command): boolean {
   const {bootstrap} = c.engine
   if (answersWhileLoading(command)) return true
-  if (bootstrap === null) return refuse(c, 'LOADING Redis is loading the dataset in memory')
+  if (bootstrap === null) return refuse(c, ERR_LOADING)
   return command.fullName === 'cluster|peers' || refuse(c, `LOADING ${WAITS_FOR_CLUSTER}: ${bootstrap.reason}`)
 }
 

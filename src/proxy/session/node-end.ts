@@ -5,7 +5,7 @@
  * Hot path: `npm run bench -- proxy`.
  */
 import {DATABASE_PATIENCE_MS} from '../../constants.ts'
-import {NOTICE_START, type NoticeKind} from '../../protocol/proxy-talk.ts'
+import {ERR_LOADING, NOTICE_START, type NoticeKind} from '../../protocol/proxy-talk.ts'
 import {DOUBT_PATIENCE_MS} from '../limits.ts'
 import {Patience} from './patience.ts'
 import {betterNode} from './placement.ts'
@@ -254,12 +254,29 @@ export class NodeEnd implements UplinkOwner {
     const {flight, subscriptions, owner} = this.#talk
     const handBack = flight.handBackIn(error)
     if (handBack !== null) this.#handedBack(handBack)
-    else if (request.command.isScript || subscriptions.isActive) return false
+    else if (error === ERR_LOADING && this.#isQueued(request)) this.#moveTransaction()
+    // A script can return any error, but one that only reads may run twice.
+    else if (
+      (request.command.isScript && !(error === ERR_LOADING && request.kind === 'read')) ||
+      subscriptions.isActive
+    )
+      return false
     else if (error.startsWith('ERR Protocol error')) owner.disconnect('refused', error, errorReply(error))
     else if (error.startsWith('LOADING')) return this.#triesElsewhere(request)
     // For a batch in doubt it is final: a master has looked for the receipt.
     else return error.startsWith('CLUSTERDOWN') && !flight.isInDoubt && this.#triesElsewhere(request)
     return true
+  }
+
+  #isQueued({kind}: QueuedRequest): boolean {
+    return this.#talk.transaction.isOpen && kind !== 'exec'
+  }
+
+  /** The node has refused a queued command, so it will abort the transaction at EXEC. */
+  #moveTransaction(): void {
+    this.#fail(this.#talk.flight.beganAtMs)
+    this.#talk.flight.notRun()
+    this.uplink.leave()
   }
 
   /** The node has not run this request. It may have run those behind it. */

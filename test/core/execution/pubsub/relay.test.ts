@@ -6,6 +6,7 @@ import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {Links} from '../../../../src/core/cluster/membership/links.ts'
 import {MESSAGE_NUMBERED, MESSAGE_PUBLISH} from '../../../../src/core/cluster/peer/message.ts'
 import {HISTORY_BYTES_MAX, HISTORY_MS} from '../../../../src/core/execution/pubsub/history.ts'
+import {TO_ALL, decodeFrames, encodeFrame} from '../../../../src/core/execution/pubsub/message.ts'
 import {PEER_WAIT_MS, PeerRelay} from '../../../../src/core/execution/pubsub/relay.ts'
 import {CHANNEL, PATTERN, hearsWrites} from '../../../../src/core/execution/pubsub/subscriptions.ts'
 import {RECENT_IDS, type Cursor} from '../../../../src/protocol/message-ids.ts'
@@ -101,6 +102,13 @@ describe('the relay', () => {
     node.publish('a', 'hi')
     node.relay.flush()
     expect(node.sent[0]!.body.toString('hex')).toBe(hex.replaceAll(' ', ''))
+  })
+
+  test('keeps the frame of a message with an id and a publisher', () => {
+    const frame = Buffer.from(`010000000200000006${'69'.repeat(16)}${'70'.repeat(16)}03000000616869`, 'hex')
+    const names = {id: 'i'.repeat(16), isRepeat: true, publisher: {id: 'p'.repeat(16), epoch: 3}}
+    const message = {channel: Buffer.from('a'), payload: Buffer.from('hi'), audience: TO_ALL, ...names}
+    expect([encodeFrame(message, 'current'), decodeFrames(frame, 'current')]).toEqual([frame, [message]])
   })
 
   test('makes publishers wait for a slow peer for a while, and skips one that is far behind', () => {
