@@ -73,6 +73,18 @@ test.each<[Excuse, string, number, Port[], (ms: number) => Story]>([
     HIDING,
     (ms) => [GAVE_UP, since(30_000, killed('n1', 'n2')), since(ms, killed('n1'))],
   ],
+  [
+    'the wait for a newer copy',
+    'giving up after the first copy has got a majority',
+    12_500,
+    HIDING,
+    (ms) => [
+      GAVE_UP,
+      since(30_000, killed(...NODES)),
+      since(20_000, killed('n1', 'n3', 'n4')),
+      since(ms, killed('n1')),
+    ],
+  ],
   ['a busy master', 'a refusal', 12_000, ['cluster'], into(REFUSED, {busy: ['n1']})],
   ['a busy master', 'a last wait', 13_000, ALL, into(wait(2_000), {busy: ['n1']})],
   ['a busy replica', 'a last wait', 5_000, ALL, into(wait(2_000), {busy: ['n2']})],
