@@ -18,9 +18,10 @@ export function answerAppend(log: RaftLog, output: Output, from: string, message
   if (truncatedFrom !== null) output.forgetFrom(truncatedFrom)
   // Beyond the match our log may hold entries that this leader will replace.
   log.commitTo(Math.min(commit, match))
+  if (hasChanged) return output.send(from, {...reply, ok: true, index: match}, 'step')
   // A heartbeat does not wait for a slow disk: it is answered with what is durable by now.
-  if (hasChanged) output.send(from, {...reply, ok: true, index: match}, 'step')
-  else output.send(from, {...reply, ok: true, index: Math.min(match, output.durableIndex)}, 'term')
+  const hintIndex = log.lastTerm === term && log.lastIndex > output.durableIndex ? log.lastIndex : 0
+  output.send(from, {...reply, ok: true, index: Math.min(match, output.durableIndex), hintIndex}, 'term')
 }
 
 /** Replaces the log by the leader's snapshot, unless our log holds all that it stands for. */

@@ -101,6 +101,7 @@ export class Leader {
       if (!peer.rejected(reply.index, candidate, reply.round)) return
     } else {
       peer.accepted(Math.min(reply.index, this.#log.lastIndex), this.#rounds.latest)
+      if (reply.type === 'appendReply') peer.received(Math.min(reply.hintIndex, this.#log.lastIndex))
     }
     this.#replicate(from, peer, now, false)
     if (peer.leavesAt !== null && peer.commitTold >= peer.leavesAt) this.#peers.delete(from)

@@ -3,8 +3,9 @@
  *
  *      1 ... match | ... unknown ... | next ... last
  *
- * While `next` is beyond `match + 1`, the leader is searching for the point where the logs diverge, and each refusal lowers `next`. One batch or snapshot is in
- * flight at a time. Meanwhile only heartbeats are sent, which are empty and prove only that both sides are alive.
+ * While `next` is beyond `match + 1`, either the peer's disk is behind its memory, or the leader is searching for the
+ * point where the logs diverge. Each refusal lowers `next`. One batch or snapshot is in flight at a time. Meanwhile only
+ * heartbeats are sent, which are empty and prove only that both sides are alive.
  */
 import type {RaftEntry} from './types.ts'
 
@@ -76,8 +77,13 @@ export class Progress {
   accepted(index: number, latestRound = 0): void {
     if (index > this.#match) this.#matchRound = latestRound
     this.#match = Math.max(this.#match, index)
-    this.#next = Math.max(this.#next, this.#match + 1)
-    if (this.#flight !== null && this.#flight.upTo <= this.#match) this.#flight = null
+    this.received(this.#match)
+  }
+
+  /** The next batch need not wait for the peer's disk. A node that fell behind the log would lose its lease. */
+  received(index: number): void {
+    this.#next = Math.max(this.#next, index + 1)
+    if (this.#flight !== null && this.#flight.upTo <= index) this.#flight = null
   }
 
   /**

@@ -102,7 +102,7 @@ export interface AppendReplyMessage {
   readonly round: number
   readonly ok: boolean
   readonly index: number
-  /** Not ok: the last index that may match, and its term. */
+  /** Not ok: the last index that may match, and its term. Ok: the end of the leader's entries in memory, or 0. */
   readonly hintIndex: number
   readonly hintTerm: number
 }

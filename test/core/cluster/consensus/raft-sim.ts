@@ -235,7 +235,7 @@ export class RaftSim {
 
   /** What was on its way to the disk arrived up to some point, and the rest is gone. */
   #crash(node: Node, downMs: number): void {
-    if (node.raft === null) return
+    if (node.raft === null || this.#isCalm) return
     this.stats.crashes++
     this.#drain(node, this.#below(node.pending.length + 1))
     node.pending = []
