@@ -27,7 +27,7 @@ export interface MessageRelay {
   flush(): void
   /** `now`: monotonic ms. */
   tick(now: number): void
-  readonly roster: {receive(link: Link, body: Buffer): void}
+  readonly roster: {receive(link: Link, body: Buffer): void; isListening(link: Link): boolean}
 }
 
 /** Tells clients which buckets have a new master. */

@@ -27,6 +27,7 @@ const ERR_LARGE_CALL = `ERR the request ${TOO_LARGE}`
 const ERR_LARGE_RESULT = `ERR the reply ${TOO_LARGE}: ask for less, or ask each node on its cluster port`
 /** About two seconds. Ticks are counted instead of time, so that a stall of the caller does not count against its peers. */
 const TIMEOUT_TICKS = 20
+const EARLY_CALLS_MAX = 256
 
 /** Its argument and result must survive JSON. `Caller`: what it is given to work on. */
 export interface Procedure<Caller, Argument, Result> {
@@ -64,8 +65,16 @@ interface Call {
   readonly unsent: Set<Member>
   readonly results: unknown[]
   readonly done: (outcome: Outcome<never>) => void
+  readonly isAwaited: (peer: Member) => boolean
   ticks: number
   error: string | null
+}
+
+/** A call from a process that the cluster map lacks. The map of a node that has just started is behind. */
+interface EarlyCall {
+  readonly link: Link
+  readonly body: Buffer
+  ticks: number
 }
 
 export class PeerCalls {
@@ -73,6 +82,7 @@ export class PeerCalls {
   readonly #serve: Serve
   readonly #calls = new Map<number, Call>()
   #due: (() => void)[] = []
+  #early: EarlyCall[] = []
   #lastNumber = 0
 
   constructor(node: CallingNode, serve: Serve) {
@@ -99,17 +109,19 @@ export class PeerCalls {
     return member?.incarnation === incarnation ? member : null
   }
 
-  /** `done` is always called later, never from here. */
+  /** `done` is always called later, never from here. A peer for which `isAwaited` turns false counts as down. */
   call<Argument, Result>(
     peers: readonly Member[],
     {name}: Procedure<never, Argument, Result>,
     argument: Argument,
     done: (outcome: Outcome<Result>) => void = () => undefined,
+    isAwaited: Call['isAwaited'] = () => true,
   ): void {
     const number = ++this.#lastNumber
     const body = encode([number, name, argument])
     if (body === null) return this.#soon(() => done({results: [], silent: [], error: ERR_LARGE_CALL}))
-    const call: Call = {body, owing: new Set(peers), unsent: new Set(peers), results: [], done, ticks: 0, error: null}
+    const [owing, unsent] = [new Set(peers), new Set(peers)]
+    const call: Call = {body, owing, unsent, results: [], done, isAwaited, ticks: 0, error: null}
     this.#calls.set(number, call)
     this.#send(call)
     if (peers.length === 0) this.#end(number, call)
@@ -134,9 +146,29 @@ export class PeerCalls {
     this.#node.host.requestWork()
   }
 
-  /** A damaged message is ignored, and so is one from a process that is not a member. */
+  /** A damaged message is ignored, and so is one from a process that does not soon become a member. */
   receive(link: Link, type: number, body: Buffer): void {
-    if (this.#node.cluster?.map.member(link.peerId)?.incarnation !== link.incarnation) return
+    if (this.#isMember(link)) {
+      this.#takeEarly()
+      this.#take(link, type, body)
+    } else if (type === MESSAGE_CALL && this.#early.length < EARLY_CALLS_MAX) {
+      const bytes = this.#early.reduce((sum, early) => sum + early.body.length, body.length)
+      if (bytes <= CALL_BYTES_MAX) this.#early.push({link, body: Buffer.from(body), ticks: 0})
+    }
+  }
+
+  #isMember({peerId, incarnation}: Link): boolean {
+    return this.#node.cluster?.map.member(peerId)?.incarnation === incarnation
+  }
+
+  #takeEarly(): void {
+    for (const early of this.#early.splice(0)) {
+      if (this.#isMember(early.link)) this.#take(early.link, MESSAGE_CALL, early.body)
+      else this.#early.push(early)
+    }
+  }
+
+  #take(link: Link, type: number, body: Buffer): void {
     const [number, value, argument] = parse(body)
     if (typeof number !== 'number') return
     if (type === MESSAGE_CALL) return this.#soon(() => this.#answer(link, number, String(value), argument))
@@ -163,9 +195,12 @@ export class PeerCalls {
   }
 
   tick(): void {
+    this.#early = this.#early.filter((early) => ++early.ticks < TIMEOUT_TICKS)
+    this.#takeEarly()
     for (const [number, call] of this.#calls) {
       this.#send(call)
-      for (const peer of call.owing) if (this.current(peer)?.isDown !== false) call.owing.delete(peer)
+      for (const peer of call.owing)
+        if (this.current(peer)?.isDown !== false || !call.isAwaited(peer)) call.owing.delete(peer)
       if (call.owing.size === 0 || ++call.ticks > TIMEOUT_TICKS) this.#end(number, call)
     }
   }

@@ -1,9 +1,10 @@
 /**
  * Waits until the messages that a node has published so far have reached the other nodes. Calls travel behind messages on the same connections, so one round
- * trip from that node to each of its peers is enough. A peer that does not answer is given up when the call times out.
+ * trip from that node to each of its peers is enough. A peer that has gone silent is given up at the next tick.
  */
 import {procedure, type NodeProcedure} from '../waiting/whole-cluster.ts'
 import {hasSubscribers} from './roster.ts'
+import type {Member} from '../../cluster/map/member.ts'
 import type {ClusterPort} from '../ports.ts'
 
 const PING = procedure('ping', () => null)
@@ -14,9 +15,15 @@ const DELIVER: NodeProcedure<null, null> = {
 
 export const MESSAGE_PROCEDURES = [PING, DELIVER]
 
-function deliverOwn({cluster, calls}: ClusterPort, done: () => void): void {
+function deliverOwn(engine: ClusterPort, done: () => void): void {
+  const {cluster, calls} = engine
   cluster?.relay.flush()
-  calls.call(calls.peers.filter(hasSubscribers), PING, null, done)
+  calls.call(calls.peers.filter(hasSubscribers), PING, null, done, (peer) => isListening(engine, peer))
+}
+
+function isListening({cluster}: ClusterPort, {index}: Member): boolean {
+  const link = cluster!.links.ofMember(index)
+  return link !== null && cluster!.relay.roster.isListening(link)
 }
 
 /** `publisher`: the index of a member, perhaps of this node. `done` is called later. */
@@ -24,5 +31,5 @@ export function awaitDelivery(engine: ClusterPort, publisher: number, done: () =
   const {cluster, calls} = engine
   if (publisher === cluster?.selfIndex) return deliverOwn(engine, done)
   const peers = calls.peers.filter(({index}) => index === publisher)
-  calls.call(peers, DELIVER, null, done)
+  calls.call(peers, DELIVER, null, done, (peer) => isListening(engine, peer))
 }

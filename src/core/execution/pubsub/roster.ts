@@ -22,6 +22,7 @@ import type {RelayContext} from '../../cluster/engine-port.ts'
 /** After so long a node notices that it has missed news of another node's subscribers. */
 const ROSTER_BEAT_MS = 1_000
 
+const SILENCE_MS = 2 * ROSTER_BEAT_MS
 const NUMBER_BYTES = 4
 const HEAD_BYTES = 9
 const NOTHING = Buffer.alloc(0)
@@ -45,6 +46,9 @@ export class Roster {
   readonly #heard = new Map<Link, Heard>()
   /** Living nodes that serve clients, as of the last tick. */
   #peers: readonly Link[] = []
+  /** Monotonic ms of each peer's last packet, and of the last tick. */
+  readonly #heardAt = new WeakMap<Link, number>()
+  #now = 0
   #isDue = false
   #beatAt = Number.NEGATIVE_INFINITY
 
@@ -69,6 +73,11 @@ export class Roster {
   get hearsWrites(): boolean {
     const isHere = this.#registries.some(({eventNames}) => eventNames > 0)
     return isHere || this.#peers.some((link) => (this.#heard.get(link)?.eventNames ?? 0) > 0)
+  }
+
+  /** False for a peer that is still reading the cluster map after its start, or is stalled or cut off. */
+  isListening(link: Link): boolean {
+    return this.#now - (this.#heardAt.get(link) ?? Number.NEGATIVE_INFINITY) <= SILENCE_MS
   }
 
   count(kind: Kind, name: string): number {
@@ -102,6 +111,7 @@ export class Roster {
 
   /** `now`: monotonic ms. */
   tick(now: number): void {
+    this.#now = now
     const {members, level} = this.#c.map()
     const isWanted = level >= LEVEL_DATABASES && members.some((member) => member?.standalonePort !== undefined)
     this.#peers = (isWanted ? members : []).flatMap((member) => {
@@ -156,6 +166,7 @@ export class Roster {
   }
 
   receive(link: Link, body: Buffer): void {
+    this.#heardAt.set(link, this.#now)
     if (body.length < NUMBER_BYTES) return void this.#told.delete(link)
     const number = body.readUInt32LE()
     if (number === 0) this.#heard.set(link, {next: 0, eventNames: 0, counts: this.#registries.map(() => new Map())})

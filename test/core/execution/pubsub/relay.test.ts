@@ -20,6 +20,7 @@ class RelayNode {
   readonly stage = new Stage()
   readonly relay: PeerRelay
   readonly self: MemberInfo
+  readonly links: Links
   readonly sent: {id: string; type: number; body: Buffer}[] = []
   flushCount = 0
   queuedBytes = 0
@@ -36,6 +37,7 @@ class RelayNode {
       const sendLoose = (type: number, body: Buffer): void => void this.sent.push({id, type, body})
       return {peerId: id, incarnation, isConnected: true, sendLoose, release: () => undefined} as unknown as Link
     })
+    this.links = links
     for (const {id, incarnation} of members) links.of(id, incarnation)
     const host = {queuedBytes: () => this.queuedBytes, flushSoon: () => void this.flushCount++}
     const self = (this.self = {...members[n - 1]!, standalonePort: 1})
@@ -122,6 +124,15 @@ describe('the relay', () => {
     node.publish('a', 'two')
     node.relay.flush()
     expect([node.relay.isCongested, node.sent, node.relay.dropped]).toEqual([false, [], 1])
+  })
+
+  test('counts a peer as listening from its first report until it has been silent for two seconds', () => {
+    const {relay, links} = new RelayNode(1)
+    const link = links.connectedTo(memberInfo(2).id)!
+    const isListeningAt = (now: number): boolean => (relay.roster.tick(now), relay.roster.isListening(link))
+    expect(isListeningAt(0)).toBe(false)
+    relay.roster.receive(link, Buffer.alloc(4))
+    expect([0, 2_000, 2_001].map(isListeningAt)).toEqual([true, true, false])
   })
 
   test('is starting until it has heard from every peer', () => {
