@@ -86,6 +86,10 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     if (request.len[0] === 0 && request.argc === 3) return this.#control(request, out)
     this.#isThrottled = this.#stream.unreadBytes > TUNNEL_SESSION_BYTES
     if (this.#isThrottled) return PARKED
+    if (this.#isStarting) {
+      this.#writeLast(out, NOTE_HANDED_BACK)
+      return DONE
+    }
     const start = out.pos
     const {attempt, inTransaction} = session
     const messages = messageCount(this.#engine)
@@ -105,6 +109,11 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     const isRecalled = attempt?.isRecalled && !isElsewhere(roles, databases.of(session.database).bucket)
     this.#writeLast(out, isRecalled || this.#batches.isUnserved ? NOTE_UNSERVED : NOTE_HANDED_BACK)
     return DONE
+  }
+
+  /** The entry node's map may be old, so its client waits for a master. Only one that loads a backup says LOADING. */
+  get #isStarting(): boolean {
+    return this.#engine.isLoading && !this.#engine.cluster?.replica.isLoading
   }
 
   beforeSeal(): void {

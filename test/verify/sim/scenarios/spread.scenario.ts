@@ -223,7 +223,22 @@ function* swapWhileWaiting(stage: Stage): Script {
   yield* client.call(`SWAPDB 0 ${database}`, 'OK')
 }
 
+/** After a restart of all nodes, the entry node's old map may name a master that is still reading its disk. */
+function* masterStillLoads(stage: Stage): Script {
+  const {route, client, named} = yield* open(stage)
+  const other = route.connect(route.entry)
+  const {engine} = stage.node(route.master)
+  engine.isReading = true
+  client.send(...named(['MULTI', 'GET a', 'EXEC']))
+  other.send(...named(['GET a']))
+  yield stage.wait(SETTLE_MS)
+  engine.isReading = false
+  yield* client.expect('OK', 'QUEUED', ['1'])
+  yield* other.expect('1')
+}
+
 export const spread: readonly Scenario[] = [
+  {name: 'forwarded reads wait for a master that still loads', options: SPREAD, script: masterStillLoads},
   {name: 'a bucket of the spread database moves between two writes', options: SPREAD, script: moveBetweenWrites},
   {name: 'a long MGET sees a write that no replica has yet', options: SPREAD, script: longReadWaits},
   {name: 'a sender is handed back a batch of which a part has run', options: SPREAD, script: partlyHandedBack},
