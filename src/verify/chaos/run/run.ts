@@ -146,7 +146,7 @@ export class ChaosRun {
       places: driver.places,
       faults: driver.faults,
       last: this.#meter.samples.at(-1),
-      totals: judge.totals,
+      totals: {...judge.totals, findings: judge.totals.findings + this.#service.violationCount},
       backlog: judge.behind,
       memoryMb: residentMb(),
     }

@@ -41,6 +41,11 @@ export class Service {
     return this.#outages?.incidents ?? []
   }
 
+  /** The progress line shows these too, although they do not end the run. */
+  get violationCount(): number {
+    return this.incidents.filter(({isInStall}) => !isInStall).length
+  }
+
   ended(ended: Ended): void {
     this.#standalone?.ended(ended)
   }
