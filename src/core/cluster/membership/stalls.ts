@@ -39,6 +39,8 @@ export class Stalls {
   #tickedAt: number
   /** When the last notice of a process came, by its incarnation. */
   readonly #noticeAt = new Map<string, number>()
+  /** When the first notice of its latest stall came. */
+  readonly #busySince = new Map<string, number>()
   /** When the port of a process refused, by its incarnation, unless the process has given a sign of life since. */
   readonly #refusedAt = new Map<string, number>()
 
@@ -52,7 +54,7 @@ export class Stalls {
     if (ms > 0) own.unshift({endedAt: now, ms})
     while (own.length > 0 && now - own.at(-1)!.endedAt > REMEMBERED_MS) own.pop()
     this.#tickedAt = now
-    for (const times of [this.#noticeAt, this.#refusedAt])
+    for (const times of [this.#noticeAt, this.#busySince, this.#refusedAt])
       for (const [incarnation, at] of times) if (now - at > REMEMBERED_MS) times.delete(incarnation)
   }
 
@@ -71,6 +73,7 @@ export class Stalls {
     const member = map.member(id)
     if (member?.incarnation !== incarnation || member.isDown) return false
     const isFirst = !this.isBusy(incarnation, now)
+    if (isFirst) this.#busySince.set(incarnation, now)
     this.#noticeAt.set(incarnation, now)
     this.#refusedAt.delete(incarnation)
     return isFirst
@@ -92,6 +95,12 @@ export class Stalls {
   isBusy(incarnation: string, now: number): boolean {
     const at = this.#noticeAt.get(incarnation)
     return at !== undefined && at >= this.ago(NOTICE_MS, now) && !this.#refusedAt.has(incarnation)
+  }
+
+  /** True if the process has sent notices, and nothing else, for so long. */
+  isBusyFor({incarnation, heardAt}: {incarnation: string; heardAt: number}, ms: number, now: number): boolean {
+    const since = Math.max(heardAt, this.#busySince.get(incarnation) ?? now)
+    return this.isBusy(incarnation, now) && since < this.ago(ms, now)
   }
 
   /** When a process that last answered at `heardAt` was last known to be alive. Notices count for `busyMsMax` from then. */

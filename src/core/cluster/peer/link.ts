@@ -85,6 +85,8 @@ export class Link {
   /** What is appended may wait so long for more, ms; 0: it leaves with the turn. */
   lazyMs = 0
   #waitingSince: number | null = null
+  /** When the peer's last packet came, in monotonic ms. */
+  heardAt = Number.NEGATIVE_INFINITY
   isConnected = false
   isBroken = false
   isClosed = false
@@ -248,6 +250,7 @@ export class Link {
   receive(packet: Buffer, now: number): void {
     if (this.isClosed || packet.length < LINK_HEAD_BYTES) return
     if (packet.readUInt32LE(12) !== this.#peerTag || packet.readUInt32LE(16) !== this.#ownTag) return
+    this.heardAt = now
     const kind = packet[0]
     if (kind === KIND_LOOSE) {
       if (packet.length > LINK_HEAD_BYTES) {

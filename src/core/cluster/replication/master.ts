@@ -304,6 +304,7 @@ export class Master {
     for (const member of map.members) {
       if (!member || member.index === this.#c.selfIndex()) continue
       const link = this.#c.linkOf(member.index)
+      if (link && !this.logs.isLog(member.index) && this.#isTooBusy(link, now)) this.#giveUpOn(member.index)
       if (!link || this.#isExcused(link, now)) continue
       if (this.logs.isLog(member.index)) this.logs.tick(member.index, link, now)
       else if (link.isBroken && this.isFreeOf(member.index)) {
@@ -320,6 +321,11 @@ export class Master {
     if (link.isBroken || lateness <= ACK_TIMEOUT_MS) return false
     const {stalls} = this.#c
     return stalls.aliveAt(link.incarnation, now - lateness, BUSY_REPLICA_MS_MAX) >= stalls.ago(ACK_TIMEOUT_MS, now)
+  }
+
+  /** The wait for a busy replica counts from the start of its stall, also if the first write for it comes later. */
+  #isTooBusy(link: Link, now: number): boolean {
+    return link.lateness(now) > 0 && this.#c.stalls.isBusyFor(link, ACK_TIMEOUT_MS + BUSY_REPLICA_MS_MAX, now)
   }
 
   /** It will acknowledge nothing before its disk works again: to wait until that is late helps nobody. */

@@ -1,6 +1,8 @@
 /** Busy is not dead: the cluster waits for a node whose watchdog sends notices, but only so long, and only while they come. */
 import {BUSY_MS_MAX} from '../../../../src/core/cluster/membership/stalls.ts'
 import {makeBusy, sendFalseNotices} from '../../../../src/verify/sim/faults/busy.ts'
+import {OPTIONS} from './batches.scenario.ts'
+import {Route} from './route.ts'
 import {VERBS} from './words.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
@@ -66,6 +68,20 @@ export const busy: readonly Scenario[] = [
       makeBusy(stage.sim, stage.node(replica))
       yield stage.must('it is out of sync', () => !stage.map.isInSync(bucket, stage.slot(replica)), 3_200)
       yield stage.must('it is not down', () => !isDown(stage, replica), 0)
+    },
+  },
+  {
+    name: 'a write does not wait another 3 s for a replica that has long been busy',
+    options: OPTIONS,
+    *script(stage) {
+      const route = yield* Route.open(stage)
+      yield stage.wait(1_000)
+      const restore = makeBusy(stage.sim, stage.node(route.replica))
+      yield stage.wait(4_000)
+      const sentAt = stage.now
+      yield* route.client.call('SET k v', 'OK')
+      yield stage.must('the write took less than 0.5 s', () => stage.now - sentAt < 500, 0)
+      restore()
     },
   },
   {
