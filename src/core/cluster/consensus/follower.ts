@@ -7,6 +7,10 @@ import type {AppendMessage, RaftMessage, SnapshotMessage} from './types.ts'
 export function answerAppend(log: RaftLog, output: Output, from: string, message: AppendMessage): void {
   const {term, round, prevIndex, prevTerm, commit, entries} = message
   const reply = {type: 'appendReply', term, round, hintIndex: 0, hintTerm: 0} as const
+  if (entries.length === 0 && output.isStuck(round)) {
+    const index = log.lastTerm === term ? log.lastIndex : log.commitIndex
+    output.send(from, {type: 'received', term, index}, 'nothing')
+  }
   const accepted = log.accept(prevIndex, prevTerm, entries)
   if (accepted === null) {
     const hintIndex = log.lastWithTermUpTo(Math.min(prevIndex - 1, log.lastIndex), prevTerm)
@@ -18,10 +22,9 @@ export function answerAppend(log: RaftLog, output: Output, from: string, message
   if (truncatedFrom !== null) output.forgetFrom(truncatedFrom)
   // Beyond the match our log may hold entries that this leader will replace.
   log.commitTo(Math.min(commit, match))
-  if (hasChanged) return output.send(from, {...reply, ok: true, index: match}, 'step')
   // A heartbeat does not wait for a slow disk: it is answered with what is durable by now.
-  const hintIndex = log.lastTerm === term && log.lastIndex > output.durableIndex ? log.lastIndex : 0
-  output.send(from, {...reply, ok: true, index: Math.min(match, output.durableIndex), hintIndex}, 'term')
+  if (hasChanged) output.send(from, {...reply, ok: true, index: match}, 'step')
+  else output.send(from, {...reply, ok: true, index: Math.min(match, output.durableIndex)}, 'term')
 }
 
 /** Replaces the log by the leader's snapshot, unless our log holds all that it stands for. */

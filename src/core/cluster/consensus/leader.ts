@@ -10,7 +10,14 @@ import {Progress, Rounds} from './progress.ts'
 import {reachedByMajority} from './quorum.ts'
 import type {RaftLog} from './log.ts'
 import type {Output} from './output.ts'
-import type {AppendReplyMessage, RaftEntry, RaftMessage, RaftOptions, SnapshotReplyMessage} from './types.ts'
+import type {
+  AppendReplyMessage,
+  RaftEntry,
+  RaftMessage,
+  RaftOptions,
+  ReceivedMessage,
+  SnapshotReplyMessage,
+} from './types.ts'
 
 /** A leader sends entries again when this many heartbeats passed without their answer. */
 export const RAFT_RESEND_HEARTBEATS = 3
@@ -91,9 +98,13 @@ export class Leader {
   }
 
   /** A voter or learner answered, in our term. */
-  onReply(from: string, reply: AppendReplyMessage | SnapshotReplyMessage, now: number): void {
+  onReply(from: string, reply: AppendReplyMessage | SnapshotReplyMessage | ReceivedMessage, now: number): void {
     const peer = this.#peers.get(from)
     if (peer === undefined) return
+    if (reply.type === 'received') {
+      peer.received(Math.min(reply.index, this.#log.lastIndex))
+      return this.#replicate(from, peer, now, false)
+    }
     peer.heard(Math.min(reply.round, this.#rounds.latest), now)
     this.#countRounds()
     if (reply.type === 'appendReply' && !reply.ok) {
@@ -101,7 +112,6 @@ export class Leader {
       if (!peer.rejected(reply.index, candidate, reply.round)) return
     } else {
       peer.accepted(Math.min(reply.index, this.#log.lastIndex), this.#rounds.latest)
-      if (reply.type === 'appendReply') peer.received(Math.min(reply.hintIndex, this.#log.lastIndex))
     }
     this.#replicate(from, peer, now, false)
     if (peer.leavesAt !== null && peer.commitTold >= peer.leavesAt) this.#peers.delete(from)

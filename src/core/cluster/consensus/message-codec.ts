@@ -49,6 +49,8 @@ function readMessage(fields: Fields, term: number): RaftMessage | null {
       const {round, index} = fields
       return isCount(round) && isCount(index) ? {type: 'snapshotReply', term, round, index} : null
     }
+    case 'received':
+      return isCount(fields.index) ? {type: 'received', term, index: fields.index} : null
     case 'vote': {
       const {lastIndex, lastTerm, force} = fields
       if (!isCount(lastIndex) || !isCount(lastTerm) || typeof force !== 'boolean') return null

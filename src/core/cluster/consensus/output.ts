@@ -31,6 +31,8 @@ export class Output {
   #termWriteId = 0
   #reported: Omit<Standing, 'vote'>
   #appliedIndex = 0
+  /** The last write that had been issued when the heartbeat of this round came. */
+  #watched = {id: 0, round: 0}
 
   /** Restores the state machine from the snapshot, if there is one. */
   constructor(options: RaftOptions, host: RaftHost, log: RaftLog, {term, vote}: RaftState) {
@@ -46,6 +48,12 @@ export class Output {
   /** Our log is durable up to here. */
   get durableIndex(): number {
     return this.#writes.durableIndex
+  }
+
+  /** Call this for each heartbeat. True if a write has been under way since an earlier one. */
+  isStuck(round: number): boolean {
+    if (this.#writes.isDurable(this.#watched.id)) this.#watched = {id: this.#writes.lastId, round}
+    return round !== this.#watched.round
   }
 
   /** Entries from here on are being replaced. */

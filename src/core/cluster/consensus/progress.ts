@@ -77,13 +77,14 @@ export class Progress {
   accepted(index: number, latestRound = 0): void {
     if (index > this.#match) this.#matchRound = latestRound
     this.#match = Math.max(this.#match, index)
-    this.received(this.#match)
+    this.#next = Math.max(this.#next, this.#match + 1)
+    if (this.#flight !== null && this.#flight.upTo <= this.#match) this.#flight = null
   }
 
-  /** The next batch need not wait for the peer's disk. A node that fell behind the log would lose its lease. */
+  /** Equal up to here, but only in the peer's memory. */
   received(index: number): void {
-    this.#next = Math.max(this.#next, index + 1)
-    if (this.#flight !== null && this.#flight.upTo <= index) this.#flight = null
+    this.#next = Math.max(this.#match, index) + 1
+    this.#flight = null
   }
 
   /**

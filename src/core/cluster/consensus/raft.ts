@@ -312,6 +312,7 @@ export class Raft {
         return answerSnapshot(this.#log, this.#output, from, message)
       case 'appendReply':
       case 'snapshotReply':
+      case 'received':
         this.#leading?.onReply(from, message, this.#now)
         return this.#commit()
       case 'vote':

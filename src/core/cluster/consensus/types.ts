@@ -102,9 +102,19 @@ export interface AppendReplyMessage {
   readonly round: number
   readonly ok: boolean
   readonly index: number
-  /** Not ok: the last index that may match, and its term. Ok: the end of the leader's entries in memory, or 0. */
+  /** Not ok: the last index that may match, and its term. */
   readonly hintIndex: number
   readonly hintTerm: number
+}
+
+/**
+ * A follower whose disk is stuck has the leader's entries up to `index` in memory, and asks for the next ones. It would
+ * lose its lease without them. This promises nothing, and counts for no majority. Nodes before 0.9 ignore it.
+ */
+export interface ReceivedMessage {
+  readonly type: 'received'
+  readonly term: number
+  readonly index: number
 }
 
 export interface VoteMessage {
@@ -168,4 +178,5 @@ export type RaftMessage =
   | PreVoteReplyMessage
   | SnapshotMessage
   | SnapshotReplyMessage
+  | ReceivedMessage
   | TimeoutNowMessage

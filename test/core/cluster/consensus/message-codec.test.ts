@@ -20,6 +20,7 @@ const MESSAGES: readonly RaftMessage[] = [
   {type: 'preVoteReply', term: 3, granted: false},
   {type: 'snapshot', term: 3, round: 2, snapshot},
   {type: 'snapshotReply', term: 3, round: 2, index: 4},
+  {type: 'received', term: 3, index: 4},
   {type: 'timeoutNow', term: 3},
 ]
 

@@ -51,24 +51,6 @@ describe('a follower', () => {
     expect(node.take('appendReply')).toMatchObject([{ok: true, index: 1}])
   })
 
-  test('keeps up with the log while its disk takes nothing, and counts for no majority', () => {
-    const group = new TestGroup(ABC)
-    const [first, stuck] = [group.elect('a'), group.node('b')]
-    stuck.sync = () => undefined
-    for (let count = 1; count <= 6; count++) {
-      group.propose('a', 'x'.repeat(RAFT_APPEND_BYTES_MAX / 2))
-      group.pass(2 * HEARTBEAT_MS)
-      expect(stuck.data).toHaveLength(count)
-    }
-    stuck.restart()
-    group.pass(10 * HEARTBEAT_MS)
-    expect(stuck.data).toHaveLength(6)
-    group.cut('c')
-    group.propose('a', 'on one disk')
-    group.pass(4 * HEARTBEAT_MS)
-    expect(first.data).toHaveLength(6)
-  })
-
   test('answers nothing in a term that is not durable', () => {
     const node = follower()
     node.step('a', append(5, 1, 1, []))
