@@ -23,7 +23,7 @@ import {NEEDS_PASSWORD} from '../map/password.ts'
 import {entryOf, Recovery, type Kept} from '../recovery/recovery.ts'
 import {Leases, type Grant} from './leases.ts'
 import {Restarts} from './restarts.ts'
-import {nextConfig} from './voters.ts'
+import {isDeaf, nextConfig} from './voters.ts'
 import type {MemoryReports} from '../memory/memory-reports.ts'
 import type {Stalls} from './stalls.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
@@ -238,9 +238,9 @@ export class Leader {
 
   /** Voters as they should be: a config that is one step from the present one, or null. */
   nextConfig(now: number): RaftConfig | null {
-    const isHeard = (id: string): boolean =>
-      id === this.#c.selfId || now - (this.#heardAt.get(id) ?? Number.NEGATIVE_INFINITY) <= HEARD_MS
-    return nextConfig(this.#c.map(), this.#c.raft.config, isHeard)
+    const {raft, selfId} = this.#c
+    const hasAsked = (id: string): boolean => now - (this.#heardAt.get(id) ?? Number.NEGATIVE_INFINITY) <= HEARD_MS
+    return nextConfig(this.#c.map(), raft.config, (id) => id === selfId || (hasAsked(id) && !isDeaf(raft, id)))
   }
 
   #watch(member: Member, now: number): void {

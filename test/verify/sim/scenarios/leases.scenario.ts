@@ -223,6 +223,22 @@ export const leases: readonly Scenario[] = [
     },
   },
   {
+    name: 'a learner that asks for leases but hears nothing does not get the vote of a dead voter',
+    options: {nodes: 4, replicas: 2, keys: 8},
+    *script(stage) {
+      const {leader} = stage
+      const {raft} = stage.node(leader).cluster
+      const others = [0, 1, 2, 3].filter((i) => i !== leader)
+      const isVoter = (i: number): boolean => raft.config.voters.includes(stage.node(i).id)
+      const {delays} = stage.sim.network
+      delays.set(stage.node(others.find((i) => !isVoter(i))!).id, {fromMs: 0, toMs: 4_000})
+      stage.lose(others.find(isVoter)!, 'kill')
+      yield stage.wait(3_000)
+      yield stage.must('the two other voters still agree', () => raft.role === 'leader', 0)
+      delays.clear()
+    },
+  },
+  {
     name: 'on a slow network the leases become long enough to arrive in time, and afterwards short again',
     *script(stage) {
       const {network} = stage.sim
