@@ -106,9 +106,14 @@ export class PeerRelay implements Relay {
     if (this.#bytes === 0 && this.#congestedAt === null) return
     const peers = this.#peers()
     if (this.#bytes > 0) this.#sendTo(peers)
-    const isBehind = (id: string): boolean =>
-      this.#c.host.queuedBytes(id) > RELAY_QUEUE_BYTES_MAX / 2 && !this.#c.map().member(id)?.isDown
-    this.#congestedAt = peers.some(isBehind) ? (this.#congestedAt ?? this.#c.now()) : null
+    this.#congestedAt = peers.some((id) => this.#isCatchingUp(id)) ? (this.#congestedAt ?? this.#c.now()) : null
+  }
+
+  /** A wait helps only a peer that still reads. */
+  #isCatchingUp(id: string): boolean {
+    if (this.#c.host.queuedBytes(id) <= RELAY_QUEUE_BYTES_MAX / 2 || this.#c.map().member(id)?.isDown) return false
+    const link = this.#c.links.connectedTo(id)
+    return link !== null && this.roster.isListening(link)
   }
 
   #sendTo(peers: readonly string[]): void {

@@ -115,6 +115,7 @@ describe('the relay', () => {
 
   test('makes publishers wait for a slow peer for a while, and skips one that is far behind', () => {
     const node = new RelayNode(1)
+    node.relay.roster.receive(node.links.connectedTo(memberInfo(2).id)!, Buffer.alloc(4))
     node.queuedBytes = RELAY_QUEUE_BYTES_MAX
     node.publish('a', 'one')
     node.sendTo(null)
@@ -124,6 +125,14 @@ describe('the relay', () => {
     node.publish('a', 'two')
     node.relay.flush()
     expect([node.relay.isCongested, node.sent, node.relay.dropped]).toEqual([false, [], 1])
+  })
+
+  test('makes no publisher wait for a silent peer', () => {
+    const node = new RelayNode(1)
+    node.queuedBytes = RELAY_QUEUE_BYTES_MAX
+    node.publish('a', 'one')
+    node.sendTo(null)
+    expect(node.relay.isCongested).toBe(false)
   })
 
   test('counts a peer as listening from its first report until it has been silent for two seconds', () => {
