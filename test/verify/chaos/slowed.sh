@@ -1,0 +1,14 @@
+#!/usr/bin/env bash
+# Runs kv chaos with slowed clocks (slow-clocks.c), for a machine that is too small for its load. Needs Linux and gcc.
+set -euo pipefail
+
+if [[ ! ${1:-} =~ ^[1-9]$ ]]; then
+  echo "Usage: npm run chaos:slowed -- FACTOR [flags of kv chaos], with a FACTOR from 1 to 9." >&2
+  exit 2
+fi
+here=$(dirname "$0")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+gcc -O2 -Wall -shared -fPIC -o "$work/slow-clocks.so" "$here/slow-clocks.c" -ldl
+KV_SLOW_FACTOR=$1 KV_SLOW_SINCE=$(date +%s) LD_PRELOAD="$work/slow-clocks.so" "$here/../../../bin/kv" chaos "${@:2}"
