@@ -214,7 +214,12 @@ export class StopDuty {
     // The next process of a killed node is let in only when this one has ended.
     const isReplaced = ({id, incarnation}: Member): boolean =>
       (links.connectedTo(id)?.incarnation ?? incarnation) !== incarnation
-    this.isDone = isLate || live.every((member) => member.stop !== 'cluster' || isReplaced(member))
+    // No node is declared down during a cluster stop.
+    const isGone = ({index}: Member): boolean => {
+      const link = links.ofMember(index)
+      return link !== null && !link.isConnected && now - link.heardAt > IDLE_MS
+    }
+    this.isDone = isLate || live.every((member) => member.stop !== 'cluster' || isReplaced(member) || isGone(member))
     const isAcked = ({index}: Member): boolean => {
       const link = links.ofMember(index)
       return !link?.isConnected || link.unackedBytes + link.pendingBytes + link.lanes.queuedBytes === 0

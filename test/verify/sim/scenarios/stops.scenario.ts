@@ -300,6 +300,17 @@ export const stops: readonly Scenario[] = [
     },
   },
   {
+    name: 'a cluster stop does not wait long for a node that has died just before',
+    options: THREE,
+    *script(stage) {
+      const {leader} = stage
+      const [killed, other] = [(leader + 1) % 3, (leader + 2) % 3]
+      stage.lose(killed, 'kill')
+      stop(stage, leader, {mode: 'cluster'})
+      yield* stopped(stage, leader, other)
+    },
+  },
+  {
     name: 'a node that has missed the cluster stop refuses it, and stops in place if it is forced',
     options: THREE,
     *script(stage) {
