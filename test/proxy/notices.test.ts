@@ -96,6 +96,17 @@ describe('publishers', () => {
     expect(rig.node.got()[0]).toBe(`KVBATCH MESSAGE t4 1 t2 ${epoch}`)
   })
 
+  test('a publisher that moves away from a node which the cluster has lost begins a new epoch', () => {
+    const rig = Rig.attached()
+    rig.send('PUBLISH c m')
+    rig.node.say(':0')
+    rig.pass(1_100)
+    rig.node.endpoint.state = 'down'
+    rig.send('PUBLISH c m')
+    rig.node.greet()
+    expect([rig.node.got()[0], rig.counts.moves]).toEqual(['KVBATCH MESSAGE t4 1 t2 1', 1])
+  })
+
   test('a lost transaction that only publishes is sent again', () => {
     const rig = Rig.attached()
     rig.send('MULTI', 'PUBLISH c m', 'EXEC')

@@ -163,6 +163,8 @@ export class Uplink implements ChannelListener {
     this.#lastToken = link.token
     this.#host.nodes.handshakes.end()
     if (this.#previous !== null) this.#host.counts.moves++
+    // A node that is cut off from its peers may have taken messages until now.
+    if (this.#previous?.endpoint.state === 'down') this.#talk.flight.epoch++
     this.#previous?.close()
     this.#previous = null
     this.#owner.connected()

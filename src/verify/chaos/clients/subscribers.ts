@@ -163,6 +163,10 @@ export class Subscribers {
     return error
   }
 
+  get hasWrong(): boolean {
+    return this.#wrong.count > 0
+  }
+
   #found(text: string): void {
     this.#wrong.add(`at ${(this.#o.now() / 1000).toFixed(2)} s, ${text}`)
     if (this.#wrong.count <= EVENTS_MAX) this.#o.event(text)

@@ -43,7 +43,7 @@ export class Service {
 
   /** The progress line shows these too, although they do not end the run. */
   get violationCount(): number {
-    return this.incidents.filter(({isInStall}) => !isInStall).length
+    return this.incidents.filter(({isInStall}) => !isInStall).length + Number(this.subscribers?.hasWrong ?? false)
   }
 
   ended(ended: Ended): void {
