@@ -1,6 +1,6 @@
 /*
- * A library for LD_PRELOAD that slows all clocks and timeouts of Node.js by KV_SLOW_FACTOR. To the process, the machine
- * is then so many times faster. The wall clocks of all processes start together at KV_SLOW_SINCE, in Unix seconds.
+ * A library for LD_PRELOAD that slows all clocks and timeouts of Node.js by KV_CHAOS_SLOW. To the process, the machine
+ * is then so many times faster. The wall clocks of all processes start together at KV_CHAOS_SINCE, in Unix seconds.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -22,8 +22,8 @@
 static long long factor, since;
 
 static void *find(const char *name) {
-  factor = atoll(getenv("KV_SLOW_FACTOR"));
-  since = atoll(getenv("KV_SLOW_SINCE")) * SECOND;
+  factor = atoll(getenv("KV_CHAOS_SLOW"));
+  since = atoll(getenv("KV_CHAOS_SINCE")) * SECOND;
   return dlsym(RTLD_NEXT, name);
 }
 

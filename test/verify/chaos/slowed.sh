@@ -11,4 +11,4 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 gcc -O2 -Wall -shared -fPIC -o "$work/slow-clocks.so" "$here/slow-clocks.c" -ldl
-KV_SLOW_FACTOR=$1 KV_SLOW_SINCE=$(date +%s) LD_PRELOAD="$work/slow-clocks.so" "$here/../../../bin/kv" chaos "${@:2}"
+KV_CHAOS_SLOW=$1 KV_CHAOS_SINCE=$(date +%s) LD_PRELOAD="$work/slow-clocks.so" "$here/../../../bin/kv" chaos "${@:2}"
