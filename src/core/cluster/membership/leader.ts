@@ -10,30 +10,21 @@
  * A member whose watchdog reports that it is busy is declared down later (stalls.ts). It gets no lease for that.
  */
 import {levelOf, tooOld} from '../../../base/feature-level.ts'
-import {CLOCK_DRIFT, FAILURE_TIMEOUT_MS, HEARTBEAT_MS, PLAN_BUCKETS_MAX} from '../../../constants.ts'
+import {CLOCK_DRIFT, FAILURE_TIMEOUT_MS, HEARTBEAT_MS} from '../../../constants.ts'
 import {AbsenceTimer} from '../planner/absences.ts'
-import {AwaitedCopies} from '../planner/awaited-copies.ts'
-import {FormerCopies} from '../planner/former-copies.ts'
-import {FreshMasters, PLAN_DROP_AFTER_MS} from '../planner/fresh-masters.ts'
 import {LEVEL_SHORT_LEASE} from '../map/lease-terms.ts'
 import {GIVEN_UP} from '../map/lineage.ts'
-import {OperatorOrders} from '../planner/operator-orders.ts'
-import {plan} from '../planner/planner.ts'
 import {NEEDS_PASSWORD} from '../map/password.ts'
 import {entryOf, Recovery, type Kept} from '../recovery/recovery.ts'
 import {Leases, type Grant} from './leases.ts'
+import {Planning, type PlanningContext} from './planning.ts'
 import {Restarts} from './restarts.ts'
 import {isDeaf, nextConfig} from './voters.ts'
-import type {MemoryReports} from '../memory/memory-reports.ts'
 import type {Stalls} from './stalls.ts'
-import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
-import type {Raft} from '../consensus/raft.ts'
 import type {RaftConfig} from '../consensus/types.ts'
 import {isInClusterStop, sameAddress, type Member, type MemberInfo} from '../map/member.ts'
 
-/** How long the planner's last orders may stay unapplied before they are given again. */
-const PLAN_RETRY_MS = 1_000
 /** A node id that answers under its old incarnation for so long after another asked to be let in is running twice. */
 const TWICE_MS = FAILURE_TIMEOUT_MS * 2
 
@@ -49,19 +40,12 @@ export interface JoinVerdict {
   readonly reason: string
 }
 
-export interface LeaderContext {
-  readonly raft: Raft
+export interface LeaderContext extends PlanningContext {
   readonly stalls: Stalls
-  readonly memory: Pick<MemoryReports, 'version' | 'budget'>
-  readonly selfId: string
   readonly incarnation: string
-  map(): ClusterMap
-  /** Index of the last entry of the log that the map has. */
-  appliedIndex(): number
   unixMs(): number
   /** The setting `lease-ms`. */
   wantedLeaseMs(): number
-  propose(entry: MapEntry): void
 }
 
 export class Leader {
@@ -76,28 +60,16 @@ export class Leader {
   /** When another incarnation of this id first asked to be let in. */
   readonly #knockedAt = new Map<string, number>()
   readonly #restarts = new Restarts()
-  readonly #fresh = new FreshMasters()
-  readonly #orders = new OperatorOrders()
-  readonly #formers = new FormerCopies()
-  readonly #awaited = new AwaitedCopies()
+  readonly #planning: Planning
   readonly #absences = new AbsenceTimer()
   readonly recovery = new Recovery()
-  #plannedAt = Number.NEGATIVE_INFINITY
-  #plannedIndex = 0
-  /** After a quick failover the promoted masters serve first: ordering thousands of replicas keeps every node busy. */
-  #plansFrom = Number.NEGATIVE_INFINITY
-  /** The planner had nothing to do at this revision of the map. */
-  #settledRevision = -1
-  /** At this revision it had only drops, which were too early. It looks at every bucket, so it is not asked again with each tick. */
-  #earlyRevision = -1
-  /** The version of the memory reports with which a copy did not fit; null: all did. Newer reports are a reason to plan again. */
-  #deniedVersion: number | null = null
 
   /** `now`: when the node became leader, monotonic ms. */
   constructor(context: LeaderContext, now: number) {
     this.#c = context
     this.#since = now
     this.leases = new Leases(now)
+    this.#planning = new Planning(context, (voters, at) => this.#handOn(voters, at))
   }
 
   /** True when it knows everything that was ever agreed, and every live member has had time to answer. Old leases have run out by then. */
@@ -173,7 +145,7 @@ export class Leader {
     // What it is heard of from now on may be the new process; and killed once more it knocks again.
     this.#knockedAt.delete(info.id)
     this.#c.propose(entry)
-    this.#formers.note(entry)
+    this.#planning.formers.note(entry)
     this.#noteEnding(info.id)
     return {status: 'wait', reason: 'being agreed on'}
   }
@@ -200,11 +172,10 @@ export class Leader {
     if (this.#recover(now)) return
     if (this.#c.raft.lastIndex <= this.#c.appliedIndex()) this.#changeLease(now)
     this.#chooseVoters(now)
-    this.#orders.tick(this.#c.map(), now)
-    if (this.#awaited.tick(this.#c.map(), now)) this.#settledRevision = this.#earlyRevision = -1
+    this.#planning.tick(now)
     if (this.#c.raft.lastIndex <= this.#c.appliedIndex())
       for (const entry of this.#absences.overdue(this.#c.map(), now, this.#c.unixMs())) this.#c.propose(entry)
-    this.#plan(now)
+    if (this.isReady(now)) this.#planning.propose(now)
   }
 
   /** The processes of a cluster stop exit at different times. Until the last has, nothing may change: the first would lose their places in the in-sync sets. */
@@ -233,7 +204,7 @@ export class Leader {
 
   /** Somebody else proposes this here: the planner makes room for what operators want. */
   noteProposal(entry: MapEntry): void {
-    this.#orders.note(entry, this.#c.map())
+    this.#planning.orders.note(entry, this.#c.map())
   }
 
   /** Voters as they should be: a config that is one step from the present one, or null. */
@@ -294,7 +265,7 @@ export class Leader {
     if ((mayServe || !isClear) && !map.injectedBugs.has('promote-on-reset')) return false
     // Their last requests are recent, and would bring them up again.
     for (const {id} of refusing) this.#heardAt.delete(id)
-    this.#plansFrom = now + DOWN_MS - map.lease.grantMs
+    this.#planning.pausedUntil = now + DOWN_MS - map.lease.grantMs
     this.#proposeDown(refusing[0]!, refusing.slice(1))
     return true
   }
@@ -364,37 +335,5 @@ export class Leader {
     const {raft, selfId} = this.#c
     const successor = voters.find((id) => id !== selfId && !this.#c.map().member(id)?.isDown)
     if (successor !== undefined) raft.transfer(successor, now)
-  }
-
-  #plan(now: number): void {
-    const {raft} = this.#c
-    const isOpen = this.#plannedIndex > this.#c.appliedIndex() && now - this.#plannedAt < PLAN_RETRY_MS
-    if (isOpen || now < this.#plansFrom) return
-    const {revision} = this.#c.map()
-    if ((this.#deniedVersion ?? Infinity) < this.#c.memory.version) this.#settledRevision = -1
-    if (!this.isReady(now) || revision === this.#settledRevision) return
-    if (revision === this.#earlyRevision && now - this.#plannedAt < PLAN_DROP_AFTER_MS) return
-    this.#fresh.note(this.#c.map(), now)
-    const map = this.#c.map()
-    const [homes, formers] = [this.#orders.standing(map), this.#formers.standing(map)]
-    const memory = this.#c.memory.budget()
-    const entries = plan(map, {moving: PLAN_BUCKETS_MAX, homes, formers, awaited: this.#awaited.buckets, memory})
-    this.#deniedVersion = memory?.isDenied ? this.#c.memory.version : null
-    if (entries.length === 0) {
-      this.#settledRevision = revision
-      return
-    }
-    const due = entries.flatMap((wanted) => this.#fresh.without(wanted, now) ?? [])
-    this.#earlyRevision = due.length === 0 ? revision : -1
-    for (const entry of due) {
-      if (entry.type === 'removed' && raft.config.voters.includes(entry.node)) {
-        // It votes until another does: its vote may be needed for that.
-        if (entry.node === this.#c.selfId) this.#handOn(raft.config.voters, now)
-        continue
-      }
-      this.#c.propose(entry)
-    }
-    this.#plannedAt = now
-    this.#plannedIndex = raft.lastIndex
   }
 }
