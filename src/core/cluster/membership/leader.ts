@@ -16,10 +16,10 @@ import {LEVEL_SHORT_LEASE} from '../map/lease-terms.ts'
 import {GIVEN_UP} from '../map/lineage.ts'
 import {NEEDS_PASSWORD} from '../map/password.ts'
 import {entryOf, Recovery, type Kept} from '../recovery/recovery.ts'
-import {Leases, type Grant} from './leases.ts'
+import {Leases, REFUSAL_MS, isToBlame, type Grant} from './leases.ts'
 import {Planning, type PlanningContext} from './planning.ts'
 import {Restarts} from './restarts.ts'
-import {isDeaf, nextConfig} from './voters.ts'
+import {nextConfig} from './voters.ts'
 import type {Stalls} from './stalls.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {RaftConfig} from '../consensus/types.ts'
@@ -105,6 +105,20 @@ export class Leader {
     if (!this.#hasCaughtUp || !isProven) return {durationMs: 0, index, problem: 'no-quorum'}
     this.leases.noteGrant(id, now + durationMs)
     return {durationMs, index, problem: 'none'}
+  }
+
+  /** Answers another node's request. A refusal is sent too, so that the node learns when its link is good again. */
+  answer(id: string, incarnation: string, isLate: boolean, now: number): Grant {
+    const {quorumAt, commitIndex} = this.#c.raft
+    const map = this.#c.map()
+    const deafMs = this.#deafMs(id)
+    const isDeaf = isLate && deafMs > REFUSAL_MS && isToBlame(map, id, quorumAt, now)
+    const isHopeless = this.leases.isHopeless(id, isLate, quorumAt, map, now)
+    // A deaf node counts as silent since its last answer.
+    if (isDeaf && this.#silence({id}, now) < deafMs) this.#heardAt.set(id, now - deafMs)
+    return isDeaf || isHopeless
+      ? {durationMs: 0, index: commitIndex, problem: 'down'}
+      : this.grant(id, incarnation, now)
   }
 
   /** A process asks to be a member; `hasPassword`: its clients need one; `kept`: what it has on its disk. */
@@ -211,7 +225,17 @@ export class Leader {
   nextConfig(now: number): RaftConfig | null {
     const {raft, selfId} = this.#c
     const hasAsked = (id: string): boolean => now - (this.#heardAt.get(id) ?? Number.NEGATIVE_INFINITY) <= HEARD_MS
-    return nextConfig(this.#c.map(), raft.config, (id) => id === selfId || (hasAsked(id) && !isDeaf(raft, id)))
+    return nextConfig(
+      this.#c.map(),
+      raft.config,
+      (id) => id === selfId || (hasAsked(id) && this.#deafMs(id) <= HEARD_MS),
+    )
+  }
+
+  /** How long the node has not answered Raft. A node that hears nothing still asks for leases. 0: it is no peer yet. */
+  #deafMs(id: string): number {
+    const ms = this.#c.raft.lastHeardAt(id)
+    return Number.isFinite(ms) ? ms : 0
   }
 
   #watch(member: Member, now: number): void {

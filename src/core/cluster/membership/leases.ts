@@ -58,6 +58,8 @@ export class Leases {
    * unless a majority has answered a recent round, at `quorumAt`, because otherwise the slow link may be the leader's. A node that is master of nothing needs no lease.
    */
   isHopeless(id: string, isLate: boolean, quorumAt: number, map: ClusterMap, now: number): boolean {
+    // A node that was declared down while it was late stays down until an answer reaches it in time.
+    if (this.#lateSince.has(id) && map.member(id)?.isDown) this.#lateSince.set(id, Number.NEGATIVE_INFINITY)
     const since = this.#lateSince.get(id) ?? now
     const wasHopeless = since === Number.NEGATIVE_INFINITY
     if (!isLate || (!wasHopeless && (now - quorumAt > QUORUM_FRESH_MS || !isMaster(map, id)))) {
@@ -92,6 +94,11 @@ export class Leases {
     const haveOldOnesEnded = now >= this.#seen.at + waitMs + LEASE_MARGIN_MS
     return waitMs > grantMs && haveOldOnesEnded ? {grantMs, waitMs: grantMs} : null
   }
+}
+
+/** True if a bad link is the node's and not the leader's, and the node has buckets to lose or is down already. */
+export function isToBlame(map: ClusterMap, id: string, quorumAt: number, now: number): boolean {
+  return now - quorumAt <= QUORUM_FRESH_MS && (map.member(id)?.isDown === true || isMaster(map, id))
 }
 
 function isMaster(map: ClusterMap, id: string): boolean {

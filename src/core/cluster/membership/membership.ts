@@ -21,7 +21,6 @@ import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {OwnLease} from './own-lease.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Leader} from './leader.ts'
-import type {Grant} from './leases.ts'
 import type {Links} from './links.ts'
 import type {OwnDisk} from '../recovery/own-disk.ts'
 import type {MapEntry} from '../map/entry.ts'
@@ -160,13 +159,8 @@ export class Membership {
     const asked = parseJson(body)
     const leader = this.#c.leader()
     if (!leader || !asked || typeof asked['incarnation'] !== 'string') return
-    const now = this.#c.now()
-    const {quorumAt, commitIndex} = this.#c.raft()
     leader.leases.noteTrip(Number(asked['tripMs']) || 0)
-    const isHopeless = leader.leases.isHopeless(link.peerId, asked['isLate'] === true, quorumAt, this.#c.map(), now)
-    // It is answered all the same, so that it learns when its link is fast again.
-    const refusal: Grant = {durationMs: 0, index: commitIndex, problem: 'down'}
-    const grant = isHopeless ? refusal : leader.grant(link.peerId, asked['incarnation'], now)
+    const grant = leader.answer(link.peerId, asked['incarnation'], asked['isLate'] === true, this.#c.now())
     sendJson(link, MESSAGE_GRANT, {sentAt: asked['sentAt'], ...grant})
   }
 

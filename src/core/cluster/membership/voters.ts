@@ -3,10 +3,9 @@
  * and prefers current voters to new ones.
  */
 import {zoneOf} from '../../../base/zone.ts'
-import {HEARTBEAT_MS, VOTERS_MAX} from '../../../constants.ts'
+import {VOTERS_MAX} from '../../../constants.ts'
 import {hasMajorityWithout, stopTogether} from '../map/stops.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
-import type {Raft} from '../consensus/raft.ts'
 import type {RaftConfig} from '../consensus/types.ts'
 import type {Member} from '../map/member.ts'
 
@@ -43,12 +42,6 @@ export function nextConfig(map: ClusterMap, config: RaftConfig, isHeard: (id: st
   const rest = members.map(({id}) => id).filter((id) => !next.includes(id))
   if (sameIds(next, voters) && sameIds(rest, learners)) return null
   return next.filter(isHeard).length * 2 > next.length ? {voters: next, learners: rest} : null
-}
-
-/** A node that hears nothing still asks for leases, but it could not vote. False for one that is no peer of Raft yet. */
-export function isDeaf(raft: Pick<Raft, 'lastHeardAt'>, id: string): boolean {
-  const silentMs = raft.lastHeardAt(id)
-  return Number.isFinite(silentMs) && silentMs > 2 * HEARTBEAT_MS
 }
 
 /**

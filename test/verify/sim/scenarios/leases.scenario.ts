@@ -278,6 +278,19 @@ export const leases: readonly Scenario[] = [
       yield stage.must('it is back', () => !stage.member(slow.i)!.isDown, QUEUED_MS + SERVED_MS)
     },
   },
+  ...ROLES.map((role) => ({
+    name: `${role} hears no other node, and is replaced as soon as a silent one`,
+    *script(stage: Stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      const {delays} = stage.sim.network
+      const deaf = masterIn(stage, role)
+      delays.set(stage.node(deaf.i).id, {fromMs: 0, toMs: QUEUED_MS})
+      yield stage.until('another node leads', () => stage.leader >= 0 && stage.leader !== deaf.i)
+      yield failsOver(stage, deaf, FAILURE_TIMEOUT_MS + 200)
+      yield* holds(stage, 'it stays down', () => stage.member(deaf.i)!.isDown, 2 * LEASE_MS_MAX)
+      delays.clear()
+    },
+  })),
   {
     name: 'a leader whose own links are too slow for any lease blames no other node',
     *script(stage) {
