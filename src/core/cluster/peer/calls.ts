@@ -4,7 +4,7 @@
  *   CALL     JSON [number, procedure, argument]
  *   RESULT   JSON [number, result], or from level 8 on [number, null, error]
  *
- * Both are loose messages, so a call runs at most once, after the loose messages that were sent before it. A call always ends: a peer that goes down or stays
+ * Both are loose messages, so a call runs at most once unless it is repeatable, and after the loose messages that were sent before it. A call always ends: a peer that goes down or stays
  * silent has no result. Procedures and callbacks run as background work, while no client is being served.
  *
  * A call and a result each have at most CALL_BYTES_MAX. A larger one, or a procedure that throws, gives an error instead.
@@ -27,11 +27,14 @@ const ERR_LARGE_CALL = `ERR the request ${TOO_LARGE}`
 const ERR_LARGE_RESULT = `ERR the reply ${TOO_LARGE}: ask for less, or ask each node on its cluster port`
 /** About two seconds. Ticks are counted instead of time, so that a stall of the caller does not count against its peers. */
 const TIMEOUT_TICKS = 20
+const REPEAT_TICKS = 4
 const EARLY_CALLS_MAX = 256
 
 /** Its argument and result must survive JSON. `Caller`: what it is given to work on. */
 export interface Procedure<Caller, Argument, Result> {
   readonly name: string
+  /** A second run does no harm. The call is then sent again while its result is missing, in case it was lost. */
+  readonly isRepeatable?: boolean
   /** Calls `answer` once, now or later. */
   run(c: Caller, argument: Argument, answer: (result: Result) => void): void
 }
@@ -66,6 +69,7 @@ interface Call {
   readonly results: unknown[]
   readonly done: (outcome: Outcome<never>) => void
   readonly isAwaited: (peer: Member) => boolean
+  readonly isRepeatable: boolean
   ticks: number
   error: string | null
 }
@@ -112,7 +116,7 @@ export class PeerCalls {
   /** `done` is always called later, never from here. A peer for which `isAwaited` turns false counts as down. */
   call<Argument, Result>(
     peers: readonly Member[],
-    {name}: Procedure<never, Argument, Result>,
+    {name, isRepeatable = false}: Procedure<never, Argument, Result>,
     argument: Argument,
     done: (outcome: Outcome<Result>) => void = () => undefined,
     isAwaited: Call['isAwaited'] = () => true,
@@ -121,7 +125,7 @@ export class PeerCalls {
     const body = encode([number, name, argument])
     if (body === null) return this.#soon(() => done({results: [], silent: [], error: ERR_LARGE_CALL}))
     const [owing, unsent] = [new Set(peers), new Set(peers)]
-    const call: Call = {body, owing, unsent, results: [], done, isAwaited, ticks: 0, error: null}
+    const call: Call = {body, owing, unsent, results: [], done, isAwaited, isRepeatable, ticks: 0, error: null}
     this.#calls.set(number, call)
     this.#send(call)
     if (peers.length === 0) this.#end(number, call)
@@ -198,10 +202,12 @@ export class PeerCalls {
     this.#early = this.#early.filter((early) => ++early.ticks < TIMEOUT_TICKS)
     this.#takeEarly()
     for (const [number, call] of this.#calls) {
+      call.ticks++
+      if (call.isRepeatable && call.ticks % REPEAT_TICKS === 0) for (const peer of call.owing) call.unsent.add(peer)
       this.#send(call)
       for (const peer of call.owing)
         if (this.current(peer)?.isDown !== false || !call.isAwaited(peer)) call.owing.delete(peer)
-      if (call.owing.size === 0 || ++call.ticks > TIMEOUT_TICKS) this.#end(number, call)
+      if (call.owing.size === 0 || call.ticks > TIMEOUT_TICKS) this.#end(number, call)
     }
   }
 

@@ -7,9 +7,10 @@ import {hasSubscribers} from './roster.ts'
 import type {Member} from '../../cluster/map/member.ts'
 import type {ClusterPort} from '../ports.ts'
 
-const PING = procedure('ping', () => null)
+const PING = {...procedure('ping', () => null), isRepeatable: true}
 const DELIVER: NodeProcedure<null, null> = {
   name: 'deliver-messages',
+  isRepeatable: true,
   run: ({engine}, _, answer) => deliverOwn(engine, () => answer(null)),
 }
 

@@ -80,3 +80,14 @@ test('a call ends when its caller no longer waits for the last peer', () => {
   node.tick()
   expect(isDone).toBe(true)
 })
+
+test.each([
+  [true, 2],
+  [false, 1],
+])('only a repeatable call is sent again when no result comes: %s', (isRepeatable, count) => {
+  const node = new Caller()
+  node.learnOfPeer()
+  node.calls.call([node.map.member(PEER.id)!], {name: 'echo', isRepeatable, run: () => undefined}, 0)
+  node.tick(5)
+  expect(node.sent).toEqual(Array(count).fill('[1,"echo",0]'))
+})
