@@ -30,6 +30,8 @@ const NOTHING = Buffer.alloc(0)
 interface Heard {
   /** The number of the packet that follows. */
   next: number
+  /** When the last one came, in monotonic ms. */
+  at: number
   /** As `Registry.eventNames`. */
   eventNames: number
   /** By kind and name. */
@@ -46,8 +48,7 @@ export class Roster {
   readonly #heard = new Map<Link, Heard>()
   /** Living nodes that serve clients, as of the last tick. */
   #peers: readonly Link[] = []
-  /** Monotonic ms of each peer's last packet, and of the last tick. */
-  readonly #heardAt = new WeakMap<Link, number>()
+  /** Monotonic ms of the last tick. */
   #now = 0
   #isDue = false
   #beatAt = Number.NEGATIVE_INFINITY
@@ -77,7 +78,7 @@ export class Roster {
 
   /** False for a peer that is still reading the cluster map after its start, or is stalled or cut off. */
   isListening(link: Link): boolean {
-    return this.#now - (this.#heardAt.get(link) ?? Number.NEGATIVE_INFINITY) <= SILENCE_MS
+    return this.#now - (this.#heard.get(link)?.at ?? Number.NEGATIVE_INFINITY) <= SILENCE_MS
   }
 
   count(kind: Kind, name: string): number {
@@ -166,11 +167,12 @@ export class Roster {
   }
 
   receive(link: Link, body: Buffer): void {
-    this.#heardAt.set(link, this.#now)
     if (body.length < NUMBER_BYTES) return void this.#told.delete(link)
     const number = body.readUInt32LE()
-    if (number === 0) this.#heard.set(link, {next: 0, eventNames: 0, counts: this.#registries.map(() => new Map())})
+    if (number === 0)
+      this.#heard.set(link, {next: 0, at: 0, eventNames: 0, counts: this.#registries.map(() => new Map())})
     const heard = this.#heard.get(link)
+    if (heard) heard.at = this.#now
     if (heard?.next !== number) return link.sendLoose(MESSAGE_SUBSCRIBERS, NOTHING)
     heard.next++
     for (let at = NUMBER_BYTES; at + HEAD_BYTES <= body.length;) {

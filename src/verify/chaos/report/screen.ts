@@ -69,7 +69,7 @@ export function plainLine(status: Status): string {
     `p99 ${last?.p99Ms ?? 0} ms`,
     `${formatCount(operationCount(totals))} operations checked`,
     `${counted(status.faults.length, 'fault')}${now.length > 0 ? ` (now ${now.join(', ')})` : ''}`,
-    `${totals.findings} violation${totals.findings === 1 ? '' : 's'}`,
+    counted(totals.findings, 'violation'),
     `${memoryMb} MB`,
   ].join(', ')
 }
