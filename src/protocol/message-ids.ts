@@ -23,13 +23,13 @@ export interface Place {
 export interface Publisher {
   /** As long as a message id. */
   readonly id: string
-  /** How many nodes the client has lost. Such a node may still deliver the client's earlier messages. */
-  readonly epoch: number
+  /** How many nodes the client has left. Such a node may still deliver the client's earlier messages. */
+  readonly generation: number
 }
 
-/** The earliest known message of a publisher's epoch from one origin. */
-export interface EpochStart extends Place {
-  readonly epoch: number
+/** The earliest known message of a publisher's generation from one origin. */
+export interface GenerationStart extends Place {
+  readonly generation: number
 }
 
 export type Cursor = Map<number, number>

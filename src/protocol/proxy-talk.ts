@@ -5,7 +5,7 @@
  *   STATUS                      the reply of HELLO, a space, and a `NodeStatus` in JSON
  *   ATTACH token previous user isMove
  *                               marks the connection as that of one client of a proxy. The reply is an `Entry`
- *   MESSAGE name attempt publisher epoch
+ *   MESSAGE name attempt publisher generation
  *                               no reply. Names the next request, so that its messages arrive once however often it runs
  *   REPLAY cursor ageMs         sends the messages that the subscriber has missed. The reply is a `Replay`
  *
@@ -18,7 +18,7 @@
  *   closed REASON           the node closes the connection on purpose, so the proxy closes its client too
  *   goodbye                 the node closes the connection because it stops. No request without a reply has run
  *   at CURSOR               the subscriber has been sent all its messages up to this cursor (message-ids.ts)
- *   next ORIGIN NUMBER [ID [PUBLISHER EPOCH]]
+ *   next ORIGIN NUMBER [ID [PUBLISHER GENERATION]]
  *                           the place, id and publisher of the message that follows
  *   gap                     the node has missed messages of another node
  */
@@ -32,6 +32,8 @@ export interface NodeStatus {
   readonly patienceMs: number
   /** Every node reports blocked requests, and delivers a repeated message once. */
   readonly hasNotices: boolean
+  /** The node cannot reach a master that the leader still hears, so no failover will help its clients. */
+  readonly missesMaster: boolean
   readonly limits: ClientLimits
 }
 

@@ -1,6 +1,6 @@
 /** What a session and the watch over the nodes need from outside. proxy.ts gives them sockets and time; tests give them neither. */
 import type {OnUnknownOutcome} from '../protocol/kvbatch.ts'
-import type {EpochStart, Place, RecentIds} from '../protocol/message-ids.ts'
+import type {GenerationStart, Place, RecentIds} from '../protocol/message-ids.ts'
 import type {RetrySessions} from '../protocol/retry-sessions.ts'
 import type {Clock} from './clock.ts'
 import type {Endpoint, NodeList} from './nodes/node-list.ts'
@@ -112,8 +112,8 @@ export interface SessionHost extends NodeHost {
   readonly counts: Counts
   /** By message id: the places at which this proxy has seen the message. */
   readonly seenMessages: RecentIds<Place[]>
-  /** By publisher: where its last few epochs after the first have begun. */
-  readonly epochStarts: RecentIds<EpochStart[]>
+  /** By publisher: where its last few generations after the first have begun. */
+  readonly generationStarts: RecentIds<GenerationStart[]>
   /** Returns a unique text that cannot be guessed. */
   newToken(): string
   /** Have `advance` called when the current event is dealt with, when all sockets of this turn are read, or in a few ms. */

@@ -9,7 +9,7 @@ import {randomBytes, randomUUID} from 'node:crypto'
 import {connect, type Socket} from 'node:net'
 import {connectSecurely} from '../client/connection/tls.ts'
 import {TCP_KEEPALIVE_S} from '../constants.ts'
-import {RecentIds, type EpochStart, type Place} from '../protocol/message-ids.ts'
+import {RecentIds, type GenerationStart, type Place} from '../protocol/message-ids.ts'
 import {RetrySessions} from '../protocol/retry-sessions.ts'
 import {turnAway} from '../sockets/linger.ts'
 import {Clock} from './clock.ts'
@@ -49,7 +49,7 @@ export class Proxy implements SessionHost {
   readonly counts = newCounts()
   readonly retrySessions = new RetrySessions(randomBytes(8).toString('hex'), 'outside')
   readonly seenMessages = new RecentIds<Place[]>()
-  readonly epochStarts = new RecentIds<EpochStart[]>()
+  readonly generationStarts = new RecentIds<GenerationStart[]>()
   readonly nodes: NodeList
   readonly watch: NodeWatch
   readonly policy: Policy
@@ -179,7 +179,9 @@ export class Proxy implements SessionHost {
     const {clock, nodes} = this
     clock.set(performance.now())
     this.watch.tick()
-    const hasStranded = [...nodes.endpoints.values()].some((one) => one.isDead && one.sessionCount > 0) && nodes.hasGood
+    const hasStranded =
+      [...nodes.endpoints.values()].some((one) => (one.isDead || one.missesMaster) && one.sessionCount > 0) &&
+      nodes.hasGood
     const isDue = clock.nowMs - this.#sweptAtMs >= SWEEP_MS
     if (hasStranded || isDue) {
       this.#sweptAtMs = clock.nowMs

@@ -82,10 +82,7 @@ describe('publishers', () => {
     expect(rig.read()).toBe(':3')
   })
 
-  test.each([
-    ['dies', 1],
-    ['stops', 0],
-  ])('after its idle node %s, a publisher is in epoch %i', (end, epoch) => {
+  test.each(['dies', 'stops'])('after its idle node %s, a publisher is in its next generation', (end) => {
     const rig = Rig.attached()
     rig.send('PUBLISH c m')
     rig.node.say(':0')
@@ -93,19 +90,22 @@ describe('publishers', () => {
     else rig.node.say(notice('goodbye'))
     rig.send('PUBLISH c m')
     rig.node.greet()
-    expect(rig.node.got()[0]).toBe(`KVBATCH MESSAGE t4 1 t2 ${epoch}`)
+    expect(rig.node.got()[0]).toBe('KVBATCH MESSAGE t4 1 t2 1')
   })
 
-  test('a publisher that moves away from a node which the cluster has lost begins a new epoch', () => {
-    const rig = Rig.attached()
-    rig.send('PUBLISH c m')
-    rig.node.say(':0')
-    rig.pass(1_100)
-    rig.node.endpoint.state = 'down'
-    rig.send('PUBLISH c m')
-    rig.node.greet()
-    expect([rig.node.got()[0], rig.counts.moves]).toEqual(['KVBATCH MESSAGE t4 1 t2 1', 1])
-  })
+  test.each(['down', 'stopping'] as const)(
+    'a publisher that leaves a node which is %s begins a generation',
+    (state) => {
+      const rig = Rig.attached()
+      rig.send('PUBLISH c m')
+      rig.node.say(':0')
+      rig.pass(1_100)
+      rig.node.endpoint.state = state
+      rig.send('PUBLISH c m')
+      rig.node.greet()
+      expect([rig.node.got()[0], rig.counts.moves]).toEqual(['KVBATCH MESSAGE t4 1 t2 1', 1])
+    },
+  )
 
   test('a lost transaction that only publishes is sent again', () => {
     const rig = Rig.attached()

@@ -2,7 +2,7 @@
 import {BatchHeader} from '../../src/protocol/batch-header.ts'
 import {handBackText, type HandBack} from '../../src/protocol/kvbatch.ts'
 import {DEFAULT_CLIENT_LIMITS} from '../../src/protocol/client-limits.ts'
-import {RecentIds, type EpochStart, type Place} from '../../src/protocol/message-ids.ts'
+import {RecentIds, type GenerationStart, type Place} from '../../src/protocol/message-ids.ts'
 import {RetrySessions} from '../../src/protocol/retry-sessions.ts'
 import {Clock} from '../../src/proxy/clock.ts'
 import {
@@ -144,7 +144,7 @@ export class Rig implements SessionHost {
   readonly session: Session
   readonly links: FakeNode[] = []
   readonly seenMessages = new RecentIds<Place[]>()
-  readonly epochStarts = new RecentIds<EpochStart[]>()
+  readonly generationStarts = new RecentIds<GenerationStart[]>()
   #tokens = 0
   #soon: Task[] = []
   readonly #later = new Set<Task>()
@@ -187,7 +187,13 @@ export class Rig implements SessionHost {
 
   setStatus(status: Partial<NodeStatus>): void {
     for (const endpoint of this.nodes.endpoints.values())
-      endpoint.status = {patienceMs: 5_000, hasNotices: true, limits: DEFAULT_CLIENT_LIMITS, ...status}
+      endpoint.status = {
+        patienceMs: 5_000,
+        hasNotices: true,
+        missesMaster: false,
+        limits: DEFAULT_CLIENT_LIMITS,
+        ...status,
+      }
   }
 
   /** The newest connection. */

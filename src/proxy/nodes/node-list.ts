@@ -39,7 +39,11 @@ export class Endpoint {
   }
 
   get isGood(): boolean {
-    return this.health === 'answers' && this.state === 'up'
+    return this.health === 'answers' && this.state === 'up' && !this.missesMaster
+  }
+
+  get missesMaster(): boolean {
+    return this.status?.missesMaster === true
   }
 
   /** No reply will come from it soon. */

@@ -40,8 +40,8 @@ export class Flight {
   hasProgressed = false
   /** MULTI was lost with commands behind it. If it fails now, it may have failed then, and they have run. */
   isMultiRepeated = false
-  /** The client's epoch as a publisher (protocol/message-ids.ts). */
-  epoch = 0
+  /** The client's generation as a publisher (protocol/message-ids.ts). */
+  generation = 0
   /** The client's secret name as a publisher, which is that of its first message. */
   #publisher: string | null = null
   readonly #host: SessionHost
@@ -239,7 +239,7 @@ export class Flight {
 
   #writeName(channel: Channel, request: QueuedRequest): void {
     const named = (request.named ??= {name: this.#host.newToken(), attempts: 0})
-    const publisher = [(this.#publisher ??= named.name), String(this.epoch)]
+    const publisher = [(this.#publisher ??= named.name), String(this.generation)]
     const header = encodeRequest(['KVBATCH', 'MESSAGE', named.name, String(++named.attempts), ...publisher])
     channel.write(header, 0, header.length)
   }

@@ -3,14 +3,14 @@
  * cursor also filters out repeats, and messages that their publisher's later ones have overtaken.
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
-import {formatCursor, parseCursor, type Cursor, type EpochStart, type Place} from '../../protocol/message-ids.ts'
+import {formatCursor, parseCursor, type Cursor, type GenerationStart, type Place} from '../../protocol/message-ids.ts'
 import type {SessionHost} from '../host.ts'
 
 /** Covers the time that the cursor took to get here, and that the request for a replay takes. */
 const TRAVEL_MS = 250
-const EPOCH_STARTS_MAX = 8
+const GENERATION_STARTS_MAX = 8
 
-interface Announced extends EpochStart {
+interface Announced extends GenerationStart {
   readonly id: string
   readonly publisher: string
 }
@@ -60,8 +60,14 @@ export class MessageCursor {
   /** Takes the notice `next`. False: the message is overtaken, so the subscriber misses it. */
   announce(text: string): boolean {
     if (this.#cursor === null) return true
-    const [origin, number, id = '', publisher = '', epoch = 0] = text.split(' ')
-    const next = (this.#next = {origin: Number(origin), number: Number(number), id, publisher, epoch: Number(epoch)})
+    const [origin, number, id = '', publisher = '', generation = 0] = text.split(' ')
+    const next = (this.#next = {
+      origin: Number(origin),
+      number: Number(number),
+      id,
+      publisher,
+      generation: Number(generation),
+    })
     this.#verdict = this.#awaitsReplay || covers(this.#left, next) ? 'ignore' : 'drop'
     if (this.#verdict === 'ignore' || this.#wasDeliveredElsewhere(next)) return true
     if (this.#isOvertaken(next)) return false
@@ -77,7 +83,7 @@ export class MessageCursor {
     if (this.#verdict !== 'ignore') this.#cursor!.set(next.origin, next.number)
     if (this.#verdict !== 'deliver') return false
     if (next.id !== '') this.#notePlace(next)
-    if (next.epoch > 0) this.#noteEpoch(next)
+    if (next.generation > 0) this.#noteGeneration(next)
     return true
   }
 
@@ -86,8 +92,11 @@ export class MessageCursor {
     return this.#host.seenMessages.get(next.id)?.some((one) => !isSame(one, next) && this.#hasPassed(one)) ?? false
   }
 
-  #isOvertaken({publisher, epoch}: Announced): boolean {
-    return this.#host.epochStarts.get(publisher)?.some((one) => one.epoch > epoch && this.#hasPassed(one)) ?? false
+  #isOvertaken({publisher, generation}: Announced): boolean {
+    return (
+      this.#host.generationStarts.get(publisher)?.some((one) => one.generation > generation && this.#hasPassed(one)) ??
+      false
+    )
   }
 
   #hasPassed(place: Place): boolean {
@@ -100,12 +109,17 @@ export class MessageCursor {
     if (!known.some((one) => isSame(one, next))) seenMessages.set(next.id, [...known, next])
   }
 
-  #noteEpoch(next: Announced): void {
-    const {epochStarts} = this.#host
-    const known = epochStarts.get(next.publisher) ?? []
-    if (known.some(({epoch, origin, number}) => epoch >= next.epoch && origin === next.origin && number <= next.number))
+  #noteGeneration(next: Announced): void {
+    const {generationStarts} = this.#host
+    const known = generationStarts.get(next.publisher) ?? []
+    if (
+      known.some(
+        ({generation, origin, number}) =>
+          generation >= next.generation && origin === next.origin && number <= next.number,
+      )
+    )
       return
-    epochStarts.set(next.publisher, [...known, next].slice(-EPOCH_STARTS_MAX))
+    generationStarts.set(next.publisher, [...known, next].slice(-GENERATION_STARTS_MAX))
   }
 }
 

@@ -329,7 +329,6 @@ export class NodeEnd implements UplinkOwner {
     this.#connectsAtMs = nowMs + (isPlanned ? 0 : IDLE_CONNECT_MS)
     if (isPlanned && request !== null) flight.notRun()
     else flight.lost()
-    if (!isPlanned) flight.epoch++
     transaction.lose()
     if (isShakingHands) return
     this.#host.counts[isPlanned ? 'moves' : 'losses']++

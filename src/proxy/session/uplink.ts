@@ -160,11 +160,10 @@ export class Uplink implements ChannelListener {
     this.#awaited.shift()!(lineText(bytes, from, to), bytes[from] === MINUS)
     if (link !== this.link || this.isBusy || !link.isShakingHands) return
     link.isShakingHands = this.isPinned = this.#hadGoodbye = false
+    if (this.#lastToken !== '') this.#talk.flight.generation++
     this.#lastToken = link.token
     this.#host.nodes.handshakes.end()
     if (this.#previous !== null) this.#host.counts.moves++
-    // A node that is cut off from its peers may have taken messages until now.
-    if (this.#previous?.endpoint.state === 'down') this.#talk.flight.epoch++
     this.#previous?.close()
     this.#previous = null
     this.#owner.connected()
@@ -176,6 +175,13 @@ export class Uplink implements ChannelListener {
     const {clock, nodes} = this.#host
     if (link.isShakingHands && clock.nowMs - link.openedAtMs > CONNECT_MS) this.leave()
     else if (link.endpoint.isDead && nodes.hasGood && !this.#waitsForBusy(link)) this.leave()
+    else if (link.endpoint.missesMaster && nodes.hasGood && this.#canRepeat(link)) this.leave()
+  }
+
+  /** True if requests are in flight, and another node could answer them instead. */
+  #canRepeat({reader}: Link): boolean {
+    const {queue, flight, subscriptions} = this.#talk
+    return queue.sentCount > 0 && !flight.isRisky && !subscriptions.isActive && !reader.isStreaming
   }
 
   /** While the cluster waits for a busy node, leaving it would only make an outcome unknown. */

@@ -13,6 +13,7 @@ export function statusOf({cluster, host, databases}: CommandPort): NodeStatus {
   return {
     patienceMs: cluster?.stalls.patienceMs(cluster.now) ?? DATABASE_PATIENCE_MS,
     hasNotices: databases.forwarding?.getsNotices ?? false,
+    missesMaster: databases.forwarding?.missesMaster ?? false,
     limits: host.clientLimits ?? DEFAULT_CLIENT_LIMITS,
   }
 }

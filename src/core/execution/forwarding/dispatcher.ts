@@ -124,6 +124,10 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     return !roles.isPassing && (cluster === null || cluster.map.level >= LEVEL_NOTICES)
   }
 
+  get missesMaster(): boolean {
+    return this.tunnels.missesMaster
+  }
+
   tunnelTo(bucket: number): Tunnel | null {
     const {roles, cluster, nodeId} = this.engine
     if (roles.isPassing) return this.#host.source.tunnel

@@ -14,6 +14,8 @@ export interface Forwarding {
   readonly sendsBatches: boolean
   /** False below feature level 9, and during a migration too. */
   readonly getsNotices: boolean
+  /** This node cannot reach a master that the leader still hears. */
+  readonly missesMaster: boolean
   /** The session's client is a sender of its own, and may send batches from now on. */
   takeBatches(session: Session): void
   /** Of the clients whose commands go to the old server of a migration. */

@@ -3,7 +3,7 @@
  * to the peer port beside the cluster's own, where a large reply would delay leases. Requests that were on their way when this node became their master reach
  * it through a tunnel to itself.
  */
-import {PEER_BACKOFF_MS_MIN} from '../../../constants.ts'
+import {FAILURE_TIMEOUT_MS, PEER_BACKOFF_MS_MIN} from '../../../constants.ts'
 import {Tunnel, loopTunnel} from './tunnel.ts'
 import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
@@ -11,6 +11,9 @@ import type {ForwardingHost, TunnelLink} from './host.ts'
 import type {Carrier, Stream} from './stream.ts'
 import type {Line} from './tunnel.ts'
 import type {Member} from '../../cluster/map/member.ts'
+
+/** By then the leader would have declared the master down, had it lost the master too. */
+const MISSED_MS = FAILURE_TIMEOUT_MS + TUNNEL_HEARTBEAT_MS
 
 type Accept = (stream: Stream, entryNode: string, address: string) => void
 
@@ -24,6 +27,8 @@ export class TunnelPool {
   readonly #open = new Map<TunnelLink, Tunnel>()
   /** By node id, the last link that was dialled, and when (monotonic ms). */
   readonly #dialled = new Map<string, {readonly link: TunnelLink; readonly at: number}>()
+  /** By node id: since when a master has had no working tunnel. Such a master is dialled even if no request waits. */
+  readonly #missedSince = new Map<string, number>()
   #toSelf: Tunnel | null = null
   #beatAt = 0
 
@@ -39,6 +44,11 @@ export class TunnelPool {
     ))
   }
 
+  get missesMaster(): boolean {
+    const now = this.#host.loop.now()
+    return [...this.#missedSince.values()].some((since) => now - since > MISSED_MS)
+  }
+
   /** Null: it is not open yet. */
   to(member: Member): Tunnel | null {
     const {id} = member
@@ -48,14 +58,26 @@ export class TunnelPool {
     if (last && at - last.at < PEER_BACKOFF_MS_MIN) return null
     const link = this.#host.dial(member)
     if (link) this.#dialled.set(id, {link, at})
+    if (link) this.#miss(id)
     return null
   }
 
-  tick({map, stalls, now}: Pick<Cluster, 'map' | 'stalls' | 'now'>): void {
+  #miss(id: string): void {
+    if (!this.#missedSince.has(id)) this.#missedSince.set(id, this.#host.loop.now())
+  }
+
+  tick({map, stalls, now, hasLease}: Pick<Cluster, 'map' | 'stalls' | 'now' | 'hasLease'>): void {
+    // Without a leader, a dead master is not declared down in time.
+    if (!hasLease && !this.missesMaster)
+      for (const id of this.#missedSince.keys()) this.#missedSince.set(id, this.#host.loop.now())
     for (const [id, {link}] of this.#dialled) {
       const member = map.member(id)
+      const tunnel = this.#open.get(link)
+      const shouldAnswer = member && !member.isDown && !member.stop && !stalls.isBusy(member.incarnation, now)
+      if (!shouldAnswer || tunnel?.isSilent === false) this.#missedSince.delete(id)
+      else if (tunnel) this.#miss(id)
+      else if (this.#missedSince.has(id)) this.to(member)
       if (member?.isDown) {
-        const tunnel = this.#open.get(link)
         if (tunnel && stalls.isBusy(member.incarnation, now)) {
           this.tooBusy.add(tunnel)
           this.tooBusyCount++

@@ -72,6 +72,11 @@ export class Tunnel {
     this.#accept = accept
   }
 
+  /** The other end has missed a heartbeat. */
+  get isSilent(): boolean {
+    return this.#silentBeats > 1
+  }
+
   open(address: string): Stream {
     do this.#lastId = (this.#lastId + 1) & 0x3fff_ffff
     while (this.#streams.has(this.#lastId))

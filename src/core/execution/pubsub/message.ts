@@ -1,7 +1,7 @@
 /**
  * A published message, and its frame in the packets between nodes (relay.ts). Little-endian:
  *
- *   channelLength u32, messageLength u32, run u8, [id], [publisher, epoch u32], channel, message
+ *   channelLength u32, messageLength u32, run u8, [id], [publisher, generation u32], channel, message
  *
  * The two highest bits of channelLength are the audience. `run` is 0 without an id, 1 in the first attempt of a request,
  * and 2 in a later one, plus 4 with a publisher. In the frames of nodes before 0.9, the channel follows the lengths.
@@ -21,8 +21,8 @@ const LENGTH_MASK = (1 << AUDIENCE_SHIFT) - 1
 const FIRST_RUN = 1
 const LATER_RUN = 2
 const HAS_PUBLISHER = 4
-const EPOCH_BYTES = 4
-const PUBLISHER_BYTES = MESSAGE_ID_BYTES + EPOCH_BYTES
+const GENERATION_BYTES = 4
+const PUBLISHER_BYTES = MESSAGE_ID_BYTES + GENERATION_BYTES
 
 export interface Message {
   readonly channel: Buffer
@@ -57,7 +57,7 @@ export function encodeFrame(
   if (format === 'current') {
     frame[LENGTHS_BYTES] = id === '' ? 0 : (isRepeat ? LATER_RUN : FIRST_RUN) | (publisher ? HAS_PUBLISHER : 0)
     if (id !== '') frame.write(id + (publisher?.id ?? ''), LENGTHS_BYTES + 1, 'latin1')
-    if (publisher) frame.writeUInt32LE(publisher.epoch, channelAt - EPOCH_BYTES)
+    if (publisher) frame.writeUInt32LE(publisher.generation, channelAt - GENERATION_BYTES)
   }
   frame.set(channel, channelAt)
   frame.set(payload, channelAt + channel.length)
@@ -90,6 +90,6 @@ export function decodeFrames(frames: Buffer, format: FrameFormat): Message[] {
 }
 
 function readPublisher(frames: Buffer, at: number): Publisher {
-  const epochAt = at + MESSAGE_ID_BYTES
-  return {id: frames.toString('latin1', at, epochAt), epoch: frames.readUInt32LE(epochAt)}
+  const generationAt = at + MESSAGE_ID_BYTES
+  return {id: frames.toString('latin1', at, generationAt), generation: frames.readUInt32LE(generationAt)}
 }

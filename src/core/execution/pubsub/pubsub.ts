@@ -225,7 +225,7 @@ export class PubSub {
 }
 
 function placeNotice({id, publisher}: Message, {origin, number}: Place): Buffer {
-  return noticeOf('next', `${origin} ${number} ${id}${publisher ? ` ${publisher.id} ${publisher.epoch}` : ''}`)
+  return noticeOf('next', `${origin} ${number} ${id}${publisher ? ` ${publisher.id} ${publisher.generation}` : ''}`)
 }
 
 function isAmong({database}: Session, audience: number): boolean {

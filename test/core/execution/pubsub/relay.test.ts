@@ -108,7 +108,7 @@ describe('the relay', () => {
 
   test('keeps the frame of a message with an id and a publisher', () => {
     const frame = Buffer.from(`010000000200000006${'69'.repeat(16)}${'70'.repeat(16)}03000000616869`, 'hex')
-    const names = {id: 'i'.repeat(16), isRepeat: true, publisher: {id: 'p'.repeat(16), epoch: 3}}
+    const names = {id: 'i'.repeat(16), isRepeat: true, publisher: {id: 'p'.repeat(16), generation: 3}}
     const message = {channel: Buffer.from('a'), payload: Buffer.from('hi'), audience: TO_ALL, ...names}
     expect([encodeFrame(message, 'current'), decodeFrames(frame, 'current')]).toEqual([frame, [message]])
   })

@@ -1,5 +1,7 @@
 /** Each part of a request to the spread database runs once, whichever of its masters or its own node the sender loses. */
 import {tagBucket} from '../../../../src/base/database-tag.ts'
+import {DATABASE_PATIENCE_MS, FAILURE_TIMEOUT_MS} from '../../../../src/constants.ts'
+import {statusOf} from '../../../../src/core/commands/internal/proxy-commands.ts'
 import {keyOfBucket} from '../../../../src/protocol/migration.ts'
 import {ERR_SWAPPED} from '../../../../src/protocol/spread-rules.ts'
 import {OPTIONS} from './batches.scenario.ts'
@@ -237,7 +239,33 @@ function* masterStillLoads(stage: Stage): Script {
   yield* other.expect('1')
 }
 
+/** Both nodes still reach the leader, so neither is declared down. */
+function* masterOutOfReach(stage: Stage, hasTunnel: boolean): Script {
+  const route = new Route(stage, 0)
+  const [entry, master] = [0, 1, 2].filter((i) => i !== stage.leader) as [number, number]
+  const get = `GET ${keyOfBucket(stage.sim.workload.buckets.find((bucket) => stage.isMaster(bucket, master))!)}`
+  const misses = (): boolean => statusOf(stage.node(entry).engine).missesMaster
+  const client = route.connect(entry)
+  const {network} = stage.sim
+  if (hasTunnel) yield* client.call(get, null)
+  network.cut(stage.node(entry).id, stage.node(master).id)
+  network.cut(stage.node(master).id, stage.node(entry).id)
+  client.send(get)
+  yield stage.wait(FAILURE_TIMEOUT_MS)
+  yield stage.must('the entry node first waits for a failover', () => !misses(), 0)
+  yield stage.must('it tells the proxy', misses, FAILURE_TIMEOUT_MS)
+  yield stage.wait(2 * DATABASE_PATIENCE_MS)
+  yield stage.must('it keeps telling when no request waits any more', misses, 0)
+  network.heal()
+  yield stage.must('it finds the master again by itself', () => !misses(), DATABASE_PATIENCE_MS)
+}
+
 export const spread: readonly Scenario[] = [
+  ...[true, false].map((hasTunnel) => ({
+    name: `a node reports a master that it ${hasTunnel ? 'no longer reaches' : 'cannot dial'}`,
+    options: SPREAD,
+    script: (stage: Stage) => masterOutOfReach(stage, hasTunnel),
+  })),
   {name: 'forwarded reads wait for a master that still loads', options: SPREAD, script: masterStillLoads},
   {name: 'a bucket of the spread database moves between two writes', options: SPREAD, script: moveBetweenWrites},
   {name: 'a long MGET sees a write that no replica has yet', options: SPREAD, script: longReadWaits},

@@ -119,7 +119,7 @@ export class BatchReceiver implements Router, BatchSource {
     let count = 0
     const secret = word(4)
     if (this.#publisher?.secret !== secret) this.#publisher = {secret, id: messageId(secret)}
-    const publisher = {id: this.#publisher.id, epoch: Number(word(5)) >>> 0}
+    const publisher = {id: this.#publisher.id, generation: Number(word(5)) >>> 0}
     this.#messageSource = {publisher, isRepeat: word(3) !== '1', nameMessage: () => `${name} ${count++}`}
     return true
   }
