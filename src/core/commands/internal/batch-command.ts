@@ -114,7 +114,7 @@ export const BATCH_COMMAND: CommandSpec = {
       name: 'message',
       arity: 6,
       summary: 'Names the next request, so that its messages arrive once.',
-      args: [text('name'), text('attempt'), text('publisher'), text('epoch')],
+      args: [text('name'), text('attempt'), text('publisher'), text('generation')],
       run: message,
     },
     {
