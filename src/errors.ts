@@ -14,6 +14,7 @@ export const EXIT = {
   refused: 6,
   partial: 7,
   violation: 8,
+  respawn: 75,
   timeout: 124,
   unknownCommand: 127,
   interrupted: 130,

@@ -19,12 +19,12 @@ export default class ClusterCheck extends WatchCommand {
   static override summary = 'List what is wrong with the cluster, and how to fix it.'
   static override description = prose`
     Reads the cluster's state from one node, then queries every node, and lists the problems. Those that keep clients
-    from their data come first. Below each problem is the command that fixes it, or the first step. The check changes
-    nothing.
+    from their data come first. Problems that follow from another one appear only with --json. Below each problem is the
+    command that fixes it, or the first step. The check changes nothing.
 
     The cluster is healthy when every bucket is served and has all its copies, and no node refuses writes. The
     command then exits 0. It exits 3 if there is any problem, including replicas that are still being created. With
-    --wait it repeats the check until the cluster is healthy, for example after you start a node. On timeout it lists
+    --wait it repeats the check until the cluster is healthy and no bucket moves. On timeout it lists
     the remaining problems and exits 124.
 
     It warns if the loss of one node would stop the cluster, or would not fit the memory of the others. A warning does

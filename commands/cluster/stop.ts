@@ -6,7 +6,7 @@ import {addressOf} from '../../src/tools/cluster/cluster-state.ts'
 import {requireClusterStop, stopCluster, stopNotes} from '../../src/cli/cluster/stop.ts'
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
-import {confirm} from '../../src/cli/input/confirm.ts'
+import {confirmOnTerminal} from '../../src/cli/input/confirm.ts'
 import {counted} from '../../src/tools/text/units.ts'
 import {EXIT} from '../../src/errors.ts'
 
@@ -31,9 +31,7 @@ export default class ClusterStop extends BaseCommand {
     const timeoutMs = amountOf('milliseconds', 'timeout', flags.timeout)
     const state = await withCluster(flags, (link) => link.state())
     requireClusterStop(state)
-    // No data is lost, so a script need not confirm.
-    const isGiven = flags.yes || !process.stdin.isTTY || !process.stderr.isTTY
-    await confirm({text: `This stops ${counted(state.members.length, 'node')}, and all service.`, isGiven})
+    await confirmOnTerminal(flags.yes, `This stops ${counted(state.members.length, 'node')}, and all service.`)
     const result = await stopCluster(state, readAccess(flags), timeoutMs)
     const {stopped, down, unconfirmed} = result
     this.print(`Stopped ${counted(stopped.length, 'node')}. Their data is in their data dirs; start them in any order.`)

@@ -2,11 +2,10 @@ import {Args, Flags} from '@oclif/core'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
 import {withCluster} from '../../src/cli/connection/connect.ts'
-import {findMember, memberName} from '../../src/tools/cluster/cluster-state.ts'
 import {confirm} from '../../src/cli/input/confirm.ts'
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
-import {removalText, removeNode} from '../../src/cli/node/remove.ts'
+import {planRemoval, removeNode} from '../../src/cli/node/remove.ts'
 import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 
 export default class NodeRemove extends BaseCommand {
@@ -42,11 +41,11 @@ export default class NodeRemove extends BaseCommand {
     const {args, flags} = await this.parse(NodeRemove)
     const timeoutMs = amountOf('milliseconds', 'timeout', flags.timeout)
     return withCluster(flags, async (link) => {
-      const member = findMember(await link.state(), args.node)
-      await confirm({text: removalText(member), isGiven: flags.yes})
-      await untilInterrupted((signal) => removeNode(link, member.id, {timeoutMs, signal}))
-      this.print(`${memberName(member)} is forgotten.`)
-      return {removed: member.id, lostBuckets: member.masters}
+      const {id, name, lostBuckets, text} = planRemoval(await link.state(), args.node)
+      await confirm({text, isGiven: flags.yes})
+      await untilInterrupted((signal) => removeNode(link, id, {timeoutMs, signal}))
+      this.print(`${name} is forgotten.`)
+      return {removed: id, lostBuckets}
     })
   }
 }

@@ -61,7 +61,7 @@ export default class NodeStop extends BaseCommand {
         isRestart: flags.restart,
         isForced: flags.yes,
         timeoutMs: amountOf('milliseconds', 'timeout', flags.timeout),
-        onWait: (waitedMs) => progress.update(() => `Stopping ${name}, ${(waitedMs / 1000).toFixed(0)} s`),
+        onWait: (left) => progress.update(() => `Stopping ${name}: ${left}`),
       })
       progress.done()
       this.print(`${name} has ${outcomeText(result)}.`)

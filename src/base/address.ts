@@ -50,3 +50,12 @@ export function formatAddress(address: Address): string {
   if (isSocketPath(address)) return `unix://${address.host}`
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`
 }
+
+export function isLoopback(host: string): boolean {
+  return host === 'localhost' || host === '::1' || unmapped(host).startsWith('127.')
+}
+
+/** An IPv4 address as it is, not in its IPv6 form. */
+export function unmapped(address: string): string {
+  return address.replace(/^::ffff:/, '')
+}

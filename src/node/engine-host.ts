@@ -57,6 +57,8 @@ export interface HostParts {
   readonly shutdown: (options: ShutdownOptions) => Promise<ShutdownResult>
 }
 
+type ClusterPast = Pick<HostFacts, 'othersAt' | 'hasLeft'>
+
 export class EngineHost implements Host {
   readonly #options: NodeOptions
   readonly #log: NodeLog
@@ -77,7 +79,7 @@ export class EngineHost implements Host {
   readonly unixMs = (): number => Date.now()
   address = {host: '', port: 0}
   peerPort = 0
-  #othersAt: readonly Address[] = []
+  #past: ClusterPast = {}
 
   constructor(options: NodeOptions, log: NodeLog) {
     this.#options = options
@@ -207,10 +209,10 @@ export class EngineHost implements Host {
   }
 
   /** Where clients and peers find this node, and where others of its cluster are or were. */
-  place(address: Address, peerPort: number, othersAt: readonly Address[]): void {
+  place(address: Address, peerPort: number, past: ClusterPast): void {
     this.address = address
     this.peerPort = peerPort
-    this.#othersAt = othersAt
+    this.#past = past
   }
 
   cpuMs(): number {
@@ -246,7 +248,7 @@ export class EngineHost implements Host {
       isReachable: isExposed(this.#options),
       hasSecret: this.#options.secret !== undefined,
       ...(certificates && {tls: {isOnly: certificates.settings.isOnly, expiresAt: certificates.expiresAt}}),
-      othersAt: this.#othersAt,
+      ...this.#past,
       startedAt: this.#startedAt,
       system: SYSTEM,
       memory: memoryFacts,

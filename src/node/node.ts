@@ -113,6 +113,7 @@ async function startWith(
     ...driverOptionsOf(options, nodeId, dataDir, engine, failed),
     ...disks,
     saver: dumper,
+    typedJoin: wanted.join ?? [],
     stopsWithCluster: () =>
       void started.promise.then(() => shutDownFor(parts, shutdown, CLUSTER_STOP, 'the cluster stops')),
     certificates,
@@ -127,7 +128,7 @@ async function startWith(
   const admin = options.adminPort === undefined ? null : new Admin(watched, certificates)
   const parts: Parts = {engine, server, ticker, saver, dumper, dataDir, driver, admin, certificates, supervisor, edits}
   const shutdown = makeShutdown(log, parts, () => host.settings.get('on-stop')!.get())
-  supervisor?.attach(controlOf(engine, shutdown, admin))
+  supervisor?.attach(controlOf(engine, shutdown, admin, driver))
   host.connect({
     ...{server, ticker, saver, dumper, ...disks},
     meet: (address) => driver.meet(address),
@@ -146,10 +147,16 @@ async function startWith(
   serve(server, engine)
   phase.isServing = true
   started.resolve()
+  logStart(parts, options, log)
+  const control = {stop: (why: string) => shutdown.stop(why), waitReason: async () => driver.waitReason}
+  return {nodeId, keysLoaded, ...portsOf(options, parts), ...control, stopped: shutdown.stopped}
+}
+
+function logStart({engine, server}: Parts, options: NodeOptions, log: NodeLog): void {
+  const {nodeId, users, keyspace} = engine
   warnOfUsersFile(engine, log)
   warnOfOverrides(engine, log)
-  noteServing(log, options, engine.users, {nodeId, port: server.ports.port, keys: engine.keyspace.keyCount})
-  return {nodeId, keysLoaded, ...portsOf(options, parts), stop: (why) => shutdown.stop(why), stopped: shutdown.stopped}
+  noteServing(log, options, users, {nodeId, port: server.ports.port, keys: keyspace.keyCount})
 }
 
 type Start = Omit<Past, 'edits'> & {host: EngineHost; disks: ReturnType<typeof disksOf>; log: NodeLog}
@@ -166,7 +173,7 @@ async function loadAndJoin(parts: Parts, {stored, options, isShut, host, disks, 
   const keysLoaded = engine.keyspace.keyCount
   await driver.prepare()
   const peerPort = await listenForPeers(driver, options, port, log)
-  host.place(address, peerPort, driver.rejoin)
+  host.place(address, peerPort, {othersAt: driver.rejoin, hasLeft: driver.past.hasLeft})
   ticker.start()
   const brought = broughtBy(loaded, content, driver.rejoin, () => endLoad(loaded, parts, log))
   if (brought && dataDir && driver.isFounder) await noteLoadBegins(dataDir, options, stored.facts)
@@ -309,7 +316,7 @@ async function openPast(
   const stored = await openStore(dataDir)
   try {
     const edits = beginUsers(engine, wanted, stored, log)
-    const join = await whomToJoin(wanted, engine.nodeId, stored.state !== null, {users: engine.users, certificates})
+    const join = await whomToJoin(wanted, engine.nodeId, stored, {users: engine.users, certificates})
     const lacks = lacksPassword(stored.facts, wanted.password)
     const isShut = lacks || (engine.users.stored.length === 0 && (await bringsUsers(wanted)))
     // It would found a cluster with the content of one that had a password.

@@ -196,6 +196,8 @@ export interface RunningNode {
    * In such a forced stop the savefile is not written (unless it is nearly done) and clients are cut off; `reason` says what was lost.
    */
   stop(cause: string): Promise<NodeExit>
+  /** Names the nodes that this one still waits for after its start, and says why. Null: it is ready. */
+  waitReason(): Promise<string | null>
   /** Settles when the node has stopped, whoever asked for it (a signal, SHUTDOWN, stop()). */
   readonly stopped: Promise<NodeExit>
 }

@@ -19,7 +19,7 @@ import type {AdminServer} from '../node/admin/admin-server.ts'
 import type {CoreStatus} from '../node/lifecycle/core-control.ts'
 import type {NodeLog} from '../node/log.ts'
 import type {NodeExit, NodeOptions, RunningNode} from '../node/options.ts'
-import {orderOfSignal, type StopOrder} from '../node/lifecycle/shutdown.ts'
+import {exitCodeOf, orderOfSignal, type StopOrder} from '../node/lifecycle/shutdown.ts'
 import type {LogLevel} from '../node/logger.ts'
 import type {CoreStart} from './messages.ts'
 
@@ -124,6 +124,7 @@ class Supervisor {
       cores,
       stop: (cause) =>
         this.#isStopping ? this.#forceStop(cause) : this.#stop(cause, orderOfSignal(this.#layout.options.onStop)),
+      waitReason: async () => (await this.#statuses()).find((status) => status?.waitReason)?.waitReason ?? null,
       stopped: this.#stopped,
     }
   }
@@ -214,7 +215,7 @@ class Supervisor {
   }
 
   async #end(cause: string, order: StopOrder): Promise<NodeExit> {
-    const exits = await this.#stopCores(cause, order)
+    const exits = await this.#stopCores(cause, {...order, wantsRespawn: false})
     this.#admin.stop()
     this.#certificates?.stop()
     const {scratchDir} = this.#common
@@ -223,7 +224,7 @@ class Supervisor {
     const isAlike = exits.every(({reason}) => reason === exits[0]!.reason)
     const each = exits.map(({reason}, i) => `core ${seats[i]!.index}: ${reason}`).join('. ')
     return {
-      exitCode: Math.max(0, ...exits.map(({exitCode}) => exitCode)),
+      exitCode: Math.max(0, ...exits.map(({exitCode}) => exitCode)) || exitCodeOf(order),
       reason: isAlike ? (exits[0]?.reason ?? cause) : each,
     }
   }

@@ -63,6 +63,7 @@ const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
   refused: 'refused; it needs `--yes`',
   partial: 'partly done, partly failed',
   violation: 'a consistency check was violated',
+  respawn: 'a node has stopped for `kv cluster restart`, and its supervisor is to start it again',
   timeout: 'it took too long',
   unknownCommand: 'there is no such command',
   interrupted: 'Ctrl-C',

@@ -10,6 +10,7 @@ import {contactProblems} from './contact-check.ts'
 import {shellAddress} from '../../tools/text/shell-quote.ts'
 import {formatBytes, formatCount} from '../../tools/text/units.ts'
 import {redisProblems} from './redis-check.ts'
+import {startCommand} from './start-command.ts'
 import {writeProblems} from './write-check.ts'
 import {zoneProblems} from './zone-check.ts'
 import {migrationProblems} from './migration-check.ts'
@@ -19,13 +20,13 @@ import {shortRanges} from '../../tools/text/ranges.ts'
 import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Problem, Asked} from './problem.ts'
 
-/** Problems that one node's description shows, the worst first. */
+/** Problems that one node's description shows. root-cause.ts puts them in order. */
 export function problemsOf(state: ClusterState, asked: Asked): Problem[] {
   if (state.product) return redisProblems(state, asked)
   if (isAlone(state)) return []
   const contact = contactProblems(state, asked)
   if (state.revision === 0) return contact
-  const problems = [
+  return [
     ...contact,
     ...migrationProblems(state, asked),
     ...restoreProblems(state, asked),
@@ -36,7 +37,6 @@ export function problemsOf(state: ClusterState, asked: Asked): Problem[] {
     ...redundancyProblems(state, asked),
     ...zoneProblems(state, asked),
   ]
-  return problems.sort((a, b) => Number(a.severity === 'risk') - Number(b.severity === 'risk'))
 }
 
 /** What is not in any process's memory any more may still be in a data log. */
@@ -87,7 +87,7 @@ function capital(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1)
 }
 
-function bucketProblems(state: ClusterState, {nodeFlag}: Asked): Problem[] {
+function bucketProblems(state: ClusterState, {address, nodeFlag}: Asked): Problem[] {
   const {lost, down, underReplicated} = state
   const problems: Problem[] = []
   if (lost !== '') problems.push(lostProblem(state, nodeFlag))
@@ -97,19 +97,16 @@ function bucketProblems(state: ClusterState, {nodeFlag}: Asked): Problem[] {
     problems.push({
       kind: 'down',
       severity: 'outage',
-      text: `The only copy of ${bucketText(down)} is on nodes that are down: ${names}. They are not served until those nodes return. If they never do, the data is lost.`,
+      text: `The only copy of ${bucketText(down)} is on nodes that are down: ${names}. They are not served until those nodes return. Only if their disks are gone, give that data up with \`kv node remove\`.`,
       buckets: down,
-      // A node that has stopped on purpose has its data, and removing it would lose that.
-      command: owners.every(({isAway}) => isAway)
-        ? `kv cluster check --wait${nodeFlag}`
-        : `kv node remove ${shortId(owners.find(({isAway}) => !isAway)!.id)}${nodeFlag}`,
+      command: owners[0] ? startCommand(owners[0], address) : `kv cluster check --wait${nodeFlag}`,
     })
   }
   if (underReplicated !== '') problems.push(copiesProblem(state, nodeFlag))
   return problems
 }
 
-function memberProblems(state: ClusterState, {nodeFlag}: Asked): Problem[] {
+function memberProblems(state: ClusterState, {address, nodeFlag}: Asked): Problem[] {
   const problems: Problem[] = []
   for (const member of state.members) {
     if (member.isAway) continue
@@ -117,8 +114,8 @@ function memberProblems(state: ClusterState, {nodeFlag}: Asked): Problem[] {
       problems.push({
         kind: 'node-down',
         severity: 'risk',
-        text: `${memberName(member)} is down. Start it again, or remove it.`,
-        command: `kv node remove ${shortId(member.id)}${nodeFlag}`,
+        text: `${memberName(member)} is down. Start it again as before. If it is gone for good: \`kv node remove ${shortId(member.id)}${nodeFlag}\`.`,
+        command: startCommand(member, address),
       })
     } else if (member.log === 'sync' && !member.isLogOn) {
       problems.push({

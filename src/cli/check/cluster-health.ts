@@ -2,6 +2,8 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {disagreements, lacksNotes} from './cluster-check.ts'
 import {askMembers} from '../../tools/cluster/witnesses.ts'
+import {byCause, rootCauses} from './root-cause.ts'
+import {counted} from '../../tools/text/units.ts'
 import {lossNotes} from './loss-check.ts'
 import {settingsNotes} from './settings-check.ts'
 import {askLosses} from '../cluster/room.ts'
@@ -20,6 +22,8 @@ const START_MS = 3_000
 /** ... and has read most that fits into its memory. */
 const READING_MS = 60_000
 const START_POLL_MS = 200
+/** A leader that orders nothing for so long can balance no further. */
+const PLANNING_MS = 2_000
 
 export interface Checked {
   readonly state: ClusterState
@@ -33,10 +37,9 @@ export async function checkCluster(link: ClusterLink, flags: ConnectFlags): Prom
   return checkState(await link.state(), link, flags)
 }
 
-async function checkState(state: ClusterState, link: ClusterLink, flags: ConnectFlags): Promise<Checked> {
+export async function checkState(state: ClusterState, link: ClusterLink, flags: ConnectFlags): Promise<Checked> {
   const {problems, notes} = await checkMembers(state, link, flags)
-  const all = [...problemsFor(state, flags, link.address), ...problems]
-  all.sort((a, b) => Number(a.severity === 'risk') - Number(b.severity === 'risk'))
+  const all = byCause([...problemsFor(state, flags, link.address), ...problems])
   const warnings = state.product ? [] : lossNotes(state, (await askLosses(link)).losses)
   return {state, problems: all, notes: [...warnings, ...notes]}
 }
@@ -60,9 +63,10 @@ export async function whenWell(
   timeoutMs: number,
 ): Promise<{readonly checked: Checked; readonly late: KvError | null}> {
   const seen: Checked[] = []
+  const moves = new MoveWatch()
   const progress = new Progress()
   const standing = (): {text: string; hint: string} => ({
-    text: countText(seen[0]?.problems ?? []),
+    text: countText(rootCauses(seen[0]?.problems ?? [])),
     hint: 'Check again with `kv cluster check`.',
   })
   const beganMs = performance.now()
@@ -72,8 +76,9 @@ export async function whenWell(
       untilState(link, {timeoutMs: timeoutMs - (performance.now() - beganMs), signal, standing}, async (state) => {
         const now = await checkState(state, link, flags)
         seen[0] = now
-        if (now.problems.length === 0) return now
-        progress.update(() => `Waiting${state.noRoom ? ' for memory' : ''}: ${countText(now.problems)}`)
+        const left = now.problems[0]?.text ?? moves.left(state)
+        if (left === null) return now
+        progress.update(() => `Waiting${state.noRoom ? ' for memory' : ''}: ${left}`)
         return undefined
       }),
     )
@@ -81,9 +86,24 @@ export async function whenWell(
   } catch (error) {
     const isLate = error instanceof KvError && error.code === 'E_TIMEOUT'
     if (!isLate || !seen[0]) throw error
-    return {checked: seen[0], late: error}
+    return {checked: seen[0], late: seen[0].problems.length > 0 ? error : null}
   } finally {
     progress.done()
+  }
+}
+
+/** Moves are no problem, but the next step of a script expects that every bucket stays where it is. */
+export class MoveWatch {
+  #revision = -1
+  #changedAtMs = 0
+
+  /** Null: the cluster is at rest. */
+  left({moves, isBalancing, revision}: ClusterState): string | null {
+    const now = performance.now()
+    if (revision !== this.#revision) [this.#revision, this.#changedAtMs] = [revision, now]
+    const count = moves.reduce((sum, move) => sum + move.count, 0)
+    if (count > 0) return `${counted(count, 'bucket')} on the way to another node.`
+    return isBalancing && now - this.#changedAtMs < PLANNING_MS ? 'the leader is planning moves.' : null
   }
 }
 

@@ -5,6 +5,7 @@
 import {formatAddress, type Address} from '../../base/address.ts'
 import {addressOf, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {shellAddress} from '../../tools/text/shell-quote.ts'
+import {startCommand} from './start-command.ts'
 import type {Asked, Problem} from './problem.ts'
 
 /** Longer lists of nodes are of no use: one or two are missing for a majority. */
@@ -26,8 +27,11 @@ function outsideProblem(state: ClusterState, asked: Asked): Problem {
   const kind = revision === 0 ? 'not-a-member' : 'not-admitted'
   if (leader === null && joinProblem === '' && waitsFor.length > 0) {
     const others = waitsFor.map(formatAddress)
-    const text = `${name} waits for its cluster: start ${listed(others)}. It serves nothing before more than half of the voters run. ${goneText(asked.address)}`
-    return {kind, severity: 'outage', text, command: startCommand(waitsFor[0]!, asked.address)}
+    const text = state.hasLeft
+      ? `${name} handed its data to the other nodes when it stopped, and waits for them: start ${others.join(' and ')}. The one that stopped last has the data.`
+      : `${name} waits for its cluster: start ${listed(others)}. It serves nothing before more than half of the voters run. ${goneText(asked.address)}`
+    const first = state.members.find((member) => addressOf(member) === others[0]) ?? waitsFor[0]!
+    return {kind, severity: 'outage', text, command: startCommand(first, asked.address)}
   }
   if (revision === 0) {
     const why = joinProblem === '' ? '' : `: ${joinProblem}`
@@ -57,16 +61,6 @@ function leaderProblem(state: ClusterState, {address, nodeFlag}: Asked): Problem
 /** There is a way out without them. */
 function goneText(address: Address): string {
   return `If their disks are permanently lost: \`kv cluster recover --node ${shellAddress(address)}\`.`
-}
-
-/** As it was started before, which only its machine knows: with its data dir it is the same voter. */
-function startCommand(
-  node: {readonly host: string; readonly port: number; readonly log?: string},
-  address: Address,
-): string {
-  const name = shellAddress(address)
-  if (node.log !== undefined) return `kv log start --port ${node.port} --dir DIR --join ${name}`
-  return `kv node start --port ${node.port} --data-dir DIR --join ${name}`
 }
 
 /** Another node may see more; not one that this one does not reach. */

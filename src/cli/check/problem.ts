@@ -10,6 +10,8 @@ export interface Problem {
   readonly buckets?: string
   /** Fixes it, or is the first step. Begins with `kv`, except for a Redis cluster. */
   readonly command: string
+  /** The kind of the problem that this one follows from; absent: it is a root cause. */
+  readonly causedBy?: string
 }
 
 /** How a command names the node that was asked, if it must. */

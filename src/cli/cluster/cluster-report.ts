@@ -9,6 +9,7 @@ import {personalHint} from '../../tools/text/shell-quote.ts'
 import {renderTable, type Column} from '../output/table.ts'
 import {formatBytes, formatCount} from '../../tools/text/units.ts'
 import type {ClusterState, MemberState, RebalancePlan} from '../../tools/cluster/cluster-state.ts'
+import {rootCauses} from '../check/root-cause.ts'
 import type {Problem} from '../check/problem.ts'
 
 const HEAVY_SHOWN = 3
@@ -145,7 +146,8 @@ function linkText({self}: ClusterState, {id, isConnected, unackedBytes}: MemberS
 }
 
 /** Numbered, each with its command on a line of its own. */
-export function problemLines(problems: readonly Problem[], style: ChalkInstance): string {
+export function problemLines(all: readonly Problem[], style: ChalkInstance): string {
+  const problems = rootCauses(all)
   return problems
     .map(({severity, text, command}, i) => {
       const colour = severity === 'outage' ? style.red : style.yellow

@@ -3,7 +3,7 @@ import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
 import {KvError, type ErrorCode} from '../../errors.ts'
-import {fromClusterPort} from '../../tools/cluster/cluster-port.ts'
+import {fromClusterPort, referral} from '../../tools/cluster/cluster-port.ts'
 import type {MemberState, RangeState} from '../../tools/cluster/cluster-state.ts'
 import type {Access} from '../../client/connection/access.ts'
 
@@ -74,11 +74,14 @@ function isSilent(error: unknown): boolean {
   return error instanceof KvError && SILENT.has(error.code)
 }
 
-async function ask(address: Address, access: Access): Promise<Survivor> {
+async function ask(address: Address, access: Access, isReferred = false): Promise<Survivor> {
   const limits = {connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
   const connection = await Connection.connect(address, {...access, ...limits})
   try {
-    const reply = fromClusterPort(await connection.send(['CLUSTER', 'RECOVER']), address)
+    const reply = await connection.send(['CLUSTER', 'RECOVER'])
+    const clusterPort = isReferred ? null : referral(reply, address)
+    if (clusterPort) return await ask(clusterPort, access, true)
+    fromClusterPort(reply, address)
     const name = formatAddress(address)
     if (isError(reply))
       throw new KvError('E_REPLY', `${name} is up, but does not report its state: ${reply.text}`, hintOf(reply.text))

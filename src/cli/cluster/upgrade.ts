@@ -34,7 +34,7 @@ export function requireLevel({newest, late}: Levels): void {
   const names = late.map(lateName)
   const hint = late.every(({isDown}) => isDown)
     ? 'Start them with the new version; `kv node remove` removes one that will not come back.'
-    : 'Stop each with `kv node stop`, install the new version there, start it, and wait for `kv cluster check --wait` before the next.'
+    : 'Install the new version there, and run `kv cluster restart`.'
   throw new KvError('E_LEVEL', `Feature level ${newest} needs a newer kv on: ${names.join('; ')}.`, hint)
 }
 

@@ -2,7 +2,7 @@
 import {isIP} from 'node:net'
 import {networkInterfaces} from 'node:os'
 import {formatAddress} from '../../base/address.ts'
-import {isLoopback} from '../../node/cluster/find-peers.ts'
+import {isLoopback} from '../../base/address.ts'
 import {configError, isYes, onlyArgument, type Directive} from './config-file.ts'
 import type {FileValues} from './file-values.ts'
 

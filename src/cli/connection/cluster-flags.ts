@@ -6,6 +6,7 @@ import {KvError} from '../../errors.ts'
 import {accessFlagsOf, chosenContext, type Context} from './contexts.ts'
 import {shellAddress, shellQuote} from '../../tools/text/shell-quote.ts'
 import {problemsOf} from '../check/cluster-check.ts'
+import {byCause} from '../check/root-cause.ts'
 import type {ClusterState} from '../../tools/cluster/cluster-state.ts'
 import type {ConnectFlags} from './connect.ts'
 import {accessFlags, connectFlags} from '../framework/flags.ts'
@@ -36,7 +37,7 @@ function askedOf({node, context}: ConnectFlags, address: Address): Asked {
 
 /** The problems that a node's description shows, with commands that get in as this one did. */
 export function problemsFor(state: ClusterState, flags: ConnectFlags, address: Address): Problem[] {
-  return problemsOf(state, askedOf(flags, address)).map((problem) => withAccess(problem, flags))
+  return byCause(problemsOf(state, askedOf(flags, address))).map((problem) => withAccess(problem, flags))
 }
 
 /** Its command is given the user, password file and certificates that it would not find in the environment or in a context. */

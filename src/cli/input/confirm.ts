@@ -15,9 +15,14 @@ export async function confirm({text, isGiven}: Confirmation): Promise<void> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) throw new KvError('E_REFUSED', text, 'Add --yes to do it.')
   const prompt = createInterface({input: process.stdin, output: process.stderr})
   try {
-    const answer = await prompt.question(`${text} Type yes to do it: `)
-    if (answer.trim().toLowerCase() !== 'yes') throw new KvError('E_REFUSED', 'Nothing was done.')
+    const answer = await prompt.question(`${text} Type yes to do it: `.trimStart())
+    if (!/^y(es)?$/i.test(answer.trim())) throw new KvError('E_REFUSED', 'Nothing was done.')
   } finally {
     prompt.close()
   }
+}
+
+/** For a step that loses no data, so that a script need not confirm it. Errors: E_REFUSED. */
+export function confirmOnTerminal(isGiven: boolean, text = ''): Promise<void> {
+  return confirm({text, isGiven: isGiven || !process.stdin.isTTY || !process.stderr.isTTY})
 }

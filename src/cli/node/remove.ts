@@ -1,15 +1,34 @@
 /** Removes what is lost for good: a node that will not return, and the buckets whose last copy it had. */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {KvError} from '../../errors.ts'
-import {BucketTable, memberById, memberName} from '../../tools/cluster/cluster-state.ts'
+import {BucketTable, findMember, memberById, memberName, shortId} from '../../tools/cluster/cluster-state.ts'
 import {shellAddress} from '../../tools/text/shell-quote.ts'
 import {formatCount} from '../../tools/text/units.ts'
 import {untilState, type WatchOptions} from '../../tools/cluster/wait.ts'
 import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 
-/** What is lost with a node, as a sentence to say yes to. Errors: E_USAGE if it is up. */
-export function removalText(member: MemberState): string {
+interface Removal {
+  readonly id: string
+  readonly name: string
+  readonly lostBuckets: number
+  /** Tells what is lost, as a sentence to say yes to. */
+  readonly text: string
+}
+
+/** Errors: E_NOT_FOUND; E_USAGE if the node is up. */
+export function planRemoval(state: ClusterState, typed: string): Removal {
+  const awaited = state.awaited?.find(({id, address}) => [id, shortId(id), address].includes(typed))
+  if (awaited) return {id: awaited.id, name: awaited.address, lostBuckets: 0, text: nothingLost(awaited.address)}
+  const member = findMember(state, typed)
+  return {id: member.id, name: memberName(member), lostBuckets: member.masters, text: removalText(member)}
+}
+
+function nothingLost(name: string): string {
+  return `Nothing is lost when ${name} is removed.`
+}
+
+function removalText(member: MemberState): string {
   const name = memberName(member)
   if (!member.isDown) {
     throw new KvError(
@@ -19,7 +38,7 @@ export function removalText(member: MemberState): string {
     )
   }
   const {masters} = member
-  if (masters === 0) return `Nothing is lost when ${name} is removed.`
+  if (masters === 0) return nothingLost(name)
   const what = masters === 1 ? '1 bucket' : `${formatCount(masters)} buckets`
   return `${name} has the only copy of ${what}: if you remove it, their data is lost permanently.`
 }
@@ -35,7 +54,7 @@ export async function removeNode(
     hint: 'Check with `kv cluster status`; run the same command again to resume.',
   })
   await untilState(link, {...options, standing}, async (state) => {
-    if (!memberById(state, id)) return true
+    if (!memberById(state, id) && !state.awaited?.some((one) => one.id === id)) return true
     await link.change({type: 'removed', node: id})
     return undefined
   })

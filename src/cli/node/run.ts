@@ -1,19 +1,21 @@
 /**
  * Runs a node in the foreground: starts it, prints its address, forwards signals, and exits with its exit code.
  *
- *   start --> ready --SIGINT/SIGTERM/SIGHUP--> stopping --second signal--> forced --> stopped
+ *   start --> [waiting] --> ready --SIGINT/SIGTERM/SIGHUP--> stopping --second signal--> forced --> stopped
  *
  * `timeout` and other wrappers signal both the process and its group, so one signal arrives twice at once. That counts as one, and does not force the stop.
  *
  * stdout carries the banner for a person, or one event per line under `--json`, which is how a parent process learns the port. The log goes to stderr. A reader
  * that closes the pipe (`kv node start | head -1`) must not end the node.
  */
+import {setTimeout as sleep} from 'node:timers/promises'
 import {EXIT} from '../../errors.ts'
 import type {NodeLog} from '../../node/log.ts'
 import type {NodeExit, NodeOptions, RunningNode} from '../../node/options.ts'
 
 /** The same signal within this time is an echo; nobody types that fast. */
 const ECHO_MS = 200
+const READY_POLL_MS = 100
 
 /** `startNode` of src/node/node.ts; tests hand in their own. */
 export type StartNode = (options: NodeOptions, log: NodeLog) => Promise<RunningNode>
@@ -45,6 +47,8 @@ export type NodeEvent =
       readonly tlsPort?: number
       readonly pid: number
       readonly cores?: RunningNode['cores']
+      /** Why the node is not ready yet; absent: it is. */
+      readonly waiting?: string
     }
   | {readonly event: 'stopping'; readonly cause: string}
   | {readonly event: 'notStopped'; readonly message: string}
@@ -71,6 +75,7 @@ export async function runNode(options: RunOptions): Promise<NodeExit> {
   const node = await options.start(options.node, ui.log).finally(exitWhileStarting(options))
   const unlisten = listenForStop(node, options)
   const {host, port} = node.address
+  const waiting = await node.waitReason()
   ui.event({
     event: 'started',
     host,
@@ -84,14 +89,24 @@ export async function runNode(options: RunOptions): Promise<NodeExit> {
     ...(node.tlsPort !== undefined && {tlsPort: node.tlsPort}),
     pid: process.pid,
     ...(node.cores && {cores: node.cores}),
+    ...(waiting !== null && {waiting}),
   })
-  ui.banner(node)
+  if (waiting === null || (await becomesReady(node))) ui.banner(node)
   const exit = await node.stopped
   unlisten()
   ui.event({event: 'stopped', exitCode: exit.exitCode, reason: exit.reason})
   // An open IPC channel alone would keep the process alive.
   if (source === process && process.connected) process.disconnect()
   return exit
+}
+
+/** False: the node has stopped first. */
+async function becomesReady(node: RunningNode): Promise<boolean> {
+  const stopped = new AbortController()
+  void node.stopped.then(() => stopped.abort())
+  while (await sleep(READY_POLL_MS, true, {signal: stopped.signal}).catch(() => false))
+    if ((await node.waitReason()) === null) return true
+  return false
 }
 
 /**

@@ -9,7 +9,8 @@ import {isError, replyEntries, replyText, type Reply} from '../../client/protoco
 import {KvError} from '../../errors.ts'
 import {parseState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {keysOf, nodeFigures, parseFigures, type Figures} from './info-fields.ts'
-import {LEVEL_PLANNED_STOPS, POLL_INTERVAL_MS, portClosed, requestShutdown} from './shutdown-request.ts'
+import {LEVEL_PLANNED_STOPS, LEVEL_RESPAWN, POLL_INTERVAL_MS, portClosed, requestShutdown} from './shutdown-request.ts'
+import {watchStop} from './stop-progress.ts'
 import {checkRoomToStop} from './stop-room.ts'
 import {formatCount} from '../../tools/text/units.ts'
 import {fromClusterPort} from '../../tools/cluster/cluster-port.ts'
@@ -21,11 +22,13 @@ export interface StopOptions {
   readonly access: Access
   /** It stays a member, and will return. */
   readonly isRestart?: boolean
+  /** Its supervisor is to start it again, perhaps before this process has seen its port closed. */
+  readonly wantsRespawn?: boolean
   /** Stop it even if its data is lost with it, or if its restart stops service. */
   readonly isForced: boolean
   readonly timeoutMs: number
-  /** Called now and then while it is stopping, with the milliseconds since SHUTDOWN. */
-  readonly onWait: (elapsedMs: number) => void
+  /** Called now and then while it is stopping, with the work that is left. */
+  readonly onWait: (left: string) => void
 }
 
 export interface StopResult {
@@ -48,7 +51,8 @@ interface Others {
   readonly receivers: number
   /** Cores that stop with it. */
   readonly siblings: readonly Address[]
-  readonly knowsPlannedStops: boolean
+  /** The feature level that the node supports. */
+  readonly level: number
   readonly isLogNode: boolean
 }
 
@@ -73,7 +77,7 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
     const lacksRoom = receivers > 0 && (await checkRoomToStop(connection, options, isLogged))
     const startedMs = performance.now()
     let departure: Departure | null
-    const timer = setInterval(() => options.onWait(performance.now() - startedMs), POLL_INTERVAL_MS)
+    const endWatch = watchStop(options)
     try {
       // A node of kv 0.6 would not wait for its log by itself.
       while (receivers === 0 && isLogged && !options.isForced && (await isLogBehind(connection))) {
@@ -81,12 +85,12 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
         await sleep(POLL_INTERVAL_MS)
       }
       departure = await shutDown(connection, others, options)
-      for (const one of [address, ...siblings]) await portClosed(one, startedMs + timeoutMs)
+      for (const one of options.wantsRespawn ? [] : [address, ...siblings]) await portClosed(one, startedMs + timeoutMs)
     } finally {
-      clearInterval(timer)
+      endWatch()
     }
     const outcome = (others.isLogNode ? null : departure?.path) ?? (receivers > 0 ? 'left' : 'in-place')
-    const tooOld = options.isRestart && !others.knowsPlannedStops ? 'the node is older than kv 0.8' : null
+    const tooOld = options.isRestart && others.level < LEVEL_PLANNED_STOPS ? 'the node is older than kv 0.8' : null
     const elapsedMs = Math.round(performance.now() - startedMs)
     const left = outcome === 'left' ? {receivers, lacksRoom} : {receivers: 0, lacksRoom: false}
     return {keys, ...left, saveFile, elapsedMs, outcome, note: departure?.note ?? tooOld}
@@ -114,7 +118,8 @@ function explainAbsence(error: unknown): never {
 async function shutDown(connection: Connection, others: Others, options: StopOptions): Promise<Departure | null> {
   const {address, access, timeoutMs, isRestart, isForced} = options
   const restart = isRestart ? ['RESTART', ...(isForced ? ['FORCE'] : [])] : []
-  const words = others.knowsPlannedStops ? [...restart, 'REPORT'] : []
+  const respawn = options.wantsRespawn && others.level >= LEVEL_RESPAWN ? ['RESPAWN'] : []
+  const words = others.level >= LEVEL_PLANNED_STOPS ? [...restart, ...respawn, 'REPORT'] : []
   const connect = (core: Address): Promise<Connection[]> =>
     Connection.connect(core, {...access, replyTimeoutMs: timeoutMs}).then(
       (one) => [one],
@@ -146,7 +151,7 @@ function lossRefusal(address: Address, keys: number, figures: Figures): KvError 
 }
 
 function othersOf(reply: Reply, address: Address): Others {
-  if (isError(reply)) return {receivers: 0, siblings: [], knowsPlannedStops: false, isLogNode: false}
+  if (isError(reply)) return {receivers: 0, siblings: [], level: 0, isLogNode: false}
   const {members, self} = parseState(replyText(reply) ?? '', address)
   const own = members.find(({id}) => id === self)
   const others = members.filter((member) => member !== own && !member.isDown)
@@ -157,7 +162,7 @@ function othersOf(reply: Reply, address: Address): Others {
   return {
     receivers,
     siblings,
-    knowsPlannedStops: (own?.level ?? 0) >= LEVEL_PLANNED_STOPS,
+    level: own?.level ?? 0,
     isLogNode: own?.log !== undefined,
   }
 }

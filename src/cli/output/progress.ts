@@ -6,6 +6,7 @@ import {isRichTerminal} from './style.ts'
 
 const TERMINAL_INTERVAL_MS = 100
 const PLAIN_INTERVAL_MS = 5_000
+const PLAIN_FIRST_MS = 2_000
 const CLEAR_LINE = '\r\x1b[2K'
 
 /** The part of stderr that is used; tests hand in their own. */
@@ -26,8 +27,8 @@ export class Progress {
     this.#output = output
     this.#isRich = isRichTerminal(output)
     this.#now = now
-    // The first plain line comes after an interval: a command that is quick says nothing.
-    this.#lastMs = this.#isRich ? -Infinity : now()
+    // A quick command prints no plain line.
+    this.#lastMs = this.#isRich ? -Infinity : now() + PLAIN_FIRST_MS - PLAIN_INTERVAL_MS
   }
 
   /** Shows a line; call it as often as you like. The text is only made when it is shown. */

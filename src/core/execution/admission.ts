@@ -37,6 +37,7 @@ import {ERR_RECEIPT_KEY} from '../../base/receipt-key.ts'
 import {WAITS_FOR_CLUSTER} from '../../constants.ts'
 import {bucketOfKeys, namesReceipt} from './database/key-buckets.ts'
 import {isPassedWithoutKeys} from './following.ts'
+import {clusterPortText, namesClusterPort} from '../../protocol/cluster-port.ts'
 import {ERR_LOADING} from '../../protocol/proxy-talk.ts'
 import {fenceError, hasFence, waitsAtFence} from './fences/fences.ts'
 import type {Command} from './command/command.ts'
@@ -209,10 +210,11 @@ function databaseRefusal({engine}: Context): string | null {
   return refusal !== null && engine.cluster!.isAdmitted ? refusal : null
 }
 
-function clusterRefusal({session}: Context, {spec}: Command): string | null {
+function clusterRefusal({session, engine}: Context, {spec, fullName}: Command): string | null {
   // It is refused in other words.
   if (session.subscriptions !== null && session.proto === 2) return null
-  return spec.group === 'cluster' ? ERR_NO_CLUSTER : null
+  if (spec.group !== 'cluster') return null
+  return ERR_NO_CLUSTER + (namesClusterPort(fullName) ? clusterPortText(engine.host.facts()) : '')
 }
 
 /** True if the command waits for the end of a pause, or was refused instead. */

@@ -46,6 +46,8 @@ export interface HostFacts {
   readonly tls?: {readonly isOnly: boolean; readonly expiresAt: number}
   /** Where others of its cluster are or were, as it was told or has written down; absent: nobody is known. */
   readonly othersAt?: readonly {readonly host: string; readonly port: number}[]
+  /** The node's last process handed all its buckets over, and left the cluster. */
+  readonly hasLeft?: boolean
   readonly startedAt: number
   /** Name, release and machine of the operating system. */
   readonly system: string
@@ -98,6 +100,8 @@ export interface ShutdownOptions {
   readonly kind?: 'restart' | 'cluster'
   /** The client gets a reply at the end, which says what has become of the node's buckets. */
   readonly wantsReport?: boolean
+  /** The exit code asks the process's supervisor to start it again. */
+  readonly wantsRespawn?: boolean
 }
 
 export type ShutdownResult = {readonly error: string} | {readonly report: string}

@@ -5,6 +5,7 @@ import {Connection} from '../../client/connection/connection.ts'
 import {isError, type Reply} from '../../client/protocol/reply.ts'
 import {NotTls} from '../../client/connection/socket.ts'
 import {KvError} from '../../errors.ts'
+import {clusterPortIn} from '../../protocol/cluster-port.ts'
 import type {Access} from '../../client/connection/access.ts'
 import type {Users} from '../../core/execution/acl/users.ts'
 import type {NodeOptions} from '../options.ts'
@@ -34,8 +35,19 @@ export function nodeProofOf({secret, password, tls}: NodeOptions): string | null
         .digest('hex')
 }
 
-/** Errors: those of `Connection.connect` and `send`. */
+/** A standalone port leads to its node's cluster port. Errors: those of `Connection.connect` and `send`. */
 export async function askNode(
+  address: Target,
+  args: readonly string[],
+  access: NodeAccess,
+  timeoutMs: number,
+): Promise<NodeAnswer> {
+  const answer = await askPort(address, args, access, timeoutMs)
+  const clusterPort = isError(answer.reply) ? clusterPortIn(answer.reply.text, address) : null
+  return clusterPort ? askPort(clusterPort, args, access, timeoutMs) : answer
+}
+
+async function askPort(
   address: Target,
   args: readonly string[],
   {users, certificates}: NodeAccess,

@@ -6,11 +6,11 @@
 import {randomBytes} from 'node:crypto'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
-import {WAITS_FOR_CLUSTER} from '../../constants.ts'
 import {BootstrapRule, type Sighting} from '../../core/cluster/membership/bootstrap-rule.ts'
 import {hasLeft, keptAddresses, type Stored} from './cluster-facts.ts'
 import {ask, type Asker} from './find-peers.ts'
 import {resolveAll} from './resolve-names.ts'
+import {WaitLog} from './start-wait.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {BootstrapWait} from '../../core/execution/ports.ts'
 import type {ClientServer} from '../clients/server.ts'
@@ -22,9 +22,6 @@ import type {ClusterDriver} from './cluster-driver.ts'
 /** The pause between rounds starts short, and doubles while nothing changes. */
 const PAUSE_MS_MIN = 25
 const PAUSE_MS_MAX = 1_000
-/** A reason is logged when it has lasted this long, and then once a minute. */
-const QUIET_MS = 1_000
-const REPEAT_MS = 60_000
 
 /** False for a member, which returns to its own cluster. */
 export function mustBootstrap({bootstrapExpect, join = []}: NodeOptions, {state, facts}: Stored): boolean {
@@ -53,9 +50,10 @@ export async function awaitCluster(
   const waiting = (reason: string): BootstrapWait => (isBound ? {reason} : {waiter: rule.self, reason})
   // The cluster that this node has left may live on nodes that --join does not name.
   const addresses = [...new Map([...join, ...keptAddresses(facts)].map((one) => [formatAddress(one), one])).values()]
-  let [reason, pauseMs, logAtMs] = ['looking for the other nodes', PAUSE_MS_MIN, 0]
+  const waitLog = new WaitLog(log)
+  let pauseMs = PAUSE_MS_MIN
   engine.isReading = true
-  engine.bootstrap = waiting(reason)
+  engine.bootstrap = waiting('looking for the other nodes')
   server.open()
   for (;;) {
     const targets = await resolveAll(addresses, host)
@@ -66,15 +64,8 @@ export async function awaitCluster(
       log.info({expected: bootstrapExpect}, 'no node has a cluster: this node creates it')
       return driver.chooseJoin([])
     }
-    if (decision.reason !== reason) {
-      reason = decision.reason
-      pauseMs = PAUSE_MS_MIN
-      logAtMs = performance.now() + QUIET_MS
-    } else if (performance.now() >= logAtMs) {
-      log.warn({}, `${WAITS_FOR_CLUSTER}: ${reason}`)
-      logAtMs = performance.now() + REPEAT_MS
-    }
-    engine.bootstrap = waiting(reason)
+    if (waitLog.note(decision.reason)) pauseMs = PAUSE_MS_MIN
+    engine.bootstrap = waiting(decision.reason)
     await sleep(pauseMs)
     pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)
   }

@@ -29,6 +29,8 @@ import {
   hasLeft,
   keepWishes,
   keptClusterId,
+  keptAddresses,
+  keptCreation,
   keptLevel,
   keptPast,
   keptPlace,
@@ -41,19 +43,11 @@ import {
 } from './cluster-facts.ts'
 import {beginDisks} from '../journal/disk-hosts.ts'
 import {MapBorrower} from './borrowed-map.ts'
-import {askWhileSlow} from './slow-seed.ts'
+import {ClusterSearch, type Seeker} from './cluster-search.ts'
+import {WaitLog, waitReason} from './start-wait.ts'
 import {DiskWatch} from './disk-watch.ts'
 import {requireData, type ClusterDriverOptions} from './driver-options.ts'
-import {
-  findPeers,
-  findWaiting,
-  isGivenUp,
-  noneToJoin,
-  notLetIn,
-  replacedCluster,
-  type Asker,
-  type NoneFound,
-} from './find-peers.ts'
+import {findPeers, isGivenUp, noneToJoin, notLetIn, type Asker, type NoneFound} from './find-peers.ts'
 import {LateReaders} from './loading-peers.ts'
 import {logEvent, logHistoryEvent} from './log-events.ts'
 import {requireOnlyWhile} from './duplicate-id-check.ts'
@@ -83,8 +77,6 @@ const TICK_MS = HOLD_TICK_MS
 const JOIN_TIMEOUT_MS = 15_000
 /** How long a node that comes back holds up its start for its cluster; after that clients are told that the cluster is down. */
 const RETURN_TIMEOUT_MS = 3_000
-/** How often who is not admitted asks where the others are. */
-const SEEK_MS = 1_000
 const INCARNATION_BYTES = 8
 
 export class ClusterDriver implements ClusterHost {
@@ -103,7 +95,9 @@ export class ClusterDriver implements ClusterHost {
   readonly #turnEnd: TurnEnd
   readonly #lateReaders = new LateReaders()
   #peers: readonly PeerAddress[] = []
-  #soughtAt = 0
+  readonly #search: ClusterSearch
+  /** Null once the node has had nothing to wait for. */
+  #waitLog: WaitLog | null
   readonly #factsKeeper: FactsKeeper
   #savedUsers: readonly StoredUser[]
   #isOut = false
@@ -123,6 +117,14 @@ export class ClusterDriver implements ClusterHost {
     this.#stored = stored
     this.rejoin = whomToAsk(options.join, stored.facts)
     this.#log = log
+    this.#waitLog = new WaitLog(log)
+    this.#search = new ClusterSearch({
+      log,
+      seeker: () => this.#seeker,
+      dial: (peers) => this.#net.setPeers(peers),
+      startOver: () => this.#startOver(),
+      castOut: (error) => this.#castOut(error),
+    })
     this.#factsKeeper = new FactsKeeper(log)
     this.#savedUsers = engine.users.stored
     this.#disk = new DiskWatch(engine, log)
@@ -245,12 +247,21 @@ export class ClusterDriver implements ClusterHost {
     return {...this.#self!, access: this.#access, listensOn: this.#options.host}
   }
 
+  get #seeker(): Seeker {
+    const known = {stored: this.#stored, join: this.#options.join, rejoin: this.rejoin, peers: this.#peers}
+    return {...known, cluster: this.#isOut ? null : this.#cluster, clusterId: this.#clusterId, asker: this.#asker}
+  }
+
+  /** Why the node is not ready yet; null: it is, or has been. */
+  get waitReason(): string | null {
+    return this.#waitLog && waitReason(this.#seeker, this.#search.silent)
+  }
+
   /** Resolves when the node serves, or is at least a part of its cluster. `address`, `peerPort`: where it is found. Errors: E_JOIN, those of `brought`. */
   async begin(address: Address, peerPort: number, brought: Brought | null): Promise<void> {
-    const {nodeId: id, isVoterOnly, zone, core, join, dataLog, acceptsLoss} = this.#options
+    const {nodeId: id, isVoterOnly, zone, core, dataLog, acceptsLoss} = this.#options
     const {standalonePort, sentinelPort, replicaPort, tlsPort} = this.server.ports
     this.#net.tunnels = this.server.forwarding.tunnels
-    this.#soughtAt = performance.now()
     const place = {...address, peerHost: address.host, peerPort, ...(dataLog && {log: dataLog.mode})}
     const own = {isVoterOnly, version: KV_VERSION, ...(zone !== undefined && {zone}), ...(core && {core})}
     this.#self = {
@@ -264,19 +275,8 @@ export class ClusterDriver implements ClusterHost {
       ...(tlsPort && {tlsPort}),
       ...(this.#options.hasDataDir && {hasDataDir: true}),
     }
-    const {isFounder, isNewcomer} = this
     this.#timer = setInterval(() => this.#tick(), TICK_MS)
-    if (isFounder) await this.#found(brought)
-    else {
-      this.#makeCluster(this.#stored.state).join()
-      void this.#lookWhetherGivenUp()
-      await unlessAdmitted(this.#findPeers(), () => this.#cluster)
-    }
-    await this.#untilAdmitted(join.length > 0 || isFounder ? JOIN_TIMEOUT_MS : RETURN_TIMEOUT_MS)
-    while (isNewcomer && (await this.#isAdmissionSlow())) await this.#untilAdmitted(JOIN_TIMEOUT_MS)
-    const why = this.cluster.joinProblem || this.#refusal
-    this.#options.guard.check(this.cluster, why, this.#stored.facts)
-    if (join.length > 0 && !this.cluster.isAdmitted && (why !== '' || isNewcomer)) throw notLetIn(why)
+    await this.#enter(brought)
     if (!isVoterOnly)
       await refillLost(this.cluster, {brought, acceptsLoss, engine: this.#engine, isOver: () => this.#isOut}, this.#log)
     await untilServing(this.cluster, RETURN_TIMEOUT_MS)
@@ -285,19 +285,51 @@ export class ClusterDriver implements ClusterHost {
     await this.#options.journal?.opened()
   }
 
+  /** Creates or joins the cluster. A node that waits for its old cluster goes on without being admitted. Errors: E_JOIN. */
+  async #enter(brought: Brought | null): Promise<void> {
+    const {join, guard} = this.#options
+    const {isFounder, isNewcomer} = this
+    let none: NoneFound | null = null
+    if (isFounder) await this.#found(brought)
+    else {
+      this.#makeCluster(this.#stored.state).join()
+      void this.#lookWhetherGivenUp()
+      none = await unlessAdmitted(this.#search.begin(), () => this.#cluster)
+    }
+    if (none && !this.#search.mayWait(none)) await this.#replaceEmptyCluster(none)
+    const mustJoin = isNewcomer && none === null
+    const mayTakeLong = isNewcomer ? mustJoin : join.length > 0 || isFounder
+    await this.#untilAdmitted(mayTakeLong ? JOIN_TIMEOUT_MS : RETURN_TIMEOUT_MS)
+    while (mustJoin && (await this.#isAdmissionSlow())) await this.#untilAdmitted(JOIN_TIMEOUT_MS)
+    const why = this.cluster.joinProblem || this.#refusal
+    guard.check(this.cluster, why, this.#stored.facts)
+    if (join.length > 0 && !this.cluster.isAdmitted && (why !== '' || mustJoin)) throw notLetIn(why)
+  }
+
+  /** A node that was once started without --join may still join, if its own cluster has nothing to lose. Errors: E_JOIN. */
+  async #replaceEmptyCluster(none: NoneFound): Promise<void> {
+    const {join} = this.#options
+    const {facts} = this.#stored
+    const wasAlone = none.isElsewhere && keptAddresses(facts).length === 0 && namesOthers(join, facts)
+    if (wasAlone) await this.#untilAdmitted(RETURN_TIMEOUT_MS)
+    const {users, libraries} = this.cluster.map.catalog
+    if (!wasAlone || this.#engine.keyspace.keyCount + users.length + libraries.length > 0) throw noneToJoin(none)
+    this.#log.info({}, 'this data dir has an empty cluster of one node, which gives way to the cluster in --join')
+    await this.meet(...join)
+  }
+
   /**
    * This node, alone and empty, joins the cluster of the node at this address. Errors: E_JOIN; it is then a cluster of its own as before,
    * but a new one.
    */
-  async meet(address: Address): Promise<void> {
-    const found = await findPeers([address], this.#asker)
+  async meet(...addresses: Address[]): Promise<void> {
+    const found = await findPeers(addresses, this.#asker)
     if ('problems' in found) throw new KvError('E_JOIN', `cannot join: ${found.problems.join('; ')}`)
     // Again, and of another MEET too: it took a while to ask.
     if (!this.#cluster?.isAdmitted || !isAlone(this.#cluster))
       throw new KvError('E_JOIN', 'it is joining, or a member of a cluster, already')
     if (this.#engine.keyspace.keyCount > 0) throw new KvError('E_JOIN', 'it is not empty any more')
-    await this.#forgetCluster()
-    this.#makeCluster(null).join()
+    await this.#startOver()
     this.#net.setPeers(found.peers)
     await this.#untilAdmitted(JOIN_TIMEOUT_MS)
     if (this.cluster.isAdmitted) return
@@ -309,14 +341,20 @@ export class ClusterDriver implements ClusterHost {
     throw error
   }
 
+  async #startOver(): Promise<void> {
+    await this.#forgetCluster()
+    this.#makeCluster(null).join()
+  }
+
   async #found(brought: Brought | null): Promise<void> {
     const settings = keptSettings(this.#stored.facts)
-    const {spread} = this.#options
+    const kept = brought ? {} : keptCreation(this.#stored.facts)
+    const {spread = kept.spread, fsync = kept.fsync} = this.#options
     if (brought) requireSpreadFits(this.#engine, spread, brought.catalog)
     this.#makeCluster(await writeBootstrap(this.#options.nodeId, this.#stored.storage)).found(
       randomBytes(20).toString('hex'),
       this.#options.replicas ?? keptReplicas(this.#stored.facts),
-      foundingWith(brought, this.#engine.users.stored, {fsync: this.#options.fsync, settings, spread}),
+      foundingWith(brought, this.#engine.users.stored, {fsync, settings, spread}),
     )
   }
 
@@ -386,7 +424,7 @@ export class ClusterDriver implements ClusterHost {
     await this.#options.journal?.close()
     if (!isEnded || this.#cluster?.journal?.isOn) return this.#stored.storage.close()
     await this.#stored.storage.wipe()
-    await keepWishes(() => this.#options.openStore(), this.cluster.map)
+    await keepWishes(() => this.#options.openStore(), this.cluster.map, this.#options.typedJoin)
   }
 
   // ---- what the core asks for
@@ -458,45 +496,16 @@ export class ClusterDriver implements ClusterHost {
       void this.#saveFacts(false)
     if (this.#cluster) this.#lateReaders.look(this.#cluster, this.#access)
     if (this.#cluster) this.#staleLogs?.tick(this.#cluster)
-    void this.#seekPeers(performance.now())
+    if (this.#isOut || !this.#cluster || this.#cluster.isGone) return
+    if (!this.#cluster.isAdmitted) this.#search.tick().catch((error: Error) => this.#disk.fail(error))
+    this.#noteWait()
   }
 
-  /**
-   * Others may have been restarted at another address as well. If the one who leads now is among them, neither knows where the other is; but those that
-   * stayed where they were know both. If none has stayed, each is asked where it is itself.
-   */
-  async #seekPeers(now: number): Promise<void> {
-    const cluster = this.#cluster
-    if (!cluster || cluster.isAdmitted || cluster.isGone || this.#isOut || now - this.#soughtAt < SEEK_MS) return
-    this.#soughtAt = Number.POSITIVE_INFINITY
-    const waiting = await findWaiting(this.rejoin, this.#asker)
-    await this.#askForPeers(waiting).catch((error: Error) => this.#disk.fail(error))
-  }
-
-  /** Asks those that it knows or was told of where its cluster is; null: they have said it. */
-  async #askForPeers(waiting: readonly PeerAddress[] = []): Promise<NoneFound | null> {
-    const cluster = this.#cluster
-    const isFree = hasLeft(this.#stored.facts)
-    this.#soughtAt = Number.POSITIVE_INFINITY
-    const found = await findPeers(this.rejoin, {...this.#asker, isFree, clusterId: isFree ? '' : this.#clusterId})
-    this.#soughtAt = performance.now()
-    if (cluster !== this.#cluster || cluster?.isAdmitted || this.#isOut) return 'problems' in found ? found : null
-    const located = (peer: PeerAddress): PeerAddress => waiting.find(({id}) => id === peer.id) ?? peer
-    if ('problems' in found) {
-      if (waiting.length > 0) this.#net.setPeers(this.#knownPeers.map(located))
-      return found
-    }
-    // A cluster without logs ends with its last node, and starts again from its savefile with another id.
-    if (isFree && found.clusterId !== '' && found.clusterId !== this.#clusterId) {
-      if (this.#stored.isBound && !namesOthers(this.#options.join, this.#stored.facts)) {
-        this.#castOut(replacedCluster(this.#clusterId, found.clusterId))
-        return null
-      }
-      await this.#forgetCluster()
-      this.#makeCluster(null).join()
-    }
-    this.#net.setPeers(found.peers.map(located))
-    return null
+  #noteWait(): void {
+    const reason = this.waitReason
+    if (reason !== null) return void this.#waitLog!.note(reason)
+    this.#waitLog?.end()
+    this.#waitLog = null
   }
 
   /** Others may have gone on without this node while it was away: it must not go on with its old data then, alone or with others of its kind. */
@@ -510,31 +519,11 @@ export class ClusterDriver implements ClusterHost {
     if (this.#hasBegun) this.#options.failed(error)
   }
 
-  /** Of the map, or as they were written down while the map is not known again. */
-  get #knownPeers(): readonly PeerAddress[] {
-    const kept = this.#stored.facts?.['peers']
-    return Array.isArray(kept) && this.#peers.length === 0 ? (kept as PeerAddress[]) : this.#peers
-  }
-
-  async #findPeers(): Promise<void> {
-    this.#net.setPeers(this.#knownPeers)
-    if (this.rejoin.length === 0) return
-    // A member waits for its cluster, or was its last node: those that it was told to join may come after it.
-    const isBound = ({isElsewhere}: NoneFound): boolean => !hasLeft(this.#stored.facts) && !isElsewhere
-    const mayWait = (none: NoneFound): boolean =>
-      this.#stored.state !== null && (this.#options.join.length === 0 || isBound(none))
-    const isNeeded = (none: NoneFound): boolean => !mayWait(none) && !this.#isOut && !this.cluster.isAdmitted
-    const none = await askWhileSlow(() => this.#askForPeers(), isNeeded, this.#log)
-    if (!none || mayWait(none)) return
-    this.#log.error({host: this.#options.host, problems: none.problems}, 'no node to join')
-    throw noneToJoin(none)
-  }
-
   /** The cluster has neither admitted nor refused this node, but is there. */
   async #isAdmissionSlow(): Promise<boolean> {
     const {isAdmitted, joinProblem, links} = this.cluster
     if (isAdmitted || joinProblem !== '' || this.#refusal !== '') return false
-    const isThere = links.all.some(({isConnected}) => isConnected) || (await this.#askForPeers())?.isSlow === true
+    const isThere = links.all.some(({isConnected}) => isConnected) || (await this.#search.ask())?.isSlow === true
     if (isThere) this.#log.warn({}, 'the cluster has not admitted this node yet: still trying. See kv cluster check')
     return isThere
   }
@@ -558,6 +547,6 @@ export class ClusterDriver implements ClusterHost {
     this.#isOut = isLast
     this.#savedUsers = this.#engine.users.stored
     const facts = factsOf(this.#cluster.map, this.#self!, this.#clusterId, isLast ? [] : this.#peers, this.#savedUsers)
-    await this.#factsKeeper.save(this.#stored.storage, facts)
+    await this.#factsKeeper.save(this.#stored.storage, {...facts, join: this.#options.typedJoin})
   }
 }

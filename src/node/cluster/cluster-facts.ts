@@ -4,11 +4,13 @@
  */
 import {isSettingList, type StoredSetting} from '../../core/cluster/catalog/catalog.ts'
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
+import {spreadDatabase, type Spread} from '../../base/spread.ts'
 import {NO_PAST, type Past} from '../../core/cluster/map/lineage.ts'
 import {levelNeeded} from '../../core/cluster/map/entry.ts'
 import {clusterStopProblem} from '../../core/cluster/map/stops.ts'
 import {Raft} from '../../core/cluster/consensus/raft.ts'
 import {isUserList, type StoredUser} from '../../record/catalog.ts'
+import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {ClusterMap} from '../../core/cluster/map/cluster-map.ts'
 import type {RaftState} from '../../core/cluster/consensus/types.ts'
 import type {NodeAddress} from '../options.ts'
@@ -73,21 +75,44 @@ export function keptPast(facts: Facts): Past {
   return Array.isArray(marks) && Array.isArray(givenUp) ? {marks, givenUp} : NO_PAST
 }
 
-/** The cluster has ended with this node: one that starts again here makes as many copies, has the same users and settings, and needs a password if this one did. Errors: none; these are wishes, not data. */
+/** The `--join` of the node's last start; undefined: an older kv wrote these facts. */
+export function keptJoin(facts: Facts): readonly NodeAddress[] | undefined {
+  const kept = facts?.['join']
+  return Array.isArray(kept) ? (kept as NodeAddress[]) : undefined
+}
+
+/** The flags with which another node had created the cluster that has ended with this one. */
+export function keptCreation(facts: Facts): {readonly fsync?: FsyncMode; readonly spread?: Spread} {
+  return facts?.['creation'] ?? {}
+}
+
+/**
+ * The cluster has ended with this node. The next one that starts here gets the same replicas, users and settings, and
+ * needs a password if this one did. Errors: none, because no data depends on it.
+ */
 export async function keepWishes(
   openStore: () => Promise<Stored>,
-  {replicas, wantsPassword, catalog: {users, settings}}: Pick<ClusterMap, 'replicas' | 'wantsPassword' | 'catalog'>,
+  {replicas, wantsPassword, fsync, catalog}: Pick<ClusterMap, 'replicas' | 'wantsPassword' | 'fsync' | 'catalog'>,
+  join: readonly NodeAddress[],
 ): Promise<void> {
-  if (replicas === REPLICAS_DEFAULT && !wantsPassword && users.length + settings.length === 0) return
+  const {users, settings, spread} = catalog
+  if (replicas === REPLICAS_DEFAULT && !wantsPassword && users.length + settings.length + join.length === 0) return
   try {
     const {storage} = await openStore()
     const lists = {...(users.length > 0 && {users}), ...(settings.length > 0 && {settings})}
+    const creation = {fsync, ...(spread?.phase === 'done' && {spread: {...spread, tag: spreadDatabase(catalog)}})}
+    const joined = join.length > 0 && {join, creation}
     await storage
-      .saveFacts({clusterId: '', replicas, ...(wantsPassword && {wantsPassword}), ...lists})
+      .saveFacts({clusterId: '', replicas, ...(wantsPassword && {wantsPassword}), ...lists, ...joined})
       .finally(() => storage.close())
   } catch {
-    // The disk is full, or gone: the node ends in good order all the same.
+    // The disk is full or gone. The node still stops gracefully.
   }
+}
+
+/** True if the cluster has ended with this node, and the node starts with the same `--join` as then. */
+export function wasLastNode(join: readonly NodeAddress[], {state, facts}: Stored): boolean {
+  return state === null && facts?.['creation'] !== undefined && !namesOthers(join, facts)
 }
 
 /** Copies besides the master that the node's last cluster had, if it ended with this node; else the default. */
@@ -118,7 +143,8 @@ export function whomToAsk(join: readonly NodeAddress[], facts: Facts): readonly 
 
 /** True if the node is told to join, and remembers none of these addresses. */
 export function namesOthers(join: readonly NodeAddress[], facts: Facts): boolean {
-  return join.length > 0 && !keptAddresses(facts).some((address) => join.some((other) => isSame(address, other)))
+  const known = [...keptAddresses(facts), ...(keptJoin(facts) ?? [])]
+  return join.length > 0 && !known.some((address) => join.some((other) => isSame(address, other)))
 }
 
 function isSame(a: NodeAddress, b: NodeAddress): boolean {

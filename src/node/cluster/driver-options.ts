@@ -35,6 +35,8 @@ export interface ClusterDriverOptions {
   readonly core: CorePlace | undefined
   /** Clients' addresses of nodes of the cluster to be joined. */
   readonly join: readonly Address[]
+  /** `--join` as it was typed, also if the node creates the cluster. */
+  readonly typedJoin: readonly Address[]
   /** Buckets that are lost because this node's memory went with its last process begin empty. */
   readonly acceptsLoss: boolean
   readonly hasWatchdog: boolean
@@ -95,7 +97,7 @@ export function driverOptionsOf(
   dataDir: DataDir | null,
   engine: Engine,
   failed: (error: Error) => void,
-): Omit<ClusterDriverOptions, 'dataLog' | 'saver' | 'journal' | 'certificates' | 'stopsWithCluster'> {
+): Omit<ClusterDriverOptions, 'dataLog' | 'saver' | 'journal' | 'certificates' | 'stopsWithCluster' | 'typedJoin'> {
   return {
     failed,
     guard: new PasswordGuard(options.password, failed),

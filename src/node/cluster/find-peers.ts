@@ -1,8 +1,9 @@
 /** A joining node's first step. It asks the given addresses, on their client port, whether they are kv nodes and which peers they have. */
-import {formatAddress, type Address} from '../../base/address.ts'
+import {formatAddress, isLoopback, unmapped, type Address} from '../../base/address.ts'
 import type {Connection} from '../../client/connection/connection.ts'
 import {NoAnswer} from '../../client/connection/socket.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
+import {saysStandalone} from '../../client/routing/slot-map.ts'
 import {GIVEN_UP} from '../../core/cluster/map/lineage.ts'
 import {NEEDS_PASSWORD} from '../../core/cluster/map/password.ts'
 import {KvError} from '../../errors.ts'
@@ -37,7 +38,7 @@ export interface NoneFound {
   readonly problems: readonly string[]
   /** A node answered, but it is of another cluster than who asks. */
   readonly isElsewhere: boolean
-  /** A node is there, but is loading or did not answer in time. */
+  /** A node is there, but is loading, waits for its cluster, or did not answer in time. */
   readonly isSlow: boolean
   /** What to type next, if one that answered said so. */
   readonly hint: string
@@ -82,7 +83,8 @@ export async function findPeers(addresses: readonly Address[], self: Asker): Pro
       const peers = answer?.peers.filter(({id}) => id !== self.id) ?? []
       if (answer && peers.length > 0) return {clusterId: answer.clusterId, peers}
       const isWaiting = answer?.peers.length === 0
-      problems.push(`${formatAddress(address)} ${isWaiting ? 'waits for its own cluster' : 'is this node itself'}`)
+      isSlow ||= isWaiting
+      problems.push(`${formatAddress(address)} ${isWaiting ? 'waits for other nodes itself' : 'is this node itself'}`)
     }
   }
   return {problems, isElsewhere, isSlow, hint}
@@ -95,17 +97,18 @@ function isOfSlowNode(error: Error): boolean {
   return isLate || error instanceof NoAnswer || error instanceof StillLoading
 }
 
-/** Where the others listen that wait to be let in: after all have come back on other ports, no map has those. Never rejects. */
-export async function findWaiting(addresses: readonly Address[], self: Asker): Promise<PeerAddress[]> {
-  return (await askOthers(addresses, self)).flatMap(({waitsAt}) => waitsAt ?? [])
-}
-
-/** All at once. */
-async function askOthers(addresses: readonly Address[], self: Asker): Promise<Answer[]> {
+/** Asks all at once. `silent`: the addresses at which no node answers. Never rejects. */
+export async function askOthers(
+  addresses: readonly Address[],
+  self: Asker,
+): Promise<{answers: Answer[]; silent: Address[]}> {
   const targets = await resolveAll(addresses, self.listensOn)
   const others = targets.filter(({host, port}) => host !== self.host || port !== self.port)
-  const answers = await Promise.all(others.map((address) => ask(address, self)))
-  return answers.filter((answer): answer is Answer => !(answer instanceof Error))
+  const results = await Promise.all(others.map((address) => ask(address, self)))
+  return {
+    answers: results.filter((result): result is Answer => !(result instanceof Error)),
+    silent: others.filter((_, i) => results[i] instanceof Error && !(results[i] instanceof StillLoading)),
+  }
 }
 
 function isForeign({clusterId: its}: Found, {clusterId: own = ''}: Asker): boolean {
@@ -116,7 +119,7 @@ function isForeign({clusterId: its}: Found, {clusterId: own = ''}: Asker): boole
 export function noneToJoin({problems, isElsewhere, hint}: NoneFound): KvError {
   const usual = isElsewhere
     ? 'name a node of its own cluster with --join host:port, or give it another folder'
-    : 'name a running kv node with --join host:port, or leave --join out to start a cluster of its own'
+    : 'start that node first, or name a running node of the cluster with --join host:port'
   return new KvError('E_JOIN', `cannot join: ${problems.join('; ')}`, hint || usual)
 }
 
@@ -137,7 +140,7 @@ const GIVEN_UP_HINT =
  * alive after all. Asks all at once; never rejects.
  */
 export async function isGivenUp(addresses: readonly Address[], self: Asker): Promise<boolean> {
-  const found = await askOthers(addresses, self)
+  const {answers: found} = await askOthers(addresses, self)
   return found.some(({knowsUsGone}) => knowsUsGone) && !found.some((one) => one.isAdmitted && !one.knowsUsGone)
 }
 
@@ -161,6 +164,7 @@ export async function ask(address: Address, self: Asker, timeoutMs = TIMEOUT_MS)
   try {
     const {reply, ends} = await askNode(address, ['CLUSTER', 'PEERS'], access, timeoutMs)
     if (isError(reply) && reply.text.startsWith('LOADING')) return new StillLoading('still reads its data from disk')
+    if (saysStandalone(reply)) return new Error('is a standalone port of Redis or an older kv: name a cluster port')
     const said = isError(reply) ? null : parsePeers(replyText(reply) ?? '', self.id)
     if (!said) return new Error('answers, but is not a kv node')
     requireReach(ends, self, address, said.ownHost)
@@ -190,15 +194,6 @@ export function requireReach(
   const flag = isLoopback(self.listensOn) ? '--host' : '--announce'
   if (isLoopback(self.host)) throw problem('this node', self.host, `start it with ${flag} ${unmapped(local)}`)
   if (isLoopback(itsHost)) throw problem('it', itsHost, `start ${formatAddress(asked)} with --announce ${asked.host}`)
-}
-
-export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || unmapped(host).startsWith('127.')
-}
-
-/** An IPv4 address as it is, not in its IPv6 form. */
-function unmapped(address: string): string {
-  return address.replace(/^::ffff:/, '')
 }
 
 /** What CLUSTER PEERS says (core/commands/cluster/cluster-state.ts); null for what is nothing of the kind. */

@@ -1,5 +1,6 @@
 /** Takes a stopping node through the phases of its stop duty (core/cluster/membership/stop-duty.ts), and tells the operator what the stop costs. */
 import {setTimeout as sleep} from 'node:timers/promises'
+import {leavesForRestart} from '../../core/cluster/events/awaited-nodes.ts'
 import {stopTogether} from '../../core/cluster/map/stops.ts'
 import {isLast} from './leave-cluster.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
@@ -18,7 +19,7 @@ export interface Departure {
   readonly note?: string
 }
 
-type StopEngine = Pick<Engine, 'cluster' | 'minReplicas' | 'maxAwayMs'>
+type StopEngine = Pick<Engine, 'cluster' | 'minReplicas' | 'maxAwayMs' | 'events'>
 
 /** Asks the cluster for a stop that it may refuse. Resolves to the reason if it does, and otherwise to null: the node must then stop. */
 export async function announceStop(
@@ -48,7 +49,7 @@ export async function depart(
   const cluster = engine.cluster!
   const {stop} = cluster
   const obstacle = kind === 'restart' && !cluster.self.log ? stop.obstacle(kind) : null
-  if (obstacle !== null) parts.log.warn({}, `this is a plain stop, not a restart: ${obstacle}`)
+  if (obstacle !== null) notePlainStop(engine, obstacle, parts.log)
   const mode = kind === 'restart' && obstacle === null ? 'restart' : 'leave'
   const isAlone = mode === 'restart' ? isOnlyMachine(cluster) : isLast(cluster)
   const isIn = (...phases: StopPhase[]): boolean => phases.includes(stop.phase)
@@ -69,6 +70,13 @@ export async function depart(
   if (note) parts.log.warn({}, `the cluster needs this node's data dir to serve everything again: ${note.note}`)
   const isRelieved = isIn('handed-over') && !cluster.map.master.includes(cluster.selfIndex)
   return {path: isRelieved ? 'away' : 'in-place', ...note}
+}
+
+function notePlainStop({cluster, events}: StopEngine, why: string, log: NodeLog): void {
+  log.warn({}, `this is a plain stop, not a restart: ${why}`)
+  if (!cluster?.isAdmitted || isLast(cluster)) return
+  events.report(leavesForRestart(cluster.self, why))
+  events.propose()
 }
 
 /** The node has answered its clients. Resolves when the other nodes need nothing more from it; to true if they stop too. */

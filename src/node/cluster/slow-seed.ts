@@ -1,5 +1,5 @@
 /**
- * Keeps a node with --join trying while its seed is slow. A seed is slow if it accepts the connection and then is silent, or answers that it is loading. Nodes
+ * Keeps a node with --join trying while its seed is slow. A seed is slow if it accepts the connection and then is silent, or answers that it is loading or waiting. Nodes
  * that start together on a small machine make each other that slow. A refusal, or an address where nothing listens, ends the start at once.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
@@ -20,6 +20,6 @@ export async function askWhileSlow(
     if (!none?.isSlow || !isNeeded(none)) return none
     if (performance.now() - loggedAt < LOG_MS) continue
     loggedAt = performance.now()
-    log.warn({problems: none.problems}, 'the node to join is slow or loading: still trying')
+    log.warn({problems: none.problems}, 'the node to join is not ready: still trying')
   }
 }

@@ -21,6 +21,7 @@ export interface CoreStatus {
   readonly hasSuccessors: boolean
   /** It writes what it holds to its data dir. */
   readonly isLogging: boolean
+  readonly waitReason: string | null
 }
 
 export interface CoreControl {
@@ -31,16 +32,21 @@ export interface CoreControl {
   stop(cause: string, order: StopOrder): void
 }
 
-export function controlOf(engine: Engine, shutdown: Shutdown, admin: Admin | null): CoreControl {
+export function controlOf(
+  engine: Engine,
+  shutdown: Shutdown,
+  admin: Admin | null,
+  driver: Pick<CoreStatus, 'waitReason'>,
+): CoreControl {
   return {
-    status: () => statusOf(engine),
+    status: () => ({...statusOf(engine), waitReason: driver.waitReason}),
     admin: (path, query) => admin?.routes[path]?.(new URLSearchParams(query)) ?? null,
     limitMemory: (bytes) => engine.settings.setStartValue('maxmemory', String(bytes)),
     stop: (cause, order) => void shutdown.join(cause, order),
   }
 }
 
-function statusOf({cluster}: Engine): CoreStatus {
+function statusOf({cluster}: Engine): Omit<CoreStatus, 'waitReason'> {
   if (!cluster?.isAdmitted) return {isAdmitted: false, isBalancing: true, hasSuccessors: false, isLogging: false}
   const {map, self, journal} = cluster
   // One that is leaving counts: it waits for these cores, and would be left without a majority.

@@ -17,7 +17,7 @@
  * including its replicas, as a snapshot. No start loads that file automatically, because only the cluster knows whether another node has newer data.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {KvError} from '../../errors.ts'
+import {EXIT, KvError} from '../../errors.ts'
 import {redirectClients, type RedirectParts} from './redirect-clients.ts'
 import type {ShutdownOptions} from '../../core/execution/host.ts'
 import type {Departure} from '../cluster/planned-stop.ts'
@@ -99,6 +99,11 @@ export function orderOfSignal(onStop: string | null | undefined): StopOrder {
   return {...DEFAULT_OPTIONS, ...(onStop === 'restart' && {kind: onStop})}
 }
 
+/** The exit code after a graceful stop. Most supervisors do not start a process again that has exited with 0. */
+export function exitCodeOf({wantsRespawn}: StopOrder): number {
+  return wantsRespawn ? EXIT.respawn : EXIT.ok
+}
+
 export class Shutdown {
   readonly #parts: ShutdownParts
   readonly stopped: Promise<NodeExit>
@@ -166,7 +171,7 @@ export class Shutdown {
     const isForced = (): boolean => this.#isForced
     if (!options.isNow && !options.isInPlace && parts.depart) this.departure = await parts.depart(options, isForced)
     const {path} = this.departure
-    if (path === 'left') return this.#goodbye(cause)
+    if (path === 'left') return this.#goodbye(cause, options)
     const maySave = options.mode !== 'nosave' && path !== 'away'
     const withdraw = async (): Promise<void> => {
       if (await parts.withdraw?.(isForced)) this.departure = {path: 'cluster'}
@@ -199,7 +204,7 @@ export class Shutdown {
     const lost = lack !== '' ? `; ${lack}` : isKept ? '' : `; ${keys} keys were not saved and are gone`
     const hasFailed = this.#failure !== null || lack !== '' || (wantsSave && !isKept)
     if (lack !== '') parts.log.error({saved: isSaved}, `${lack}: only other nodes or a savefile can have them`)
-    const exit = {exitCode: hasFailed ? 1 : 0, reason: `${cause}${lost}`}
+    const exit = {exitCode: hasFailed ? EXIT.failed : exitCodeOf(options), reason: `${cause}${lost}`}
     this.#isOver = true
     parts.log.info({cause, keys, saved: isSaved}, STOPPED[this.departure.path])
     this.#settle(exit)
@@ -227,11 +232,11 @@ export class Shutdown {
   }
 
   /** The buckets are with others. Clients are told so for a while, then sent away; there is nothing to save. */
-  async #goodbye(cause: string): Promise<NodeExit> {
+  async #goodbye(cause: string, options: StopOrder): Promise<NodeExit> {
     const parts = this.#parts
     await this.#redirect()
     await parts.finish(false)
-    const exit = {exitCode: 0, reason: `${cause}; all buckets are with other nodes`}
+    const exit = {exitCode: exitCodeOf(options), reason: `${cause}; all buckets are with other nodes`}
     this.#isOver = true
     parts.log.info({cause}, STOPPED.left)
     this.#settle(exit)

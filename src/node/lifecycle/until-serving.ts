@@ -41,13 +41,13 @@ export async function untilAdmitted(timeoutMs: number, admission: Admission): Pr
  * Settles as the search for the cluster does, or resolves earlier when other members have admitted the node. Nodes that start together do not answer
  * each other's search before their own has ended.
  */
-export async function unlessAdmitted(search: Promise<void>, cluster: () => Cluster | null): Promise<void> {
-  const admitted = Promise.withResolvers<void>()
+export async function unlessAdmitted<T>(search: Promise<T>, cluster: () => Cluster | null): Promise<T | null> {
+  const admitted = Promise.withResolvers<null>()
   const timer = setInterval(() => {
     const core = cluster()
-    if (core?.isAdmitted && !isAlone(core)) admitted.resolve()
+    if (core?.isAdmitted && !isAlone(core)) admitted.resolve(null)
   }, POLL_MS)
-  await Promise.race([search, admitted.promise]).finally(() => clearInterval(timer))
+  return Promise.race([search, admitted.promise]).finally(() => clearInterval(timer))
 }
 
 /** Resolves when a node that is alone, or came back with what only it may have, serves all that is not lost, or after `timeoutMs`. */

@@ -1,6 +1,7 @@
 /** Decides whether a starting node loads its --save-file, and which nodes it then joins. */
 import {KvError} from '../../errors.ts'
 import {type LoadResult, type Saver} from './saver.ts'
+import {wasLastNode, type Stored} from '../cluster/cluster-facts.ts'
 import {findPeers} from '../cluster/find-peers.ts'
 import {isComplete} from '../../savefile/format.ts'
 import {savefileHeader} from '../../savefile/savefile.ts'
@@ -13,22 +14,27 @@ import type {NodeAddress, NodeOptions} from '../options.ts'
  * would be missing.
  */
 export async function whomToJoin(
-  {join = [], saveFile, host, port}: NodeOptions,
+  {join = [], saveFile, host, port, bootstrapExpect}: NodeOptions,
   id: string,
-  isMember: boolean,
+  stored: Stored,
   access: NodeAccess,
 ): Promise<readonly NodeAddress[]> {
-  if (join.length === 0 || isMember || saveFile === undefined) return join
-  const header = await savefileHeader(saveFile)
-  if (header === null || !isComplete(header)) return join
+  if (join.length === 0 || stored.state !== null) return join
+  const hasCluster = async (): Promise<boolean> =>
+    'peers' in (await findPeers(join, {id, host, port, listensOn: host, access, isFree: true}))
+  const header = saveFile === undefined ? null : await savefileHeader(saveFile)
+  if (header === null || !isComplete(header)) {
+    // The nodes that left before this one wait for it, although it has no data.
+    const isAwaited = bootstrapExpect === undefined && wasLastNode(join, stored)
+    return isAwaited && !(await hasCluster()) ? [] : join
+  }
   const isFinal = header.kind === 'final'
-  if (!('peers' in (await findPeers(join, {id, host, port, listensOn: host, access, isFree: true}))))
-    return isFinal ? [] : join
+  if (!(await hasCluster())) return isFinal ? [] : join
   if (isFinal)
     throw new KvError(
       'E_SAVEFILE',
       `the savefile ${saveFile} has the data of a cluster whose last node was this one; with --join it would not be loaded`,
-      `load it in a cluster of its own, without --join; or bring it into that cluster with kv log replay, then move it away`,
+      'bring its keys into the running cluster with kv log replay, then move the file away and start again',
     )
   throw new KvError(
     'E_SAVEFILE',

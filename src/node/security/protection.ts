@@ -3,7 +3,7 @@
  * when it has the users that it remembers, and again when it has those of its cluster or of what it has loaded. Later, protected mode takes over.
  */
 import {KvError} from '../../errors.ts'
-import {isLoopback} from '../cluster/find-peers.ts'
+import {isLoopback} from '../../base/address.ts'
 import {isExposed} from './exposure.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {NodeOptions} from '../options.ts'

@@ -9,7 +9,7 @@ import {isError, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {WAITS_FOR_CLUSTER} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {parseState, type ClusterState} from './cluster-state.ts'
-import {fromClusterPort} from './cluster-port.ts'
+import {fromClusterPort, referral} from './cluster-port.ts'
 import {isUnreachable} from '../../client/routing/retry.ts'
 import type {Access} from '../../client/connection/access.ts'
 
@@ -129,7 +129,10 @@ export class ClusterLink {
 
   /** Errors: also E_CONNECT of a node that still reads its data: another may know more. */
   async #sendBy(attempt: Connection | Address, args: readonly (string | Buffer)[]): Promise<Reply> {
-    const reply = fromClusterPort(await this.#ask(attempt, args), this.address)
+    const first = await this.#ask(attempt, args)
+    const clusterPort = referral(first, this.address)
+    if (clusterPort) this.close()
+    const reply = fromClusterPort(clusterPort ? await this.#ask(clusterPort, args) : first, this.address)
     if (!isError(reply) || !reply.text.startsWith('LOADING')) return reply
     const name = formatAddress(attempt instanceof Connection ? attempt.address : attempt)
     if (reply.text.includes(WAITS_FOR_CLUSTER)) {

@@ -43,7 +43,10 @@ export interface MemberState {
   readonly standalonePort?: number
   /** What fails together with it; older nodes do not say it. */
   readonly zone?: string
+  readonly sentinelPort?: number
   readonly core?: CorePlace
+  /** Absent: the node, or the one that was asked, is too old to tell. */
+  readonly hasDataDir?: boolean
   readonly slot: number
   readonly isVoterOnly: boolean
   /** A data-log node: is it to be waited for, and is it? */
@@ -133,6 +136,10 @@ export interface ClusterState extends DatabaseLayout {
   readonly lacks?: readonly string[]
   /** Where others of its cluster are or were; only of a node that is not let in. */
   readonly waitsFor?: readonly Address[]
+  /** That node handed its buckets over when it last stopped. */
+  readonly hasLeft?: boolean
+  /** The nodes that had to leave the cluster for a restart, and are not back. */
+  readonly awaited?: readonly {readonly id: string; readonly address: string}[]
   readonly members: readonly MemberState[]
   /** Bucket ranges: the last copy is gone; the master is down; too few copies. */
   readonly lost: string

@@ -33,6 +33,7 @@ async function play(
   const stops: string[] = []
   let end: (exit: NodeExit) => void = () => {}
   const node: RunningNode = {
+    waitReason: async () => null,
     nodeId: 'ab'.repeat(20),
     address: {host: '127.0.0.1', port: 4321},
     keysLoaded: 3,

@@ -11,7 +11,6 @@ import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import {connectTo, fill, HOST, isAtRest, nodeChild, type NodeChild} from '../live-node.ts'
-import type {NodeOptions} from '../../../src/node/options.ts'
 
 const KEYS = 500
 
@@ -32,27 +31,16 @@ test.each([
   await untilWhole(ports[0]!)
   for (const node of nodes) await stopped(node)
   const told = isTold ? {join: ports.slice(0, 2).map((port) => ({host: HOST, port}))} : {}
-  await Promise.all(order.map((index) => startAgain({...places[index], ...told})))
+  await Promise.all(order.map((index) => nodeChild({...places[index], ...told})))
   await untilWhole(ports[0]!)
   const sizes = await Promise.all(ports.map(async (port) => (await connectTo(port)).call('DBSIZE')))
   expect(sizes.reduce((sum, size) => sum + Number(size.slice(1)), 0)).toBe(KEYS)
 })
 
 test('a stop in good order does not fail because the number of copies cannot be kept', async () => {
-  const wishes = {replicas: 2, wantsPassword: true, catalog: new Catalog()}
-  await expect(keepWishes(() => Promise.reject(new Error('the disk is full')), wishes)).resolves.toBeUndefined()
+  const wishes = {replicas: 2, wantsPassword: true, catalog: new Catalog(), fsync: 'no'} as const
+  await expect(keepWishes(() => Promise.reject(new Error('the disk is full')), wishes, [])).resolves.toBeUndefined()
 })
-
-/** As a supervisor does it: who finds nobody is started again. */
-async function startAgain(options: Partial<NodeOptions>): Promise<NodeChild> {
-  for (let tries = 0; ; tries++) {
-    try {
-      return await nodeChild(options)
-    } catch (error) {
-      if (tries === 20) throw error
-    }
-  }
-}
 
 async function stopped(node: NodeChild): Promise<void> {
   node.process.kill('SIGTERM')

@@ -13,6 +13,7 @@ import {COPY_STALE} from '../../cluster/replication/copy-state.ts'
 import {memberArgument} from './cluster-topology.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
+import {awaitedNodes, noLongerAwaited} from '../../cluster/events/awaited-nodes.ts'
 import {clientText} from '../../cluster/events/wording.ts'
 import {okUnless} from '../../execution/waiting/waits.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
@@ -55,10 +56,12 @@ export function change(c: Context): void {
   const entry = parseEntry(c.text(2))
   if (entry === null) return c.fail('ERR that is not an entry of the cluster map')
   if (!FOR_OPERATORS.has(entry.type)) return c.fail(`ERR entries of type '${entry.type}' are not for operators`)
-  const problem = entryProblem(c, entry) ?? proposalProblem(cluster)
+  const awaited = entry.type === 'removed' && awaitedNodes(cluster.map).find(({id}) => id === entry.node)
+  const problem = (awaited ? null : entryProblem(c, entry)) ?? proposalProblem(cluster)
   if (problem !== null) return c.fail(problem)
   proposePins(c, cluster, entry)
-  cluster.propose(entry, clientText(c.session))
+  if (awaited) c.engine.events.report(noLongerAwaited(awaited, clientText(c.session)))
+  else cluster.propose(entry, clientText(c.session))
   c.out.ok()
 }
 

@@ -4,6 +4,8 @@
  *
  * `CLUSTER STATE PLAN` adds what a rebalance would do. It runs the planner on a copy of the map, one round per tick, because a round visits every bucket.
  */
+import {awaitedNodes} from '../../cluster/events/awaited-nodes.ts'
+import {levelNeeded} from '../../cluster/map/entry.ts'
 import {memberLags} from '../../cluster/log-duty.ts'
 import {levelOf} from '../../../base/feature-level.ts'
 import {zoneOf} from '../../../base/zone.ts'
@@ -113,8 +115,7 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
     ownDiskProblem: cluster?.disk?.problem ?? '',
     lacks: lacksOf(engine),
     ...(hasOtherUsersFile(engine) && {hasOtherUsersFile: true, hasUserDirectives: engine.host.usersFile!.isDirectives}),
-    // Its map may be empty, and name nobody who could help.
-    ...(isWaiting(engine) && {waitsFor: engine.host.facts().othersAt ?? []}),
+    ...waitsOf(engine, map),
     members: view.members.map((member) => membersLine(engine, {...member, port: portFor(asker, member)}, moves)),
     ...{wantedCopies, lost: formatBuckets(lost), down: formatBuckets(down)},
     underReplicated: formatBuckets(underReplicated),
@@ -134,6 +135,14 @@ export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false
       replicas,
     ]),
   }
+}
+
+/** The map of a node that is not admitted may be empty, and name no node that could help. */
+function waitsOf(engine: ClusterPort, map: ClusterMap): object {
+  const awaited = awaitedNodes(map)
+  if (!isWaiting(engine)) return awaited.length > 0 ? {awaited} : {}
+  const {othersAt = [], hasLeft} = engine.host.facts()
+  return {waitsFor: othersAt, ...(hasLeft && {hasLeft})}
 }
 
 function heavyOf({weights}: ClusterMap): object {
@@ -168,6 +177,7 @@ function membersLine(engine: ClusterPort, member: Member, moves: readonly Move[]
     ...(replicaPort !== undefined && {replicaPort}),
     ...(tlsPort !== undefined && {tlsPort}),
     ...(core && {core}),
+    ...(levelOf(incarnation) >= levelNeeded('stopping') && {hasDataDir: member.hasDataDir === true}),
     level: levelOf(incarnation),
     role: cluster?.raft.leader === id ? 'leader' : isVoter ? 'voter' : 'learner',
     isVoter,

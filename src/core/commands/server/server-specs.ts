@@ -46,6 +46,7 @@ export const SERVER_SPECS: readonly CommandSpec[] = [
       optional('RESTART'),
       optional('CLUSTER'),
       optional('REPORT'),
+      optional('RESPAWN'),
     ],
   }),
   spec('monitor', 1, ADMIN, '1.0.0', {summary: 'Shows every command as it is executed.'}),

@@ -47,7 +47,7 @@ function shutdown(c: Context): void {
   let isNow = false
   let isForced = false
   let kind: ShutdownOptions['kind']
-  let wantsReport = false
+  const wishes: {wantsReport?: boolean; wantsRespawn?: boolean} = {}
   for (let i = 1; i < c.argc; i++) {
     if (c.is(i, 'SAVE') && mode === 'default') mode = 'save'
     else if (c.is(i, 'NOSAVE') && mode === 'default') mode = 'nosave'
@@ -55,16 +55,17 @@ function shutdown(c: Context): void {
     else if (c.is(i, 'FORCE')) isForced = true
     else if (c.is(i, 'RESTART') && !kind) kind = 'restart'
     else if (c.is(i, 'CLUSTER') && !kind) kind = 'cluster'
-    else if (c.is(i, 'REPORT')) wantsReport = true
+    else if (c.is(i, 'REPORT')) wishes.wantsReport = true
+    else if (c.is(i, 'RESPAWN')) wishes.wantsRespawn = true
     else if (c.is(i, 'ABORT') && c.argc === 2) return c.fail('ERR No shutdown in progress.')
     else return c.fail(ERR_SYNTAX)
   }
   if (kind && isNow) return c.fail(ERR_SYNTAX)
-  const more = {...(kind && {kind}), ...(wantsReport && {wantsReport})}
+  const more = {...(kind && {kind}), ...wishes}
   c.deferOrFail((reply) =>
     c.engine.host.shutdown(c.session, {mode, isNow, isForced, ...more}, (result) => {
       if ('error' in result) reply(okUnless(result.error))
-      else if (wantsReport) reply((out) => out.simple(result.report))
+      else if (wishes.wantsReport) reply((out) => out.simple(result.report))
     }),
   )
 }

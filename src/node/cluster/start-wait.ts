@@ -1,0 +1,66 @@
+/** Tells an operator which nodes a starting node waits for, and why. */
+import {formatAddress, type Address} from '../../base/address.ts'
+import {WAITS_FOR_CLUSTER} from '../../constants.ts'
+import {hasLeft, keptAddresses} from './cluster-facts.ts'
+import type {Cluster} from '../../core/cluster/cluster.ts'
+import type {NodeLog} from '../log.ts'
+import type {Seeker} from './cluster-search.ts'
+
+/** A reason is logged when it has lasted this long, and then once a minute. */
+const QUIET_MS = 1_000
+const REPEAT_MS = 60_000
+
+export class WaitLog {
+  readonly #log: NodeLog
+  #reason = ''
+  #logAtMs = 0
+  #hasLogged = false
+
+  constructor(log: NodeLog) {
+    this.#log = log
+  }
+
+  /** Call it often. True: the reason is new. */
+  note(reason: string): boolean {
+    const [isNew, now] = [reason !== this.#reason, performance.now()]
+    this.#reason = reason
+    if (isNew) this.#logAtMs = now + QUIET_MS
+    if (now < this.#logAtMs) return isNew
+    this.#log.warn({}, `${WAITS_FOR_CLUSTER}: ${reason}`)
+    this.#logAtMs = now + REPEAT_MS
+    this.#hasLogged = true
+    return false
+  }
+
+  end(): void {
+    if (this.#hasLogged) this.#log.info({}, 'the wait is over: this node serves')
+  }
+}
+
+/** Null: the node waits for no other. `silent`: as in `ClusterSearch`. */
+export function waitReason({cluster, stored, rejoin}: Seeker, silent: readonly Address[] | null): string | null {
+  if (cluster?.isAdmitted) return reasonOfMember(cluster)
+  if (cluster?.joinProblem) return `the cluster refuses this node: ${cluster.joinProblem}`
+  const missing = silent ?? rejoin
+  if (cluster?.raft.leader || missing.length === 0 || stored.state === null)
+    return 'the leader has not admitted this node yet'
+  const why = hasLeft(stored.facts)
+    ? `this node handed its data to ${listed(keptAddresses(stored.facts))} when it stopped`
+    : 'more than half of the voters must run'
+  return `${why}. Start ${listed(missing)} as before`
+}
+
+function reasonOfMember({map, self}: Cluster): string | null {
+  const missing = map.members.flatMap((member) =>
+    member?.isDown && !member.isRecovering && member.id !== self.id ? member : [],
+  )
+  const holders = missing.filter(({index}) => map.inSync.includes(index))
+  const isRecovering = map.member(self.id)?.isRecovering === true
+  if (holders.length === 0) return isRecovering ? 'the nodes are comparing their copies' : null
+  const why = isRecovering ? 'may have newer writes' : 'has the only copy of some buckets'
+  return `a node that is down ${why}. Start ${listed(holders)} as before`
+}
+
+function listed(addresses: readonly Address[]): string {
+  return addresses.map(formatAddress).join(' and ')
+}
