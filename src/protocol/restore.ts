@@ -9,6 +9,8 @@ import {SPREAD_TAG} from '../base/spread.ts'
 import {DATABASES_MAX} from '../constants.ts'
 
 export const LEVEL_RESTORE = 8
+/** The keys of a full cache never divide among the nodes as they did before. A node may exceed its limit by this share. */
+export const CACHE_EXCESS = 0.1
 
 export interface Restore {
   /** Another one after each change. */
@@ -23,8 +25,10 @@ export interface Restore {
   readonly into: {readonly database: number; readonly tag: number} | null
   /** Unix ms. Keys that had expired by then are left out. */
   readonly startedAt: number
-  /** The target was found empty behind the fence, so all its keys are this restore's and may be deleted. */
+  /** The target was found empty behind the fence, or is to be replaced. So all its keys may be deleted. */
   readonly isWriting: boolean
+  /** Nodes accept CACHE_EXCESS more than their limit, and evict that later. */
+  readonly isCache?: boolean
 }
 
 /** The reply to KVRESTORE CHECK: how the file's users and settings go together with the target's. */

@@ -46,6 +46,10 @@ export interface EventFacts {
   /** Of a flush: the database, and the position of the first record that empties it (record/log-position.ts). */
   readonly database?: number
   readonly position?: string
+  /** The events of one FLUSHALL share it. Without a position, it names the marks of record/flush-mark.ts. */
+  readonly flushId?: string
+  /** Whether a data-log node was running at a flush. */
+  readonly isLogged?: boolean
   /** How long it had lasted at the event's time. */
   readonly durationMs?: number
   /** The client that made the change: `user@host:port`. */

@@ -18,9 +18,12 @@ const KIND_CHARS = Math.max(...KIND_NAMES.map((name) => name.length))
 export function eventRow(event: HistoryEvent, style: ChalkInstance): string {
   const kind = event.kind.padEnd(KIND_CHARS)
   const time = style.dim(new Date(event.time).toISOString())
-  // `kv restore --before-event` takes it.
-  const id = event.position === undefined ? '' : ` [event ${event.id}]`
-  return `${time}  ${EVENT_KINDS[event.kind] ? style.yellow(kind) : kind}  ${printable(eventLine(event))}${id}`
+  return `${time}  ${EVENT_KINDS[event.kind] ? style.yellow(kind) : kind}  ${printable(eventLine(event))}${undoText(event)}`
+}
+
+function undoText({id, position, flushId, isLogged}: HistoryEvent): string {
+  if ((position ?? flushId) === undefined) return ''
+  return ` [event ${id}] ${isLogged === false ? 'No data log was running, so only a backup has these keys.' : `To undo it: kv restore LOG-DIR --undo ${id}`}`
 }
 
 /** The kinds of `failover,node-down`. Errors: E_USAGE. */

@@ -1,9 +1,13 @@
 /** What `kv restore` says while it works and when it is done. */
+import {eventLine} from '../../base/monitoring/cluster-event.ts'
+import {printable} from '../../base/monitoring/printable.ts'
 import {counted, formatBytes, formatCount} from '../../tools/text/units.ts'
 import {progressBar} from '../output/progress.ts'
 import type {RestorePhase, RestoreResult} from '../../tools/restore/restore.ts'
+import type {UndoPlan, UndoResult} from '../../tools/restore/undo.ts'
 
 export function progressLine(phase: RestorePhase, done: number, total: number): string {
+  if (phase === 'scan') return `Scanning the files, at entry ${formatCount(done)}`
   if (phase === 'read') return `Reading ${progressBar(done, total)}`
   if (phase === 'write') return `Writing ${progressBar(done, total)}, ${formatCount(done)} of ${counted(total, 'key')}`
   return phase === 'place' ? 'Checking the memory of the nodes' : 'Verifying'
@@ -48,4 +52,28 @@ export function restoreJson(result: RestoreResult): object {
     ...{users, keptUsers, libraries: catalog?.libraries.map(({name}) => name) ?? []},
     ...{settings, skippedSettings, fsync: catalog?.config?.fsync ?? null, remarks: restoreRemarks(result)},
   }
+}
+
+/** Tells what an undo is about to do. */
+export function undoPlanLines({events, databases, keys, expired, memoryBytes, remarks}: UndoPlan): string[] {
+  const where = databases.length === 0 ? '' : ` into database${databases.length > 1 ? 's' : ''} ${databases.join(', ')}`
+  return [
+    ...events.map(
+      (event) => `Event ${event.id}, at ${new Date(event.time).toISOString()}: ${printable(eventLine(event))}`,
+    ),
+    ...remarks,
+    keys === 0
+      ? 'No key is left to bring back: all have expired, or were written since the flush.'
+      : `This brings ${counted(keys, 'key')} (${formatBytes(memoryBytes)}) back${where}. Keys that were written or deleted since the flush stay as they are.`,
+    ...(expired > 0 ? [`${counted(expired, 'key')} would have expired by now.`] : []),
+  ]
+}
+
+export function undoLine({keys, kept}: UndoResult, isDryRun: boolean): string {
+  const meanwhile = kept > 0 ? ` Clients wrote ${formatCount(kept)} more meanwhile.` : ''
+  return `${isDryRun ? 'Would bring' : 'Brought'} back ${counted(keys - kept, 'key')}.${meanwhile}`
+}
+
+export function undoJson({events, keys, kept, ...rest}: UndoResult): object {
+  return {undone: events.map(({id}) => id), keys: keys - kept, kept, ...rest}
 }

@@ -8,7 +8,7 @@ import {Effects, NO_OWNER} from '../../core/storage/changes/effects.ts'
 import {Keyspace} from '../../core/storage/keyspace/keyspace.ts'
 import {expireAt, keyLength, keyOffset, NO_EXPIRY, pageBytes} from '../../core/storage/keyspace/node.ts'
 import {Replay} from '../../core/storage/changes/replay.ts'
-import {OP_RECEIPT} from '../../record/op.ts'
+import {OP_EXPIRE_AT, OP_RECEIPT} from '../../record/op.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
 import type {KeyType} from '../../core/storage/types/type.ts'
 import {Change, type RecordCursor} from '../../record/codec.ts'
@@ -64,6 +64,18 @@ export class BucketStore {
     for (const node of expired) this.effects.delete(bucket, node)
     this.effects.keyspace.collect(COLLECT_ALL)
     return expired.length
+  }
+
+  /** Visits the changes that create the key. The change is reused. */
+  describe({bucket, node, type, expireAt: at}: Omit<RebuiltKey, 'key'>, visit: (change: Change) => void): void {
+    const change = this.#change
+    this.effects.keyspace.aim(change, bucket, node)
+    change.epoch = change.seq = change.time = 0
+    type.each(node, change, visit)
+    if (type.parts === null || at === NO_EXPIRY) return
+    change.op = OP_EXPIRE_AT
+    change.at = at
+    visit(change)
   }
 
   count(bucket: number): number {

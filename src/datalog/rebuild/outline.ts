@@ -26,6 +26,7 @@ import {LOG_BEGUN, LOG_NONE, LOG_WHOLE, LogPositions} from '../../record/log-pos
 import {damaged, GroupReader} from '../groups.ts'
 import {decodeCatalog, isCatalogNote, type RecordedCatalog} from '../../record/catalog.ts'
 import type {LogLine} from '../../record/log-entry.ts'
+import type {Cuts} from './cuts.ts'
 import type {Group} from '../groups.ts'
 import type {LoggedEntry, LogPlace} from '../types.ts'
 
@@ -40,6 +41,8 @@ export const BUCKET_UNFINISHED = 2
 export interface OutlineOptions {
   /** Unix ms: images that were finished later do not count. Default: none is too late. */
   readonly until?: number | undefined
+  /** Snapshots that were finished after the cut of their bucket do not count either. */
+  readonly cuts?: Cuts | undefined
   /** Go on after a gap: it is noted, and what follows is taken as it is. */
   readonly isSalvage?: boolean
 }
@@ -199,13 +202,14 @@ export class LogOutline {
     return true
   }
 
-  #isLate(entry: LoggedEntry): boolean {
-    return entry.time > (this.#options.until ?? NEVER)
+  #isLate(entry: LoggedEntry, bucket = -1): boolean {
+    const cut = this.#options.cuts?.get(bucket)
+    return entry.time > (this.#options.until ?? NEVER) || (cut !== undefined && isAfter(entry, cut.place))
   }
 
   /** Whoever wrote the log has nothing of the bucket any more. */
   #drop(entry: LoggedEntry, bucket: number): void {
-    if (!this.#isLate(entry)) this.forget(bucket)
+    if (!this.#isLate(entry, bucket)) this.forget(bucket)
   }
 
   /** The bucket counts as unknown. */
@@ -217,12 +221,12 @@ export class LogOutline {
   #beginImage(entry: LoggedEntry, bucket: number): void {
     this.#begun[bucket] = this.entries
     if (this.begin[bucket] !== NEVER && this.stop[bucket] === NEVER) this.stop[bucket] = this.entries
-    if (!this.#isLate(entry)) this.#isPending[bucket] = 1
+    if (!this.#isLate(entry, bucket)) this.#isPending[bucket] = 1
   }
 
   #endImage(entry: LoggedEntry, bucket: number): void {
     this.firstWholeTime = Math.min(this.firstWholeTime, entry.time)
-    if (this.#isLate(entry)) return
+    if (this.#isLate(entry, bucket)) return
     this.begin[bucket] = this.#begun[bucket]!
     this.whole[bucket] = this.entries
     this.stop[bucket] = NEVER

@@ -93,12 +93,13 @@ export class PartitionFiles {
     this.#waiting.length = 0
   }
 
-  /** Everything was added. Errors: E_TEMP_FILE. */
+  /** Call this before `read`. More may be added afterwards. Errors: E_TEMP_FILE. */
   async seal(): Promise<void> {
     await this.flush()
     for (const [number, partition] of this.#partitions.entries()) {
       if (partition.buffer) await this.#write(number, partition.buffer.subarray(0, partition.used))
       partition.buffer = null
+      partition.used = 0
     }
   }
 

@@ -12,16 +12,13 @@
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
-import {LOG_IMAGE, LOG_RECORDS} from '../../record/log-entry.ts'
 import {BucketStore} from './bucket-store.ts'
-import {findRecord, indexReaching} from './find-record.ts'
-import {GroupReader} from '../groups.ts'
+import {ContentPicker, type Picking} from './content-picker.ts'
+import {findCuts, type CutChoice, type Cuts} from './cuts.ts'
 import {removedMeanwhile} from '../log-errors.ts'
 import {BUCKET_UNFINISHED, BUCKET_UNKNOWN, isAfter, NEVER, outlineLog} from './outline.ts'
 import {bucketsOf, PartitionFiles} from './partition-files.ts'
-import type {RecordPosition} from '../../record/log-position.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
-import type {Group} from '../groups.ts'
 import type {LogOutline} from './outline.ts'
 import type {LogDamage, LoggedEntry, LogPlace, LogReader, ReadOptions} from '../types.ts'
 import type {RecordCursor} from '../../record/codec.ts'
@@ -29,13 +26,9 @@ import type {RecordCursor} from '../../record/codec.ts'
 /** How often a log is read from its beginning, if its writer removes segments meanwhile. */
 const REBUILD_ATTEMPTS = 5
 
-export interface RebuildOptions {
-  /** Default: all. */
-  readonly buckets?: ReadonlySet<number> | undefined
-  /** Unix ms. */
-  readonly until?: number | undefined
-  /** The log ends before the group that has this record. Only its bucket ends exactly there. */
-  readonly before?: RecordPosition | undefined
+export interface RebuildOptions extends Picking {
+  /** Only the buckets of these records are rebuilt, each up to the group that has its record. */
+  readonly before?: CutChoice | undefined
   /** The last entry that counts, as an earlier rebuild named it; default: the last one there is. */
   readonly end?: LogPlace | undefined
   /** Go around damage and gaps; each is told. */
@@ -147,7 +140,9 @@ export async function rebuildLog(log: LogReader, options: RebuildOptions = {}): 
 
 async function rebuildOnce(log: LogReader, options: RebuildOptions): Promise<Rebuilt> {
   const {until, before, onDamage} = options
-  const end = before ? await findRecord(watched(log.entries(), 'outline', options), before) : options.end
+  const cuts = before && (await findCuts(watched(log.entries(), 'outline', options), before))
+  const end = cuts ? [...cuts.values()].at(-1)!.place : options.end
+  const buckets = cuts ? new Set(cuts.keys()) : options.buckets
   const isSalvage = onDamage !== undefined
   let damages = 0
   const tell = (damage: LogDamage): void => {
@@ -155,12 +150,12 @@ async function rebuildOnce(log: LogReader, options: RebuildOptions): Promise<Reb
     onDamage?.(damage)
   }
   const reading: ReadOptions = isSalvage ? {onDamage: tell} : {}
-  const outline = await outlineLog(watched(log.entries(reading), 'outline', options), {until, end, isSalvage})
+  const outline = await outlineLog(watched(log.entries(reading), 'outline', options), {until, end, cuts, isSalvage})
   for (const bucket of options.without ?? []) outline.forget(bucket)
   const files = await PartitionFiles.create(options.tempFolder)
   try {
-    const applied = await spreadRecords(log, outline, files, options)
-    return new Rebuilt({...summaryOf(outline, applied, options.buckets), damages}, outline, files, outline)
+    const applied = await spreadRecords(log, outline, files, {...options, buckets, cuts})
+    return new Rebuilt({...summaryOf(outline, applied, buckets), damages}, outline, files, outline)
   } catch (error) {
     await files.close()
     throw error
@@ -172,10 +167,10 @@ async function spreadRecords(
   log: LogReader,
   outline: LogOutline,
   files: PartitionFiles,
-  options: RebuildOptions,
+  options: RebuildOptions & {readonly cuts: Cuts | undefined},
 ): Promise<number> {
   const from = outline.contentFrom
-  const spread = new Spread(outline, files, options)
+  const picker = new ContentPicker(outline, files, options, options.cuts)
   if (from !== null) {
     const place = {segment: from.segment, offset: 0}
     // What is damaged has been told.
@@ -184,13 +179,13 @@ async function spreadRecords(
     for await (const entry of watched(log.entries(again), 'spread', options)) {
       if (!hasBegun && entry.segment !== from.segment) throw removedMeanwhile('old segments were')
       hasBegun = true
-      if (isAfter(entry, outline.end!)) break
-      spread.take(entry)
+      if (isAfter(entry, outline.end!) && !options.dropsChanged) break
+      picker.take(entry)
       if (files.isFull) await files.flush()
     }
   }
   await files.seal()
-  return spread.applied
+  return picker.applied
 }
 
 /** Lets others run now and then, tells how far it is, and ends it when it is to end. */
@@ -207,58 +202,6 @@ async function* watched(
     }
     if (signal?.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted while the log was read; nothing was changed.')
     yield entry
-  }
-}
-
-/** The second reading: which records are content, and where do they go? */
-class Spread {
-  readonly #outline: LogOutline
-  readonly #files: PartitionFiles
-  readonly #until: number
-  readonly #before: RecordPosition | undefined
-  readonly #buckets: ReadonlySet<number> | undefined
-  readonly #reader = new GroupReader()
-  /** The bucket's content has come to `until`. */
-  readonly #isCut = new Uint8Array(BUCKET_COUNT)
-  #entry: number
-  applied = 0
-
-  constructor(outline: LogOutline, files: PartitionFiles, {until, before, buckets}: RebuildOptions) {
-    this.#outline = outline
-    this.#files = files
-    this.#entry = outline.contentFrom?.entry ?? 0
-    this.#until = until ?? NEVER
-    this.#before = before
-    this.#buckets = buckets
-  }
-
-  take(entry: LoggedEntry): void {
-    if (entry.kind === LOG_RECORDS || entry.kind === LOG_IMAGE) {
-      this.#reader.each(entry, (group) => this.#takeGroup(group))
-    }
-    this.#entry++
-  }
-
-  #takeGroup(group: Group): void {
-    const isLate = group.time > this.#until || (this.#before !== undefined && indexReaching(group, this.#before) >= 0)
-    for (let i = 0; i < group.count; i++) {
-      const bucket = group.bucket[i]!
-      if (!this.#isContent(bucket) || (isLate && this.#cut(bucket))) continue
-      this.applied++
-      this.#files.add(bucket, group.buf, group.off[i]!, group.end[i]!)
-    }
-  }
-
-  #isContent(bucket: number): boolean {
-    if (this.#isCut[bucket] === 1 || this.#buckets?.has(bucket) === false) return false
-    return this.#entry >= this.#outline.begin[bucket]! && this.#entry < this.#outline.stop[bucket]!
-  }
-
-  /** A group is too late: the bucket ends before it, unless it belongs to the image. */
-  #cut(bucket: number): boolean {
-    if (this.#entry < this.#outline.whole[bucket]!) return false
-    this.#isCut[bucket] = 1
-    return true
   }
 }
 

@@ -27,6 +27,7 @@ export function renaming(
     const {op, buf, keyOff, keyLen} = record
     if (op === OP_CLEAR) return from === SPREAD_TAG ? store.apply(record) : store.clear()
     if (ownerOf(fromSpread, buf, keyOff, keyLen) !== from) return
+    if (from === to && to !== SPREAD_TAG) return store.apply(record)
     const name = buf.subarray(keyOff + hiddenBytes(from, buf, keyOff), keyOff + keyLen)
     if (to !== SPREAD_TAG) return store.applyAs(record, bucket, Buffer.concat([prefix, name]))
     if (ownerOf(toSpread, name) !== SPREAD_TAG || isReceiptKey(name)) {

@@ -103,6 +103,14 @@ export class RestoreContent {
     }
   }
 
+  /** Loads one group of buckets after the other. Errors: E_TEMP_FILE, E_INTERRUPTED. */
+  async *loaded(): AsyncGenerator<{store: BucketStore; buckets: readonly number[]}> {
+    for (const buckets of this.#groups(this.buckets)) {
+      await this.#load(buckets)
+      yield {store: this.#store, buckets}
+    }
+  }
+
   /** A database that is ordinary on either side fits in memory, and is loaded at once. */
   #groups(buckets: readonly number[]): Iterable<readonly number[]> {
     const {tags} = this.#selection

@@ -116,6 +116,8 @@ export interface Room {
   readonly used: number
   readonly limit: number
   readonly limitName: string
+  /** The node's `maxmemory-policy`; '' if it has no `maxmemory`. */
+  readonly policy: string
   /** Some of the buckets that get data have keys already. */
   readonly hasKeys: boolean
 }
@@ -128,7 +130,7 @@ export function roomsFor(state: ClusterState, link: ClusterLink, bytes: ArrayLik
       const buckets = state.ranges
         .filter(([, , master, replicas]) => master === member.slot || replicas.includes(member.slot))
         .flatMap(([first, last]) => Array.from({length: last - first + 1}, (_, i) => first + i))
-        .filter((bucket) => bytes[bucket]! > 0)
+        .filter((bucket) => bytes[bucket]! !== 0)
       const counting = buckets.slice(0, ASKED_BUCKETS_MAX).map((bucket) => ['CLUSTER', 'COUNTKEYSINSLOT', bucket])
       const [info, ...counts] = await askMember(state, member, link, [['INFO', 'memory'], ...counting])
       const field = (name: string): number =>
@@ -139,6 +141,7 @@ export function roomsFor(state: ClusterState, link: ClusterLink, bytes: ArrayLik
         used: field('used_memory'),
         limit: field('maxmemory') || field('total_system_memory'),
         limitName: field('maxmemory') > 0 ? 'its maxmemory' : "its machine's memory",
+        policy: (field('maxmemory') > 0 && /^maxmemory_policy:(\S+)/m.exec(replyText(info)!)?.[1]) || '',
         hasKeys: counts.some((count) => count !== 0),
       }
     }),

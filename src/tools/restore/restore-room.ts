@@ -5,6 +5,7 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
+import {CACHE_EXCESS} from '../../protocol/restore.ts'
 import {rebalance} from '../cluster/rebalance.ts'
 import {BucketTable, addressOf, type ClusterState} from '../cluster/cluster-state.ts'
 import {untilState} from '../cluster/wait.ts'
@@ -12,6 +13,7 @@ import {formatBytes} from '../text/units.ts'
 import {roomsFor, type Room} from '../cluster/target-room.ts'
 import type {TargetOptions} from './restore-target.ts'
 
+const LEVEL_CACHE_EXCESS = 9
 const NEARLY_FULL = 0.9
 /** A bucket is placed by its size if it has this share of all data, and so many times the bytes of the average other bucket. */
 const HEAVY_SHARE = 1 / 512
@@ -66,15 +68,29 @@ async function weigh(options: TargetOptions, weights: readonly {bucket: number; 
   })
 }
 
-/** The first node that `bytes` more, by bucket, would take over its limit. `isFreeing`: keys were deleted a moment ago. */
+interface Leeway {
+  /** Keys were deleted a moment ago. */
+  readonly isFreeing?: boolean
+  readonly isCache?: boolean | undefined
+}
+
+/** True if every node evicts keys at its limit, or will with this policy of the file. */
+export async function evictsAtLimit({link}: TargetOptions, filePolicy?: string): Promise<boolean> {
+  const rooms = await roomsFor(await link.state(), link, new Float64Array(BUCKET_COUNT))
+  const evicts = ({policy, member}: Room): boolean =>
+    policy !== '' && (filePolicy ?? policy) !== 'noeviction' && (member.level ?? 0) >= LEVEL_CACHE_EXCESS
+  return rooms.every(evicts)
+}
+
+/** The first node that `bytes` more, by bucket, would take over its limit. */
 export async function lackOfRoom(
   {link}: TargetOptions,
   bytes: Float64Array,
-  isFreeing = false,
+  {isFreeing = false, isCache = false}: Leeway = {},
 ): Promise<Room | undefined> {
   for (const endMs = performance.now() + FREEING_MS; ; await sleep(POLL_MS)) {
     const rooms = await roomsFor(await link.state(), link, bytes)
-    const full = rooms.find(({needed, used, limit}) => needed + used > limit)
+    const full = rooms.find(({needed, used, limit}) => needed + used > limit * (isCache ? 1 + CACHE_EXCESS : 1))
     if (!full || !isFreeing || performance.now() > endMs) return full
   }
 }

@@ -7,7 +7,7 @@ import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {tagBucket} from '../../base/database-tag.ts'
 import {SPREAD_TAG, tagOfDatabase} from '../../base/spread.ts'
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
-import {formatPosition, type RecordPosition} from '../../record/log-position.ts'
+import {formatPosition} from '../../record/log-position.ts'
 import {chooseNewest, withSources} from '../../datalog/rebuild/sources.ts'
 import {rebuildDatabase} from '../replay/database.ts'
 import {describeErrno} from '../../disk/durable-file.ts'
@@ -16,8 +16,9 @@ import {STDIN} from '../../redis-files/file-bytes.ts'
 import {shortRanges} from '../text/ranges.ts'
 import {counted} from '../text/units.ts'
 import {withTempFolder} from '../transfer/temp-folder.ts'
+import type {CutChoice} from '../../datalog/rebuild/cuts.ts'
 import type {Content} from '../../datalog/rebuild/open-content.ts'
-import type {Rebuilt} from '../../datalog/rebuild/rebuild.ts'
+import type {RebuildOptions, Rebuilt} from '../../datalog/rebuild/rebuild.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 
 export interface SourceChoice {
@@ -25,14 +26,17 @@ export interface SourceChoice {
   readonly paths: readonly string[]
   /** Only this database. */
   readonly database?: number | undefined
-  /** Of a log: its content at this time in Unix ms, or before this record. */
+  /** Of a log: its content at this time in Unix ms, or before these records. */
   readonly until?: number | undefined
-  readonly before?: RecordPosition | undefined
+  readonly before?: CutChoice | undefined
+  /** With `before`: leaves out the keys that have changed since. */
+  readonly dropsChanged?: boolean
   /** The files must be of this cluster. */
   readonly clusterId?: string | undefined
   /** Buckets that the files lack start empty. */
   readonly acceptsLoss: boolean
   readonly signal: AbortSignal
+  readonly onProgress: (phase: 'scan', entries: number, total: 0) => void
 }
 
 export interface RestoreSource {
@@ -88,35 +92,61 @@ function fromStandardInput<T>({paths, signal}: SourceChoice, read: (paths: strin
 }
 
 async function readAll(contents: readonly Content[], choice: SourceChoice, all: Rebuilt[]): Promise<RestoreSource> {
-  const {database, until, before, signal} = choice
+  const {database, until, before} = choice
   refuseUnfit(contents, choice)
-  const isOne = contents.length === 1
-  for (const content of contents) {
-    const options = {until, before, signal, mayBeEmpty: !isOne}
-    all.push(await (isOne ? rebuildDatabase(content, database, options) : content.rebuild(options)))
-  }
-  const {sourceOf, missing, unfinished, newest} = chooseNewest(all)
+  for (const content of contents) all.push(await rebuild(content, choice, contents.length === 1))
+  const {sourceOf, unfinished, newest, ...chosen} = chooseNewest(all)
+  // A flush passes over the buckets that are empty.
+  const missing = before ? all[0]!.summary.unknown : chosen.missing
   const {catalog} = all[newest]!
   const {kind, clusterId} = contents[newest]!
   const tag = database === undefined ? undefined : tagOfDatabase(catalog ?? {}, database)
   if (database !== undefined && catalog?.spread?.phase === 'moving') requireSettled(catalog)
-  if (before && tagBucket(tag!) !== before.bucket) {
-    const text = `The record ${formatPosition(before)} is not of database ${database}, which was in bucket ${tagBucket(tag!)} then.`
-    throw new KvError('E_USAGE', text)
-  }
+  if (tag !== undefined) requireOfDatabase(choice, tag)
   const isWanted = (bucket: number): boolean => tag === undefined || tag === SPREAD_TAG || bucket === tagBucket(tag)
   const remarks = lossRemarks(missing.filter(isWanted), unfinished.filter(isWanted), choice)
   const lastTime = Math.max(...all.map(({summary}) => summary.lastTime))
-  const identity = [clusterId, kind === 'log' ? kind : lastTime, database, until, before && formatPosition(before)]
+  const identity = [clusterId, kind === 'log' ? kind : lastTime, database, until, before && nameOf(before)]
   const asOf = Math.min(until ?? Infinity, lastTime)
   return {all, sourceOf, kind, catalog, tag, identity: identity.join(' '), asOf, remarks}
+}
+
+function rebuild(content: Content, choice: SourceChoice, isOnly: boolean): Promise<Rebuilt> {
+  const {database, until, before, signal, acceptsLoss, dropsChanged = false} = choice
+  const options: RebuildOptions = {until, signal, onProgress: (_, entries) => choice.onProgress('scan', entries, 0)}
+  if (before) return content.rebuild({...options, before: {...before, acceptsLoss}, dropsChanged})
+  return isOnly ? rebuildDatabase(content, database, options) : content.rebuild({...options, mayBeEmpty: true})
+}
+
+function requireOfDatabase({before, database}: SourceChoice, tag: number): void {
+  const position = before?.positions[0]
+  if (!position || (tag !== SPREAD_TAG && tagBucket(tag) === position.bucket)) return
+  const place = tag === SPREAD_TAG ? 'spread over all buckets' : `in bucket ${tagBucket(tag)}`
+  throw new KvError(
+    'E_USAGE',
+    `The record ${formatPosition(position)} is not of database ${database}, which was ${place} then.`,
+  )
+}
+
+function nameOf({positions, flushes = []}: CutChoice): string {
+  return [...positions.map(formatPosition), ...flushes.map(({flushId}) => flushId)].join()
 }
 
 function refuseUnfit(contents: readonly Content[], {until, before, clusterId}: SourceChoice): void {
   for (const {path, kind, clusterId: own} of contents) {
     if (kind === 'redis') throw new KvError('E_USAGE', `${path} is a file of Redis or Valkey.`, 'Use kv import.')
+    if (before && kind !== 'log')
+      throw new KvError(
+        'E_USAGE',
+        `${path} is a ${kind}, which has only one moment.`,
+        'Name the folder of a data log, or use --db N --replace.',
+      )
     if (clusterId !== undefined && own !== clusterId)
-      throw new KvError('E_USAGE', `${path} is of another cluster than the event.`, 'Choose the moment with --until.')
+      throw new KvError(
+        'E_USAGE',
+        `${path} is of another cluster than the event.`,
+        "Name this cluster's data log, or that log's cluster with --node.",
+      )
   }
   if (contents.length > 1 && (until !== undefined || before !== undefined))
     throw new KvError(
@@ -126,7 +156,7 @@ function refuseUnfit(contents: readonly Content[], {until, before, clusterId}: S
 }
 
 /** Errors: E_USAGE unless the loss is accepted. */
-function lossRemarks(missing: number[], unfinished: number[], {paths, acceptsLoss}: SourceChoice): string[] {
+function lossRemarks(missing: number[], unfinished: number[], {paths, acceptsLoss, before}: SourceChoice): string[] {
   const say = (buckets: number[], what: string): string[] =>
     buckets.length === 0
       ? []
@@ -135,7 +165,9 @@ function lossRemarks(missing: number[], unfinished: number[], {paths, acceptsLos
         ]
   const remarks = [...say(missing, 'no complete snapshot'), ...say(unfinished, 'only an older state')]
   if (remarks.length === 0 || acceptsLoss) return remarks
-  const hint =
-    "A node's journal or savefile has only that node's buckets: name those of all nodes. To go on without that data, add --accept-loss."
+  const why = before
+    ? 'The log has a gap before that moment.'
+    : "A node's journal or savefile has only that node's buckets: name those of all nodes."
+  const hint = `${why} To go on without that data, add --accept-loss.`
   throw new KvError('E_USAGE', `${remarks.join(' ')} Nothing was written.`, hint)
 }

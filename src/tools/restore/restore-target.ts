@@ -32,14 +32,14 @@ export class RestoreTarget {
   readonly state: ClusterState
   /** The one that this process has found or made. */
   restore: Restore | null
+  readonly keys: ReplayTarget
   readonly #options: TargetOptions
-  readonly #keys: ReplayTarget
 
   private constructor(options: TargetOptions, state: ClusterState, keys: ReplayTarget) {
     this.#options = options
     this.state = state
     this.restore = state.restore ?? null
-    this.#keys = keys
+    this.keys = keys
   }
 
   /** Runs `work`, and closes the connections. Errors: also E_LEVEL, E_TARGET. */
@@ -59,7 +59,7 @@ export class RestoreTarget {
   /** Keys of the database with this tag, or else of the whole cluster as of the start. */
   async keyCount(tag: number | null): Promise<number> {
     if (tag === SPREAD_TAG) return spreadKeyCount(this.state, this.#options.link)
-    return tag === null ? this.#keys.facts.keys : Number(await this.#fill(tagBucket(tag), 'COUNT', tag))
+    return tag === null ? this.keys.facts.keys : Number(await this.#fill(tagBucket(tag), 'COUNT', tag))
   }
 
   async outlook(catalog: RecordedCatalog): Promise<RestoreOutlook> {
@@ -115,7 +115,7 @@ export class RestoreTarget {
   async #fill(bucket: number, ...args: (string | number | Buffer)[]): Promise<Reply> {
     if (this.#options.signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
     const key = Buffer.from(keyOfBucket(bucket))
-    return this.#keys.call(['KVFILL', key, this.#revision, ...args], key)
+    return this.keys.call(['KVFILL', key, this.#revision, ...args], key)
   }
 
   async #agree(...args: string[]): Promise<Reply> {

@@ -1,5 +1,5 @@
 /**
- * `kv restore`: writes backups, logs or savefiles into a running cluster, or one database of them into an empty database.
+ * `kv restore`: writes backups, logs or savefiles into a running cluster, or one database of them into a database that is empty or replaced.
  *
  *   read and measure -> is the target empty, and large enough? -> fence -> still empty? -> write -> compare -> sync the logs -> finish
  *
@@ -8,7 +8,7 @@
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
-import {bucketsOfTag, tagOfDatabase} from '../../base/spread.ts'
+import {SPREAD_TAG, bucketsOfTag, tagOfDatabase} from '../../base/spread.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {ReplayWindow} from '../replay/window.ts'
 import {EMPTY_DIGEST, RestoreContent, type Measures} from '../../datalog/restore/restore-content.ts'
@@ -20,7 +20,7 @@ import {counted} from '../text/units.ts'
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
 import {requireDatabases, syncLogs} from '../cluster/target-room.ts'
 import {catalogOf, checkCatalog, databaseRemarks} from './restore-catalog.ts'
-import {lackOfRoom, placeLargeBuckets, tooSmall, untilAtRest} from './restore-room.ts'
+import {evictsAtLimit, lackOfRoom, placeLargeBuckets, tooSmall, untilAtRest} from './restore-room.ts'
 import {withRestoreSource, type RestoreSource, type SourceChoice} from './restore-source.ts'
 import {RestoreTarget, type TargetOptions} from './restore-target.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
@@ -31,6 +31,8 @@ const TURN_BYTES = 256 * 1024
 export interface RestoreOptions extends SourceChoice, TargetOptions {
   /** The database that gets the keys of `database`. Default: the one with the same number. */
   readonly into?: number | undefined
+  /** Absent: that database must be empty. */
+  readonly replacing?: Replacing | undefined
   /** Data that needed a password may go into a cluster without one. */
   readonly allowsOpen: boolean
   readonly isDryRun: boolean
@@ -39,7 +41,14 @@ export interface RestoreOptions extends SourceChoice, TargetOptions {
   readonly onProgress: (phase: RestorePhase, done: number, total: number) => void
 }
 
-export type RestorePhase = 'read' | 'place' | 'write' | 'verify'
+export interface Replacing {
+  /** The memory that one copy of the database takes now. */
+  measure(database: number): Promise<number>
+  /** Asked before its keys are deleted. Errors: E_REFUSED. */
+  confirm(database: number, oldKeys: number, newKeys: number): Promise<void>
+}
+
+export type RestorePhase = 'scan' | 'read' | 'place' | 'write' | 'verify'
 
 export interface RestoreResult {
   readonly source: Pick<RestoreSource, 'kind' | 'asOf' | 'catalog'>
@@ -59,7 +68,7 @@ export function restore(options: RestoreOptions): Promise<RestoreResult> {
     requireSettled(target.state)
     const into = await intoOf(target, options)
     // Before the files are read, which may take long.
-    if (!target.restore) await requireEmpty(target, into)
+    if (!target.restore && !options.replacing) await requireEmpty(target, into)
     return withRestoreSource(options, (source) => new Run(options, target, source, into).run())
   })
 }
@@ -96,7 +105,7 @@ function notEmpty(into: Restore['into'], keys: number): KvError {
     'E_TARGET',
     `${into ? `Database ${into.database}` : 'The cluster'} is not empty: it has ${counted(keys, 'key')}. Nothing was written.`,
     into
-      ? 'Name an empty database with --into, and exchange the two with SWAPDB afterwards.'
+      ? `To delete them first, add --replace; the database stays ${into.tag === SPREAD_TAG ? 'spread' : 'an ordinary one'}. To keep them, name an empty database with --into.`
       : 'Restore into a new cluster, or one database with --db N --into M. To overwrite keys, use kv log replay.',
   )
 }
@@ -105,7 +114,7 @@ class Run {
   readonly #options: RestoreOptions
   readonly #target: RestoreTarget
   readonly #source: RestoreSource
-  readonly #restore: Omit<Restore, 'token' | 'revision'>
+  #restore: Omit<Restore, 'token' | 'revision'>
   readonly #content: RestoreContent
 
   /** Errors: E_RESTORE if a restore of other data is under way. */
@@ -137,10 +146,14 @@ class Run {
     const outlook = into ? null : await checkCatalog(target, source, options.allowsOpen)
     const measures = await this.#content.measure((share) => options.onProgress('read', share, 1))
     const remarks = [...source.remarks, ...(into ? [] : await databaseRemarks(target, options.link, source, measures))]
-    if (!isResumed) await this.#makeRoom(measures.bytes)
+    if (!isResumed) remarks.push(...(await this.#makeRoom(measures.bytes)))
     const [keys, memoryBytes] = [sum(measures.keys), sum(measures.bytes)]
     const result = {source, keys, expired: measures.expired, memoryBytes, isResumed, outlook, remarks}
     if (options.isDryRun) return result
+    if (into && options.replacing && !isResumed) {
+      await options.replacing.confirm(into.database, await target.keyCount(into.tag), keys)
+      this.#restore = {...this.#restore, isWriting: true}
+    }
     try {
       await this.#write(measures, await this.#fence(measures))
       await this.#verify(measures)
@@ -150,15 +163,32 @@ class Run {
     }
   }
 
-  async #makeRoom(bytes: Float64Array): Promise<void> {
+  /** Returns remarks. Errors: E_TARGET. */
+  async #makeRoom(bytes: Float64Array): Promise<string[]> {
     const options = this.#options
     const {into} = this.#restore
     options.onProgress('place', 0, 1)
     if (!into) await placeLargeBuckets(options, bytes)
-    const lack = await lackOfRoom(options, bytes)
-    if (!lack) return
+    const growth = await this.#growth(bytes)
+    const policy = into ? undefined : this.#source.catalog?.config?.settings['maxmemory-policy']
+    // A second database beside the live ones must not push their keys out.
+    const isCache = (!into || options.replacing !== undefined) && (await evictsAtLimit(options, policy))
+    if (isCache) this.#restore = {...this.#restore, isCache}
+    if (!(await lackOfRoom(options, growth))) return []
+    const lack = await lackOfRoom(options, growth, {isCache})
+    if (!lack) return ['The cache is full with this data, so its nodes evict a few keys.']
     const {code, message, hint} = tooSmall(lack, into?.database)
     throw new KvError(code, `${message} Nothing was written.`, hint)
+  }
+
+  /** By bucket, less the keys that are replaced. Those of the spread database count as evenly divided. */
+  async #growth(bytes: Float64Array): Promise<Float64Array> {
+    const {into} = this.#restore
+    const {buckets} = this.#content
+    const freed = (into && (await this.#options.replacing?.measure(into.database))) ?? 0
+    const growth = bytes.slice()
+    for (const bucket of buckets) growth[bucket]! -= freed / buckets.length
+    return growth
   }
 
   /** Returns the buckets that must be written. They are empty. */
@@ -226,7 +256,7 @@ class Run {
   }
 
   async #requireRoom(bytes: Float64Array, isFreeing: boolean): Promise<void> {
-    const lack = await lackOfRoom(this.#options, bytes, isFreeing)
+    const lack = await lackOfRoom(this.#options, bytes, {isFreeing, isCache: this.#restore.isCache})
     if (!lack) return
     const {message, hint} = tooSmall(lack, this.#restore.into?.database)
     throw new KvError('E_RESTORE', message, hint)

@@ -3,6 +3,7 @@ import {BUCKET_COUNT} from '../../constants.ts'
 import {LOAD_CHANGES_MAX} from '../../protocol/load.ts'
 import {OP_EXPIRE_AT, OP_MAP_SET, OP_PARTS, OP_PART_SET, OP_SET, PART_TYPES} from '../../record/op.ts'
 import {countPairs} from '../../record/pairs.ts'
+import type {RebuiltKey} from '../../datalog/rebuild/bucket-store.ts'
 import type {Change} from '../../record/codec.ts'
 import type {KeySink} from '../../redis-files/key-reader.ts'
 
@@ -18,6 +19,12 @@ export function changesIn({op, value, valueOff, valueLen}: Change): number {
 
 export function bytesIn({op, partLen, valueLen}: Change): number {
   return op === OP_EXPIRE_AT ? 0 : valueLen + (op === OP_MAP_SET || op === OP_PART_SET ? partLen : 0)
+}
+
+/** True if the key does not fit one request. */
+export function isLargeKey({key, node, type}: RebuiltKey): boolean {
+  const parts = type.parts?.count(node) ?? 1
+  return parts >= REQUEST_CHANGES || parts * key.length + type.memoryBytes(node, parts) > REQUEST_BYTES
 }
 
 export class KeySizes implements KeySink {

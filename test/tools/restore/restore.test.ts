@@ -161,7 +161,7 @@ test(
     const moment = await linked(live, (link) => flushEvent(link, id, 0))
     const {port} = live.address
     expect(await failureOf(restoreInto(port, dir, {...moment, into: 5}))).toMatch(/^E_TARGET Database 5 is not empty/)
-    const later = {...moment, before: {...moment.before, seq: 1_000}, into: 9}
+    const later = {...moment, before: {positions: [{...moment.before.positions[0]!, seq: 1_000}]}, into: 9}
     expect(await failureOf(restoreInto(port, dir, later))).toMatch(/^E_NOT_FOUND .*ends before that change/)
     expect(await failureOf(linked(live, (link) => flushEvent(link, id, 3)))).toMatch(/^E_USAGE .*not of 3/)
 

@@ -5,12 +5,14 @@
 import {tagOf} from '../../../base/database-tag.ts'
 import {SAMPLES_DEFAULT} from '../../storage/types/type.ts'
 import {park} from '../../execution/admission.ts'
-import {reportFlush} from '../../execution/database/flush-events.ts'
-import {flushSpread} from './spread/flush.ts'
+import {newFlush, reportFlush} from '../../execution/database/flush-events.ts'
+import {flushSpread, flushSpreadBucket} from './spread/flush.ts'
 import {deferToMasters} from './spread/whole.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
+import {ERR_SWAPPED} from '../../../protocol/spread-rules.ts'
+import {isFlushId} from '../../../record/flush-mark.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import type {Context} from '../../execution/context.ts'
+import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
 import type {Database} from '../../execution/database/databases.ts'
 
 /** So many bytes of a value cost about as much to record as a key to delete. */
@@ -18,25 +20,40 @@ const BYTES_PER_KEY = 64
 /** Of a script's budget. */
 export const STEPS_PER_KEY = 50
 
-export function flushOne(c: Context, database: Database): void {
+export function flushOne(c: Context, database: Database, flush = newFlush(c)): void {
   if (database.isSpread) {
     const answer = deferToMasters(c)
-    if (answer !== null) flushSpread(c, c.session.database, (reply) => answer((out) => out.raw(reply)))
+    if (answer !== null) flushSpread(c, flush, c.session.database, (reply) => answer((out) => out.raw(reply)))
     return
   }
-  reportFlush(c, [database])
+  reportFlush(c, flush, [database])
   flushDatabases(c, [database])
+  c.out.ok()
+}
+
+/**
+ *   DBFLUSH [id]        empties the spread database in the bucket of its batch
+ *   DBFLUSH id client   empties an ordinary database, as part of that client's FLUSHALL
+ */
+export function dbflush(c: Context): void {
+  const flushId = c.argc > 1 ? c.text(1) : undefined
+  if (c.argc > 3 || (flushId !== undefined && !isFlushId(flushId))) return c.fail(ERR_SYNTAX)
+  const isOfSpread = c.argc < 3
+  if (c.database?.isSpread !== isOfSpread || c.bucket < 0) return c.fail(ERR_SWAPPED)
+  if (!isOfSpread) return flushOne(c, c.database, {flushId: flushId!, by: c.text(2)})
+  flushSpreadBucket(c, flushId)
   c.out.ok()
 }
 
 /** At once if all databases are here; else each master empties its own, and the client is told the first error, if any. */
 export function flushAll(c: Context): void {
   const {databases, roles, parking} = c.engine
+  const flush = newFlush(c)
   const all = databases.indexes.map((index) => databases.of(index))
   if (databases.spread === null && all.every(({bucket}) => roles.isServing(bucket))) {
     const held = all.find(({bucket}) => !parking.isFree(bucket))
     if (held) return void park(c, held.bucket)
-    reportFlush(c, all)
+    reportFlush(c, flush, all)
     flushDatabases(c, all)
     return c.out.ok()
   }
@@ -47,8 +64,8 @@ export function flushAll(c: Context): void {
     if (replies.push(reply) === all.length) answer((out) => replyOfAll(out, replies))
   }
   for (const index of databases.indexes) {
-    if (databases.of(index).isSpread) flushSpread(c, index, take)
-    else databases.forwarding.ask(index, ['FLUSHDB'], take)
+    if (databases.of(index).isSpread) flushSpread(c, flush, index, take)
+    else databases.forwarding.ask(index, flush.flushId ? ['DBFLUSH', flush.flushId, flush.by] : ['FLUSHDB'], take)
   }
 }
 

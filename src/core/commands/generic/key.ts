@@ -14,7 +14,7 @@ import {parkForAll} from '../../execution/admission.ts'
 import {randomkey} from './random-key.ts'
 import {flushAll, flushOne} from '../database/flush.ts'
 import {spreadRandomKey, spreadSize} from '../database/spread/whole.ts'
-import {reportFlushOfNode} from '../../execution/database/flush-events.ts'
+import {newFlush, reportFlushOfNode} from '../../execution/database/flush-events.ts'
 import {servedKeys} from '../../execution/stats/served-keys.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
@@ -86,8 +86,9 @@ function flush(c: Context): void {
   if (c.argc > 2 || (c.argc === 2 && !c.is(1, 'ASYNC') && !c.is(1, 'SYNC'))) return c.fail(ERR_SYNTAX)
   if (c.database !== null) return c.command.fullName === 'flushall' ? flushAll(c) : flushOne(c, c.database)
   if (parkForAll(c)) return
-  reportFlushOfNode(c)
-  c.effects.clearAll((bucket) => c.engine.roles.isServing(bucket))
+  const request = newFlush(c)
+  reportFlushOfNode(c, request)
+  c.effects.clearAll((bucket) => c.engine.roles.isServing(bucket), request.flushId)
   c.out.ok()
 }
 

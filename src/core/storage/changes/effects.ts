@@ -17,6 +17,7 @@ import {SHARED_READ_BYTES} from '../../../constants.ts'
 import {assert} from '../../../base/assert.ts'
 import {keyBucket} from '../../../base/crc16.ts'
 import {Change, NO_EXPIRY, PartsReader, type LongFrame} from '../../../record/codec.ts'
+import {flushMark} from '../../../record/flush-mark.ts'
 import {OP_DELETE, OP_EXPIRE_AT, OP_PERSIST, OP_SET, OP_SET_RANGE} from '../../../record/op.ts'
 import {expireAt, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {EVENT_EVICTED, EVENT_EXPIRED, EVENT_NEW, KeyEvents, type KeyEventListener} from './events.ts'
@@ -231,14 +232,22 @@ export class Effects extends BatchFeed {
   }
 
   /** Empties every bucket but for its receipts: FLUSHALL. */
-  clearAll(isOurs: (bucket: number) => boolean): void {
+  clearAll(isOurs: (bucket: number) => boolean, flushId?: string): void {
     const {keyspace} = this
     if (this.watches.isActive) this.watches.touchAll((key) => this.has(key))
     for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {
       if (!isOurs(bucket) || keyspace.visibleCount(bucket) === 0) continue
+      this.beginFlush(bucket, flushId)
       if (keyspace.tags.receiptCount(bucket) === 0) this.#clear(bucket)
       else this.clearExcept(bucket, keyspace.tags.receiptNodes(bucket))
+      this.endGroup()
     }
+  }
+
+  /** Begins the group of a flush in one of its buckets. */
+  beginFlush(bucket: number, flushId: string | undefined): void {
+    this.beginGroup()
+    if (flushId !== undefined) this.record(flushMark(flushId, bucket))
   }
 
   /** True if the key is there, expired or not. */

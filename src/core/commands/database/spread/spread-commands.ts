@@ -23,8 +23,7 @@ import {levelRefusal} from '../../../execution/topology/route.ts'
 import {NO_EXPIRY} from '../../../storage/keyspace/node.ts'
 import {startRestore} from '../../generic/dump/restore-job.ts'
 import {EXPIRE_AT_MAX_MS} from '../../generic/expire-time.ts'
-import {flushDatabases} from '../flush.ts'
-import {dbflush} from './flush.ts'
+import {dbflush, flushDatabases} from '../flush.ts'
 import {dbscan} from './scan.ts'
 import type {Catalog} from '../../../cluster/catalog/catalog.ts'
 import type {ArgumentSpec, CommandSpec} from '../../../execution/command/command.ts'
@@ -183,11 +182,15 @@ export const SPREAD_COMMANDS: readonly CommandSpec[] = [
   {
     ...SHARED,
     name: 'dbflush',
-    arity: 1,
+    arity: -1,
     flags: ['write', 'admin', 'no_multi'],
     level: LEVEL_SPREAD,
     complexity: 'O(1)',
-    summary: 'Between nodes: deletes the keys of the spread database in one bucket.',
+    summary: 'Between nodes: deletes the keys of a database in one bucket.',
+    args: [
+      {...text('id'), optional: true},
+      {...text('client'), optional: true},
+    ],
     run: dbflush,
   },
 ]

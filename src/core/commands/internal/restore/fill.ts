@@ -10,7 +10,7 @@
  */
 import {NO_TAG} from '../../../../base/database-tag.ts'
 import {SPREAD_TAG} from '../../../../base/spread.ts'
-import {ERR_RESTORE_CHANGED, type Restore} from '../../../../protocol/restore.ts'
+import {CACHE_EXCESS, ERR_RESTORE_CHANGED, type Restore} from '../../../../protocol/restore.ts'
 import {requireAllKeys} from '../../../execution/acl/guard.ts'
 import {ERR_OUT_OF_MEMORY, ERR_SYNTAX, type Context} from '../../../execution/context.ts'
 import {startSteps} from '../../../execution/waiting/generator-job.ts'
@@ -42,7 +42,7 @@ export function kvfill(c: Context): void {
   if (c.is(3, 'DIGEST') && c.argc === 4) return giveDigest(c, restore)
   if (!restore.isWriting) return c.fail('ERR the restore has not checked yet that its target is empty')
   if (c.is(3, 'CLEAR') && c.argc === 4) clear(c, restore)
-  else if (c.is(3, 'LOAD') && c.argc > 4) load(c)
+  else if (c.is(3, 'LOAD') && c.argc > 4) load(c, restore)
   else c.fail(ERR_SYNTAX)
   engine.gate?.touch(bucket, true)
 }
@@ -63,15 +63,17 @@ function clear(c: Context, {into}: Restore): void {
   c.out.ok()
 }
 
-function load(c: Context): void {
+function load(c: Context, {isCache}: Restore): void {
   const {eviction} = c.engine
   const {buf, off, len, argc} = c.request
   const pieces = Array.from({length: argc - 4}, (_, i) => buf.subarray(off[4 + i], off[4 + i]! + len[4 + i]!))
   const records = pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)
   const problem = recordsProblem(records, c.bucket, Infinity)
   if (problem !== null) return c.fail(`ERR bad records: ${problem}`)
+  const mayExceed =
+    isCache && eviction.excessBytes <= CACHE_EXCESS * eviction.maxBytes && !c.keyspace.memory.isNearlyFull
   // Above the limit the node would evict keys of other buckets.
-  if (eviction.isOver) return c.fail(c.keyspace.hasGarbage ? ERR_FREEING : ERR_OUT_OF_MEMORY)
+  if (eviction.isOver && !mayExceed) return c.fail(c.keyspace.hasGarbage ? ERR_FREEING : ERR_OUT_OF_MEMORY)
   loadRecords(c, records, false)
   c.out.ok()
 }

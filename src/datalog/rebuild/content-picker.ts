@@ -1,0 +1,94 @@
+/** The second pass over a log. It picks the records that make up the content, and adds them to the partition files. */
+import {BUCKET_COUNT} from '../../constants.ts'
+import {RecordCursor} from '../../record/codec.ts'
+import {LOG_IMAGE, LOG_RECORDS} from '../../record/log-entry.ts'
+import {reaches} from '../../record/log-position.ts'
+import {OP_CLEAR, OP_RECEIPT} from '../../record/op.ts'
+import {deletionOf} from '../../record/rewrite.ts'
+import {GroupReader, type Group} from '../groups.ts'
+import {NEVER, type LogOutline} from './outline.ts'
+import type {LoggedEntry} from '../types.ts'
+import type {Cuts} from './cuts.ts'
+import type {PartitionFiles} from './partition-files.ts'
+
+export interface Picking {
+  /** Default: all. */
+  readonly buckets?: ReadonlySet<number> | undefined
+  /** Unix ms. */
+  readonly until?: number | undefined
+  /** Leaves out each key that was written or deleted after the group at which its bucket ends. */
+  readonly dropsChanged?: boolean
+}
+
+export class ContentPicker {
+  applied = 0
+  readonly #outline: LogOutline
+  readonly #files: PartitionFiles
+  readonly #picking: Picking
+  readonly #cuts: Cuts | undefined
+  readonly #reader = new GroupReader()
+  readonly #cursor = new RecordCursor()
+  /** The bucket's content has reached `until` or its cut. */
+  readonly #isCut = new Uint8Array(BUCKET_COUNT)
+  #entry: number
+
+  constructor(outline: LogOutline, files: PartitionFiles, picking: Picking, cuts: Cuts | undefined) {
+    this.#outline = outline
+    this.#files = files
+    this.#picking = picking
+    this.#cuts = cuts
+    this.#entry = outline.contentFrom?.entry ?? 0
+  }
+
+  take(entry: LoggedEntry): void {
+    const dropsChanged = this.#picking.dropsChanged === true && entry.kind === LOG_RECORDS
+    if (entry.kind === LOG_RECORDS || entry.kind === LOG_IMAGE) {
+      this.#reader.each(entry, (group) => {
+        if (dropsChanged) this.#dropChanged(group)
+        if (this.#cuts) this.#applyCuts(group, this.#cuts)
+        this.#takeGroup(group)
+      })
+    }
+    this.#entry++
+  }
+
+  #dropChanged({count, bucket, buf, off, end}: Group): void {
+    const cursor = this.#cursor
+    for (let i = 0; i < count; i++) {
+      if (this.#isCut[bucket[i]!] === 0) continue
+      cursor.open(buf, off[i]!, end[i]!)
+      if (!cursor.next() || cursor.op === OP_CLEAR || cursor.op === OP_RECEIPT) continue
+      const deletion = deletionOf(cursor)
+      this.#files.add(cursor.bucket, deletion, 0, deletion.length)
+    }
+  }
+
+  #applyCuts({count, bucket, epoch, seq}: Group, cuts: Cuts): void {
+    for (let i = 0; i < count; i++) {
+      const cut = cuts.get(bucket[i]!)
+      if (cut && reaches(cut, epoch[i]!, seq[i]!)) this.#cut(cut.bucket)
+    }
+  }
+
+  #takeGroup(group: Group): void {
+    const isLate = group.time > (this.#picking.until ?? NEVER)
+    for (let i = 0; i < group.count; i++) {
+      const bucket = group.bucket[i]!
+      if (!this.#isContent(bucket) || (isLate && this.#cut(bucket))) continue
+      this.applied++
+      this.#files.add(bucket, group.buf, group.off[i]!, group.end[i]!)
+    }
+  }
+
+  #isContent(bucket: number): boolean {
+    if (this.#isCut[bucket] === 1 || this.#picking.buckets?.has(bucket) === false) return false
+    return this.#entry >= this.#outline.begin[bucket]! && this.#entry < this.#outline.stop[bucket]!
+  }
+
+  /** A group is too late: the bucket ends before it, unless it belongs to the image. */
+  #cut(bucket: number): boolean {
+    if (this.#entry < this.#outline.whole[bucket]!) return false
+    this.#isCut[bucket] = 1
+    return true
+  }
+}
