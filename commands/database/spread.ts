@@ -10,7 +10,13 @@ import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 import {abortSpread, spread, type SpreadOptions} from '../../src/tools/database/spread.ts'
 import {counted, formatCount} from '../../src/tools/text/units.ts'
 
-const STEPS = {check: 'Checking', copy: 'Copying', move: 'Moving', undo: 'Deleting the copies'} as const
+const STEPS = {
+  read: 'Reading',
+  check: 'Checking',
+  copy: 'Copying',
+  move: 'Moving',
+  undo: 'Deleting the copies',
+} as const
 
 export default class DatabaseSpread extends BaseCommand {
   static override summary = 'Spread one database over all nodes and cores.'
@@ -19,7 +25,7 @@ export default class DatabaseSpread extends BaseCommand {
     A cluster can have one. It refuses most requests whose keys are in several buckets: ask \`kv database check\` first.
 
     An empty database is spread at once. Otherwise its keys are copied, and until that has finished it takes no writes:
-    they wait for the first four seconds, and then get TRYAGAIN. Reads go on. If the command stops, run it again.
+    they wait for the first four seconds, and then get TRYAGAIN. Reads go on. The command first estimates that time. If the command stops, run it again.
   `
   static override examples = [
     '<%= config.bin %> database spread 0',
@@ -46,13 +52,12 @@ export default class DatabaseSpread extends BaseCommand {
     const options: Omit<SpreadOptions, 'link' | 'signal'> = {
       database,
       isOffline: flags.offline,
-      confirm: (keys) => {
+      confirm: (keys, waitMs) => {
         const closed = flags.offline ? 'no requests' : 'no writes'
         progress.done()
-        return confirm({
-          text: `Database ${database} has ${counted(keys, 'key')}, and takes ${closed} while they are spread.`,
-          isGiven: flags.yes,
-        })
+        const text = `Database ${database} has ${counted(keys, 'key')}, and takes ${closed} while they are spread: about ${Math.ceil(waitMs / 1000)} s.`
+        if (flags.yes) this.note(text)
+        return confirm({text, isGiven: flags.yes})
       },
       onProgress: (step, done, total) =>
         progress.update(
@@ -67,8 +72,8 @@ export default class DatabaseSpread extends BaseCommand {
     else if (result.wasSpread) this.print(`Database ${database} is spread already.`)
     else
       this.print(
-        `Database ${database} is spread over all nodes${result.keys > 0 ? `, with ${counted(result.keys, 'key')}` : ''}.`,
+        `Database ${database} is spread over all nodes${result.keys > 0 ? `, with ${counted(result.keys, 'key')}. Writers waited ${(result.closedMs / 1000).toFixed(1)} s` : ''}.`,
       )
-    return {database, kind: result ? 'spread' : 'ordinary', keys: result?.keys ?? 0}
+    return {database, kind: result ? 'spread' : 'ordinary', keys: result?.keys ?? 0, closedMs: result?.closedMs ?? 0}
   }
 }

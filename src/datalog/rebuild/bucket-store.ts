@@ -94,8 +94,8 @@ export class BucketStore {
     assert(keyspace.keyCount === 0, 'a store that was cleared is empty')
   }
 
-  /** Every key of the bucket but receipts, expired or not, in no order. The store must not change meanwhile. */
-  *keys(bucket: number): Generator<RebuiltKey> {
+  /** Every key of the bucket, by default without receipts, expired or not, in no order. The store must not change meanwhile. */
+  *keys(bucket: number, hasReceipts = false): Generator<RebuiltKey> {
     assert(bucket >= 0 && bucket < BUCKET_COUNT, 'no such bucket')
     const {memory, dict, types} = this.effects.keyspace
     const table = this.effects.keyspace.table(bucket)
@@ -106,7 +106,7 @@ export class BucketStore {
       for (const node of nodes) {
         const from = keyOffset(memory, node)
         const key = pageBytes(memory, node).subarray(from, from + keyLength(memory, node))
-        if (isReceiptKey(key)) continue
+        if (!hasReceipts && isReceiptKey(key)) continue
         yield {
           bucket,
           key,

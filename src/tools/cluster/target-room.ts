@@ -4,7 +4,7 @@ import {LEVEL_RDB} from '../../base/feature-level.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isList, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {standalonePorts} from '../../client/routing/standalone-ports.ts'
-import {parseBuckets} from '../../base/bucket-ranges.ts'
+import {bucketsWhere, parseBuckets} from '../../base/bucket-ranges.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {formatBytes} from '../text/units.ts'
@@ -76,15 +76,20 @@ export async function spreadKeyCount(state: ClusterState, link: ClusterLink): Pr
   return (await spreadCounts(state, link)).reduce((sum, {keys}) => sum + keys, 0)
 }
 
-/** True if every bucket was counted, and none has a key of the spread database. Its old keys do not count. */
-export async function isSpreadEmpty(state: ClusterState, link: ClusterLink): Promise<boolean> {
-  const empty = (await spreadCounts(state, link)).filter(({keys}) => keys === 0)
-  return new Set(empty.flatMap(({served}) => parseBuckets(served)!)).size === BUCKET_COUNT
+/** The buckets that have keys of the spread database, or were not counted. Old keys count only before a conversion. */
+export async function filledBuckets(link: ClusterLink): Promise<Set<number>> {
+  const counts = await spreadCounts(await link.state(), link)
+  const served = new Set(counts.flatMap((count) => parseBuckets(count.served)!))
+  return new Set([
+    ...bucketsWhere((bucket) => !served.has(bucket)),
+    ...counts.flatMap(({filled}) => parseBuckets(filled)!),
+  ])
 }
 
 /** A master's reply to DBCOUNT. */
 interface SpreadCount {
   readonly served: string
+  readonly filled: string
   readonly keys: number
 }
 
@@ -92,7 +97,7 @@ interface SpreadCount {
 async function spreadCounts(state: ClusterState, link: ClusterLink): Promise<SpreadCount[]> {
   const masters = state.members.filter(({isDown, masters: count}) => !isDown && count > 0)
   const replies = await Promise.all(
-    masters.map((member) => askMember(state, member, link, [['DBCOUNT', `0-${BUCKET_COUNT - 1}`, 0]])),
+    masters.map((member) => askMember(state, member, link, [['DBCOUNT', `0-${BUCKET_COUNT - 1}`, 1]])),
   )
   const texts = replies.map(([reply]) => replyText(reply) ?? '')
   return texts.filter((text) => text.startsWith('{')).map((text) => JSON.parse(text) as SpreadCount)

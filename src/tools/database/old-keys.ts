@@ -2,12 +2,13 @@
 import {tagBucket, tagPrefix} from '../../base/database-tag.ts'
 import {replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
-import {eachAtMost} from '../replay/window.ts'
+import {keyOfBucket} from '../../protocol/migration.ts'
 import type {ReplayTarget} from '../replay/target.ts'
+import type {Parcel} from './parcels.ts'
 
 const PAGE_KEYS = 2_000
-/** Keys that are worked on at a time. Each may have its whole value in this process. */
-const WORKERS = 64
+/** Requests that are in flight at a time. */
+export const WORKERS = 64
 
 /** Its methods throw the errors of `ReplayTarget.call`. Names have no prefix. */
 export class OldKeys {
@@ -36,6 +37,11 @@ export class OldKeys {
     } while (cursor !== '0')
   }
 
+  /** Counts the other keys of their bucket too. */
+  estimate(): Promise<number> {
+    return this.#target.countKeys(this.bucket)
+  }
+
   /** It waits until their master takes no more writes to them. */
   async count(): Promise<number> {
     return Number(await this.#step(this.#prefix, 'COUNT'))
@@ -45,17 +51,18 @@ export class OldKeys {
     await this.#step(this.#prefix, 'CLEAR')
   }
 
-  async bytesOf(name: Buffer): Promise<number> {
-    const key = this.#stored(name)
-    return Number(await this.#target.call(['MEMORY', 'USAGE', key], key))
+  /** The first of these names of one bucket that a key of the cluster port has too. */
+  async twinAmong(names: readonly Buffer[]): Promise<Buffer | undefined> {
+    const hasAny = async (some: readonly Buffer[]): Promise<boolean> =>
+      (await this.#target.call(['EXISTS', ...some], some[0]!)) !== 0
+    for (const page of pagesOf(names)) {
+      if (await hasAny(page)) for (const name of page) if (await hasAny([name])) return name
+    }
+    return undefined
   }
 
-  /** True if the cluster port has a key with this name. */
-  async hasTwin(name: Buffer): Promise<boolean> {
-    return (await this.#target.call(['EXISTS', name], name)) === 1
-  }
-
-  async copy(name: Buffer): Promise<void> {
+  async copy({name, records}: Parcel): Promise<void> {
+    if (records !== null) return void (await this.#target.call(['KVSPREADPUT', name, records], name))
     const key = this.#stored(name)
     const [payload, at] = await Promise.all(['DUMP', 'PEXPIRETIME'].map((one) => this.#target.call([one, key], key)))
     // It has expired, or was evicted.
@@ -67,12 +74,25 @@ export class OldKeys {
     await this.#step(name, 'DROP')
   }
 
-  async drop(name: Buffer): Promise<void> {
-    await this.#step(this.#stored(name), 'DROP')
+  /** Deletes the copies in this bucket, and leaves the cluster port's own keys. Returns how many it has deleted. */
+  async dropCopiesIn(bucket: number): Promise<number> {
+    if (this.#signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
+    let count = 0
+    for (const page of pagesOf((await this.#step(Buffer.from(keyOfBucket(bucket)), 'NAMES')) as Buffer[])) {
+      const copies = (await this.#step(this.#prefix, 'HAS', page)) as Buffer[]
+      if (copies.length > 0) await this.#step(copies[0]!, 'DROP', copies.slice(1))
+      count += copies.length
+    }
+    return count
   }
 
-  #step(key: Buffer, step: string): Promise<Reply> {
-    return this.#target.call(['KVSPREADKEYS', key, step], key)
+  async drop(names: readonly Buffer[]): Promise<void> {
+    const [first, ...rest] = names.map((name) => this.#stored(name))
+    await this.#step(first!, 'DROP', rest)
+  }
+
+  #step(key: Buffer, step: string, more: readonly Buffer[] = []): Promise<Reply> {
+    return this.#target.call(['KVSPREADKEYS', key, step, ...more], key)
   }
 
   #stored(name: Buffer): Buffer {
@@ -80,6 +100,6 @@ export class OldKeys {
   }
 }
 
-export function eachName(names: readonly Buffer[], work: (name: Buffer) => Promise<void>): Promise<void> {
-  return eachAtMost(WORKERS, names, work)
+function* pagesOf(names: readonly Buffer[]): Generator<Buffer[]> {
+  for (let at = 0; at < names.length; at += PAGE_KEYS) yield names.slice(at, at + PAGE_KEYS)
 }

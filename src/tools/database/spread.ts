@@ -2,36 +2,36 @@
  * `kv database spread`: takes a database through the phases of base/spread.ts. The phase is in the cluster map, so this process keeps no state, and another
  * run goes on where one has ended.
  *
- * Old keys are deleted only when their copies are on the disks. Online that is once, at the end; offline it is after each page, which needs no spare memory.
+ * Old keys are deleted only when their copies are on the disks. Online that is once, at the end; offline it is after each megabyte, which needs little spare memory.
  */
-import {keyBucket} from '../../base/crc16.ts'
-import {NO_TAG, tagOf} from '../../base/database-tag.ts'
-import {isReceiptKey} from '../../base/receipt-key.ts'
-import {LEVEL_SPREAD, spreadDatabase, type Spread, type SpreadPhase} from '../../base/spread.ts'
+import {setImmediate as nextTurn} from 'node:timers/promises'
+import {LEVEL_SPREAD, LEVEL_SPREAD_RECORDS, spreadDatabase, type SpreadPhase} from '../../base/spread.ts'
 import {ReplyError} from '../../client/errors.ts'
-import {BUCKET_COUNT, VALUE_BYTES_MAX} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {unfinishedText} from '../../datalog/rebuild/unfinished-spread.ts'
-import {keyInWords} from '../../redis-files/findings.ts'
-import {BucketTable, addressOf, type ClusterState} from '../cluster/cluster-state.ts'
-import {databaseCounts, isSpreadEmpty, requireLevel, roomsFor, syncLogs} from '../cluster/target-room.ts'
+import {filledBuckets, requireLevel, spreadKeyCount, syncLogs} from '../cluster/target-room.ts'
 import {ReplayTarget} from '../replay/target.ts'
-import {formatBytes} from '../text/units.ts'
-import {OldKeys, eachName} from './old-keys.ts'
-import type {ClusterLink} from '../cluster/cluster-link.ts'
+import {ReplayWindow, eachAtMost} from '../replay/window.ts'
+import {Mirror} from './mirror.ts'
+import {OldKeys, WORKERS} from './old-keys.ts'
+import {Packer, namesIn, type Parcel} from './parcels.ts'
+import {SpreadCheck, type Checked} from './spread-check.ts'
+import type {ClusterState} from '../cluster/cluster-state.ts'
 
 const SYNC_MS = 60_000
+/** After so many bytes the replies are read, so that nodes work while the next requests are made. */
+const TURN_BYTES = 256 * 1024
+/** Offline, the old keys are deleted whenever so many bytes are copied. */
+const MOVE_BYTES = 1024 * 1024
+/** Writers wait about so many times as long as the check has taken, which reads all keys on the same machines. */
+const WAIT_FACTORS = {copy: 1.2, move: 4, keyByKey: 15}
 
-export type SpreadStep = 'check' | 'copy' | 'move' | 'undo'
+export type SpreadStep = 'read' | 'check' | 'copy' | 'move' | 'undo'
 
-export interface SpreadOptions {
-  readonly link: ClusterLink
-  readonly database: number
-  /** Keys are moved instead of copied, and the database takes no reads meanwhile. */
-  readonly isOffline: boolean
+export interface SpreadOptions extends Checked {
   readonly signal: AbortSignal
-  /** Asked before a database with keys is closed to writers. Errors: E_REFUSED. */
-  readonly confirm: (keys: number) => Promise<void>
+  /** Asked before a database with keys is closed to writers, for about `waitMs`. Errors: E_REFUSED. */
+  readonly confirm: (keys: number, waitMs: number) => Promise<void>
   readonly onProgress: (step: SpreadStep, done: number, total: number) => void
 }
 
@@ -39,6 +39,8 @@ export interface SpreadResult {
   /** That this run has copied or moved. */
   readonly keys: number
   readonly wasSpread: boolean
+  /** How long this run has kept writers out. */
+  readonly closedMs: number
 }
 
 /** Errors: E_LEVEL, E_NOT_FOUND, E_TARGET, E_REFUSED before anything changes; E_PARTIAL or E_INTERRUPTED after; those of the connection. */
@@ -63,20 +65,30 @@ async function withRun<T>(options: SpreadOptions, work: (run: Run) => Promise<T>
   const others = state.members.filter(({isDown}) => !isDown).map(({host, port}) => ({host, port}))
   const target = await ReplayTarget.connect([link.address, ...others], {access: link.access, signal})
   const tag = state.spread?.tag ?? state.databaseTags?.[database] ?? database
-  return work(new Run(options, state, new OldKeys(target, tag, signal))).finally(() => target.close())
+  const mirror = new Mirror(link, tag, signal)
+  return work(new Run(options, state, new OldKeys(target, tag, signal), mirror)).finally(() =>
+    Promise.all([target.close(), mirror.close()]),
+  )
 }
 
 class Run {
   readonly #options: SpreadOptions
   readonly #state: ClusterState
   readonly #old: OldKeys
+  readonly #mirror: Mirror
+  readonly #check: SpreadCheck
+  readonly #takesRecords: boolean
   #phase: SpreadPhase | 'none'
   #done = 0
+  #closedMs = 0
 
-  constructor(options: SpreadOptions, state: ClusterState, old: OldKeys) {
+  constructor(options: SpreadOptions, state: ClusterState, old: OldKeys, mirror: Mirror) {
     this.#options = options
     this.#state = state
     this.#old = old
+    this.#mirror = mirror
+    this.#check = new SpreadCheck(options, state, old, mirror)
+    this.#takesRecords = state.level! >= LEVEL_SPREAD_RECORDS
     this.#phase = state.spread?.phase ?? 'none'
   }
 
@@ -88,84 +100,33 @@ class Run {
     } catch (error) {
       throw error instanceof KvError && this.#phase !== 'none' ? this.#unfinished(error) : error
     }
-    return {keys: this.#done, wasSpread}
+    return {keys: this.#done, wasSpread, closedMs: this.#closedMs}
   }
 
   /** Before anything changes. */
   async #look(): Promise<void> {
-    const {link, database, confirm, onProgress} = this.#options
-    const counts = [...new Set(await databaseCounts(this.#state, link))]
-    if (counts.length > 1) {
-      const text = `The nodes have different numbers of databases (${counts.join(', ')}), and spreading fixes that number.`
-      throw new KvError('E_TARGET', text, 'Restart them, one by one, with the same --databases.')
-    }
-    const [databases = 0] = counts
-    if (databases === 0)
-      throw new KvError('E_NOT_FOUND', 'No node has a standalone port.', 'Start the nodes with --standalone-port 6379.')
-    if (database >= databases)
-      throw new KvError('E_NOT_FOUND', `There is no database ${database}.`, `The last one is ${databases - 1}.`)
-    const bytes = new Float64Array(BUCKET_COUNT)
-    let keys = 0
-    for await (const names of this.#old.pages()) {
-      await eachName(names, async (name) => {
-        this.#requireFreeName(name, Math.max(databases, this.#state.databaseTags?.length ?? 0))
-        const [size] = await Promise.all([this.#old.bytesOf(name), this.#requireNoTwin(name)])
-        if (size > VALUE_BYTES_MAX)
-          throw this.#unfit(
-            name,
-            `takes more than ${formatBytes(VALUE_BYTES_MAX)}`,
-            'Use kv backup and kv restore --db.',
-          )
-        bytes[keyBucket(name, 0, name.length)]! += size
-      })
-      onProgress('check', (keys += names.length), 0)
-    }
-    await this.#requireRoom(bytes)
-    if (keys > 0) await confirm(keys)
+    const {isOffline, confirm, onProgress} = this.#options
+    const databases = await this.#check.databases()
+    const total = await this.#old.estimate()
+    const beganMs = performance.now()
+    await this.#catchUp(total)
+    await this.#check.names(databases)
+    const keys = await this.#check.sizes((done) => onProgress('check', done, total))
+    const factor = WAIT_FACTORS[!this.#takesRecords ? 'keyByKey' : isOffline ? 'move' : 'copy']
+    if (keys > 0) await confirm(keys, factor * (performance.now() - beganMs))
+    await this.#catchUp(total)
   }
 
-  /** The database's own tag counts too: a copy under such a name would look like an old key. */
-  #requireFreeName(name: Buffer, databases: Spread['databases']): void {
-    const tag = tagOf(name, 0, name.length)
-    if (isReceiptKey(name) || (tag !== NO_TAG && tag < databases))
-      throw this.#unfit(name, "begins like kv's own stored names", 'Rename such keys. `kv database check` lists them.')
-  }
-
-  async #requireNoTwin(name: Buffer): Promise<void> {
-    if (await this.#old.hasTwin(name))
-      throw this.#unfit(name, 'is also the name of a key of the cluster port', 'Delete or rename one of the two.')
-  }
-
-  #unfit(name: Buffer, what: string, hint: string): KvError {
-    return new KvError(
-      'E_TARGET',
-      `The key ${keyInWords(name, this.#options.database)} ${what}. Nothing was changed.`,
-      hint,
-    )
-  }
-
-  async #requireRoom(bytes: Float64Array): Promise<void> {
-    const {link, isOffline} = this.#options
-    const table = new BucketTable(this.#state)
-    for (const {member, needed, used, limit, limitName} of await roomsFor(this.#state, link, bytes)) {
-      const hasOldKeys = table.isInSync(this.#old.bucket, member.slot)
-      if (needed === 0 || !(needed + used > limit) || (isOffline && hasOldKeys)) continue
-      const text = `${addressOf(member)} would need ${formatBytes(needed + used)} meanwhile, and ${limitName} is ${formatBytes(limit)}. Nothing was changed.`
-      const offline = hasOldKeys
-        ? ' With --offline the keys are moved instead of copied, and clients cannot read them meanwhile.'
-        : ''
-      throw new KvError(
-        'E_TARGET',
-        text,
-        `Add a node, or raise the limit with \`kv config set maxmemory SIZE\`.${offline}`,
-      )
-    }
+  #catchUp(total: number): Promise<void> {
+    return this.#mirror.catchUp((records) => this.#options.onProgress('read', Math.min(records, total), total))
   }
 
   async #convert(): Promise<void> {
     const isAt = (phase: SpreadPhase | 'none'): boolean => this.#phase === phase
+    const beganMs = performance.now()
     if (isAt('none')) await this.#enter('checking')
     const total = await this.#old.count()
+    if (isAt('checking') || isAt('copying')) await this.#catchUp(total)
     if (isAt('checking')) await this.#checkAgain()
     const copies = isAt('copying') && !this.#options.isOffline
     if (copies) await this.#copy(total)
@@ -173,6 +134,8 @@ class Run {
     if (isAt('moving') && !copies) await this.#move(total)
     if (isAt('moving')) await this.#enter('cleaning')
     if (!isAt('cleaning')) return
+    this.#closedMs = Math.round(performance.now() - beganMs)
+    await this.#mirror.close()
     await this.#old.clear()
     // After a power cut they must not come back as keys of the spread database.
     await this.#sync(total)
@@ -183,12 +146,8 @@ class Run {
   async #checkAgain(): Promise<void> {
     const {link} = this.#options
     const state = await link.state()
-    const mayHaveTwins = !(await isSpreadEmpty(state, link))
     try {
-      for await (const names of this.#old.pages()) {
-        for (const name of names) this.#requireFreeName(name, state.spread!.databases)
-        if (mayHaveTwins) await eachName(names, (name) => this.#requireNoTwin(name))
-      }
+      await this.#check.names(state.spread!.databases)
     } catch (error) {
       if (!(error instanceof KvError && error.code === 'E_TARGET')) throw error
       // In a later phase another process has passed this check, and the twin is its copy.
@@ -200,10 +159,32 @@ class Run {
     await this.#enter('copying')
   }
 
+  async *#parcels(): AsyncGenerator<Parcel> {
+    const packer = new Packer(this.#mirror.store, this.#takesRecords)
+    for await (const bucket of this.#mirror.each()) {
+      for (const parcel of packer.parcels(bucket)) {
+        if (this.#options.signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
+        yield parcel
+      }
+    }
+  }
+
   async #copy(total: number): Promise<void> {
-    for await (const names of this.#old.pages()) {
-      await eachName(names, (name) => this.#old.copy(name))
-      this.#options.onProgress('copy', (this.#done += names.length), total)
+    const window = new ReplayWindow(0)
+    const count = (keys: number): void => this.#options.onProgress('copy', (this.#done += keys), total)
+    let turnBytes = 0
+    try {
+      for await (const parcel of this.#parcels()) {
+        const {bytes, keys} = parcel
+        if (window.isClosed(bytes)) await window.admit(bytes)
+        window.begin(
+          bytes,
+          this.#old.copy(parcel).then(() => count(keys)),
+        )
+        if ((turnBytes += bytes) > TURN_BYTES) turnBytes = await nextTurn(0)
+      }
+    } finally {
+      await window.drain()
     }
     await this.#sync(total)
   }
@@ -214,22 +195,34 @@ class Run {
     for (let before = -1; (await this.#old.count()) > 0;) {
       if (before === this.#done && refusals[0]) throw refusals[0]
       before = this.#done
-      for await (const names of this.#old.pages()) {
-        const copied: Buffer[] = []
-        await eachName(names, (name) =>
-          this.#old.copy(name).then(
-            () => void copied.push(name),
-            (error: unknown) => {
-              if (!(error instanceof ReplyError && error.word === 'OOM')) throw error
-              refusals[0] = error
-            },
-          ),
-        )
-        await this.#sync(copied.length)
-        await eachName(copied, (name) => this.#old.drop(name))
-        this.#options.onProgress('move', (this.#done += copied.length), total)
+      await this.#catchUp(total)
+      const parcels: Parcel[] = []
+      let bytes = 0
+      for await (const parcel of this.#parcels()) {
+        parcels.push(parcel)
+        if ((bytes += parcel.bytes) < MOVE_BYTES) continue
+        await this.#moveParcels(parcels.splice(0), refusals, total)
+        bytes = 0
       }
+      await this.#moveParcels(parcels, refusals, total)
     }
+  }
+
+  async #moveParcels(parcels: readonly Parcel[], refusals: ReplyError[], total: number): Promise<void> {
+    const copied: Parcel[] = []
+    await eachAtMost(WORKERS, parcels, (parcel) =>
+      this.#old.copy(parcel).then(
+        () => void copied.push(parcel),
+        (error: unknown) => {
+          if (!(error instanceof ReplyError && error.word === 'OOM')) throw error
+          refusals[0] = error
+        },
+      ),
+    )
+    await this.#sync(copied.length)
+    await eachAtMost(WORKERS, copied, (parcel) => this.#old.drop(namesIn(parcel)))
+    this.#done = copied.reduce((sum, {keys}) => sum + keys, this.#done)
+    this.#options.onProgress('move', this.#done, total)
   }
 
   async #sync(keys: number): Promise<void> {
@@ -237,15 +230,10 @@ class Run {
   }
 
   async abort(): Promise<void> {
-    const {database, onProgress} = this.#options
+    const {database} = this.#options
     if (this.#phase === 'none') throw new KvError('E_NOT_FOUND', `Database ${database} is not being spread.`)
-    if (this.#phase === 'copying') {
-      const total = await this.#old.count()
-      for await (const names of this.#old.pages()) {
-        await eachName(names, (name) => this.#old.dropCopy(name))
-        onProgress('undo', (this.#done += names.length), total)
-      }
-    } else if (this.#phase !== 'checking') {
+    if (this.#phase === 'copying') await this.#dropCopies()
+    else if (this.#phase !== 'checking') {
       const hint =
         this.#phase === 'done'
           ? 'To get an ordinary one, use kv backup and kv restore --db --into.'
@@ -253,6 +241,20 @@ class Run {
       throw new KvError('E_TARGET', `The old keys of database ${database} may be gone, so there is no way back.`, hint)
     }
     await this.#enter('none')
+  }
+
+  /** A copy is a key of the cluster port that has the name of an old key. The search begins at the cheaper side. */
+  async #dropCopies(): Promise<void> {
+    const {link, onProgress} = this.#options
+    const old = this.#old
+    const [oldKeys, portKeys] = await Promise.all([old.count(), spreadKeyCount(this.#state, link)])
+    const count = (keys: number): void => onProgress('undo', (this.#done += keys), Math.min(oldKeys, portKeys))
+    if (this.#takesRecords && portKeys < WAIT_FACTORS.keyByKey * oldKeys)
+      return eachAtMost(WORKERS, [...(await filledBuckets(link))], (bucket) => old.dropCopiesIn(bucket).then(count))
+    for await (const names of old.pages()) {
+      await eachAtMost(WORKERS, names, (name) => old.dropCopy(name))
+      count(names.length)
+    }
   }
 
   async #enter(phase: SpreadPhase | 'none'): Promise<void> {

@@ -1,5 +1,6 @@
 /** FLUSHDB on the spread database. Each bucket that has keys is emptied by itself, exactly once. */
-import {SPREAD_TAG, ownerOfTag} from '../../../../base/spread.ts'
+import {NO_TAG} from '../../../../base/database-tag.ts'
+import {SPREAD_TAG} from '../../../../base/spread.ts'
 import {reportDatabase, type Flush} from '../../../execution/database/flush-events.ts'
 import {takeCensus} from '../../../execution/spread/census.ts'
 import {isHiddenTag} from '../../../storage/keyspace/database-keys.ts'
@@ -19,15 +20,25 @@ export function flushSpread({engine}: Context, flush: Flush, index: number, done
 }
 
 /** Deletes the spread database's keys in the command's bucket. */
-export function flushSpreadBucket({bucket, keyspace, effects, engine}: Context, flushId?: string): void {
-  const {tags} = keyspace
-  const {spread} = engine.databases
-  const others = tagsIn(bucket).filter((tag) => tags.keys[tag]! > 0 && isHiddenTag(spread, tag))
+export function flushSpreadBucket(c: Context, flushId?: string): void {
+  const {bucket, keyspace, effects} = c
   effects.beginFlush(bucket, flushId)
-  if (others.length === 0 && tags.receiptCount(bucket) === 0) effects.clear(bucket)
-  else {
-    for (const node of tags.strangers(bucket, others[0] ?? SPREAD_TAG))
-      if (ownerOfTag(spread, tags.of(node)) === SPREAD_TAG && !tags.isReceipt(node)) effects.delete(bucket, node)
-  }
+  if (otherTag(c) === undefined && keyspace.tags.receiptCount(bucket) === 0) effects.clear(bucket)
+  else for (const node of spreadNodes(c)) effects.delete(bucket, node)
   effects.endGroup()
+}
+
+/** The keys in the command's bucket that the spread database has, or will have after its conversion. */
+export function spreadNodes(c: Context): number[] {
+  const {tags} = c.keyspace
+  const {spread} = c.engine.databases
+  const isShown = (tag: number): boolean => tag === NO_TAG || !isHiddenTag(spread, tag)
+  return tags
+    .strangers(c.bucket, otherTag(c) ?? SPREAD_TAG)
+    .filter((node) => isShown(tags.of(node)) && !tags.isReceipt(node))
+}
+
+/** The tag of an ordinary database that has keys in the command's bucket. */
+function otherTag({bucket, keyspace, engine}: Context): number | undefined {
+  return tagsIn(bucket).find((tag) => keyspace.tags.keys[tag]! > 0 && isHiddenTag(engine.databases.spread, tag))
 }

@@ -4,13 +4,16 @@
  *   KVSPREAD index phase             takes the database to this phase, or with `none` gives up. A request that is sent again changes nothing
  *   KVSPREADKEYS key COUNT           counts the old keys, whose bucket `key` names, once no write to them is under way
  *   KVSPREADKEYS key CLEAR           deletes them all
- *   KVSPREADKEYS key DROP            deletes this key
+ *   KVSPREADKEYS key DROP [key ...]  deletes these keys of one bucket
+ *   KVSPREADKEYS key NAMES           lists the keys of this bucket that are of no ordinary database
+ *   KVSPREADKEYS key HAS name ...    lists those of the names that old keys have
+ *   KVSPREADPUT key records          as KVLOAD with REPLACE
  *   KVSPREADPUT key expiry payload   as RESTORE with REPLACE and ABSTTL
  *
  * Each works only in its phases. So a process that was frozen cannot overwrite what clients have written since another one finished.
  */
 import {parseBuckets} from '../../../../base/bucket-ranges.ts'
-import {tagBucket} from '../../../../base/database-tag.ts'
+import {tagBucket, tagPrefix} from '../../../../base/database-tag.ts'
 import {LEVEL_SPREAD, SPREAD_PHASES, spreadDatabase, type Spread, type SpreadPhase} from '../../../../base/spread.ts'
 import {isActive} from '../../../../protocol/migration.ts'
 import {requireAllKeys} from '../../../execution/acl/guard.ts'
@@ -20,10 +23,12 @@ import {changeCatalog, newToken} from '../../../execution/script/catalog-change.
 import {Refusal} from '../../../execution/script/shebang.ts'
 import {countHere} from '../../../execution/spread/census.ts'
 import {levelRefusal} from '../../../execution/topology/route.ts'
-import {NO_EXPIRY} from '../../../storage/keyspace/node.ts'
+import {NO_EXPIRY, keyLength, keyOffset, pageBytes} from '../../../storage/keyspace/node.ts'
+import {loadArgument} from '../../generic/dump/load.ts'
 import {startRestore} from '../../generic/dump/restore-job.ts'
 import {EXPIRE_AT_MAX_MS} from '../../generic/expire-time.ts'
 import {dbflush, flushDatabases} from '../flush.ts'
+import {spreadNodes} from './flush.ts'
 import {dbscan} from './scan.ts'
 import type {Catalog} from '../../../cluster/catalog/catalog.ts'
 import type {ArgumentSpec, CommandSpec} from '../../../execution/command/command.ts'
@@ -84,6 +89,7 @@ function isInPhase(c: Context, first: SpreadPhase, last: SpreadPhase): boolean {
 function kvspreadkeys(c: Context): void {
   const {databases, gate} = c.engine
   if (c.is(2, 'DROP')) return drop(c)
+  if (c.is(2, 'NAMES') || c.is(2, 'HAS')) return list(c)
   const clears = c.is(2, 'CLEAR')
   if (!clears && !c.is(2, 'COUNT')) return c.fail(ERR_SYNTAX)
   if (!isInPhase(c, clears ? 'cleaning' : 'checking', 'done')) return
@@ -97,14 +103,41 @@ function kvspreadkeys(c: Context): void {
 /** To clients the key stays, so they get no notification. */
 function drop(c: Context): void {
   if (!isInPhase(c, 'copying', 'moving')) return
-  const node = c.peek(1)
-  if (node !== 0) c.effects.delete(c.bucket, node)
+  for (const key of [c.copy(1), ...namesOf(c)]) {
+    const node = find(c, key)
+    if (node !== 0) c.effects.delete(c.bucket, node)
+  }
+  c.engine.gate?.touch(c.bucket, true)
   c.out.ok()
 }
 
+function list(c: Context): void {
+  if (!isInPhase(c, 'copying', 'copying')) return
+  const prefix = Buffer.from(tagPrefix(c.engine.databases.spread!.tag))
+  const names = c.is(2, 'HAS')
+    ? namesOf(c).filter((name) => find(c, Buffer.concat([prefix, name])) !== 0)
+    : spreadNodes(c).map((node) => nameOf(c, node))
+  c.out.array(names.length)
+  for (const name of names) c.out.bulkBuffer(name)
+}
+
+function namesOf(c: Context): Buffer[] {
+  return Array.from({length: c.argc - 3}, (_, i) => c.copy(3 + i))
+}
+
+function nameOf({keyspace: {memory}}: Context, node: number): Buffer {
+  const from = keyOffset(memory, node)
+  return Buffer.from(pageBytes(memory, node).subarray(from, from + keyLength(memory, node)))
+}
+
+function find({keyspace, bucket}: Context, key: Buffer): number {
+  return keyspace.find(bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
+}
+
 function kvspreadput(c: Context): void {
+  if (c.argc === 3) return void (isInPhase(c, 'copying', 'moving') && loadArgument(c, 2, false))
   const at = c.integer(2)
-  if (!(at >= 0)) return c.fail(ERR_SYNTAX)
+  if (!(at >= 0) || c.argc > 4) return c.fail(ERR_SYNTAX)
   if (!isInPhase(c, 'copying', 'moving')) return
   c.lookup(1)
   startRestore(c, {until: at === 0 ? NO_EXPIRY : Math.min(at, EXPIRE_AT_MAX_MS), idle: -1, event: 'restore'})
@@ -134,26 +167,26 @@ export const SPREAD_COMMANDS: readonly CommandSpec[] = [
   {
     ...SHARED,
     name: 'kvspreadkeys',
-    arity: 3,
+    arity: -3,
     flags: ['write', 'admin', 'no_multi', 'noscript'],
     keys: {first: 1, last: 1, step: 1, flags: ['RW', 'access', 'update']},
     formsKeys: true,
     level: LEVEL_SPREAD,
-    complexity: 'O(1)',
-    summary: 'Counts or deletes the old keys of a database for kv database spread: COUNT, CLEAR, DROP.',
-    args: [{name: 'key', type: 'key'}, text('step')],
+    complexity: 'O(N) where N is the number of keys',
+    summary: 'Counts, lists or deletes keys for kv database spread: COUNT, CLEAR, DROP, NAMES, HAS.',
+    args: [{name: 'key', type: 'key'}, text('step'), {...text('name'), optional: true, multiple: true}],
     run: kvspreadkeys,
   },
   {
     ...SHARED,
     name: 'kvspreadput',
-    arity: 4,
+    arity: -3,
     flags: ['write', 'denyoom', 'admin', 'no_multi', 'noscript'],
     keys: {first: 1, last: 1, step: 1, flags: ['OW', 'update']},
     level: LEVEL_SPREAD,
     complexity: 'O(N) where N is the size of the value',
-    summary: 'Writes the copy of a key for kv database spread.',
-    args: [{name: 'key', type: 'key'}, {name: 'expiry', type: 'integer'}, text('payload')],
+    summary: 'Writes copies of keys for kv database spread.',
+    args: [{name: 'key', type: 'key'}, {name: 'expiry', type: 'integer', optional: true}, text('payload')],
     run: kvspreadput,
   },
   {

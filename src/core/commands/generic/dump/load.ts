@@ -23,9 +23,13 @@ const OPS: ReadonlySet<number> = new Set([
 export function kvload(c: Context): void {
   const keeps = c.is(2, 'KEEP')
   if (!keeps && !c.is(2, 'REPLACE')) return c.fail(ERR_SYNTAX)
-  if (!requireAllKeys(c, 'write')) return
+  if (requireAllKeys(c, 'write')) loadArgument(c, 3, keeps)
+}
+
+/** Checks and applies the records in argument `i`, and replies. */
+export function loadArgument(c: Context, i: number, keeps: boolean): void {
   const {buf, off, len} = c.request
-  const records = buf.subarray(off[3], off[3]! + len[3]!)
+  const records = buf.subarray(off[i], off[i]! + len[i]!)
   const problem = recordsProblem(records, c.bucket, LOAD_CHANGES_MAX)
   if (problem !== null) return c.fail(`ERR bad records: ${problem}`)
   if (continuesKey(records) && c.peek(1) === 0) return c.fail('ERR the key that these records continue is gone')

@@ -1,0 +1,129 @@
+/** Checks that a database can be spread: its number, the names and sizes of its keys, and the memory of the nodes. */
+import {NO_TAG, tagOf} from '../../base/database-tag.ts'
+import {isReceiptKey} from '../../base/receipt-key.ts'
+import {BUCKET_COUNT, VALUE_BYTES_MAX} from '../../constants.ts'
+import {KvError} from '../../errors.ts'
+import {keyInWords} from '../../redis-files/findings.ts'
+import {BucketTable, addressOf, type ClusterState} from '../cluster/cluster-state.ts'
+import {databaseCounts, filledBuckets, roomsFor} from '../cluster/target-room.ts'
+import {ReplayWindow} from '../replay/window.ts'
+import {formatBytes} from '../text/units.ts'
+import {SIZE_SAMPLES} from './parcels.ts'
+import type {ClusterLink} from '../cluster/cluster-link.ts'
+import type {Mirror} from './mirror.ts'
+import type {OldKeys} from './old-keys.ts'
+
+export interface Checked {
+  readonly link: ClusterLink
+  readonly database: number
+  /** Keys are moved instead of copied, and the database takes no reads meanwhile. */
+  readonly isOffline: boolean
+}
+
+/** Its methods throw E_TARGET or E_NOT_FOUND for a database that cannot be spread. */
+export class SpreadCheck {
+  readonly #options: Checked
+  readonly #state: ClusterState
+  readonly #old: OldKeys
+  readonly #mirror: Mirror
+
+  constructor(options: Checked, state: ClusterState, old: OldKeys, mirror: Mirror) {
+    this.#options = options
+    this.#state = state
+    this.#old = old
+    this.#mirror = mirror
+  }
+
+  /** Returns how many databases the cluster has. */
+  async databases(): Promise<number> {
+    const {link, database} = this.#options
+    const counts = [...new Set(await databaseCounts(this.#state, link))]
+    if (counts.length > 1) {
+      const text = `The nodes have different numbers of databases (${counts.join(', ')}), and spreading fixes that number.`
+      throw new KvError('E_TARGET', text, 'Restart them, one by one, with the same --databases.')
+    }
+    const [databases = 0] = counts
+    if (databases === 0)
+      throw new KvError('E_NOT_FOUND', 'No node has a standalone port.', 'Start the nodes with --standalone-port 6379.')
+    if (database >= databases)
+      throw new KvError('E_NOT_FOUND', `There is no database ${database}.`, `The last one is ${databases - 1}.`)
+    return Math.max(databases, this.#state.databaseTags?.length ?? 0)
+  }
+
+  /** Looks only at the buckets in which a name can be taken, so it is quick enough to be repeated while writers wait. */
+  async names(databases: number): Promise<void> {
+    const mirror = this.#mirror
+    const filled = await filledBuckets(this.#options.link)
+    const window = new ReplayWindow(0)
+    for await (const bucket of mirror.each(
+      [...mirror.buckets].filter((one) => filled.has(one) || mirror.doubtful.has(one)),
+    )) {
+      const names = Array.from(mirror.store.keys(bucket, true), ({key}) => Buffer.from(key))
+      for (const name of names) this.#requireFreeName(name, databases)
+      if (window.isClosed(0)) await window.admit(0)
+      if (filled.has(bucket)) window.begin(0, this.#requireNoTwin(names))
+    }
+    await window.drain()
+  }
+
+  /** Returns the number of keys. */
+  async sizes(onProgress: (keys: number) => void): Promise<number> {
+    const bytes = new Float64Array(BUCKET_COUNT)
+    let keys = 0
+    for await (const bucket of this.#mirror.each()) {
+      for (const {key, node, type} of this.#mirror.store.keys(bucket)) {
+        const size = type.memoryBytes(node, SIZE_SAMPLES)
+        if (size > VALUE_BYTES_MAX)
+          throw this.#unfit(
+            key,
+            `takes more than ${formatBytes(VALUE_BYTES_MAX)}`,
+            'Use kv backup and kv restore --db.',
+          )
+        bytes[bucket]! += size
+        keys++
+      }
+      onProgress(keys)
+    }
+    await this.#requireRoom(bytes)
+    return keys
+  }
+
+  /** The database's own tag counts too: a copy under such a name would look like an old key. */
+  #requireFreeName(name: Buffer, databases: number): void {
+    const tag = tagOf(name, 0, name.length)
+    if (isReceiptKey(name) || (tag !== NO_TAG && tag < databases))
+      throw this.#unfit(name, "begins like kv's own stored names", 'Rename such keys. `kv database check` lists them.')
+  }
+
+  async #requireNoTwin(names: readonly Buffer[]): Promise<void> {
+    const name = await this.#old.twinAmong(names)
+    if (name)
+      throw this.#unfit(name, 'is also the name of a key of the cluster port', 'Delete or rename one of the two.')
+  }
+
+  #unfit(name: Buffer, what: string, hint: string): KvError {
+    return new KvError(
+      'E_TARGET',
+      `The key ${keyInWords(name, this.#options.database)} ${what}. Nothing was changed.`,
+      hint,
+    )
+  }
+
+  async #requireRoom(bytes: Float64Array): Promise<void> {
+    const {link, isOffline} = this.#options
+    const table = new BucketTable(this.#state)
+    for (const {member, needed, used, limit, limitName} of await roomsFor(this.#state, link, bytes)) {
+      const hasOldKeys = table.isInSync(this.#old.bucket, member.slot)
+      if (needed === 0 || !(needed + used > limit) || (isOffline && hasOldKeys)) continue
+      const text = `${addressOf(member)} would need ${formatBytes(needed + used)} meanwhile, and ${limitName} is ${formatBytes(limit)}. Nothing was changed.`
+      const offline = hasOldKeys
+        ? ' With --offline the keys are moved instead of copied, and clients cannot read them meanwhile.'
+        : ''
+      throw new KvError(
+        'E_TARGET',
+        text,
+        `Add a node, or raise the limit with \`kv config set maxmemory SIZE\`.${offline}`,
+      )
+    }
+  }
+}
