@@ -151,18 +151,21 @@ export class StopDuty {
   }
 
   #handOver(own: Member, now: number): void {
-    const {map, raft, membership} = this.#c
-    const {mode, minCopies} = this.#wish!
     const hasGathered = now - this.#beganAt >= GATHER_MS
-    if (mode === 'leave') {
-      if (!hasGathered) return
-      membership.isLeaving = true
-      return this.#enter('leaving')
-    }
+    if (this.#wish!.mode !== 'leave') return this.#handOverMasters(own, hasGathered, now)
+    if (!hasGathered) return
+    this.#c.membership.isLeaving = true
+    this.#enter('leaving')
+  }
+
+  #handOverMasters(own: Member, hasGathered: boolean, now: number): void {
+    const {map, raft} = this.#c
+    const {minCopies} = this.#wish!
     if (own.isDown) return this.#enter('handed-over')
     const voters = this.#futureVoters(own)
+    const awaitsLeavers = this.#awaitsLeavers(now)
     if (!hasMajorityWithout(map, own, voters)) {
-      if (hasGathered) this.#stayInPlace('the cluster loses its majority')
+      if (hasGathered && !awaitsLeavers) this.#stayInPlace('the cluster loses its majority')
       return
     }
     if (this.#isNeeded(own)) {
@@ -179,6 +182,16 @@ export class StopDuty {
     if (next) raft.transfer(next.id, now)
   }
 
+  /** Nodes that leave at the same time give their copies and votes to the others. That counts as progress of this stop. */
+  #awaitsLeavers(now: number): boolean {
+    const {map} = this.#c
+    const leavers = map.members.filter(
+      (one): one is Member => !!one && !one.isDown && (one.isLeaving || one.stop === 'leave'),
+    )
+    if (leavers.some((one) => !one.isLeaving || hasOrders(map, one))) this.#progressAt = now
+    return leavers.length > 0 && now - this.#progressAt < IDLE_MS + VOTE_MS
+  }
+
   /** True while the node is a master, or has copies that writes need. */
   #isNeeded(own: Member): boolean {
     const {map} = this.#c
@@ -193,8 +206,10 @@ export class StopDuty {
     this.isDone = own.isDown
     if (this.isDone || now - this.#beganAt < GATHER_MS) return
     // Another node may have stopped or failed since the handover.
-    if (!hasMajorityWithout(map, own, raft.committedConfig.voters))
-      return this.#stayInPlace('the cluster loses its majority')
+    if (!hasMajorityWithout(map, own, raft.committedConfig.voters)) {
+      if (!this.#awaitsLeavers(now)) this.#stayInPlace('the cluster loses its majority')
+      return
+    }
     // The replicas that `away` promotes do not wait for a lease to end.
     membership.giveUpLease()
     this.#propose({type: 'away', node: own.id, incarnation: own.incarnation}, now)

@@ -121,7 +121,25 @@ function* losesCurrentCopy(stage: Stage): Generator<ReturnType<Stage['wait']>, n
   return lost
 }
 
+/** One Helm upgrade lowers the number of pods and changes the rest. Kubernetes signals all three at once. */
+function* restartsWhileOthersLeave(stage: Stage, delayMs: number): Script {
+  stop(stage, 2, {isForced: true})
+  yield stage.wait(delayMs)
+  for (const i of [3, 4]) stop(stage, i, {mode: 'leave', isForced: true})
+  yield stage.must('the stop ends', () => stage.node(2).stopping.hasEnded, BACK_MS)
+  check(stage, stage.node(2).cluster.stop.problem === '', stage.node(2).cluster.stop.problem)
+  const isServed = (): boolean => stage.sim.bucketsInPlay.every((bucket) => stage.isServedWithout(bucket, [2]))
+  yield stage.must('the two other nodes serve everything', isServed, STOP_MS)
+  for (const i of [3, 4]) stage.leave(i)
+  stage.begin(2)
+}
+
 export const stops: readonly Scenario[] = [
+  ...[0, 600, 1_200].map((delayMs) => ({
+    name: `a node restarts ${delayMs} ms before two of five leave, and the cluster keeps its majority`,
+    options: FIVE,
+    script: (stage: Stage) => restartsWhileOthersLeave(stage, delayMs),
+  })),
   {name: 'a rolling restart sends no snapshot and moves no bucket', options: THREE, script: rolls},
   {name: 'a rolling restart of two nodes moves the vote first', options: {...THREE, nodes: 2}, script: rolls},
   {
