@@ -25,6 +25,13 @@ function startChaos(...flags: readonly string[]): Run {
   return startChaosIn({}, ...flags)
 }
 
+/** A run that must pass gets slowed clocks, because an overloaded machine makes it inconclusive. */
+function startSlowed(env: Readonly<Record<string, string>>, ...flags: readonly string[]): Run {
+  const folder = join(tempDir('chaos').path, 'report')
+  const script = join(REPO_ROOT, 'test/verify/chaos/slowed.sh')
+  return {child: startChild('bash', [script, '3', '--report', folder, '--seed', '7', ...flags], {env}), folder}
+}
+
 function startChaosIn(env: Readonly<Record<string, string>>, ...flags: readonly string[]): Run {
   return startChaosAt(join(tempDir('chaos').path, 'report'), env, ...flags)
 }
@@ -39,9 +46,20 @@ function recordOf({folder}: Run): RunRecord {
   return JSON.parse(readFileSync(join(folder, 'report.json'), 'utf8')) as RunRecord
 }
 
-test('a right cluster passes, and all that is looked at is in order', async () => {
+test('a right cluster passes, and all that is looked at is in order', {timeout: 600_000}, async () => {
   const faults = ['kill', 'stop', 'pause', 'partition', 'move', 'log-kill']
-  const run = startChaos('--seconds', '25', '--every', '3s', '--log-node', '--nodes', '4', '--faults', faults.join(','))
+  const run = startSlowed(
+    {},
+    '--seconds',
+    '25',
+    '--every',
+    '3s',
+    '--log-node',
+    '--nodes',
+    '4',
+    '--faults',
+    faults.join(','),
+  )
   expect(await run.child.exited, run.child.stdout()).toBe(0)
   const record = recordOf(run)
   expect(record).toMatchObject({verdict: 'pass', reasons: [], system: 'kv'})
@@ -54,7 +72,17 @@ test('a right cluster passes, and all that is looked at is in order', async () =
 
 test('clients that know no cluster pass while the masters of their databases are killed and cut off', async () => {
   const load = ['--nodes', '3', ...LIGHT]
-  const run = startChaos('--standalone', '--seconds', '10', '--every', '3s', '--faults', 'kill,move,partition', ...load)
+  const run = startSlowed(
+    {},
+    '--standalone',
+    '--seconds',
+    '10',
+    '--every',
+    '3s',
+    '--faults',
+    'kill,move,partition',
+    ...load,
+  )
   expect(await run.child.exited, run.child.stdout()).toBe(0)
   expect(recordOf(run).command).toContain('--standalone')
   expect(run.child.stdout()).toMatch(/ok +no client is told MOVED or CROSSSLOT/)
@@ -62,7 +90,7 @@ test('clients that know no cluster pass while the masters of their databases are
 
 test('clients of a proxy see no error while nodes are killed and cut off', async () => {
   const faults = ['--faults', 'kill,bounce,isolate-leader', '--every', '5s']
-  const run = startChaos('--proxy', '--seconds', '20', '--nodes', '3', ...faults, ...LIGHT)
+  const run = startSlowed({}, '--proxy', '--seconds', '20', '--nodes', '3', ...faults, ...LIGHT)
   expect(await run.child.exited, run.child.stdout()).toBe(0)
   expect(run.child.stdout()).toMatch(/ok +the tester's faults explain every error/)
   expect(run.child.stdout()).toMatch(/ok +subscribers get only published messages/)
@@ -72,7 +100,7 @@ test('a machine whose wall clock is set forward again and again is no violation:
   // In every process of the run: 200 ms each 2 s.
   const source = 'const now = Date.now; Date.now = () => now() + 200 * Math.floor((now() % 1e7) / 2e3)'
   const env = {NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(source)}`}
-  const run = startChaosIn(env, '--seconds', '20', '--every', '5s', '--nodes', '3', '--faults', 'pause', ...LIGHT)
+  const run = startSlowed(env, '--seconds', '20', '--every', '5s', '--nodes', '3', '--faults', 'pause', ...LIGHT)
   expect(await run.child.exited, run.child.stdout()).toBe(0)
   // The machine's own clock may be slewed meanwhile: by 10 ms between two steps was seen.
   const steps = recordOf(run).events.map(({text}) =>
@@ -169,7 +197,7 @@ describe('nothing survives it', () => {
   })
 
   test('when nobody reads what it says: it goes on to its end', async () => {
-    const run = startChaos('--seconds', '12', '--every', '2s', '--nodes', '3', '--faults', 'kill', ...LIGHT)
+    const run = startSlowed({}, '--seconds', '12', '--every', '2s', '--nodes', '3', '--faults', 'kill', ...LIGHT)
     run.child.process.stdout!.destroy()
     run.child.process.stderr!.destroy()
     expect(await run.child.exited).toBe(0)

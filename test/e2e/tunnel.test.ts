@@ -203,13 +203,12 @@ describe('when the master dies', () => {
 
   test('a client that leaves meanwhile takes nothing from the next master', async () => {
     const [leaver, other] = [await connect(), await connect()]
-    await leaver.call('RPUSH', 'q', 'x')
     master.signal('SIGSTOP')
     send(leaver, 'BLPOP q 0')
     await waitFor('it waits', async () => (await other.call('CLIENT', 'LIST')).includes('flags=b'))
     leaver.end()
     expect(String(await leaver.untilClosed(PATIENCE_MS).finally(() => master.kill()))).toBe('')
-    expect(await pipeline(other, 'LLEN q')).toEqual([':1\r\n'])
+    expect(await pipeline(other, 'RPUSH q x', 'LLEN q')).toEqual([':1\r\n', ':1\r\n'])
   })
 
   test('an element that was popped, and whose reply died with it, is given once, and its worker is spared errors', async () => {

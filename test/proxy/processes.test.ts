@@ -76,7 +76,8 @@ describe('clients notice nothing', () => {
     await proxy.client(LOGIN, 'RPUSH jobs one')
     expect((await worker.reply()).toString()).toBe('*2\r\n$4\r\njobs\r\n$3\r\none\r\n')
     expect(await (await proxy.client(...LIMITED)).call('GET', 'other')).toMatch(/^-NOPERM/)
-    expect(await proxy.metric('kv_proxy_node_losses_total')).toBeGreaterThan(0)
+    // A node that stops says goodbye, and its clients move.
+    expect((await proxy.metric('kv_proxy_node_losses_total')) > 0).toBe(fault !== 'stops')
   }
 
   test('when their node is no master and is killed, and the proxy has no login', async () => {

@@ -135,7 +135,7 @@ describe('the scenarios themselves', () => {
   test.each([
     ['keep-seat', restart],
     ['skip-epoch-check', knownBugs],
-    ['early-join', [...knownBugs, ...handoff]],
+    ['early-join', handoff.slice(1, 2)],
     ['drop-tail', [...failover, ...restart, ...knownBugs]],
     ['lost-is-empty', knownBugs],
     ['outsider-serves', disks],

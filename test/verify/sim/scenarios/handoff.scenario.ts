@@ -59,8 +59,22 @@ function* moveUndisturbed(stage: Stage): Script {
   if (!stage.isServedBy(bucket, move.target)) stage.sim.violated('the move did not stay')
 }
 
+function* snapshotIsLost(stage: Stage): Script {
+  const {bucket, source, others} = stage.cast()
+  const target = others[0]!
+  const {network} = stage.sim
+  const [from, to] = [stage.node(source), stage.node(target)]
+  stage.move(bucket, target)
+  yield stage.until('the target has heard of the order', () => to.cluster.map.syncing[bucket] === stage.slot(target))
+  network.cut(from.id, to.id)
+  yield stage.wait(500)
+  yield stage.must('the target is not in sync', () => !stage.map.isInSync(bucket, stage.slot(target)), 0)
+  network.heal()
+}
+
 export const handoff: readonly Scenario[] = [
   {name: 'a bucket moves, step by step', script: moveUndisturbed},
+  {name: 'a target that has not received its snapshot does not count', script: snapshotIsLost},
   ...STEPS.flatMap((step) =>
     VICTIMS.flatMap((victim) =>
       LOSSES.map((loss) => ({
