@@ -12,12 +12,14 @@ export const WORKERS = 64
 
 /** Its methods throw the errors of `ReplayTarget.call`. Names have no prefix. */
 export class OldKeys {
+  readonly tag: number
   readonly bucket: number
   readonly #target: ReplayTarget
   readonly #prefix: Buffer
   readonly #signal: AbortSignal
 
   constructor(target: ReplayTarget, tag: number, signal: AbortSignal) {
+    this.tag = tag
     this.bucket = tagBucket(tag)
     this.#target = target
     this.#prefix = Buffer.from(tagPrefix(tag))

@@ -147,6 +147,12 @@ class Run {
     const {link} = this.#options
     const state = await link.state()
     try {
+      if (state.spread!.tag !== this.#old.tag)
+        throw new KvError(
+          'E_TARGET',
+          'SWAPDB has exchanged the database meanwhile. Nothing was changed.',
+          'Run this again.',
+        )
       await this.#check.names(state.spread!.databases)
     } catch (error) {
       if (!(error instanceof KvError && error.code === 'E_TARGET')) throw error
