@@ -126,7 +126,7 @@ export default class ProxyCommand extends BaseCommand {
     const {runProxy} = await import('../src/cli/proxy/run-proxy.ts')
     await runProxy(
       options,
-      await makeLogger(flags['log-level']),
+      await makeLogger(flags['log-level'], this.jsonEnabled()),
       (event) => this.#tell(event),
       flags['stop-with-parent'],
     )

@@ -5,6 +5,7 @@ import {StartSources, unrelated} from '../../src/cli/config/start-sources.ts'
 import {starterOfCores} from '../../src/supervisor/start.ts'
 import {amountOf, wholeNumber} from '../../src/cli/framework/flags.ts'
 import {nodeBanner} from '../../src/cli/node/banner.ts'
+import {grouped} from '../../src/cli/node/flag-groups.ts'
 import {NodeCommand} from '../../src/cli/node/node-command.ts'
 import {networkOptions, nodeFlags} from '../../src/cli/node/node-flags.ts'
 import {settingFlags, settingOptions} from '../../src/cli/node/setting-flags.ts'
@@ -32,9 +33,10 @@ export default class NodeStart extends NodeCommand {
     Each flag is also an environment variable (--max-memory is KV_MAX_MEMORY) and a directive of the --config file. Flags win
     over variables, and variables win over the file.
 
-    On a terminal it shows its addresses. Elsewhere it logs JSON lines to stderr. With --json it prints the events started,
-    stopping and stopped to stdout, one on each line.
+    On a terminal it logs sentences. Elsewhere, and with --json, it logs JSON lines to stderr. With --json it also prints
+    the events started, stopping and stopped to stdout, one on each line.
   `
+  static override usage = 'node start [FLAGS]'
   static override examples = [
     '<%= config.bin %> node start',
     {description: 'With the file of a Redis server:', command: '<%= config.bin %> node start --config redis.conf'},
@@ -61,7 +63,7 @@ export default class NodeStart extends NodeCommand {
       command: '<%= config.bin %> node start --max-memory 2gb --max-memory-policy allkeys-lru',
     },
   ]
-  static override flags = {
+  static override flags = grouped({
     config: Flags.string({helpValue: 'file', description: 'A configuration file in the syntax of redis.conf.'}),
     'check-config': Flags.boolean({
       description: 'Check the configuration, print each value with its origin, and exit without starting.',
@@ -181,7 +183,7 @@ export default class NodeStart extends NodeCommand {
       description: 'At a stop, keep redirecting connected cluster clients for this long after the handover.',
     }),
     ...nodeFlags,
-  }
+  })
 
   async run(): Promise<unknown> {
     const typed = await this.parse({flags: unrelated(NodeStart.flags), enableJsonFlag: true})
@@ -198,7 +200,7 @@ export default class NodeStart extends NodeCommand {
     const {flags} = await this.parse(NodeStart, [...sources.argv, ...this.argv])
     refuseRedisSaveFile(flags['save-file'])
     const options = await sources.complete(nodeOptions(flags))
-    const starter = await starterOfCores(flags.cores, options.dataDir, flags['log-level'])
+    const starter = await starterOfCores(flags.cores, options.dataDir, flags['log-level'], this.jsonEnabled())
     if (flags['check-config']) {
       await checkStart(options, flags.cores ?? 1)
       const report = reportConfig(sources, flags)

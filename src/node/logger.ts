@@ -1,22 +1,30 @@
 /**
- * The log of a long-running command, on stderr: JSON lines for machines, readable lines on a terminal. Written
+ * The log of a long-running command, on stderr: JSON lines for machines, sentences on a terminal. Written
  * synchronously, so that the last line before an exit is not lost. Nothing logs keys, values or secrets at info level
  * or above.
  */
-import type {Logger} from 'pino'
+import type {LogFn, Logger} from 'pino'
+import {logSentence} from './log-sentence.ts'
 
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]
 
 /** Loads pino only here: no other command should pay for it. */
-export async function makeLogger(level: LogLevel): Promise<Logger> {
+export async function makeLogger(level: LogLevel, isJson = false): Promise<Logger> {
   const {pino} = await import('pino')
   const options = {level, base: {pid: process.pid}}
-  if (!process.stderr.isTTY) return pino(options, pino.destination({fd: 2, sync: true}))
+  if (isJson || !process.stderr.isTTY) return pino(options, pino.destination({fd: 2, sync: true}))
   const {default: pretty} = await import('pino-pretty')
   const colorize = process.env['TERM'] !== 'dumb' && !process.env['NO_COLOR']
-  return pino(
-    options,
-    pretty({destination: 2, sync: true, colorize, singleLine: true, ignore: 'pid', translateTime: 'SYS:HH:MM:ss'}),
-  )
+  const looks = {destination: 2, sync: true, colorize, singleLine: true, translateTime: 'SYS:HH:MM:ss'}
+  const messageFormat = ({core, msg}: {core?: number; msg?: string}): string =>
+    `${core === undefined ? '' : `Core ${core}: `}${msg}`
+  return pino({...options, hooks: {logMethod: asSentence}}, pretty({...looks, ignore: 'pid,core', messageFormat}))
+}
+
+/** At the level debug, a person gets every line with its fields. */
+function asSentence(this: Logger, args: Parameters<LogFn>, write: LogFn): void {
+  if (this.isLevelEnabled('debug')) return write.apply(this, args)
+  const sentence = logSentence(args[0] as Record<string, unknown>, args[1] ?? '')
+  if (sentence !== null) write.call(this, sentence)
 }

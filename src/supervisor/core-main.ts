@@ -24,12 +24,12 @@ const supervisor: Supervisor = {
   },
 }
 
-async function run({options, logLevel, scratchDir}: CoreStart): Promise<void> {
+async function run({options, logLevel, isJson, scratchDir}: CoreStart): Promise<void> {
   process.on('exit', () => {
     if (scratchDir !== null && !process.connected) rmSync(scratchDir, {recursive: true, force: true, maxRetries: 3})
   })
   try {
-    const log = (await makeLogger(logLevel)).child({core: options.core?.place.index})
+    const log = (await makeLogger(logLevel, isJson)).child({core: options.core?.place.index})
     node = await startNode(options, log, supervisor)
     say({type: 'started', nodeId: node.nodeId, keysLoaded: node.keysLoaded})
     say({type: 'stopped', exit: await node.stopped})

@@ -9,6 +9,8 @@ import type {LogLevel} from '../node/logger.ts'
 export interface CoreStart {
   readonly options: NodeOptions
   readonly logLevel: LogLevel
+  /** The log is JSON on a terminal too. */
+  readonly isJson?: boolean
   /** A folder that the core removes if the supervisor dies. */
   readonly scratchDir: string | null
 }

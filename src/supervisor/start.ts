@@ -10,6 +10,7 @@ export async function starterOfCores(
   count: number | undefined,
   dataDir: string | undefined,
   logLevel: LogLevel,
+  isJson = false,
 ): Promise<((options: NodeOptions, log: NodeLog) => Promise<RunningNode>) | undefined> {
   const before = 1 + Math.max(0, ...(dataDir === undefined ? [] : await coresIn(dataDir)))
   if (before === 1 && (count ?? 1) === 1) return undefined
@@ -18,5 +19,5 @@ export async function starterOfCores(
     throw new KvError('E_USAGE', text, `Add --cores ${before}, or --cores 1 to gather the data on one.`)
   }
   const {startCores} = await import('./supervisor.ts')
-  return (options, log) => startCores(options, {count, logLevel}, log)
+  return (options, log) => startCores(options, {count, logLevel, isJson}, log)
 }

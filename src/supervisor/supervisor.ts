@@ -20,7 +20,6 @@ import type {CoreStatus} from '../node/lifecycle/core-control.ts'
 import type {NodeLog} from '../node/log.ts'
 import type {NodeExit, NodeOptions, RunningNode} from '../node/options.ts'
 import {exitCodeOf, orderOfSignal, type StopOrder} from '../node/lifecycle/shutdown.ts'
-import type {LogLevel} from '../node/logger.ts'
 import type {CoreStart} from './messages.ts'
 
 const POLL_MS = 100
@@ -34,7 +33,7 @@ const IN_ORDER: StopOrder = {mode: 'default', isNow: false, isForced: false}
 /** As `startNode`, and with its errors. */
 export async function startCores(
   options: NodeOptions,
-  {count, logLevel}: {readonly count: number; readonly logLevel: LogLevel},
+  {count, ...logging}: {readonly count: number} & Pick<CoreStart, 'logLevel' | 'isJson'>,
   log: NodeLog,
 ): Promise<RunningNode> {
   requireFitFlags(options, count)
@@ -45,7 +44,7 @@ export async function startCores(
     if (scratchDir !== null) await rm(scratchDir, {recursive: true})
     throw error
   })
-  return new Supervisor(layout, {logLevel, scratchDir}, certificates, log).start()
+  return new Supervisor(layout, {...logging, scratchDir}, certificates, log).start()
 }
 
 class Supervisor {

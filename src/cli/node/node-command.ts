@@ -24,7 +24,7 @@ export abstract class NodeCommand extends BaseCommand {
     {starter, logFirst}: Extras = {},
   ): Promise<void> {
     outliveReader()
-    const log = await makeLogger(flags['log-level'])
+    const log = await makeLogger(flags['log-level'], this.jsonEnabled())
     logFirst?.(log)
     const isBoundToParent = flags['stop-with-parent']
     const isJson = this.jsonEnabled()

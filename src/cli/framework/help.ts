@@ -1,0 +1,23 @@
+/** oclif's help, with the commands of a first week before all others. */
+import {Help} from '@oclif/core'
+
+const FIRST_WEEK: readonly (readonly [command: string, purpose: string])[] = [
+  ['cluster demo', 'Start a cluster to play with.'],
+  ['node start', 'Start a node. With --join, add it to a cluster.'],
+  ['proxy', 'Give an application one address that outlasts any node.'],
+  ['repl', 'Type Redis commands in a console.'],
+  ['cluster check', 'Find out what is wrong, and how to fix it.'],
+  ['top', 'Watch the nodes live.'],
+  ['events', 'See what has happened.'],
+  ['cluster restart', 'Restart the nodes one by one.'],
+  ['backup', 'Write all data to one file.'],
+  ['restore', 'Restore a backup, or undo a flush.'],
+]
+
+export default class KvHelp extends Help {
+  override formatRoot(): string {
+    const rows = FIRST_WEEK.map(([command, purpose]): [string, string] => [`kv ${command}`, purpose])
+    const [title, ...rest] = super.formatRoot().split('\n\n')
+    return [title, this.section('START HERE', rows), ...rest].join('\n\n')
+  }
+}
