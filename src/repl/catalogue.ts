@@ -48,6 +48,9 @@ export const OWN_WORDS: readonly OwnWord[] = [
 /** Commands of kv that make no sense in here, or that would hide a data command. `kv exec`, `kv config` and `kv keys` work with `kv` before them. */
 const NOT_HERE: ReadonlySet<string> = new Set(['exec', 'keys', 'repl', 'config get', 'config set'])
 
+/** Only nodes and tools send these. They can be typed, but help and completion do not offer them. */
+const INTERNAL = /^(kv[a-z]+|db(count|flush|scan|sizes|take)|cluster (state|peers|change|report|settings))\b/
+
 export type Found =
   | {readonly kind: 'own'; readonly word: OwnWord; readonly length: 1}
   | {readonly kind: 'admin'; readonly command: AdminCommand; readonly length: number}
@@ -56,10 +59,12 @@ export type Found =
 export class Catalogue {
   readonly admin: ReadonlyMap<string, AdminCommand>
   readonly data: Docs
+  readonly offered: readonly CommandDocs[]
 
   constructor(admin: readonly AdminCommand[], data: Docs) {
     this.admin = new Map(admin.filter(({name}) => !NOT_HERE.has(name)).map((command) => [command.name, command]))
     this.data = data
+    this.offered = [...data.values()].filter(({name}) => !INTERNAL.test(name))
   }
 
   /** What these words begin with, and how many of them name it. */
@@ -88,7 +93,7 @@ export class Catalogue {
   /** Names that may follow these whole words: commands at the beginning, subcommands and topics' commands behind one. */
   namesAfter(words: readonly string[]): readonly string[] {
     const typed = words.map((word) => word.toLowerCase())
-    const names = [...OWN_WORDS.map(({name}) => name), ...this.admin.keys(), ...this.data.keys()]
+    const names = [...OWN_WORDS.map(({name}) => name), ...this.admin.keys(), ...this.offered.map(({name}) => name)]
     const parts = names.map((name) => name.split(' '))
     const fitting = parts.filter((all) => all.length > typed.length && typed.every((word, i) => all[i] === word))
     return [...new Set(fitting.map((all) => all[typed.length]!))].sort()

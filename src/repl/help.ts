@@ -19,7 +19,7 @@ export function helpText(catalogue: Catalogue, words: readonly string[], style: 
   const name = words[0]!.toLowerCase()
   if (found || words.length > 1) return undefined
   const inTopic = catalogue.namesAfter([name]).map((sub) => catalogue.admin.get(`${name} ${sub}`))
-  const inGroup = [...catalogue.data.values()].filter((docs) => docs.group === name && !docs.name.includes(' '))
+  const inGroup = catalogue.offered.filter((docs) => docs.group === name && !docs.name.includes(' '))
   const list = (inTopic.length > 0 ? inTopic : inGroup).filter((one) => one !== undefined)
   if (list.length === 0) return undefined
   const nameChars = Math.max(...list.map((one) => one.name.length))
@@ -49,7 +49,7 @@ function overview(catalogue: Catalogue, style: ChalkInstance): string {
   const admin = [...catalogue.admin.keys()].sort().map((name) => name.split(' '))
   const alone = admin.flatMap(([name, sub]) => (sub === undefined ? [name!] : []))
   const topics = listed(admin.flatMap(([topic, sub]) => (sub === undefined ? [] : [[topic!, sub]])))
-  const data = [...catalogue.data.values()].filter(({name}) => !name.includes(' '))
+  const data = catalogue.offered.filter(({name}) => !name.includes(' '))
   const groups = listed(data.map(({name, group}) => [group || 'other', name]))
   return [
     style.bold('In here'),

@@ -1,6 +1,6 @@
 /**
  * Splits one console line into words and an output redirection. Quoting follows redis-cli: in "..." backslashes escape (`\n`, `\xff`, `\"`), and in '...' only
- * `\'` does. A lone unquoted `|`, `>` or `>>` ends the words. After `|`, the rest of the line goes to the shell unchanged.
+ * `\'` does. A lone unquoted `|`, `>` or `>>` ends the words, unless `>` is an id of XREADGROUP. After `|`, the rest of the line goes to the shell unchanged.
  *
  *   set note "two\nlines"          hgetall user:1 | jq .          buckets list > buckets.txt
  *
@@ -53,7 +53,7 @@ export function parseLine(text: string): Parsed {
     if (piece.isOpen) return {kind: 'unfinished'}
     if (piece.problem !== '') return {kind: 'wrong', problem: piece.problem}
     at = skipBlanks(text, piece.to)
-    if (isRedirection(piece)) return redirected(words, piece.word.text, text.slice(at))
+    if (isRedirection(piece, () => words)) return redirected(words, piece.word.text, text.slice(at))
     words.push(piece.word)
   }
   return words.length === 0 ? {kind: 'nothing'} : {kind: 'statement', statement: {words, to: SCREEN}}
@@ -77,15 +77,26 @@ export function piecesOf(text: string): readonly Piece[] | null {
   const pieces: Piece[] = []
   for (let at = skipBlanks(text, 0); at < text.length;) {
     const piece = readPiece(text, at)
-    if (isRedirection(piece)) return null
+    if (isRedirection(piece, () => pieces.map(({word}) => word))) return null
     pieces.push(piece)
     at = skipBlanks(text, piece.to)
   }
   return pieces
 }
 
-function isRedirection({word, isOpen}: Piece): boolean {
-  return !isOpen && !word.isQuoted && (word.text === '|' || word.text === '>' || word.text === '>>')
+function isRedirection({word, isOpen}: Piece, wordsBefore: () => readonly Word[]): boolean {
+  if (isOpen || word.isQuoted) return false
+  return word.text === '|' || word.text === '>>' || (word.text === '>' && !expectsStreamId(wordsBefore()))
+}
+
+/** XREADGROUP ends with keys and as many ids, and `>` is the id of new entries. The command may follow `watch 1` or `on all`. */
+function expectsStreamId(words: readonly Word[]): boolean {
+  const texts = words.map(({text}) => text.toLowerCase())
+  const command = texts.indexOf('xreadgroup')
+  const streams = command < 0 ? -1 : texts.indexOf('streams', texts.indexOf('group', command) + 3)
+  if (streams < 0) return false
+  const rest = texts.slice(streams + 1)
+  return rest.length % 2 === 1 || !rest.slice(rest.length / 2).every((text) => /^(>|\d+(-\d+)?)$/.test(text))
 }
 
 function redirected(words: readonly Word[], mark: string, rest: string): Parsed {
