@@ -92,6 +92,8 @@ export const DISK_RETRY_MS = 1_000
 export const DATABASE_PATIENCE_MS = 5_000
 /** A blocking command without a reply for so long counts as blocked, even if no master has reported that. */
 export const PRESUMED_BLOCKED_MS = 1_000
+/** The client name of the connections with which kv's own tools poll a node. The slow log leaves them out. */
+export const POLLER_NAME = 'kv-poller'
 /** How long a node knows that a forwarded request has run, and how long it keeps the reply. A running entry node asks for it within seconds. */
 export const RECEIPT_MS = 24 * 3_600_000
 export const RECEIPT_REPLY_MS = 60_000

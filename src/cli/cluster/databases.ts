@@ -5,7 +5,7 @@ import {spreadDatabase, type DatabaseLayout} from '../../base/spread.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isList, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {databaseBucket, standalonePorts} from '../../client/routing/standalone-ports.ts'
-import {DATABASES_DEFAULT, DATABASES_MAX} from '../../constants.ts'
+import {DATABASES_DEFAULT, DATABASES_MAX, POLLER_NAME} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {addressOf, memberById, requireBuckets, type ClusterState} from '../../tools/cluster/cluster-state.ts'
 import {renderTable, type Column} from '../output/table.ts'
@@ -109,7 +109,10 @@ async function ask(address: Address, access: Access, requests: readonly string[]
   try {
     const limits = {connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
     const connection = await Connection.connect(address, {...limits, ...access, resp: 2})
-    return await Promise.all(requests.map((request) => connection.send(request))).finally(() => connection.close())
+    const named = [['HELLO', '2', 'SETNAME', POLLER_NAME], ...requests]
+    return (
+      await Promise.all(named.map((request) => connection.send(request))).finally(() => connection.close())
+    ).slice(1)
   } catch (error) {
     if (error instanceof KvError) return []
     throw error

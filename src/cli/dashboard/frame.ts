@@ -42,6 +42,8 @@ export interface Buckets {
   /** First and last bucket, slot of the master (-1: lost), slots of the replicas. */
   readonly ranges: readonly (readonly [number, number, number, readonly number[]])[]
   readonly wantedCopies: number
+  /** False: no node answers for any bucket, although the cluster map still names masters. */
+  readonly hasMajority: boolean
 }
 
 export interface FrameMove {

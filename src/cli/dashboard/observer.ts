@@ -7,6 +7,7 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'
 import {WAS_WRITTEN} from '../../protocol/backup.ts'
+import {byCause, rootCauses} from '../check/root-cause.ts'
 import {checkMembers} from '../check/cluster-health.ts'
 import {healthOf, shownCommand} from '../cluster/cluster-report.ts'
 import {addressOf, memberById, type ClusterState} from '../../tools/cluster/cluster-state.ts'
@@ -100,7 +101,11 @@ export class Observer {
         ? this.#verdictOf(snapshot.state)
         : {health: 'unreachable', problems: [], notes: [snapshot.error!]},
       nodes: model.nodes.map((node) => nodeOf(node, state!)),
-      buckets: {ranges: state?.ranges ?? [], wantedCopies: state?.wantedCopies ?? 1},
+      buckets: {
+        ranges: state?.ranges ?? [],
+        wantedCopies: state?.wantedCopies ?? 1,
+        hasMajority: state?.hasLease ?? false,
+      },
       moves:
         state?.moves.map(({kind, from, to, count}) => ({
           kind,
@@ -149,7 +154,7 @@ export class Observer {
 
   #verdictOf(state: ClusterState): Verdict {
     const problems = [...problemsFor(state, this.#flags, this.#link.address), ...this.#details.problems]
-    const shown = problems.map(({text, command}) => ({text, command: shownCommand(command)}))
+    const shown = rootCauses(byCause(problems)).map(({text, command}) => ({text, command: shownCommand(command)}))
     return {health: healthOf(problems), problems: shown, notes: this.#details.notes}
   }
 }

@@ -10,16 +10,12 @@ import {openSync, rmSync} from 'node:fs'
 import {createRequire} from 'node:module'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'
-import {setTimeout as sleep} from 'node:timers/promises'
 import {createInterface} from 'node:readline'
 import {formatAddress, type Address} from '../../base/address.ts'
-import {Router} from '../../client/routing/router.ts'
-import {Connection} from '../../client/connection/connection.ts'
-import {replyText} from '../../client/protocol/reply.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {ERROR_KINDS, KvError, type ErrorCode} from '../../errors.ts'
-import {parseState} from '../../tools/cluster/cluster-state.ts'
 import {isRunning, watchNodes, type Ending} from './demo-nodes.ts'
+import {followed, served, sharedOut} from './demo-waits.ts'
 import {isPortFree} from './free-port.ts'
 import {shellAddress} from '../../tools/text/shell-quote.ts'
 import {counted, formatCount} from '../../tools/text/units.ts'
@@ -78,9 +74,6 @@ export interface Demo {
   stop(): void
 }
 
-/** How long the nodes may take to move another bucket, and the data log to follow them all. */
-const SHARE_MS = 10_000
-const POLL_MS = 25
 /**
  * Nothing of a throw-away cluster is worth handing over, and a second signal skips the handover; but a node takes a second one that comes at once for an echo, and one that is busy
  * sees several as one. So they are repeated, and at last it is killed.
@@ -119,7 +112,7 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
       started.push(await startChild(args, options, logFile))
     }
     onProgress(`They share ${formatCount(BUCKET_COUNT)} buckets...`)
-    const counts = await sharedOut({host, port}, options.nodes)
+    const counts = await sharedOut({host, port}, options.nodes, options.signal)
     if (options.logDir !== undefined) {
       const log = started.at(-1)!.event.nodeId
       await Promise.all(started.slice(0, options.nodes).map(({event}) => followed(event, log)))
@@ -208,22 +201,6 @@ async function startAgain(options: DemoOptions, nodes: readonly DemoNode[]): Pro
   return started
 }
 
-/** Until every bucket has a master that lives. */
-async function served(address: Address): Promise<void> {
-  const connection = await Connection.connect(address)
-  const until = performance.now() + SHARE_MS
-  try {
-    for (;;) {
-      const state = parseState(replyText(await connection.send(['CLUSTER', 'STATE'])) ?? '', address)
-      const isWhole = state.revision > 0 && state.lost === '' && state.down === ''
-      if ((isWhole && state.hasLease) || performance.now() > until) return
-      await sleep(POLL_MS)
-    }
-  } finally {
-    connection.close()
-  }
-}
-
 function startOne(
   options: DemoOptions,
   index: number,
@@ -281,56 +258,6 @@ async function startChild(
   } finally {
     signal.removeEventListener('abort', giveUp)
   }
-}
-
-/** Buckets of each address, once they are dealt out evenly. On a busy machine that takes longer: it waits for as long as they move. */
-async function sharedOut(address: Address, nodes: number): Promise<ReadonlyMap<string, number>> {
-  const client = await Router.connect([address])
-  let until = performance.now() + SHARE_MS
-  let mostBefore = BUCKET_COUNT
-  try {
-    for (;;) {
-      const counts = countBuckets(client)
-      const all = [...counts.values()]
-      const most = Math.max(...all)
-      if (most < mostBefore) until = performance.now() + SHARE_MS
-      mostBefore = most
-      const isDone = counts.size === nodes && most - Math.min(...all) <= 1
-      if (isDone || performance.now() > until) return counts
-      await sleep(POLL_MS)
-      await client.refresh()
-    }
-  } finally {
-    await client.close()
-  }
-}
-
-/**
- * Until the data log follows all buckets of this node. What is written before is in a bucket's image there, and `kv log tail` shows changes:
- * the first ones that somebody makes would be missing from it.
- */
-async function followed({host, port}: Address, logId: string): Promise<void> {
-  const address = {host, port}
-  const connection = await Connection.connect(address)
-  const until = performance.now() + SHARE_MS
-  try {
-    for (;;) {
-      const {logLags} = parseState(replyText(await connection.send(['CLUSTER', 'STATE'])) ?? '', address)
-      if (logLags?.find(({id}) => id === logId)?.buckets === 0 || performance.now() > until) return
-      await sleep(POLL_MS)
-    }
-  } finally {
-    connection.close()
-  }
-}
-
-function countBuckets(client: Router): Map<string, number> {
-  const counts = new Map<string, number>()
-  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-    const owner = client.map.ownerOf(bucket)
-    if (owner) counts.set(formatAddress(owner), (counts.get(formatAddress(owner)) ?? 0) + 1)
-  }
-  return counts
 }
 
 /** Lets this process end while the child goes on. */

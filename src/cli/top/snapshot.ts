@@ -1,6 +1,7 @@
 /** One poll of `kv top`: the cluster as one node describes it, and each node's report on itself. */
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, replyEntries, replyText, type Reply} from '../../client/protocol/reply.ts'
+import {POLLER_NAME} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {isAlone, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {parseFigures, type Figures} from '../node/info-fields.ts'
@@ -97,6 +98,8 @@ export class ClusterPoller {
       ...{...access, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS},
     })
     this.#connections.set(member.id, fresh)
+    // Unlike CLIENT SETNAME, this needs no permission.
+    await fresh.send(['HELLO', fresh.resp, 'SETNAME', POLLER_NAME])
     return fresh
   }
 }

@@ -4,6 +4,7 @@
  *
  * The sizes of requests and replies, for COMMANDLOG, are those of single commands.
  */
+import {POLLER_NAME} from '../../constants.ts'
 import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
 import {untagged} from '../../core/execution/database/tagging.ts'
 import {requestBytes} from '../../core/execution/stats/bucket-stats.ts'
@@ -34,7 +35,7 @@ export function meterChunk(
   if (latency.isTracking) (lastCommand.latency ??= new LatencyHistogram()).add(tookUs / count)
   // A command that blocks is logged when it is answered.
   if (count === 1 && engine.blocking.has(session)) session.blockedUs = tookUs
-  else if (slowlog.takes(tookUs))
+  else if (slowlog.takes(tookUs) && !isOwnPoll(session, lastCommand.fullName))
     slowlog.add(
       session,
       now,
@@ -84,6 +85,11 @@ export function meterLateReply(engine: Engine, session: Session, late: LateReque
     : shownArguments(session.database === NO_DATABASE ? late.request : untagged(late))
   if (isSlow) slowlog.add(session, now, blockedUs, args)
   if (isLarge) largeReplies.add(session, now, bytes, args)
+}
+
+/** A dashboard that stays open would push the applications' commands out of the slow log. */
+function isOwnPoll({name}: Session, command: string): boolean {
+  return name === POLLER_NAME || /^(cluster\|(state|events|settings)|dbcount|dbsizes)$/.test(command)
 }
 
 /** Without a name it is a control request of a tunnel. */

@@ -24,7 +24,7 @@ export function largeFrame(count: number, downSlot: number): Frame {
     backup: {time: time - 3_600_000, hasFailed: true},
     verdict: {health: 'at risk', problems: [problem], notes: []},
     nodes,
-    buckets: {ranges, wantedCopies: 2},
+    buckets: {ranges, hasMajority: true, wantedCopies: 2},
     moves: ranges
       .filter(([, , , replicas]) => replicas.length === 0)
       .map(([, , master], i) => ({kind: 'copy', from: addressAt(master), to: addressAt(i), count: RUN_BUCKETS})),

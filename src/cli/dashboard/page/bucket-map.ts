@@ -24,7 +24,7 @@ const FADED = 0.12
 
 export class BucketMap {
   readonly #canvas = byId('map') as HTMLCanvasElement
-  #buckets: Buckets = {ranges: [], wantedCopies: 1}
+  #buckets: Buckets = {ranges: [], wantedCopies: 1, hasMajority: true}
   #nodes = new Map<number, FrameNode>()
   /** What the pointer is over: a bucket, or the slot of a node in the table. */
   #bucket: number | null = null
@@ -73,7 +73,7 @@ export class BucketMap {
   }
 
   #isServed([, , master]: Range): boolean {
-    return (this.#nodes.get(master)?.status ?? 'down') !== 'down'
+    return this.#buckets.hasMajority && (this.#nodes.get(master)?.status ?? 'down') !== 'down'
   }
 
   #lacksCopy([, , , replicas]: Range): boolean {
