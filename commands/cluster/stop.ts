@@ -7,6 +7,7 @@ import {requireClusterStop, stopCluster, stopNotes} from '../../src/cli/cluster/
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {confirmOnTerminal} from '../../src/cli/input/confirm.ts'
+import {Progress} from '../../src/cli/output/progress.ts'
 import {counted} from '../../src/tools/text/units.ts'
 import {EXIT} from '../../src/errors.ts'
 
@@ -32,7 +33,10 @@ export default class ClusterStop extends BaseCommand {
     const state = await withCluster(flags, (link) => link.state())
     requireClusterStop(state)
     await confirmOnTerminal(flags.yes, `This stops ${counted(state.members.length, 'node')}, and all service.`)
-    const result = await stopCluster(state, readAccess(flags), timeoutMs)
+    const progress = new Progress()
+    const result = await stopCluster(state, readAccess(flags), timeoutMs, (running) => {
+      if (running.length > 0) progress.update(() => `Still stopping: ${running.map(addressOf).join(', ')}`)
+    }).finally(() => progress.done())
     const {stopped, down, unconfirmed} = result
     this.print(`Stopped ${counted(stopped.length, 'node')}. Their data is in their data dirs; start them in any order.`)
     for (const note of stopNotes(state, result)) this.note(note)

@@ -305,7 +305,7 @@ async function scanOrThrow(path: string, source: ByteSource, apply: ApplyFrame |
     result.code === 'version'
       ? 'start that version of kv with it, or move the file away to start empty'
       : result.code === 'foreign'
-        ? 'name another file with --save-file'
+        ? 'name a file that kv has written'
         : `put a good copy in its place, or start empty: mv ${path} ${path}.damaged`
   throw new KvError('E_SAVEFILE', `savefile ${path} is refused, byte ${result.offset}: ${result.words}`, hint)
 }

@@ -128,8 +128,8 @@ test('savefile: a damaged one is refused before anything is applied, with what, 
     ],
     [Buffer.concat([good, Buffer.from('xyz')]), /byte \d+: 3 bytes follow its end/, /good copy/],
     [Buffer.alloc(0), /byte 0: it is empty/, /start empty/],
-    [Buffer.from('REDIS0011\xfa'), /byte 0: it is a Redis RDB file/, /--save-file/],
-    [Buffer.from('#!/bin/sh\n'), /byte 0: it is not a savefile of kv/, /--save-file/],
+    [Buffer.from('REDIS0011\xfa'), /byte 0: it is a Redis RDB file/, /a file that kv has written/],
+    [Buffer.from('#!/bin/sh\n'), /byte 0: it is not a savefile of kv/, /a file that kv has written/],
   ] as const) {
     writeFileSync(path, bytes)
     const {records, apply} = collector()

@@ -25,7 +25,7 @@ function majorityNotes({members}: ClusterState): string[] {
       ? [`only ${up.length} of ${voters.length} voters are up`, 'Start the voters that are down.']
       : [
           `it has only ${counted(voters.length, 'voter')}`,
-          'Add a third node, or a voter: `kv node start --voter-only`.',
+          'Add a third node, or a voter: `kv node start --voter-only --join HOST:PORT`.',
         ]
   return [`If ${anyOf(up)} fails, the cluster loses its majority and stops, because ${why}. ${cure}`]
 }

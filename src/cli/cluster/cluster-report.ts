@@ -130,8 +130,9 @@ export function memberCells(state: ClusterState, member: MemberState, style: Cha
 export function roleText(state: ClusterState, {role, isVoterOnly, log, isLogOn, redis}: MemberState): string {
   if (redis?.masterId) return `replica of ${shortId(redis.masterId)}`
   if (isAlone(state)) return 'alone'
-  if (log !== undefined) return `${role}, log ${log}${log === 'sync' && !isLogOn ? ' (not in sync)' : ''}`
-  return isVoterOnly ? `${role}, no data` : role
+  const word = role === 'learner' ? 'non-voter' : role
+  if (log !== undefined) return `${word}, log ${log}${log === 'sync' && !isLogOn ? ' (not in sync)' : ''}`
+  return isVoterOnly ? `${word}, no data` : word
 }
 
 export function stateText({isDown, isAway, isLeaving, stop}: MemberState, style: ChalkInstance): string {
@@ -140,7 +141,7 @@ export function stateText({isDown, isAway, isLeaving, stop}: MemberState, style:
 }
 
 function linkText({self}: ClusterState, {id, isConnected, unackedBytes}: MemberState): string {
-  if (id === self) return 'asked'
+  if (id === self) return 'self'
   if (!isConnected) return 'none'
   return unackedBytes === 0 ? 'ok' : `${formatBytes(unackedBytes)} behind`
 }

@@ -106,7 +106,11 @@ async function untilBack(cores: readonly Process[], options: RestartOptions): Pr
         ? 'has started, but is not back in the cluster'
         : 'has stopped, and no supervisor has started it again'
       const next = isOpen ? 'Read its log' : 'Start it as before, or read its log if it fails to start'
-      throw new KvError('E_TIMEOUT', `${name} ${what}. No further node was stopped.`, `${next}. Then ${AGAIN}`)
+      throw new KvError(
+        'E_TIMEOUT',
+        `${name} ${what}. No further node was stopped.`,
+        `${next}. Then ${AGAIN} If you remove it instead, add --from-start.`,
+      )
     }
     onProgress(isOpen ? 'starting' : `waiting ${Math.ceil(leftMs / 1000)} s more for its supervisor to start it`)
   }

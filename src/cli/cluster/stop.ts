@@ -4,7 +4,7 @@ import {NoAnswer} from '../../client/connection/socket.ts'
 import {CLIENT_CONNECT_TIMEOUT_MS} from '../../client/limits.ts'
 import {CLIENT_REPLY_TIMEOUT_MS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
-import {LEVEL_PLANNED_STOPS, portClosed, requestShutdown} from '../node/shutdown-request.ts'
+import {LEVEL_PLANNED_STOPS, POLL_INTERVAL_MS, portClosed, requestShutdown} from '../node/shutdown-request.ts'
 import {memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Access} from '../../client/connection/access.ts'
 import type {Departure} from '../../node/cluster/planned-stop.ts'
@@ -31,10 +31,13 @@ export async function stopCluster(
   {members}: ClusterState,
   access: Access,
   timeoutMs: number,
+  onWait: (running: readonly MemberState[]) => void = () => undefined,
 ): Promise<ClusterStopResult> {
   const deadlineMs = performance.now() + timeoutMs
   // All connections first: a node that learns of the stop accepts no new ones.
   const connections = await Promise.all(members.map((member) => connect(member, access, timeoutMs)))
+  const isOpen = (one?: Connection | Error): boolean => one instanceof Connection && one.isOpen
+  const timer = setInterval(() => onWait(members.filter((_, i) => isOpen(connections[i]))), POLL_INTERVAL_MS)
   try {
     const errors = await stopAll(connections, deadlineMs)
     const isDown = (member: MemberState, i: number): boolean => member.isDown && isUnreachable(connections[i]!)
@@ -46,6 +49,7 @@ export async function stopCluster(
     const unconfirmed = failures.map(({member, error}) => ({member, why: error.message}))
     return {stopped, down: members.filter(isDown), unconfirmed}
   } finally {
+    clearInterval(timer)
     for (const one of connections) if (!(one instanceof Error)) one.close()
   }
 }

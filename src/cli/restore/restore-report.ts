@@ -64,7 +64,7 @@ export function undoPlanLines({events, databases, keys, expired, memoryBytes, re
     ...remarks,
     keys === 0
       ? 'No key is left to bring back: all have expired, or were written since the flush.'
-      : `This brings ${counted(keys, 'key')} (${formatBytes(memoryBytes)}) back${where}. Keys that were written or deleted since the flush stay as they are.`,
+      : `This brings ${counted(keys, 'key')} (${formatBytes(memoryBytes)}) back${where}. Keys that were written since the flush stay as they are.`,
     ...(expired > 0 ? [`${counted(expired, 'key')} would have expired by now.`] : []),
   ]
 }

@@ -41,7 +41,7 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
       ...{'cluster-slave-no-failover': 'no', 'cluster-preferred-endpoint-type': 'ip'},
     },
   ],
-  ['victims are chosen among so many keys', {'maxmemory-samples': SAMPLES}],
+  ['kv always samples the same number of keys for an eviction', {'maxmemory-samples': SAMPLES}],
   [
     'memory is always freed in steps between requests',
     {
