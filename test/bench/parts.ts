@@ -227,6 +227,16 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: ['size'],
     load: async () => (await import('./backup.ts')).runBackup,
   },
+  conversion: {
+    about: 'how long writers wait while `kv database spread` copies a million keys',
+    flags: ['keys'],
+    load: async () => (await import('./standalone/procedures.ts')).runConversion,
+  },
+  undo: {
+    about: 'the time to undo the flush of a million keys, in each kind of database',
+    flags: ['keys'],
+    load: async () => (await import('./standalone/procedures.ts')).runUndo,
+  },
   cores: {
     about: 'throughput of `kv node start --cores`',
     flags: ['rounds', 'cores'],

@@ -20,7 +20,7 @@ test('a node that is away', () => {
 
 test('a node that is away with the last copy of some buckets', () => {
   expect(problemsWith({isDown: true, isAway: true, masters: 10}, {down: '0-9'})).toEqual([
-    ['down', WAIT],
+    ['down', 'kv node start --host 10.0.0.3 --port 7379 --data-dir DIR --join 10.0.0.1:7379'],
     ['node-away', WAIT],
   ])
 })

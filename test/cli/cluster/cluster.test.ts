@@ -68,7 +68,7 @@ describe('what is wrong', () => {
       kind: 'down',
       severity: 'outage',
       buckets: '5-9',
-      command: 'kv node remove 00000000',
+      command: 'kv node start --host 10.0.0.1 --port 7000 --data-dir DIR --join 127.0.0.1:7379',
     })
     expect(waiting[0]!.text).toContain('5 buckets (5-9)')
     expect(waiting.slice(1).every(({severity}) => severity === 'risk')).toBe(true)
@@ -125,7 +125,7 @@ describe('what is wrong', () => {
     expect(problem).toMatchObject({
       kind: 'no-leader',
       text: expect.stringMatching(/^No leader, 1 of 3 voters: start 10\.0\.0\.1:7000 or 10\.0\.0\.2:7000\. /) as string,
-      command: 'kv node start --port 7000 --data-dir DIR --join 127.0.0.1:7379',
+      command: 'kv node start --host 10.0.0.1 --port 7000 --data-dir DIR --join 127.0.0.1:7379',
     })
     const summary = summaryLines(state, [problem!], new Chalk({level: 0}))
     expect(summary.split('\n')[0]).toBe(
@@ -143,7 +143,10 @@ describe('what is wrong', () => {
   test('a node that waits for its cluster names those that it waits for', async () => {
     const state = {...(await link.state()), leader: null, isAdmitted: false, hasLease: false}
     const waitsFor = [{host: '10.0.0.5', port: 7000}]
-    const waiting = {severity: 'outage', command: 'kv node start --port 7000 --data-dir DIR --join 127.0.0.1:7379'}
+    const waiting = {
+      severity: 'outage',
+      command: 'kv node start --host 10.0.0.5 --port 7000 --data-dir DIR --join 127.0.0.1:7379',
+    }
     for (const revision of [0, 7]) {
       const [problem] = problemsOf({...state, revision, waitsFor}, asked)
       expect(problem).toMatchObject(waiting)

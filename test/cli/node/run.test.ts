@@ -50,6 +50,18 @@ async function play(
 }
 
 describe('a node in the foreground', () => {
+  test('shows that it is ready only when it waits for no other node', async () => {
+    const reasons = ['start b', 'start b']
+    const {promise: stopped, resolve: end} = Promise.withResolvers<NodeExit>()
+    const waitReason = async (): Promise<string | null> => reasons.shift() ?? null
+    const node = {nodeId: '', address: {host: 'a', port: 1}, keysLoaded: 0, stop: () => stopped, stopped, waitReason}
+    const events: NodeEvent[] = []
+    const banner = (): void => end({exitCode: reasons.length, reason: ''})
+    const ui = {banner, event: (event: NodeEvent) => void events.push(event), log: SILENT_LOG}
+    await runNode({start: async () => node, node: OPTIONS, ui, source: new EventEmitter(), isBoundToParent: false})
+    expect(events).toMatchObject([{waiting: 'start b'}, {exitCode: 0}])
+  })
+
   test('says where it is, passes signals on, and ends as the node ends', async () => {
     const {source, events, stops, exit, end} = await play(false)
     expect(events).toEqual([

@@ -74,6 +74,15 @@ test('a cluster that is not empty or too small, and a file that ends early, are 
   expect(await send(address.port, lines('DBSIZE; ACL USERS'))).toEqual([':1\r\n', '*1\r\n$7\r\ndefault\r\n'])
 })
 
+test('a cache takes a little more than its limit, and evicts that afterwards', {tags: ['ci']}, async () => {
+  const {port} = (await nodeWithDatabases()).address
+  const {memoryBytes} = await restoreInto(port, backup, {isDryRun: true})
+  const used = Number(/used_memory:(\d+)/.exec(await callOnce(port, 'INFO', 'memory'))![1])
+  await callOnce(port, 'CONFIG', 'SET', 'maxmemory', Math.round(0.95 * (used + memoryBytes)))
+  expect((await restoreInto(port, backup)).remarks).toEqual([expect.stringContaining('evict a few keys')])
+  expect(await callOnce(port, 'SET', 'a', 1)).toBe('+OK\r\n')
+})
+
 test('a key that arrives while the file is read is not overwritten', {tags: ['release']}, async () => {
   const {address} = await nodeWithDatabases()
   let written: Promise<string> | undefined

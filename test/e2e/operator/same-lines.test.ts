@@ -1,0 +1,96 @@
+/** The same three lines bring the same cluster back, after every kind of stop and in every order. */
+import {cpSync, rmSync} from 'node:fs'
+import {expect, test} from 'vitest'
+import {withCluster} from '../../../src/cli/connection/connect.ts'
+import {kv} from '../../cli/kv-command.ts'
+import {callOnce} from '../../support/database-nodes.ts'
+import {waitFor} from '../../support/wait.ts'
+import {PATIENCE, killAll, threeLines, type Line} from './support.ts'
+import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
+
+const ORDERS = ['012', '021', '102', '120', '201', '210']
+const LONG = {tags: ['release'], timeout: 600_000}
+const WAYS: Readonly<Record<string, (line: Line) => Promise<unknown>>> = {
+  'Ctrl-C': (line) => line.end('SIGINT'),
+  'kill -9': (line) => line.end('SIGKILL'),
+  'a stop for a restart': (line) =>
+    callOnce(line.port, 'CONFIG', 'SET', 'on-stop', 'restart').then(() => line.end('SIGTERM')),
+  'kv cluster stop': async ({child, address}) => {
+    if (child.process.exitCode === null) await kv(['cluster', 'stop', '--node', address])
+    await child.exited
+  },
+}
+
+const inOrder = (lines: readonly Line[], order: string): Line[] => Array.from(order, (i) => lines[Number(i)]!)
+const stateOf = ({address}: Line): Promise<ClusterState> => withCluster({node: address}, (link) => link.state())
+const identityOf = ({clusterId, members}: ClusterState): string[] => [clusterId, ...members.map(({id}) => id).sort()]
+
+async function greet(lines: readonly Line[]): Promise<string[]> {
+  expect(await callOnce(lines[0]!.standalonePort, 'SET', 'greeting', 'hello')).toBe('+OK\r\n')
+  for (const {port} of lines) await callOnce(port, 'WAITAOF', 1, 0, 0)
+  return identityOf(await stateOf(lines[0]!))
+}
+
+async function untilJoined(lines: readonly Line[]): Promise<ClusterState> {
+  const hasJoined = async (line: Line): Promise<boolean> => {
+    expect(line.child.process.exitCode, line.child.stdout()).toBeNull()
+    const {isAdmitted, members} = await stateOf(line)
+    return isAdmitted && members.filter(({isDown}) => !isDown).length === 3
+  }
+  for (const line of lines) await waitFor('the node is one of three members', () => hasJoined(line), PATIENCE)
+  return stateOf(lines[0]!)
+}
+
+async function expectBack(lines: readonly Line[], identity: readonly string[]): Promise<void> {
+  expect(identityOf(await untilJoined(lines))).toEqual(identity)
+  for (const line of lines) expect(await callOnce(line.standalonePort, 'GET', 'greeting')).toBe('$5\r\nhello\r\n')
+}
+
+test('after Ctrl-C, the first two nodes say that they wait for the third', {...LONG, tags: ['ci']}, async () => {
+  const {lines} = await threeLines()
+  const [first, second, third] = lines as [Line, Line, Line]
+  const identity = await greet(lines)
+  for (const line of lines) expect(await line.end('SIGINT')).toBe(0)
+  await first.start()
+  await second.start()
+  const reason = `this node handed its data to ${third.address} when it stopped. Start ${third.address} as before`
+  await waitFor('the second names the third', () => second.child.stderr().includes(reason), PATIENCE)
+  const check = await kv(['cluster', 'check', '--node', first.address])
+  expect([check.exit, check.stdout]).toEqual([3, expect.stringContaining(third.address)])
+  expect(check.stdout).not.toContain('cluster recover')
+  await third.start()
+  await expectBack(lines, identity)
+})
+
+test.each(ORDERS)('Ctrl-C in the order %s, and a start in every order', LONG, async (stops) => {
+  const {lines, folder} = await threeLines()
+  const identity = await greet(lines)
+  for (const line of inOrder(lines, stops)) expect(await WAYS['Ctrl-C']!(line)).toBe(0)
+  cpSync(`${folder}/data`, `${folder}/stopped`, {recursive: true})
+  for (const starts of ORDERS) {
+    for (const line of inOrder(lines, starts)) await line.start()
+    await expectBack(lines, identity)
+    await killAll(lines)
+    rmSync(`${folder}/data`, {recursive: true})
+    cpSync(`${folder}/stopped`, `${folder}/data`, {recursive: true})
+  }
+})
+
+// These ways leave all nodes members, so each order of stops gets one order of starts.
+test.each(Object.keys(WAYS).slice(1))('%s in every order, and a start in every order', LONG, async (way) => {
+  const {lines} = await threeLines()
+  const identity = await greet(lines)
+  for (const [i, stops] of ORDERS.entries()) {
+    await kv(['cluster', 'check', '--wait', '--node', lines[0]!.address], PATIENCE)
+    for (const line of inOrder(lines, stops)) await WAYS[way]!(line)
+    for (const line of inOrder(lines, ORDERS[(i + 2) % ORDERS.length]!)) await line.start()
+    await expectBack(lines, identity)
+  }
+})
+
+test('a cluster without journals comes back empty, with the flags of its first line', LONG, async () => {
+  const {lines} = await threeLines('--fsync', 'no')
+  for (const line of lines) await line.end('SIGINT')
+  for (const line of lines) await line.start()
+  expect(await untilJoined(lines)).toMatchObject({fsync: 'no', spread: {tag: 0, phase: 'done'}})
+})

@@ -1,0 +1,168 @@
+/**
+ * `kv restore --undo`, `--before-event` and `--replace` on two nodes and a data log. Database 0 is spread.
+ *
+ * @module-tag ci
+ */
+import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'
+import {startNode} from '../../../src/node/node.ts'
+import {ClusterLink} from '../../../src/tools/cluster/cluster-link.ts'
+import {HistoryReader} from '../../../src/tools/cluster/history.ts'
+import {flushEvent} from '../../../src/tools/restore/flush-event.ts'
+import {undoFlush, type UndoOptions, type UndoResult} from '../../../src/tools/restore/undo.ts'
+import {connectTo} from '../../node/live-node.ts'
+import {runAll} from '../../redis-files/content.ts'
+import {DatabaseNodes, NODE_OPTIONS, callOnce} from '../../support/database-nodes.ts'
+import {tempDir} from '../../support/temp.ts'
+import {waitFor} from '../../support/wait.ts'
+import {backUp} from '../backup/support.ts'
+import {failureOf, interrupted, restoreInto, storedKeys} from './support.ts'
+
+const cluster = new DatabaseNodes()
+const dir = tempDir('log').path
+let link: ClusterLink
+let ports: number[]
+let plain: number
+
+const lines = (text: string): string[][] => text.split(';').map((line) => line.trim().split(' '))
+const many = <T>(length: number, make: (i: number) => T): T[] => Array.from({length}, (_, i) => make(i))
+
+async function say(text: string): Promise<string> {
+  const client = await connectTo(plain)
+  let replies = ''
+  for (const line of lines(text)) replies += await client.call(...line)
+  return replies
+    .replace(/\+OK\r\n|\$\d+\r\n/g, '')
+    .replaceAll('\r\n', ' ')
+    .trim()
+}
+
+/** Every type, keys that take several requests, and keys in the bucket of database 1. */
+async function fill(database: number): Promise<void> {
+  await runAll(plain, [
+    ...lines(
+      `SELECT ${database}; SET a 1; SET b 1 EX 9000; SET c 1; SET near{1} 1; SADD set x; ZADD zset 1 x; RPUSH jobs j`,
+    ),
+    ...lines(
+      'HSET hash f 1 g 2; HEXPIRE hash 9000 FIELDS 1 f; EXPIRE hash 9999; XADD log 1-1 f v; XGROUP CREATE log g 0',
+    ),
+    ['RPUSH', 'long', ...many(3_000, String)],
+    ['SET', 'large', 'v'.repeat(1_200_000)],
+  ])
+}
+
+/** Resolves to the id of the flush's first event. */
+async function flushed(flush: () => Promise<unknown>, count = 1): Promise<number> {
+  const [reader, ids] = [new HistoryReader(link), [] as number[]]
+  const beganAt = Date.now()
+  await flush()
+  await waitFor('the events are agreed', async () => {
+    for (const {id, kind, time} of await reader.next()) if (kind === 'flush' && time >= beganAt) ids.push(id)
+    return ids.length >= count
+  })
+  return ids[0]!
+}
+
+function undo(event: number, options: Partial<UndoOptions> = {}): Promise<UndoResult> {
+  const quiet = {signal: new AbortController().signal, onProgress: () => undefined, announce: async () => undefined}
+  return undoFlush({
+    link,
+    event,
+    paths: [dir],
+    acceptsLoss: false,
+    isDryRun: false,
+    timeoutMs: 60_000,
+    ...quiet,
+    ...options,
+  })
+}
+
+beforeAll(async () => {
+  await cluster.start(2, {spread: 0, hasWatchdog: false})
+  const {address, standalone} = cluster.nodes[0]!
+  const dataLog = {dir, ack: 'sync', segmentBytes: 2 ** 26, isDaily: false, isCompressed: false} as const
+  ports = cluster.nodes.map((node) => node.address.port)
+  plain = standalone!.port
+  link = new ClusterLink([address], {})
+  cluster.nodes.push(
+    await startNode({...NODE_OPTIONS, hasWatchdog: false, join: [address], isVoterOnly: true, dataLog}),
+  )
+  await waitFor('writes wait for the log', async () => (await link.state()).members[2]?.isLogOn, {timeoutMs: 60_000})
+}, 120_000)
+beforeEach(async () => {
+  await callOnce(plain, 'FLUSHALL')
+  for (const database of [0, 1, 2]) await fill(database)
+})
+afterAll(() => (link.close(), cluster.stop()))
+
+describe.each([0, 1])('database %i', (database) => {
+  const inIt = (text: string): Promise<string> => say(`SELECT ${database}; ${text}`)
+
+  test('comes back as it was, and a second run writes nothing', async () => {
+    const before = await storedKeys(ports)
+    const event = await flushed(() => inIt('FLUSHDB'))
+    expect(await undo(event)).toMatchObject({keys: 11, kept: 0, databases: [database]})
+    expect(await storedKeys(ports)).toEqual(before)
+    await inIt('LPOP jobs')
+    expect(await undo(event)).toMatchObject({keys: 0})
+  })
+
+  test('keeps what was written or deleted since, and wakes a blocked worker', async () => {
+    const event = await flushed(() => inIt('FLUSHDB; SET a new; SET b new; DEL b; HSET hash h 3'))
+    const job = inIt('BLPOP jobs 0')
+    const announce = async (): Promise<void> => void (await inIt('SET c late; RPUSH long late'))
+    expect(await undo(event, {announce})).toMatchObject({keys: 8, kept: 2})
+    expect(await inIt('MGET a b c; HLEN hash; LLEN long')).toBe('*3 new $-1 late :1 :1')
+    expect(await job).toBe('*2 jobs j')
+  })
+
+  test('is restored beside itself as it was before the first of two flushes', async () => {
+    const event = await flushed(() => inIt('FLUSHDB; SET a new; SET z 1; FLUSHDB'), 2)
+    await restoreInto(ports[0]!, dir, {...(await flushEvent(link, event, database)), into: 9})
+    expect(await say('SELECT 9; DBSIZE; GET a')).toBe(':11 1')
+  })
+
+  test('is replaced from a backup, and keeps its kind', async () => {
+    const [before, {path}] = [await storedKeys(ports), await backUp(ports[0]!)]
+    const asked: number[][] = []
+    const confirm = async (...counts: number[]): Promise<void> => void asked.push(counts)
+    await inIt('SET a new; SET z 1; RPUSH long more')
+    await restoreInto(ports[0]!, path, {database, replacing: {measure: async () => 0, confirm}})
+    expect([asked, await storedKeys(ports)]).toEqual([[[database, 12, 11]], before])
+  })
+})
+
+test.each([
+  ['a standalone port', () => say('FLUSHALL'), 3],
+  ['the cluster port of each master', () => Promise.all(ports.map((port) => callOnce(port, 'FLUSHALL'))), 4],
+] as const)('one command undoes FLUSHALL on %s', async (_, flush, events) => {
+  const before = await storedKeys(ports)
+  expect(await undo(await flushed(flush, events))).toMatchObject({keys: 33})
+  expect(await storedKeys(ports)).toEqual(before)
+})
+
+test('keys follow their database through SWAPDB', async () => {
+  const event = await flushed(() => say('SWAPDB 2 3; SELECT 3; FLUSHDB; SWAPDB 3 4'))
+  expect(await undo(event)).toMatchObject({databases: [4]})
+  expect(await say('SELECT 4; DBSIZE')).toBe(':11')
+})
+
+test('a wrong event, a wrong file and a lack of room are refused, and nothing is written', async () => {
+  const {path} = await backUp(ports[0]!)
+  const event = await flushed(() => say('FLUSHDB'))
+  expect(await failureOf(undo(1))).toMatch(/^E_USAGE Event 1 is not a flush/)
+  expect(await failureOf(undo(9_999))).toMatch(/^E_NOT_FOUND/)
+  expect(await failureOf(undo(event, {paths: [path]}))).toMatch(/^E_USAGE .* is a backup/)
+  await callOnce(ports[1]!, 'CONFIG', 'SET', 'maxmemory', '3mb')
+  expect(await failureOf(undo(event))).toMatch(/^E_TARGET .* would need .* Nothing was written/)
+  await callOnce(ports[1]!, 'CONFIG', 'SET', 'maxmemory', 0)
+  expect(await say('DBSIZE')).toBe(':0')
+})
+
+test('after Ctrl-C the same command continues', async () => {
+  await runAll(plain, [['SELECT', '1'], ...many(1_000, (i) => ['SET', `page:${i}`, 'v'.repeat(8_000)])])
+  const before = await storedKeys(ports)
+  const event = await flushed(() => say('SELECT 1; FLUSHDB'))
+  expect(await failureOf(undo(event, interrupted()))).toMatch(/^E_INTERRUPTED .* of 1,011 keys are back/)
+  expect((await undo(event)).keys).toBeLessThan(1_011)
+  expect(await storedKeys(ports)).toEqual(before)
+})
