@@ -43,3 +43,16 @@ test.each([
   await waitFor('figures go on', async () => (await fact(client, 'instantaneous_ops_per_sec')) > 0)
   expect(warnings).toEqual([expect.stringMatching(ms > 0 ? /set forward/ : /set back/)])
 })
+
+test('back by an hour: a blocking command times out when it should', async () => {
+  const node = await liveNode()
+  const [client, before, after] = [await connectTo(node), await connectTo(node), await connectTo(node)]
+  const early = before.call('BLPOP', 'jobs', '1')
+  await waitFor('it blocks', async () => (await fact(client, 'blocked_clients')) === 1)
+  setClock(-HOUR_MS)
+  const began = performance.now()
+  expect(await after.call('BLPOP', 'jobs', '1.5')).toBe('*-1\r\n')
+  expect(performance.now() - began).toBeGreaterThan(1_300)
+  expect(await fact(client, 'blocked_clients')).toBe(0)
+  expect(await early).toBe('*-1\r\n')
+})

@@ -89,9 +89,10 @@ function killMatching(engine: CommandPort, filter: Filter, caller: Session): Ses
 
 /** Calls `done` when no victim waits for a key on another node any more. Until then it could still take a job. */
 function afterRecall(engine: CommandPort, victims: readonly Session[], done: () => void): void {
-  const until = engine.now + RECALL_MS
+  const since = engine.now
   const look = (): Answer | null => {
-    if (engine.now < until && victims.some((one) => engine.databases.forwarding?.isBlocked(one))) return null
+    const isPatient = Math.abs(engine.now - since) < RECALL_MS
+    if (isPatient && victims.some((one) => engine.databases.forwarding?.isBlocked(one))) return null
     done()
     return OK
   }

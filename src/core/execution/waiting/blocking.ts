@@ -34,7 +34,7 @@ export interface BlockedRequest {
   /** TYPE_* of what it waits for. */
   readonly type: number
   /** Unix ms, or Infinity. */
-  readonly until: number
+  until: number
   /**
    * The consumer group that it reads for. If a key has nothing for one request of a group, it has nothing for the others. Such a request is executed
    * again also when a key of it is gone, or has another type: its reply says so.
@@ -88,6 +88,8 @@ export class Blocking {
   #hasOrphans = false
   /** The next time that somebody's time is over, or earlier. */
   #nextUntil = Infinity
+  /** The last reading of the wall clock. */
+  #now = 0
   /** A request that has waited is executed again. */
   isRetrying = false
   /** Injected bugs. */
@@ -155,7 +157,8 @@ export class Blocking {
   }
 
   /** The request waits for these keys; its command writes no reply, and says WAITING. */
-  wait(blocked: BlockedRequest, keys: readonly Buffer[]): void {
+  wait(blocked: BlockedRequest, keys: readonly Buffer[], now: number): void {
+    this.#followClock(now)
     this.#blocked.set(blocked.session, blocked)
     this.#nextUntil = Math.min(this.#nextUntil, blocked.until)
     for (const bytes of keys) {
@@ -234,6 +237,7 @@ export class Blocking {
 
   /** Those whose time is over are told; keys that could not be served are looked at again. */
   tick(now: number): void {
+    this.#followClock(now)
     if (this.#ready.size > 0) this.serve()
     if (now < this.#nextUntil) return
     this.#nextUntil = Infinity
@@ -244,6 +248,15 @@ export class Blocking {
       if (until > now && retryAt <= now) for (const name of keyNames(blocked)) this.#changed(this.#keys.get(name)!)
     }
     if (this.isReady) this.serve()
+  }
+
+  /** If the wall clock was set back, the timeouts move with it, so that no request waits longer. */
+  #followClock(now: number): void {
+    const backMs = this.#now - now
+    this.#now = now
+    if (backMs <= 0) return
+    for (const blocked of this.#blocked.values()) blocked.until -= backMs
+    this.#nextUntil -= backMs
   }
 
   /** CLIENT UNBLOCK: as if its time were over, or with an error. False: it does not wait. */

@@ -44,5 +44,5 @@ export function waitForKeys(c: Context, type: number, until: number, group?: str
     keys.push(buf.subarray(off[at], off[at]! + len[at]!))
   }
   const waitedMs = (session.batch ?? session.attempt)?.waitedMs ?? 0
-  c.engine.blocking.wait({session, command, request, bucket, type, until: until - waitedMs, group}, keys)
+  c.engine.blocking.wait({session, command, request, bucket, type, until: until - waitedMs, group}, keys, c.now)
 }

@@ -61,6 +61,14 @@ export class SimSocket implements Outlet {
     return this.#asked.length
   }
 
+  /** Names the request that has waited longest, for a report. */
+  get oldestWait(): string {
+    const [oldest] = this.#asked
+    const requests = oldest?.requests.map((request) => request.join(' ')).join(', ')
+    const {database} = this.#connection.session
+    return `${requests}, sent to database ${database} of ${this.node.id.slice(0, 4)} at ${oldest?.at.toFixed(1)} ms`
+  }
+
   /** A node that has just started does not know it yet. */
   get isSpread(): boolean {
     const {database} = this.#connection.session

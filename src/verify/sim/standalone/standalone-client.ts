@@ -65,8 +65,13 @@ export class StandaloneClient implements WorkClient, SocketOwner {
     const owed = (): number => [...this.waiting].reduce((sum, socket) => sum + socket.unansweredCount, 0)
     for (let before = Infinity; owed() > 0 && owed() < before;) {
       const now = (before = owed())
-      heal(() => (owed() < now ? null : `${this.waiting.size} standalone clients get no reply`))
+      heal(() => (owed() < now ? null : this.#describeWaits()))
     }
+  }
+
+  #describeWaits(): string {
+    const [first] = this.waiting
+    return `${this.waiting.size} standalone clients get no reply. The first waits for ${first?.oldestWait}`
   }
 
   /** The history checker takes pipelined operations for concurrent ones, so their order is checked here. */
