@@ -25,7 +25,8 @@ export default class DatabaseSpread extends BaseCommand {
     A cluster can have one. It refuses most requests whose keys are in several buckets: ask \`kv database check\` first.
 
     An empty database is spread at once. Otherwise its keys are copied, and until that has finished it takes no writes:
-    they wait for the first four seconds, and then get TRYAGAIN. Reads go on. The command first estimates that time. If the command stops, run it again.
+    they wait for the first four seconds, and then get TRYAGAIN. Reads go on. The command first estimates that time.
+    If the command stops, run it again.
   `
   static override examples = [
     '<%= config.bin %> database spread 0',

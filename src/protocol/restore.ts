@@ -9,7 +9,9 @@ import {SPREAD_TAG} from '../base/spread.ts'
 import {DATABASES_MAX} from '../constants.ts'
 
 export const LEVEL_RESTORE = 8
-/** The keys of a full cache never divide among the nodes as they did before. A node may exceed its limit by this share. */
+/**
+ * The keys of a full cache never divide among the nodes as they did before. A node may exceed its limit by this share.
+ */
 export const CACHE_EXCESS = 0.1
 
 export interface Restore {

@@ -16,7 +16,10 @@ export function deletionOf({buf, recordOff, keyOff, keyLen}: RecordCursor): Buff
   return record
 }
 
-/** Removes the first bytes of the record's key in place, and gives it another bucket. Returns where the record now begins. */
+/**
+ * Removes the first bytes of the record's key in place, and gives it another bucket. Returns where the record now
+ * begins.
+ */
 export function dropPrefix({buf, recordOff, keyOff, keyLen}: RecordCursor, bytes: number, bucket: number): number {
   const off = recordOff + bytes
   buf.copyWithin(off, recordOff, keyOff)

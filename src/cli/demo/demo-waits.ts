@@ -13,7 +13,7 @@ const SHARE_MS = 10_000
 const STANDSTILL_MS = 60_000
 const POLL_MS = 25
 
-/** Until every bucket has a master that lives. */
+/** Waits until every bucket has a running master. */
 export async function served(address: Address): Promise<void> {
   const connection = await Connection.connect(address)
   const until = performance.now() + SHARE_MS
@@ -29,7 +29,7 @@ export async function served(address: Address): Promise<void> {
   }
 }
 
-/** Buckets of each address, once they are dealt out evenly. On a busy machine that takes longer: it waits for as long as the cluster map changes. Errors: E_TIMEOUT. */
+/** Returns each address's bucket count once the counts are even. Errors: E_TIMEOUT if the cluster map stands still. */
 export async function sharedOut(
   address: Address,
   nodes: number,
@@ -64,10 +64,7 @@ export async function sharedOut(
   }
 }
 
-/**
- * Until the data log follows all buckets of this node. What is written before is in a bucket's image there, and `kv log tail` shows changes:
- * the first ones that somebody makes would be missing from it.
- */
+/** Waits until the data log follows all buckets of this node, so that `kv log tail` shows the user's first writes. */
 export async function followed({host, port}: Address, logId: string): Promise<void> {
   const address = {host, port}
   const connection = await Connection.connect(address)

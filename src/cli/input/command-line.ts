@@ -1,6 +1,7 @@
 /**
  * Splits one console line into words and an output redirection. Quoting follows redis-cli: in "..." backslashes escape (`\n`, `\xff`, `\"`), and in '...' only
- * `\'` does. A lone unquoted `|`, `>` or `>>` ends the words, unless `>` is an id of XREADGROUP. After `|`, the rest of the line goes to the shell unchanged.
+ * `\'` does. A lone unquoted `|`, `>` or `>>` ends the words, unless `>` is an id of XREADGROUP. After `|`, the rest of
+ * the line goes to the shell unchanged.
  *
  *   set note "two\nlines"          hgetall user:1 | jq .          buckets list > buckets.txt
  *
@@ -89,7 +90,10 @@ function isRedirection({word, isOpen}: Piece, wordsBefore: () => readonly Word[]
   return word.text === '|' || word.text === '>>' || (word.text === '>' && !expectsStreamId(wordsBefore()))
 }
 
-/** XREADGROUP ends with keys and as many ids, and `>` is the id of new entries. The command may follow `watch 1` or `on all`. */
+/**
+ * XREADGROUP ends with keys and as many ids, and `>` is the id of new entries. The command may follow `watch 1` or `on
+ * all`.
+ */
 function expectsStreamId(words: readonly Word[]): boolean {
   const texts = words.map(({text}) => text.toLowerCase())
   const command = texts.indexOf('xreadgroup')

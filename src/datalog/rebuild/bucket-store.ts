@@ -94,7 +94,10 @@ export class BucketStore {
     assert(keyspace.keyCount === 0, 'a store that was cleared is empty')
   }
 
-  /** Every key of the bucket, by default without receipts, expired or not, in no order. The store must not change meanwhile. */
+  /**
+   * Every key of the bucket, by default without receipts, expired or not, in no order. The store must not change
+   * meanwhile.
+   */
   *keys(bucket: number, hasReceipts = false): Generator<RebuiltKey> {
     assert(bucket >= 0 && bucket < BUCKET_COUNT, 'no such bucket')
     const {memory, dict, types} = this.effects.keyspace

@@ -285,7 +285,9 @@ export class ClusterDriver implements ClusterHost {
     await this.#options.journal?.opened()
   }
 
-  /** Creates or joins the cluster. A node that waits for its old cluster goes on without being admitted. Errors: E_JOIN. */
+  /**
+   * Creates or joins the cluster. A node that waits for its old cluster goes on without being admitted. Errors: E_JOIN.
+   */
   async #enter(brought: Brought | null): Promise<void> {
     const {join, guard} = this.#options
     const {isFounder, isNewcomer} = this
@@ -306,7 +308,9 @@ export class ClusterDriver implements ClusterHost {
     if (join.length > 0 && !this.cluster.isAdmitted && (why !== '' || mustJoin)) throw notLetIn(why)
   }
 
-  /** A node that was once started without --join may still join, if its own cluster has nothing to lose. Errors: E_JOIN. */
+  /**
+   * A node that was once started without --join may still join, if its own cluster has nothing to lose. Errors: E_JOIN.
+   */
   async #replaceEmptyCluster(none: NoneFound): Promise<void> {
     const {join} = this.#options
     const {facts} = this.#stored

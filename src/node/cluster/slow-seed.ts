@@ -1,6 +1,7 @@
 /**
- * Keeps a node with --join trying while its seed is slow. A seed is slow if it accepts the connection and then is silent, or answers that it is loading or waiting. Nodes
- * that start together on a small machine make each other that slow. A refusal, or an address where nothing listens, ends the start at once.
+ * Keeps a node with --join trying while its seed is slow. A seed is slow if it accepts the connection and then is
+ * silent, or answers that it is loading or waiting. Nodes that start together on a small machine make each other that
+ * slow. A refusal, or an address where nothing listens, ends the start at once.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {NodeLog} from '../log.ts'

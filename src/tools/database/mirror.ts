@@ -1,6 +1,6 @@
 /**
- * A copy of an ordinary database in temporary files, sorted by the buckets that its keys will have when it is spread. The
- * copy follows the master's feed for backups, so nearly all of it is read while clients still write.
+ * A copy of an ordinary database in temporary files, sorted by the buckets that its keys will have when it is spread.
+ * The copy follows the master's feed for backups, so nearly all of it is read while clients still write.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {keyBucket} from '../../base/crc16.ts'

@@ -1,4 +1,7 @@
-/** Packs the keys of a bucket into the requests of `kv database spread`. No key is divided, so each copy appears atomically. */
+/**
+ * Packs the keys of a bucket into the requests of `kv database spread`. No key is divided, so each copy appears
+ * atomically.
+ */
 import {Change, RecordCursor, RecordWriter, walkSealed} from '../../record/codec.ts'
 import {OP_DELETE, OP_SET} from '../../record/op.ts'
 import {REQUEST_BYTES, REQUEST_CHANGES, isLargeKey} from '../transfer/key-sizes.ts'

@@ -50,7 +50,9 @@ export class SpreadCheck {
     return Math.max(databases, this.#state.databaseTags?.length ?? 0)
   }
 
-  /** Looks only at the buckets in which a name can be taken, so it is quick enough to be repeated while writers wait. */
+  /**
+   * Looks only at the buckets in which a name can be taken, so it is quick enough to be repeated while writers wait.
+   */
   async names(databases: number): Promise<void> {
     const mirror = this.#mirror
     const filled = await filledBuckets(this.#options.link)

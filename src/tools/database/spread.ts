@@ -2,7 +2,8 @@
  * `kv database spread`: takes a database through the phases of base/spread.ts. The phase is in the cluster map, so this process keeps no state, and another
  * run goes on where one has ended.
  *
- * Old keys are deleted only when their copies are on the disks. Online that is once, at the end; offline it is after each megabyte, which needs little spare memory.
+ * Old keys are deleted only when their copies are on the disks. Online that is once, at the end; offline it is after
+ * each megabyte, which needs little spare memory.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {LEVEL_SPREAD, LEVEL_SPREAD_RECORDS, spreadDatabase, type SpreadPhase} from '../../base/spread.ts'

@@ -1,5 +1,6 @@
 /**
- * `kv restore`: writes backups, logs or savefiles into a running cluster, or one database of them into a database that is empty or replaced.
+ * `kv restore`: writes backups, logs or savefiles into a running cluster, or one database of them into a database that
+ * is empty or replaced.
  *
  *   read and measure -> is the target empty, and large enough? -> fence -> still empty? -> write -> compare -> sync the logs -> finish
  *

@@ -1,8 +1,9 @@
 /**
  * `kv restore --undo`: brings back the keys that a flush has deleted, while their databases serve.
  *
- * There is no fence. A key is left out if the log has a later change of it, and a master keeps a key that exists. Each key
- * appears atomically. The undo's own writes are later changes too, so a second run writes only what the first has not.
+ * There is no fence. A key is left out if the log has a later change of it, and a master keeps a key that exists. Each
+ * key appears atomically. The undo's own writes are later changes too, so a second run writes only what the first has
+ * not.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {tagBucket} from '../../base/database-tag.ts'

@@ -1,4 +1,7 @@
-/** Times `kv database spread` and `kv restore --undo` on three nodes with data dirs, while clients write through the proxy. */
+/**
+ * Times `kv database spread` and `kv restore --undo` on three nodes with data dirs, while clients write through the
+ * proxy.
+ */
 import assert from 'node:assert/strict'
 import {HistoryReader} from '../../../src/tools/cluster/history.ts'
 import {kv} from '../../cli/kv-command.ts'

@@ -36,9 +36,12 @@ export class Planning {
   pausedUntil = Number.NEGATIVE_INFINITY
   /** The planner had nothing to do at this revision of the map. */
   #settledRevision = -1
-  /** At this revision it had only drops, which were too early. It looks at every bucket, so it is not asked again with each tick. */
+  /** At this revision the planner had only drops that were not due. It is too slow to be asked with each tick. */
   #earlyRevision = -1
-  /** The version of the memory reports with which a copy did not fit; null: all did. Newer reports are a reason to plan again. */
+  /**
+   * The version of the memory reports with which a copy did not fit; null: all did. Newer reports are a reason to plan
+   * again.
+   */
   #deniedVersion: number | null = null
 
   /** `handOn`: makes another of these voters the leader. */

@@ -182,7 +182,9 @@ export class StopDuty {
     if (next) raft.transfer(next.id, now)
   }
 
-  /** Nodes that leave at the same time give their copies and votes to the others. That counts as progress of this stop. */
+  /**
+   * Nodes that leave at the same time give their copies and votes to the others. That counts as progress of this stop.
+   */
   #awaitsLeavers(now: number): boolean {
     const {map} = this.#c
     const leavers = map.members.filter(

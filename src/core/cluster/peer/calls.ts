@@ -4,8 +4,9 @@
  *   CALL     JSON [number, procedure, argument]
  *   RESULT   JSON [number, result], or from level 8 on [number, null, error]
  *
- * Both are loose messages, so a call runs at most once unless it is repeatable, and after the loose messages that were sent before it. A call always ends: a peer that goes down or stays
- * silent has no result. Procedures and callbacks run as background work, while no client is being served.
+ * Both are loose messages, so a call runs at most once unless it is repeatable, and after the loose messages that were
+ * sent before it. A call always ends: a peer that goes down or stays silent has no result. Procedures and callbacks run
+ * as background work, while no client is being served.
  *
  * A call and a result each have at most CALL_BYTES_MAX. A larger one, or a procedure that throws, gives an error instead.
  */
