@@ -21,6 +21,8 @@ import {requireCluster} from '../../src/tools/cluster/rebalance.ts'
 import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 import {counted} from '../../src/tools/text/units.ts'
 
+const NONE_LEFT = 'That restart is complete, so no node was stopped now. For a new restart, run this again.'
+
 export default class ClusterRestart extends BaseCommand {
   static override summary = 'Restart the nodes one by one, under their supervisor.'
   static override description = prose`
@@ -67,7 +69,7 @@ export default class ClusterRestart extends BaseCommand {
       const earlier = flags['from-start'] ? null : await readPlan(clusterId)
       const nodes = namesOf(earlier ?? planRestart(state))
       const text = earlier
-        ? `This continues the restart that began at ${new Date(earlier.beganAt).toISOString()}.`
+        ? `This continues the restart that began at ${new Date(earlier.beganAt).toISOString()}, of ${nodes.join(', ')}.`
         : `This restarts ${counted(nodes.length, 'node')}, one by one: ${nodes.join(', ')}.`
       const risk = restartRisk(state)
       if (flags['dry-run']) {
@@ -98,7 +100,7 @@ export default class ClusterRestart extends BaseCommand {
     const next = levelNote(await untilSteady(options))
     await removePlan(options.clusterId)
     this.#progress.done()
-    this.print(`Restarted ${counted(nodes.length, 'node')}.`)
+    this.print(restarted.length > 0 ? `Restarted ${counted(nodes.length, 'node')}.` : NONE_LEFT)
     if (next !== null) this.note(next)
     return {nodes, restarted, resumed: earlier !== null}
   }

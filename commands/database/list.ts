@@ -1,6 +1,6 @@
 import {Flags} from '@oclif/core'
 import {listDatabases} from '../../src/cli/cluster/databases.ts'
-import {clusterFlags} from '../../src/cli/connection/cluster-flags.ts'
+import {clusterFlags, problemsFor} from '../../src/cli/connection/cluster-flags.ts'
 import {withCluster} from '../../src/cli/connection/connect.ts'
 import {describeDatabases, kindsTable, memoryOfDatabases, noDatabases} from '../../src/cli/database/database-list.ts'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
@@ -27,7 +27,10 @@ export default class DatabaseList extends BaseCommand {
       const rows = await listDatabases(state, link)
       if (!rows) throw noDatabases()
       const measure = (signal: AbortSignal): Promise<Map<number, number>> => memoryOfDatabases(link, progress, signal)
-      const memory = flags['no-memory'] ? null : await untilInterrupted(measure).finally(() => progress.done())
+      const outage = problemsFor(state, flags, link.address).find(({severity}) => severity === 'outage')
+      if (outage) this.note(outage.text)
+      const memory =
+        flags['no-memory'] || !state.hasLease ? null : await untilInterrupted(measure).finally(() => progress.done())
       const databases = describeDatabases(state, rows, memory)
       this.print(kindsTable(databases, this.style, this.columns))
       return {databases}

@@ -8,7 +8,7 @@ import {confirm} from '../../src/cli/input/confirm.ts'
 import {Progress, progressBar} from '../../src/cli/output/progress.ts'
 import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 import {abortSpread, spread, type SpreadOptions} from '../../src/tools/database/spread.ts'
-import {counted, formatCount} from '../../src/tools/text/units.ts'
+import {counted} from '../../src/tools/text/units.ts'
 
 const STEPS = {
   read: 'Reading',
@@ -63,7 +63,7 @@ export default class DatabaseSpread extends BaseCommand {
       onProgress: (step, done, total) =>
         progress.update(
           () =>
-            `${STEPS[step]}: ${total > 0 ? `${progressBar(Math.min(done, total), total)} ` : ''}${formatCount(done)} keys`,
+            `${STEPS[step]}: ${total > 0 ? `${progressBar(Math.min(done, total), total)} ` : ''}${counted(done, 'key')}`,
         ),
     }
     const result = await withCluster(flags, (link) =>

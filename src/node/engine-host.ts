@@ -57,7 +57,7 @@ export interface HostParts {
   readonly shutdown: (options: ShutdownOptions) => Promise<ShutdownResult>
 }
 
-type ClusterPast = Pick<HostFacts, 'othersAt' | 'hasLeft'>
+type ClusterPast = () => Pick<HostFacts, 'othersAt' | 'hasLeft'>
 
 export class EngineHost implements Host {
   readonly #options: NodeOptions
@@ -79,7 +79,7 @@ export class EngineHost implements Host {
   readonly unixMs = (): number => Date.now()
   address = {host: '', port: 0}
   peerPort = 0
-  #past: ClusterPast = {}
+  #past: ClusterPast = () => ({})
 
   constructor(options: NodeOptions, log: NodeLog) {
     this.#options = options
@@ -248,7 +248,7 @@ export class EngineHost implements Host {
       isReachable: isExposed(this.#options),
       hasSecret: this.#options.secret !== undefined,
       ...(certificates && {tls: {isOnly: certificates.settings.isOnly, expiresAt: certificates.expiresAt}}),
-      ...this.#past,
+      ...this.#past(),
       startedAt: this.#startedAt,
       system: SYSTEM,
       memory: memoryFacts,

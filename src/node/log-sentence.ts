@@ -13,7 +13,8 @@ const SENTENCES: Readonly<Record<string, (fields: Fields) => string>> = {
   'cluster: peer-busy': ({peer}) => `node ${shown(peer)} is busy`,
   'cluster: link-broken': ({peer}) => `node ${shown(peer)} has fallen too far behind, and gets its copies again`,
   'left the cluster and stopped': () =>
-    'left the cluster and stopped. The other nodes have its data, and the same line brings it back',
+    'stopped. The other nodes serve all buckets, and the same line brings this one back',
+  'stopped for a restart': () => 'stopped for a restart. Its replicas serve its buckets until it returns',
 }
 
 /** Null: a person does not need the line. */

@@ -173,7 +173,8 @@ async function loadAndJoin(parts: Parts, {stored, options, isShut, host, disks, 
   const keysLoaded = engine.keyspace.keyCount
   await driver.prepare()
   const peerPort = await listenForPeers(driver, options, port, log)
-  host.place(address, peerPort, {othersAt: driver.rejoin, hasLeft: driver.past.hasLeft})
+  const {hasLeft} = driver.past
+  host.place(address, peerPort, () => ({othersAt: driver.missing, hasLeft}))
   ticker.start()
   const brought = broughtBy(loaded, content, driver.rejoin, () => endLoad(loaded, parts, log))
   if (brought && dataDir && driver.isFounder) await noteLoadBegins(dataDir, options, stored.facts)

@@ -74,3 +74,15 @@ test("an abort deletes the copies, and none of the cluster port's own keys", asy
   await abortSpread(options)
   expect(await storedKeys([port])).toEqual(before)
 })
+
+test('an offline move whose result cannot fit is refused before the database closes', async () => {
+  const {plain, options} = await oneNode()
+  await runAll(
+    plain,
+    Array.from({length: 20_000}, (_, i) => ['SET', `key:${i}`, 'v'.repeat(100)]),
+  )
+  const used = Number(/used_memory:(\d+)/.exec(await callOnce(plain, 'INFO', 'memory'))![1])
+  await callOnce(plain, 'CONFIG', 'SET', 'maxmemory', used + 100_000)
+  await expect(spread({...options, isOffline: true})).rejects.toThrow('Nothing was changed')
+  expect(await callOnce(plain, 'STRLEN', 'key:1')).toBe(':100\r\n')
+})

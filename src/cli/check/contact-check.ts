@@ -28,7 +28,7 @@ function outsideProblem(state: ClusterState, asked: Asked): Problem {
   if (leader === null && joinProblem === '' && waitsFor.length > 0) {
     const others = waitsFor.map(formatAddress)
     const text = state.hasLeft
-      ? `${name} handed its data to the other nodes when it stopped, and waits for them: start ${others.join(' and ')}. The one that stopped last has the data.`
+      ? `${name} handed its data to the other nodes when it stopped, and waits for them: start ${others.join(' and ')} as before. The one that stopped last has the data.`
       : `${name} waits for its cluster: start ${listed(others)}. It serves nothing before more than half of the voters run. ${goneText(asked.address)}`
     const first = state.members.find((member) => addressOf(member) === others[0]) ?? waitsFor[0]!
     return {kind, severity: 'outage', text, command: startCommand(first, asked.address)}
@@ -38,7 +38,7 @@ function outsideProblem(state: ClusterState, asked: Asked): Problem {
     const text = `${name} is not a member of a cluster yet${why}.`
     return {kind, severity: 'outage', text, command: `kv cluster status --node ${shellAddress(asked.address)}`}
   }
-  const why = joinProblem === '' ? 'it was removed, or is rejoining' : joinProblem
+  const why = joinProblem === '' ? 'it is starting or rejoining, or was removed' : joinProblem
   return {kind, severity: 'outage', text: `${name} serves nothing: ${why}.`, command: elsewhere(state, asked.address)}
 }
 
@@ -54,7 +54,7 @@ function leaderProblem(state: ClusterState, {address, nodeFlag}: Asked): Problem
     const text = `${count}: they are electing one, which takes about a second.`
     return {...problem, text, command: `kv cluster check --wait${nodeFlag}`}
   }
-  const text = `${count}: start ${listed(away.map(addressOf))}. ${name} reaches no more, and nothing is served before more than half of them run. ${goneText(address)}`
+  const text = `${count}: start ${listed(away.map(addressOf))}. ${name} serves nothing until it reaches more than half of them. ${goneText(address)}`
   return {...problem, text, command: startCommand(away[0]!, address)}
 }
 
@@ -66,7 +66,7 @@ function goneText(address: Address): string {
 /** Another node may see more; not one that this one does not reach. */
 function elsewhere(state: ClusterState, asked: Address): string {
   const other = state.members.find(({id, isDown, isConnected}) => id !== state.self && !isDown && isConnected)
-  return `kv cluster check --node ${shellAddress(other ?? asked)}`
+  return `kv cluster check${other ? '' : ' --wait'} --node ${shellAddress(other ?? asked)}`
 }
 
 function listed(names: readonly string[]): string {

@@ -4,6 +4,7 @@ import {formatAddress, type Address} from '../../base/address.ts'
 import {KV_VERSION} from '../../constants.ts'
 import {announced} from '../../node/listen.ts'
 import type {NodeOptions, RunningNode} from '../../node/options.ts'
+import {shortId} from '../../tools/cluster/cluster-state.ts'
 import {selfCommand, shellAddress, shellQuote} from '../../tools/text/shell-quote.ts'
 import {formatBytes, formatCount} from '../../tools/text/units.ts'
 
@@ -18,7 +19,7 @@ export function nodeBanner(node: RunningNode, options: NodeOptions, style: Chalk
   const facts: [string, string][] = [
     node.cores
       ? ['cores', `${node.cores.length}, on ports ${node.cores.map(({port}) => port).join(', ')}`]
-      : ['node id', node.nodeId],
+      : ['node id', shortId(node.nodeId)],
     ['data dir', dataText(node, options)],
     ...saveFileFact(options),
     ['memory', memoryText(options)],
@@ -91,7 +92,7 @@ export function logBanner(node: RunningNode, options: NodeOptions, style: ChalkI
     '',
     `  ${style.bold(`kv ${KV_VERSION}`)} logs all changes of its cluster to ${style.green.bold(dir)}`,
     '',
-    `  ${style.dim('node id')}   ${node.nodeId}`,
+    `  ${style.dim('node id')}   ${shortId(node.nodeId)}`,
     `  ${style.dim('address')}   ${formatAddress(node.address)}`,
     `  ${style.dim('ack')}       ${ack}`,
     ...adminFact(node, options).map(([name, value]) => `  ${style.dim(name.padEnd(9))} ${value}`),

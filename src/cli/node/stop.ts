@@ -17,6 +17,8 @@ import {fromClusterPort} from '../../tools/cluster/cluster-port.ts'
 import type {Access} from '../../client/connection/access.ts'
 import type {Departure} from '../../node/cluster/planned-stop.ts'
 
+const OF_CORES = ' Its cores can hold all copies of a bucket, unless each node on a machine has its own --zone.'
+
 export interface StopOptions {
   readonly address: Address
   readonly access: Access
@@ -132,7 +134,7 @@ async function shutDown(connection: Connection, others: Others, options: StopOpt
     if (!first || !('refusal' in first)) return first ?? null
     const departure = answers.find((answer): answer is Departure => answer !== null && 'path' in answer)
     if (departure) return departure
-    const text = `${formatAddress(address)} was not stopped: ${first.refusal}.`
+    const text = `${formatAddress(address)} was not stopped: ${first.refusal}.${cores.length > 0 && first.refusal.includes('last copy') ? OF_CORES : ''}`
     const hint = 'Wait until `kv cluster check` exits 0. With --yes it stops now and loses no data, but service stops.'
     throw new KvError('E_REFUSED', text, hint)
   } finally {

@@ -44,7 +44,7 @@ import {
 import {beginDisks} from '../journal/disk-hosts.ts'
 import {MapBorrower} from './borrowed-map.ts'
 import {ClusterSearch, type Seeker} from './cluster-search.ts'
-import {WaitLog, waitReason} from './start-wait.ts'
+import {WaitLog, lostMajority, waitReason} from './start-wait.ts'
 import {DiskWatch} from './disk-watch.ts'
 import {requireData, type ClusterDriverOptions} from './driver-options.ts'
 import {findPeers, isGivenUp, noneToJoin, notLetIn, type Asker, type NoneFound} from './find-peers.ts'
@@ -96,8 +96,8 @@ export class ClusterDriver implements ClusterHost {
   readonly #lateReaders = new LateReaders()
   #peers: readonly PeerAddress[] = []
   readonly #search: ClusterSearch
-  /** Null once the node has had nothing to wait for. */
-  #waitLog: WaitLog | null
+  readonly #waitLog: WaitLog
+  #wasReady = false
   readonly #factsKeeper: FactsKeeper
   #savedUsers: readonly StoredUser[]
   #isOut = false
@@ -254,7 +254,13 @@ export class ClusterDriver implements ClusterHost {
 
   /** Why the node is not ready yet; null: it is, or has been. */
   get waitReason(): string | null {
-    return this.#waitLog && waitReason(this.#seeker, this.#search.silent)
+    return this.#wasReady ? null : waitReason(this.#seeker, this.#search.silent)
+  }
+
+  /** The other nodes that do not answer, or else all that this one knows. */
+  get missing(): readonly Address[] {
+    const {silent} = this.#search
+    return silent?.length ? silent.map(({host, port}) => ({host, port})) : this.rejoin
   }
 
   /** Resolves when the node serves, or is at least a part of its cluster. `address`, `peerPort`: where it is found. Errors: E_JOIN, those of `brought`. */
@@ -506,10 +512,10 @@ export class ClusterDriver implements ClusterHost {
   }
 
   #noteWait(): void {
-    const reason = this.waitReason
-    if (reason !== null) return void this.#waitLog!.note(reason)
-    this.#waitLog?.end()
-    this.#waitLog = null
+    const reason = this.#wasReady ? lostMajority(this.cluster) : this.waitReason
+    if (reason !== null) return void this.#waitLog.note(reason)
+    if (this.cluster.hasLease) this.#waitLog.end()
+    this.#wasReady = true
   }
 
   /** Others may have gone on without this node while it was away: it must not go on with its old data then, alone or with others of its kind. */

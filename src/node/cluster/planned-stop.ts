@@ -1,6 +1,7 @@
 /** Takes a stopping node through the phases of its stop duty (core/cluster/membership/stop-duty.ts), and tells the operator what the stop costs. */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {leavesForRestart} from '../../core/cluster/events/awaited-nodes.ts'
+import {countText} from '../../core/cluster/events/wording.ts'
 import {stopTogether} from '../../core/cluster/map/stops.ts'
 import {isLast} from './leave-cluster.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
@@ -85,6 +86,17 @@ export async function withdraw(cluster: Cluster | null, isForced: () => boolean)
   cluster.stop.withdraw(cluster.now)
   while (!cluster.stop.isDone && cluster.isAdmitted && !isForced()) await sleep(POLL_MS)
   return cluster.stop.phase === 'cluster-stop'
+}
+
+/** Tells what a stop that takes long is waiting for. */
+export function workLeft(cluster: Cluster | null): string {
+  const closing = 'closing connections and files'
+  if (!cluster?.isAdmitted || cluster.isGone || cluster.stop.phase === 'cluster-stop') return closing
+  if (cluster.raft.leader === null) return 'waiting for a leader, or for the timeout of open requests'
+  const {map, selfIndex, stop} = cluster
+  const places = cluster.membership.isLeaving ? map.inSync : stop.phase === 'handing-over' ? map.master : []
+  const count = places.filter((index) => index === selfIndex).length
+  return count === 0 ? closing : `${countText(count, 'bucket')} left to hand over`
 }
 
 function wishOf({minReplicas, maxAwayMs}: StopEngine, mode: StopWish['mode'], isForced: boolean): StopWish {

@@ -1,4 +1,4 @@
-/** Tells an operator which nodes a starting node waits for, and why. */
+/** Tells an operator which nodes this one waits for, and why. */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {WAITS_FOR_CLUSTER} from '../../constants.ts'
 import {hasLeft, keptAddresses} from './cluster-facts.ts'
@@ -34,6 +34,8 @@ export class WaitLog {
 
   end(): void {
     if (this.#hasLogged) this.#log.info({}, 'the wait is over: this node serves')
+    this.#reason = ''
+    this.#hasLogged = false
   }
 }
 
@@ -48,6 +50,16 @@ export function waitReason({cluster, stored, rejoin}: Seeker, silent: readonly A
     ? `this node handed its data to ${listed(keptAddresses(stored.facts))} when it stopped`
     : 'more than half of the voters must run'
   return `${why}. Start ${listed(missing)} as before`
+}
+
+/** Why a node that has been ready serves nothing. Null: it has a leader, or reaches enough voters to elect one. */
+export function lostMajority({raft, map, links, self, stop}: Cluster): string | null {
+  if (raft.leader !== null || stop.phase !== 'running') return null
+  const {voters} = raft.config
+  const reached = new Set([self.id, ...links.all.filter((link) => link.isConnected).map((link) => link.peerId)])
+  const missing = voters.filter((id) => !reached.has(id)).flatMap((id) => map.member(id) ?? [])
+  if (missing.length === 0 || missing.length * 2 < voters.length) return null
+  return `this node serves nothing until it reaches more than half of the voters. Start ${listed(missing)} as before, or repair the network`
 }
 
 function reasonOfMember({map, self}: Cluster): string | null {

@@ -2,7 +2,7 @@
 import {servedKeys} from '../../core/execution/stats/served-keys.ts'
 import {dismissStandalone} from '../clients/dismiss-standalone.ts'
 import {outlives} from '../cluster/leave-cluster.ts'
-import {withdraw} from '../cluster/planned-stop.ts'
+import {withdraw, workLeft} from '../cluster/planned-stop.ts'
 import {Shutdown} from './shutdown.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {Admin} from '../admin/admin.ts'
@@ -43,6 +43,7 @@ export function makeShutdown(log: NodeLog, parts: Parts, onStop: () => string | 
     listenAgain: () => server.listen(),
     depart: ({kind, mode}, isForced) =>
       driver.depart(kind, {isForced, stranded: () => void saveStranded(mode === 'nosave' ? null : saver, log)}),
+    workLeft: () => workLeft(engine.cluster),
     withdraw: (isForced) => withdraw(engine.cluster, isForced),
     stay: () => driver.stay(),
     ...(supervisor && {drained: () => supervisor.drained()}),

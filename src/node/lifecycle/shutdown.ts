@@ -28,6 +28,7 @@ import type {NodeExit} from '../options.ts'
 const DRAIN_MS = 10_000
 const CLOSE_MS = 5_000
 const POLL_MS = 5
+const PROGRESS_MS = 2_000
 /**
  * Connections and requests from before the stop wait in the kernel. The node waits for them so many times POLL_MS. It does not go by the clock, because
  * Node.js accepts one connection in each poll, however long the poll takes.
@@ -56,6 +57,8 @@ export interface ShutdownParts extends RedirectParts {
   readonly depart?: (order: StopOrder, isForced: () => boolean) => Promise<Departure>
   /** Tells the cluster that this node owes no reply. Resolves when the others need nothing more from it; to true if they stop too. */
   readonly withdraw?: (isForced: () => boolean) => Promise<boolean>
+  /** What the stop waits for, in words. */
+  readonly workLeft?: () => string
   /** The setting `on-stop`. */
   readonly onStop?: () => string | null
   /** The stop was called off. */
@@ -112,6 +115,7 @@ export class Shutdown {
   /** A second request has come. `StopOrder.isForced` is another matter: the FORCE of SHUTDOWN. */
   #isForced = false
   #isOver = false
+  #loggedLeft: string | undefined
   /** Why the node could not go on. */
   #failure: string | null = null
   /** What has become of the node's buckets, once it has stopped. */
@@ -140,6 +144,7 @@ export class Shutdown {
     this.#parts.log.info({cause}, 'shutting down')
     const scriptsMs = options.isNow || options.mode === 'nosave' ? 0 : DRAIN_MS
     const timer = setTimeout(() => this.#parts.killScripts(true), scriptsMs)
+    const progress = setInterval(() => this.#logProgress(), PROGRESS_MS)
     this.#running = this.#run(cause, options)
     try {
       return await this.#running
@@ -149,7 +154,14 @@ export class Shutdown {
       throw error
     } finally {
       clearTimeout(timer)
+      clearInterval(progress)
     }
+  }
+
+  #logProgress(): void {
+    const left = this.#parts.workLeft?.()
+    if (left !== this.#loggedLeft) this.#parts.log.info({}, `still stopping: ${left}`)
+    this.#loggedLeft = left
   }
 
   /** The node cannot go on: it stops at once, with exit code 1. */

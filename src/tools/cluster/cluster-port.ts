@@ -20,6 +20,6 @@ export function fromClusterPort(reply: Reply, address: Address): Reply {
     `${formatAddress(address)} is a standalone port, and this command needs the cluster port of a kv node.`,
     named
       ? `The node that answered there is ${formatAddress(named)}.`
-      : `Name the node's --port, which is ${DEFAULT_PORT} by default.`,
+      : `Name the node's --port, which is ${DEFAULT_PORT} by default. Nodes before kv 0.9 do not tell it on this port, or through a proxy.`,
   )
 }

@@ -224,7 +224,8 @@ export function findMember({members}: ClusterState, text: string): MemberState {
   const wanted = cleanTyped(text).toLowerCase()
   const address = nodeAddress(text) ?? nodeAddress(/^\d+$/.test(wanted) ? `:${wanted}` : `${wanted}:${DEFAULT_PORT}`)
   const isMeant = (member: MemberState): boolean =>
-    addressOf(member) === text || (member.host === address?.host && member.port === address.port)
+    addressOf(member) === text ||
+    (member.host === address?.host && [member.port, member.standalonePort].includes(address.port))
   const byAddress = members.find(isMeant)
   const byId = /^[0-9a-f]{1,40}$/.test(wanted) ? members.filter(({id}) => id.startsWith(wanted)) : []
   if (byAddress && byId.some((member) => member !== byAddress))

@@ -13,6 +13,9 @@ import type {ClusterLink} from '../cluster/cluster-link.ts'
 import type {Mirror} from './mirror.ts'
 import type {OldKeys} from './old-keys.ts'
 
+/** The table of a bucket that gets its first keys. */
+const BUCKET_BYTES = 64
+
 export interface Checked {
   readonly link: ClusterLink
   readonly database: number
@@ -71,7 +74,7 @@ export class SpreadCheck {
   /** Returns the number of keys. */
   async sizes(onProgress: (keys: number) => void): Promise<number> {
     const bytes = new Float64Array(BUCKET_COUNT)
-    let keys = 0
+    let [keys, oldBytes] = [0, 0]
     for await (const bucket of this.#mirror.each()) {
       for (const {key, node, type} of this.#mirror.store.keys(bucket)) {
         const size = type.memoryBytes(node, SIZE_SAMPLES)
@@ -82,11 +85,13 @@ export class SpreadCheck {
             'Use kv backup and kv restore --db.',
           )
         bytes[bucket]! += size
+        oldBytes += size
         keys++
       }
+      bytes[bucket]! += BUCKET_BYTES
       onProgress(keys)
     }
-    await this.#requireRoom(bytes)
+    await this.#requireRoom(bytes, oldBytes)
     return keys
   }
 
@@ -111,16 +116,18 @@ export class SpreadCheck {
     )
   }
 
-  async #requireRoom(bytes: Float64Array): Promise<void> {
+  async #requireRoom(bytes: Float64Array, oldBytes: number): Promise<void> {
     const {link, isOffline} = this.#options
     const table = new BucketTable(this.#state)
     for (const {member, needed, used, limit, limitName} of await roomsFor(this.#state, link, bytes)) {
-      const hasOldKeys = table.isInSync(this.#old.bucket, member.slot)
-      if (needed === 0 || !(needed + used > limit) || (isOffline && hasOldKeys)) continue
-      const text = `${addressOf(member)} would need ${formatBytes(needed + used)} meanwhile, and ${limitName} is ${formatBytes(limit)}. Nothing was changed.`
-      const offline = hasOldKeys
-        ? ' With --offline the keys are moved instead of copied, and clients cannot read them meanwhile.'
-        : ''
+      const freed = table.isInSync(this.#old.bucket, member.slot) ? Math.min(oldBytes, needed) : 0
+      const peak = used + needed - (isOffline ? freed : 0)
+      if (needed === 0 || !(peak > limit)) continue
+      const text = `${addressOf(member)} would need ${formatBytes(peak)} meanwhile, and ${limitName} is ${formatBytes(limit)}. Nothing was changed.`
+      const offline =
+        used + needed - freed <= limit
+          ? ' With --offline the keys are moved instead of copied, and clients cannot read them meanwhile.'
+          : ''
       throw new KvError(
         'E_TARGET',
         text,

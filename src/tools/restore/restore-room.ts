@@ -5,7 +5,8 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
-import {CACHE_EXCESS} from '../../protocol/restore.ts'
+import {SPREAD_TAG} from '../../base/spread.ts'
+import {CACHE_EXCESS, type Restore} from '../../protocol/restore.ts'
 import {rebalance} from '../cluster/rebalance.ts'
 import {BucketTable, addressOf, type ClusterState} from '../cluster/cluster-state.ts'
 import {untilState} from '../cluster/wait.ts'
@@ -95,13 +96,14 @@ export async function lackOfRoom(
   }
 }
 
-/** `database`: the one that is to be written, if only one is. */
-export function tooSmall({member, needed, used, limit, limitName}: Room, database: number | undefined): KvError {
+/** `into`: the database that is to be written, if only one is. */
+export function tooSmall({member, needed, used, limit, limitName}: Room, into: Restore['into']): KvError {
+  const isSpread = into?.tag === SPREAD_TAG
   const other =
-    database === undefined ? 'add nodes' : `move the database with \`kv buckets move db${database} --to NODE\``
+    into && !isSpread ? `move the database with \`kv buckets move db${into.database} --to NODE\`` : 'add nodes'
   return new KvError(
     'E_TARGET',
     `${addressOf(member)} would need ${formatBytes(needed + used)} with this data, and ${limitName} is ${formatBytes(limit)}.`,
-    `Raise the limit with \`kv config set maxmemory SIZE\`, or ${other}. An ordinary database must fit one node.`,
+    `Raise the limit with \`kv config set maxmemory SIZE\`, or ${other}.${isSpread ? '' : ' An ordinary database must fit one node.'}`,
   )
 }

@@ -178,7 +178,7 @@ class Run {
     if (!(await lackOfRoom(options, growth))) return []
     const lack = await lackOfRoom(options, growth, {isCache})
     if (!lack) return ['The cache is full with this data, so its nodes evict a few keys.']
-    const {code, message, hint} = tooSmall(lack, into?.database)
+    const {code, message, hint} = tooSmall(lack, into)
     throw new KvError(code, `${message} Nothing was written.`, hint)
   }
 
@@ -259,7 +259,7 @@ class Run {
   async #requireRoom(bytes: Float64Array, isFreeing: boolean): Promise<void> {
     const lack = await lackOfRoom(this.#options, bytes, {isFreeing, isCache: this.#restore.isCache})
     if (!lack) return
-    const {message, hint} = tooSmall(lack, this.#restore.into?.database)
+    const {message, hint} = tooSmall(lack, this.#restore.into)
     throw new KvError('E_RESTORE', message, hint)
   }
 

@@ -26,10 +26,14 @@ import {RestoreTarget, type TargetOptions} from './restore-target.ts'
 import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 import type {BucketStore} from '../../datalog/rebuild/bucket-store.ts'
 import type {Renaming} from '../../datalog/restore/renaming.ts'
-import type {ClusterState} from '../cluster/cluster-state.ts'
+import {addressOf, type ClusterState} from '../cluster/cluster-state.ts'
 import type {RestoreOptions} from './restore.ts'
 
 const TURN_KEYS = 2_000
+const CURES = new Map([
+  ['OOM', 'Raise the limit with `kv config set maxmemory SIZE`. '],
+  ['NOPERM', 'Log in as a user who may write all keys. '],
+])
 
 export interface UndoOptions
   extends TargetOptions, Pick<RestoreOptions, 'paths' | 'acceptsLoss' | 'isDryRun' | 'onProgress'> {
@@ -69,6 +73,7 @@ export function undoFlush(options: UndoOptions): Promise<UndoResult> {
       throw new KvError('E_RESTORE', text, 'Run that one again, or end it with `kv restore --abort`.')
     }
     const events = eventsOfFlush(await new HistoryReader(options.link).next(), options.event)
+    if (!options.acceptsLoss) requireRunningLog(state)
     return withParts(options, state, readings(events), async (parts) => {
       const expiredAt = Date.now()
       const plan = {
@@ -85,6 +90,17 @@ export function undoFlush(options: UndoOptions): Promise<UndoResult> {
       }
     })
   })
+}
+
+/** Errors: E_TARGET. */
+function requireRunningLog({members}: ClusterState): void {
+  const logs = members.filter(({log}) => log !== undefined)
+  if (logs.length === 0 || logs.some(({isDown}) => !isDown)) return
+  throw new KvError(
+    'E_TARGET',
+    `The data log ${addressOf(logs[0]!)} is down, so it may lack the flush or later deletions. Nothing was written.`,
+    'Start it, and run this again. To use the log as it is, add --accept-loss.',
+  )
 }
 
 /** Only one at a time keeps its keys in memory. */
@@ -154,7 +170,7 @@ async function measure(
   options.onProgress('place', 0, 1)
   const lack = keys > 0 && (await lackOfRoom(options, bytes, {isFreeing: true}))
   if (!lack) return {keys, expired, memoryBytes: bytes.reduce((sum, size) => sum + size)}
-  const {code, message, hint} = tooSmall(lack, undefined)
+  const {code, message, hint} = tooSmall(lack, null)
   throw new KvError(code, `${message} Nothing was written.`, hint)
 }
 
@@ -195,7 +211,7 @@ async function write(
 }
 
 function unfinished({code, message}: KvError, done: number, total: number): KvError {
-  const cure = message.startsWith('OOM') ? 'Raise the limit with `kv config set maxmemory SIZE`. ' : ''
+  const cure = CURES.get(message.split(' ')[0]!) ?? ''
   return new KvError(
     code === 'E_INTERRUPTED' ? code : 'E_PARTIAL',
     `${message.replace(/\.?$/, '.')} ${formatCount(done)} of ${counted(total, 'key')} are back, and none was overwritten.`,

@@ -115,7 +115,7 @@ describe('what a person sees', () => {
     const stdout = stripVTControlCharacters(screen)
     expect(exit).toBe(0)
     expect(stdout).toMatch(/kv \d+\.\d+\.\d+ is ready on 127\.0\.0\.1:\d+/)
-    expect(stdout).toMatch(/node id +[0-9a-f]{40}/)
+    expect(stdout).toMatch(/node id +[0-9a-f]{8}\s/)
     expect(stdout).toMatch(/data dir +none: keys live as long as the process/)
     expect(stdout).toContain('at most 512 MB, noeviction')
     expect(stdout).toMatch(/\.\/bin\/kv exec -n 127\.0\.0\.1:\d+ SET greeting hello/)

@@ -55,11 +55,24 @@ test('after Ctrl-C, the first two nodes say that they wait for the third', {...L
   await second.start()
   const reason = `this node handed its data to ${third.address} when it stopped. Start ${third.address} as before`
   await waitFor('the second names the third', () => second.child.stderr().includes(reason), PATIENCE)
+  const alone = `Start ${third.address} as before`
+  await waitFor('the first names only the third', () => first.child.stderr().includes(alone), PATIENCE)
   const check = await kv(['cluster', 'check', '--node', first.address])
-  expect([check.exit, check.stdout]).toEqual([3, expect.stringContaining(third.address)])
+  expect([check.exit, check.stdout]).toEqual([3, expect.stringContaining(`start ${third.address} as before`)])
   expect(check.stdout).not.toContain('cluster recover')
   await third.start()
   await expectBack(lines, identity)
+})
+
+test('a node that loses its majority names the nodes to start', LONG, async () => {
+  const [first, ...others] = (await threeLines()).lines as [Line, Line, Line]
+  const hasLogged = (text: string): Promise<boolean> =>
+    waitFor(text, () => first.child.stderr().includes(text), PATIENCE)
+  await killAll(others)
+  await hasLogged('this node serves nothing until it reaches more than half of the voters')
+  for (const {address} of others) expect(first.child.stderr().split('half of the voters').at(-1)).toContain(address)
+  await others[0].start()
+  await hasLogged('the wait is over')
 })
 
 test.each(ORDERS)('Ctrl-C in the order %s, and a start in every order', LONG, async (stops) => {

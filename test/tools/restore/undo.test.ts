@@ -166,3 +166,11 @@ test('after Ctrl-C the same command continues', async () => {
   expect((await undo(event)).keys).toBeLessThan(1_011)
   expect(await storedKeys(ports)).toEqual(before)
 })
+
+test('a stopped log is refused, because it lacks later deletions', async () => {
+  const event = await flushed(() => say('SELECT 1; FLUSHDB'))
+  await cluster.nodes[2]!.stop('test')
+  await waitFor('the log is down', async () => (await link.state()).members[2]?.isDown)
+  expect(await failureOf(undo(event))).toMatch(/^E_TARGET The data log .* is down/)
+  expect(await undo(event, {acceptsLoss: true})).toMatchObject({keys: 11})
+})

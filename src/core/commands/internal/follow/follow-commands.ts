@@ -115,7 +115,7 @@ export const FOLLOW_COMMANDS: readonly CommandSpec[] = [
     level: LEVEL_RDB,
     group: 'server',
     since: '7.2.4',
-    complexity: 'That of the commands.',
+    complexity: 'Depends on the commands that it applies.',
     summary: 'Runs commands of the old server in one bucket, exactly once, for kv migrate.',
     args: [
       {name: 'key', type: 'key'},
