@@ -22,7 +22,7 @@ test('kv cluster status: exit 0 at risk, 3 in an outage; --json has it all', asy
   const calm = await run('cluster', 'status')
   expect(calm).toMatchObject({exit: 0, stderr: ''})
   expect(calm.stdout).toContain('health     at risk\n')
-  expect(calm.stdout).toMatch(new RegExp(`abababab +${fake.address} +leader +up +16,384 +16,384 +asked +before 0.2\n`))
+  expect(calm.stdout).toMatch(new RegExp(`abababab +${fake.address} +leader +up +16,384 +16,384 +self +before 0.2\n`))
   fake.stage.join(1, 2)
   loseCopies(fake, '5-9')
   const bad = await run('cluster', 'status', '--json')
@@ -81,16 +81,16 @@ test('kv node remove: 6 without --yes, 2 for a node that is up', async () => {
   expect(fake.stage.json('CLUSTER', 'STATE')).toMatchObject({lost: ''})
 })
 
-test('kv node remove asks a person at a terminal, and takes only yes', async () => {
+test('kv node remove asks a person at a terminal, and takes only y or yes', async () => {
   fake.stage.join(1)
   down(fake, 1)
   const typed = (answer: string): ReturnType<typeof shell> =>
     shell(`(sleep 1; echo ${answer}) | script -qec "./bin/kv node remove 10.0.0.1:7000" /dev/null`, {
       KV_NODE: fake.address,
     })
-  expect((await typed('y')).stdout).toContain('Nothing was done.')
+  expect((await typed('yep')).stdout).toContain('Nothing was done.')
   expect(fake.changes).toEqual([])
-  const {stdout} = await typed('yes')
+  const {stdout} = await typed('y')
   expect(stdout).toContain('Nothing is lost when 10.0.0.1:7000 (00000000) is removed. Type yes to do it: ')
   expect(fake.changes).toEqual([{type: 'removed', node: idOf(1)}])
 })
