@@ -63,8 +63,10 @@ test('a database is shown and moved by its name, also after SWAPDB', async () =>
   expect(await kv(['buckets', 'list', 'db16', '-n', node])).toMatchObject({exit: 4})
 })
 
-test.each(['cluster status -n', 'node stop --yes'])('%s says which port it wants', async (line) => {
-  expect(await kv([...line.split(' '), url])).toMatchObject({exit: 2, stderr: expect.stringContaining('cluster port')})
+test('a standalone port leads to its cluster, but does not name a node to stop', async () => {
+  expect(await kv(['cluster', 'status', '-n', url])).toMatchObject({exit: 0, stdout: expect.stringContaining(node)})
+  const refusal = await kv(['node', 'stop', '--yes', url])
+  expect(refusal).toMatchObject({exit: 2, stderr: expect.stringContaining('cluster port')})
 })
 
 test('a replay takes one database, as it is after SWAPDB, into another one', async () => {
