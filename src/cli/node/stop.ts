@@ -24,7 +24,7 @@ export interface StopOptions {
   readonly access: Access
   /** It stays a member, and will return. */
   readonly isRestart?: boolean
-  /** Its supervisor is to start it again, perhaps before this process has seen its port closed. */
+  /** The node's supervisor will start it again, perhaps before this command has seen the port closed. */
   readonly wantsRespawn?: boolean
   /** Stop it even if its data is lost with it, or if its restart stops service. */
   readonly isForced: boolean

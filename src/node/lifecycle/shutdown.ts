@@ -57,7 +57,7 @@ export interface ShutdownParts extends RedirectParts {
   readonly depart?: (order: StopOrder, isForced: () => boolean) => Promise<Departure>
   /** Tells the cluster that this node owes no reply. Resolves when the others need nothing more from it; to true if they stop too. */
   readonly withdraw?: (isForced: () => boolean) => Promise<boolean>
-  /** What the stop waits for, in words. */
+  /** Describes the work that delays the stop, for the log. */
   readonly workLeft?: () => string
   /** The setting `on-stop`. */
   readonly onStop?: () => string | null

@@ -19,7 +19,7 @@ import type {ClusterLink} from '../cluster/cluster-link.ts'
 const MASTER_MS = 15_000
 const RETRY_MS = 100
 
-/** Its methods throw E_TEMP_FILE, E_INTERRUPTED, E_TIMEOUT and the errors of the connection. */
+/** The mirror's methods throw E_TEMP_FILE, E_INTERRUPTED, E_TIMEOUT and the errors of the connection. */
 export class Mirror {
   readonly store = new BucketStore()
   /** The buckets that have had a key, and those that have had one whose name may be reserved. */

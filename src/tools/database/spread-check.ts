@@ -23,7 +23,7 @@ export interface Checked {
   readonly isOffline: boolean
 }
 
-/** Its methods throw E_TARGET or E_NOT_FOUND for a database that cannot be spread. */
+/** Each check throws E_TARGET or E_NOT_FOUND for a database that cannot be spread. */
 export class SpreadCheck {
   readonly #options: Checked
   readonly #state: ClusterState

@@ -26,7 +26,7 @@ export interface SourceChoice {
   readonly paths: readonly string[]
   /** Only this database. */
   readonly database?: number | undefined
-  /** Of a log: its content at this time in Unix ms, or before these records. */
+  /** A log is read up to this time in Unix ms, or up to just before these records. */
   readonly until?: number | undefined
   readonly before?: CutChoice | undefined
   /** With `before`: leaves out the keys that have changed since. */

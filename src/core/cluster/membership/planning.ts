@@ -77,7 +77,7 @@ export class Planning {
     this.#earlyRevision = due.length === 0 ? revision : -1
     for (const entry of due) {
       if (entry.type === 'removed' && raft.config.voters.includes(entry.node)) {
-        // It votes until another does: its vote may be needed for that.
+        // A leaving voter stays a member until another node replaces it, because that change may need its vote.
         if (entry.node === this.#c.selfId) this.#handOn(raft.config.voters, now)
         continue
       }
