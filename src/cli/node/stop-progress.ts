@@ -37,7 +37,8 @@ async function poll({address, access, onWait}: Watched, signal: AbortSignal): Pr
   }
 }
 
-export function workLeft(state: ClusterState): string {
+/** The count comes from the cluster's state, so that nodes of every release can be watched. */
+function workLeft(state: ClusterState): string {
   const own = memberById(state, state.self)
   if (!own || own.isDown) return CLOSING
   if (state.leader === null) return 'it waits for a leader'

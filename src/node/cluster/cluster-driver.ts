@@ -38,6 +38,7 @@ import {
   keptSettings,
   namesOthers,
   whomToAsk,
+  withKeptFacts,
   writeBootstrap,
   type Stored,
 } from './cluster-facts.ts'
@@ -260,7 +261,7 @@ export class ClusterDriver implements ClusterHost {
   /** The other nodes that do not answer, or else all that this one knows. */
   get missing(): readonly Address[] {
     const {silent} = this.#search
-    return silent?.length ? silent.map(({host, port}) => ({host, port})) : this.rejoin
+    return (silent?.length ? silent : this.rejoin).map((address) => withKeptFacts(address, this.#stored.facts))
   }
 
   /** Resolves when the node serves, or is at least a part of its cluster. `address`, `peerPort`: where it is found. Errors: E_JOIN, those of `brought`. */

@@ -165,7 +165,7 @@ export function factsOf(
   users: readonly StoredUser[],
 ) {
   const others = map.members.filter((member) => member !== null && member.id !== self.id)
-  const rejoin = others.map((member) => ({host: member!.host, port: member!.port}))
+  const rejoin = others.map((member) => startFacts(member!))
   const {level, wantsPassword, marks, givenUp} = map
   const past = marks.length > 0 && {marks, givenUp}
   const at = {host: self.host, port: self.port}
@@ -180,6 +180,17 @@ export function factsOf(
     ...(peers.length === 0 && map.level >= levelNeeded('stopping') && {hasLogs: clusterStopProblem(map) === null}),
     ...(users.length > 0 && {users}),
   }
+}
+
+/** A member's address, and what `kv cluster check` needs for the line that starts the member again. */
+function startFacts({host, port, standalonePort, sentinelPort, isVoterOnly, log}: MemberInfo): NodeAddress {
+  const ports = {...(standalonePort && {standalonePort}), ...(sentinelPort && {sentinelPort})}
+  return {host, port, ...ports, ...(isVoterOnly && {isVoterOnly}), ...(log && {log})}
+}
+
+/** Adds to an address what the facts know of the member there. */
+export function withKeptFacts({host, port}: NodeAddress, facts: Facts): NodeAddress {
+  return keptAddresses(facts).find((kept) => isSame(kept, {host, port})) ?? {host, port}
 }
 
 /** Writes facts down when they have changed. */

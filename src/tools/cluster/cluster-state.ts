@@ -135,7 +135,7 @@ export interface ClusterState extends DatabaseLayout {
   /** What should keep others from the node that was asked, and does not, though other machines reach it: `password`, `secret`; absent: its version does not say. */
   readonly lacks?: readonly string[]
   /** Where others of its cluster are or were; only of a node that is not let in. */
-  readonly waitsFor?: readonly Address[]
+  readonly waitsFor?: readonly (Address & Partial<MemberState>)[]
   /** That node handed its buckets over when it last stopped. */
   readonly hasLeft?: boolean
   /** The nodes that had to leave the cluster for a restart, and are not back. */

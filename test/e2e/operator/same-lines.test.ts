@@ -11,7 +11,7 @@ import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 const ORDERS = ['012', '021', '102', '120', '201', '210']
 const LONG = {tags: ['release'], timeout: 600_000}
 const WAYS: Readonly<Record<string, (line: Line) => Promise<unknown>>> = {
-  'Ctrl-C': (line) => line.end('SIGINT'),
+  'Ctrl-C': async (line) => expect(await line.end('SIGINT')).toBe(0),
   'kill -9': (line) => line.end('SIGKILL'),
   'a stop for a restart': (line) =>
     callOnce(line.port, 'CONFIG', 'SET', 'on-stop', 'restart').then(() => line.end('SIGTERM')),
@@ -20,6 +20,11 @@ const WAYS: Readonly<Record<string, (line: Line) => Promise<unknown>>> = {
     await child.exited
   },
 }
+
+/** `kv cluster stop` ends all nodes at once, so only the node that is asked makes a difference. */
+const STOPS = Object.keys(WAYS).flatMap((way) =>
+  (way === 'kv cluster stop' ? ['012', '102', '201'] : ORDERS).map((order) => [way, order] as const),
+)
 
 const inOrder = (lines: readonly Line[], order: string): Line[] => Array.from(order, (i) => lines[Number(i)]!)
 const stateOf = ({address}: Line): Promise<ClusterState> => withCluster({node: address}, (link) => link.state())
@@ -59,6 +64,7 @@ test('after Ctrl-C, the first two nodes say that they wait for the third', {...L
   await waitFor('the first names only the third', () => first.child.stderr().includes(alone), PATIENCE)
   const check = await kv(['cluster', 'check', '--node', first.address])
   expect([check.exit, check.stdout]).toEqual([3, expect.stringContaining(`start ${third.address} as before`)])
+  expect(check.stdout).toContain(`kv node start --port ${third.port} --standalone-port ${third.standalonePort} `)
   expect(check.stdout).not.toContain('cluster recover')
   await third.start()
   await expectBack(lines, identity)
@@ -75,10 +81,10 @@ test('a node that loses its majority names the nodes to start', LONG, async () =
   await hasLogged('the wait is over')
 })
 
-test.each(ORDERS)('Ctrl-C in the order %s, and a start in every order', LONG, async (stops) => {
+test.each(STOPS)('%s in the order %s, and a start in every order', LONG, async (way, stops) => {
   const {lines, folder} = await threeLines()
   const identity = await greet(lines)
-  for (const line of inOrder(lines, stops)) expect(await WAYS['Ctrl-C']!(line)).toBe(0)
+  for (const line of inOrder(lines, stops)) await WAYS[way]!(line)
   cpSync(`${folder}/data`, `${folder}/stopped`, {recursive: true})
   for (const starts of ORDERS) {
     for (const line of inOrder(lines, starts)) await line.start()
@@ -86,18 +92,6 @@ test.each(ORDERS)('Ctrl-C in the order %s, and a start in every order', LONG, as
     await killAll(lines)
     rmSync(`${folder}/data`, {recursive: true})
     cpSync(`${folder}/stopped`, `${folder}/data`, {recursive: true})
-  }
-})
-
-// These ways leave all nodes members, so each order of stops gets one order of starts.
-test.each(Object.keys(WAYS).slice(1))('%s in every order, and a start in every order', LONG, async (way) => {
-  const {lines} = await threeLines()
-  const identity = await greet(lines)
-  for (const [i, stops] of ORDERS.entries()) {
-    await kv(['cluster', 'check', '--wait', '--node', lines[0]!.address], PATIENCE)
-    for (const line of inOrder(lines, stops)) await WAYS[way]!(line)
-    for (const line of inOrder(lines, ORDERS[(i + 2) % ORDERS.length]!)) await line.start()
-    await expectBack(lines, identity)
   }
 })
 
