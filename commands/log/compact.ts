@@ -2,7 +2,7 @@ import {Args} from '@oclif/core'
 import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {shortRanges} from '../../src/tools/text/ranges.ts'
 import {injectedBugsOf} from '../../src/cli/node/node-flags.ts'
-import {Progress} from '../../src/cli/output/progress.ts'
+import {Progress, progressBar} from '../../src/cli/output/progress.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {counted, formatBytes, formatCount} from '../../src/tools/text/units.ts'
 import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
@@ -28,13 +28,14 @@ export default class LogCompact extends BaseCommand {
   async run(): Promise<unknown> {
     const {args} = await this.parse(LogCompact)
     const progress = new Progress()
-    const words = {read: 'Reading, entries', write: 'Writing, keys', check: 'Checking, entries'}
+    const words = {read: 'Reading', write: 'Writing, keys', check: 'Checking, entries'}
     try {
       const report = await untilInterrupted((signal) =>
         compactLog(args.dir, {
           signal,
           dropsTombstones: injectedBugsOf(process.env).has('compact-drops-tombstone'),
-          onProgress: (phase, done) => progress.update(() => `${words[phase]}: ${formatCount(done)}`),
+          onProgress: (phase, done) =>
+            progress.update(() => `${words[phase]}: ${phase === 'read' ? progressBar(done, 1) : formatCount(done)}`),
         }),
       )
       progress.done()

@@ -3,7 +3,7 @@ import {BaseCommand} from '../../src/cli/framework/base-command.ts'
 import {dataTarget, typedServers} from '../../src/cli/connection/data-target.ts'
 import {amountOf, accessFlags, wholeNumber} from '../../src/cli/framework/flags.ts'
 import {bucketsOf, keyMatcher, requireFixedTime} from '../../src/cli/log/log-flags.ts'
-import {Progress} from '../../src/cli/output/progress.ts'
+import {Progress, progressBar} from '../../src/cli/output/progress.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
 import {replayExit, replayJson, replayLines, replayRemarks} from '../../src/cli/log/replay-report.ts'
 import {formatCount, formatRate} from '../../src/tools/text/units.ts'
@@ -108,7 +108,7 @@ export default class LogReplay extends BaseCommand {
             end: end ?? undefined,
             onDamage,
             signal,
-            onProgress: (_, entries) => showReading(progress, entries),
+            onProgress: (share) => showReading(progress, share),
           })
         return replay({
           identity: identityOf(content, {...flags, until}, mode),
@@ -170,8 +170,8 @@ function identityOf(
   return {path, source, to, until, buckets: bucket ?? '', key: key ?? '', mode, db}
 }
 
-function showReading(progress: Progress, entries: number): void {
-  progress.update(() => `Reading the log: ${formatCount(entries)} entries`)
+function showReading(progress: Progress, share: number): void {
+  progress.update(() => `Reading ${progressBar(share, 1)}`)
 }
 
 /** The rate is of this phase alone. */

@@ -33,15 +33,20 @@ export function backupHeader(path: string): Promise<BackupHeader | null> {
 }
 
 /**
- * Calls `visit` with a cursor before the records of each block. Damage is found only when the reading gets there, so nothing that was visited counts before this
- * resolves. Errors: E_BACKUP, those of `visit`.
+ * Calls `visit` with a cursor before the records of each block, and the share of the file that lies before the block.
+ * Damage is found only when the reading gets there, so nothing that was visited counts before this resolves. Errors:
+ * E_BACKUP, those of `visit`.
  */
-export function readBackup(path: string, visit: (cursor: RecordCursor) => Promise<void>): Promise<BackupEnd> {
+export function readBackup(
+  path: string,
+  visit: (cursor: RecordCursor, share: number) => Promise<void>,
+): Promise<BackupEnd> {
   return withFile(path, async (file) => {
+    const {size} = await file.stat()
     const cursor = new RecordCursor()
     const begun = new Set<number>()
     let end: BackupEnd | null = null
-    for await (const {kind, offset, bytes} of blocksOf(path, file)) {
+    for await (const {kind, offset, bytes} of blocksOf(path, file, size)) {
       if (end) throw refused(path, `there is more after its end, at byte ${offset}`)
       if (kind === BLOCK_END) {
         end = decodeEnd(bytes)
@@ -51,7 +56,7 @@ export function readBackup(path: string, visit: (cursor: RecordCursor) => Promis
       for (cursor.open(bytes, 0, bytes.length); cursor.next();) if (cursor.op === OP_CLEAR) begun.add(cursor.bucket)
       if (cursor.fault) throw refused(path, `in the block at byte ${offset}: ${cursor.fault.words}`)
       cursor.open(bytes, 0, bytes.length)
-      await visit(cursor)
+      await visit(cursor, offset / size)
     }
     if (!end) throw refused(path, 'it is truncated')
     if (begun.size < BUCKET_COUNT) throw refused(path, `it lacks ${BUCKET_COUNT - begun.size} buckets`)
@@ -59,8 +64,7 @@ export function readBackup(path: string, visit: (cursor: RecordCursor) => Promis
   })
 }
 
-async function* blocksOf(path: string, file: OpenFile): AsyncGenerator<Block> {
-  const {size} = await file.stat()
+async function* blocksOf(path: string, file: OpenFile, size: number): AsyncGenerator<Block> {
   const header = await readAt(file, 0, HEADER_BYTES)
   if (!headerOf(path, header)) throw refused(path, 'it is not a kv backup')
   let crc = headerCrc(header)

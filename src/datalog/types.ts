@@ -56,6 +56,8 @@ export interface ReadOptions {
 export interface LogReader {
   readonly identity: LogIdentity
   entries(options?: ReadOptions): AsyncIterable<LoggedEntry>
+  /** The uncompressed bytes of each segment by its number, in order. */
+  segmentSizes(): Promise<ReadonlyMap<number, number>>
   close(): Promise<void>
 }
 

@@ -44,8 +44,8 @@ export const SAVEFILE_READ_BYTES = 1024 * 1024
 export type {SavefileKind, SavefileMeta} from './format.ts'
 export type {SavefileSummary} from './scan.ts'
 
-/** Called for each batch, in order. The bytes are valid until it returns (resolves). */
-export type ApplyFrame = (buf: Buffer, frame: Frame) => void | Promise<void>
+/** Called for each batch, in order. The bytes are valid until it returns (resolves). `share` of the file is read. */
+export type ApplyFrame = (buf: Buffer, frame: Frame, share: number) => void | Promise<void>
 
 /** What a savefile is read from; a buffer in tests. */
 export interface ByteSource {
@@ -321,7 +321,7 @@ export async function scanSavefile(source: ByteSource, apply: ApplyFrame | null)
     const step = scanner.step(buf, start, end)
     if (step.kind === 'done') return step.summary
     if (step.kind === 'bad') return step.fault
-    if (step.kind === 'batch' && apply !== null) await apply(buf, step.frame)
+    if (step.kind === 'batch' && apply !== null) await apply(buf, step.frame, scanner.offset / source.size)
     if (step.kind !== 'need') {
       start += scanner.offset - offset
       continue

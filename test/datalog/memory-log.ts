@@ -50,6 +50,10 @@ export class MemoryLog implements LogReader, LogWriter {
     }
   }
 
+  async segmentSizes(): Promise<Map<number, number>> {
+    return new Map(this.list.map(({segment, offset}) => [segment, offset + 1000]))
+  }
+
   async close(): Promise<void> {}
 
   #followRecords(entry: LoggedEntry): void {

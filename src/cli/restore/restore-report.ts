@@ -7,7 +7,7 @@ import type {RestorePhase, RestoreResult} from '../../tools/restore/restore.ts'
 import type {UndoPlan, UndoResult} from '../../tools/restore/undo.ts'
 
 export function progressLine(phase: RestorePhase, done: number, total: number): string {
-  if (phase === 'scan') return `Scanning the files, at entry ${formatCount(done)}`
+  if (phase === 'scan') return `Scanning ${progressBar(done, total)}`
   if (phase === 'read') return `Reading ${progressBar(done, total)}`
   if (phase === 'write') return `Writing ${progressBar(done, total)}, ${formatCount(done)} of ${counted(total, 'key')}`
   return phase === 'place' ? 'Checking the memory of the nodes' : 'Verifying'

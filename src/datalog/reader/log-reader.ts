@@ -161,6 +161,19 @@ export class FolderReader implements LogReader {
     }
   }
 
+  async segmentSizes(): Promise<Map<number, number>> {
+    const sizes = new Map<number, number>()
+    for (const name of await this.#list()) {
+      const source = await openListed(this.#dir, name, this.#fs).catch((error: unknown) => {
+        throw logError(this.#dir, error)
+      })
+      if (source === null) continue
+      sizes.set(name.number, source.foot?.end ?? source.bytes)
+      await source.close()
+    }
+    return sizes
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true
   }

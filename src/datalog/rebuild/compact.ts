@@ -53,6 +53,7 @@ const WAIT_MS = 2
 
 export interface CompactOptions {
   readonly signal: AbortSignal
+  /** `done` is the share that was read, the keys that were written, or the entries that were checked. */
   readonly onProgress?: (phase: 'read' | 'write' | 'check', done: number) => void
   /** Of the segments that are written. */
   readonly segmentBytes?: number
@@ -149,7 +150,7 @@ async function appendImages(
   const rebuilt = await rebuildLog(reader, {
     signal: options.signal,
     tempFolder: options.tempFolder,
-    onProgress: (_, entries) => options.onProgress?.('read', entries),
+    onProgress: (share) => options.onProgress?.('read', share),
   })
   try {
     const {outline, summary} = rebuilt

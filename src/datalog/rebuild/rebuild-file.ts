@@ -16,9 +16,12 @@ export interface Survey {
   readonly origin: Origin
 }
 
-/** Calls `visit` with a cursor before each run of records. Returns what the file says of itself. */
+/**
+ * Calls `visit` with a cursor before each run of records, and the share of the file that is read, if that is known.
+ * Returns what the file says of itself.
+ */
 export type FileReader = (
-  visit: (cursor: RecordCursor) => Promise<void>,
+  visit: (cursor: RecordCursor, share?: number) => Promise<void>,
 ) => Promise<{readonly time: number; readonly listsBuckets: boolean; readonly catalog: Origin['catalog']}>
 
 export function ownFile(kind: FileKind, path: string): FileReader {
@@ -31,9 +34,9 @@ async function readFile(kind: FileKind, path: string, visit: Parameters<FileRead
     return {time: cutUnixMs, listsBuckets: false, catalog}
   }
   const cursor = new RecordCursor()
-  const {createdUnixMs, listsBuckets, catalog, needsPassword} = await readSavefile(path, (buf, frame) => {
+  const {createdUnixMs, listsBuckets, catalog, needsPassword} = await readSavefile(path, (buf, frame, share) => {
     cursor.openFrame(buf, frame)
-    return visit(cursor)
+    return visit(cursor, share)
   })
   const withPassword = needsPassword ? {scripts: [], libraries: [], ...catalog, needsPassword} : catalog
   return {time: createdUnixMs, listsBuckets: listsBuckets === true, catalog: withPassword}
@@ -42,14 +45,15 @@ async function readFile(kind: FileKind, path: string, visit: Parameters<FileRead
 /** `files`: gets the records; null: they are only checked. */
 async function scan(
   read: FileReader,
-  {buckets, signal}: RebuildOptions,
+  {buckets, signal, onProgress}: RebuildOptions,
   files: PartitionFiles | null,
 ): Promise<{readonly summary: RebuildSummary; readonly origin: Origin}> {
   const epoch = new Uint32Array(BUCKET_COUNT)
   const seq = new Float64Array(BUCKET_COUNT)
   let records = 0
   let applied = 0
-  const {time, listsBuckets, catalog} = await read(async (cursor) => {
+  const {time, listsBuckets, catalog} = await read(async (cursor, share) => {
+    if (share !== undefined) onProgress?.(share)
     if (signal?.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted while the file was read.')
     for (; cursor.next(); records++) {
       const {bucket} = cursor

@@ -9,24 +9,24 @@
  * of two masters may differ. So the result is always a state that the bucket really had. A snapshot counts from the moment when it was complete in the log,
  * together with the records that came with it.
  */
-import {setImmediate as nextTurn} from 'node:timers/promises'
 import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {BucketStore} from './bucket-store.ts'
 import {ContentPicker, type Picking} from './content-picker.ts'
 import {findCuts, type CutChoice, type Cuts} from './cuts.ts'
 import {removedMeanwhile} from '../log-errors.ts'
+import {LogPasses, type Watching} from './log-passes.ts'
 import {BUCKET_UNFINISHED, BUCKET_UNKNOWN, isAfter, NEVER, outlineLog} from './outline.ts'
 import {bucketsOf, PartitionFiles} from './partition-files.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {LogOutline} from './outline.ts'
-import type {LogDamage, LoggedEntry, LogPlace, LogReader, ReadOptions} from '../types.ts'
+import type {LogDamage, LogPlace, LogReader, ReadOptions} from '../types.ts'
 import type {RecordCursor} from '../../record/codec.ts'
 
 /** How often a log is read from its beginning, if its writer removes segments meanwhile. */
 const REBUILD_ATTEMPTS = 5
 
-export interface RebuildOptions extends Picking {
+export interface RebuildOptions extends Picking, Watching {
   /** Only the buckets of these records are rebuilt, each up to the group that has its record. */
   readonly before?: CutChoice | undefined
   /** The last entry that counts, as an earlier rebuild named it; default: the last one there is. */
@@ -37,9 +37,6 @@ export interface RebuildOptions extends Picking {
   readonly without?: readonly number[]
   /** Folder for temporary files; default that of the system. */
   readonly tempFolder?: string | undefined
-  /** Stops it: E_INTERRUPTED. */
-  readonly signal?: AbortSignal | undefined
-  readonly onProgress?: ((phase: 'outline' | 'spread', entries: number) => void) | undefined
 }
 
 /** What was found in the log, before any key is looked at. */
@@ -122,8 +119,6 @@ export class Rebuilt {
   }
 }
 
-const ENTRIES_PER_TURN = 64
-
 /**
  * Rebuilds the content of a log. Its writer may be running, and remove old segments before they were read for the second time: then all is read again. Errors:
  * E_LOG_DAMAGED, E_LOG_MISSING, E_TEMP_FILE, E_INTERRUPTED, those of the reader.
@@ -140,7 +135,8 @@ export async function rebuildLog(log: LogReader, options: RebuildOptions = {}): 
 
 async function rebuildOnce(log: LogReader, options: RebuildOptions): Promise<Rebuilt> {
   const {until, before, onDamage} = options
-  const cuts = before && (await findCuts(watched(log.entries(), 'outline', options), before))
+  const passes = new LogPasses(log, before ? 3 : 2, options)
+  const cuts = before && (await findCuts(passes.next(), before))
   const end = cuts ? [...cuts.values()].at(-1)!.place : options.end
   const buckets = cuts ? new Set(cuts.keys()) : options.buckets
   const isSalvage = onDamage !== undefined
@@ -150,11 +146,11 @@ async function rebuildOnce(log: LogReader, options: RebuildOptions): Promise<Reb
     onDamage?.(damage)
   }
   const reading: ReadOptions = isSalvage ? {onDamage: tell} : {}
-  const outline = await outlineLog(watched(log.entries(reading), 'outline', options), {until, end, cuts, isSalvage})
+  const outline = await outlineLog(passes.next(reading), {until, end, cuts, isSalvage})
   for (const bucket of options.without ?? []) outline.forget(bucket)
   const files = await PartitionFiles.create(options.tempFolder)
   try {
-    const applied = await spreadRecords(log, outline, files, {...options, buckets, cuts})
+    const applied = await spreadRecords(passes, outline, files, {...options, buckets, cuts})
     return new Rebuilt({...summaryOf(outline, applied, buckets), damages}, outline, files, outline)
   } catch (error) {
     await files.close()
@@ -164,7 +160,7 @@ async function rebuildOnce(log: LogReader, options: RebuildOptions): Promise<Reb
 
 /** Reads the log again, from where its content begins; returns how many records were taken. */
 async function spreadRecords(
-  log: LogReader,
+  passes: LogPasses,
   outline: LogOutline,
   files: PartitionFiles,
   options: RebuildOptions & {readonly cuts: Cuts | undefined},
@@ -176,7 +172,7 @@ async function spreadRecords(
     // What is damaged has been told.
     const again: ReadOptions = options.onDamage ? {from: place, onDamage: () => undefined} : {from: place}
     let hasBegun = false
-    for await (const entry of watched(log.entries(again), 'spread', options)) {
+    for await (const entry of passes.next(again)) {
       if (!hasBegun && entry.segment !== from.segment) throw removedMeanwhile('old segments were')
       hasBegun = true
       if (isAfter(entry, outline.end!) && !options.dropsChanged) break
@@ -186,23 +182,6 @@ async function spreadRecords(
   }
   await files.seal()
   return picker.applied
-}
-
-/** Lets others run now and then, tells how far it is, and ends it when it is to end. */
-async function* watched(
-  entries: AsyncIterable<LoggedEntry>,
-  phase: 'outline' | 'spread',
-  {signal, onProgress}: RebuildOptions,
-): AsyncGenerator<LoggedEntry> {
-  let count = 0
-  for await (const entry of entries) {
-    if (++count % ENTRIES_PER_TURN === 0) {
-      onProgress?.(phase, count)
-      await nextTurn()
-    }
-    if (signal?.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted while the log was read; nothing was changed.')
-    yield entry
-  }
 }
 
 export function summaryOf(

@@ -36,7 +36,7 @@ export interface SourceChoice {
   /** Buckets that the files lack start empty. */
   readonly acceptsLoss: boolean
   readonly signal: AbortSignal
-  readonly onProgress: (phase: 'scan', entries: number, total: 0) => void
+  readonly onProgress: (phase: 'scan', done: number, total: number) => void
 }
 
 export interface RestoreSource {
@@ -94,7 +94,7 @@ function fromStandardInput<T>({paths, signal}: SourceChoice, read: (paths: strin
 async function readAll(contents: readonly Content[], choice: SourceChoice, all: Rebuilt[]): Promise<RestoreSource> {
   const {database, until, before} = choice
   refuseUnfit(contents, choice)
-  for (const content of contents) all.push(await rebuild(content, choice, contents.length === 1))
+  for (const content of contents) all.push(await rebuild(content, choice, contents))
   const {sourceOf, unfinished, newest, ...chosen} = chooseNewest(all)
   // A flush passes over the buckets that are empty.
   const missing = before ? all[0]!.summary.unknown : chosen.missing
@@ -111,11 +111,15 @@ async function readAll(contents: readonly Content[], choice: SourceChoice, all: 
   return {all, sourceOf, kind, catalog, tag, identity: identity.join(' '), asOf, remarks}
 }
 
-function rebuild(content: Content, choice: SourceChoice, isOnly: boolean): Promise<Rebuilt> {
+function rebuild(content: Content, choice: SourceChoice, contents: readonly Content[]): Promise<Rebuilt> {
   const {database, until, before, signal, acceptsLoss, dropsChanged = false} = choice
-  const options: RebuildOptions = {until, signal, onProgress: (_, entries) => choice.onProgress('scan', entries, 0)}
+  const onProgress = (share: number): void =>
+    choice.onProgress('scan', contents.indexOf(content) + share, contents.length)
+  const options: RebuildOptions = {until, signal, onProgress}
   if (before) return content.rebuild({...options, before: {...before, acceptsLoss}, dropsChanged})
-  return isOnly ? rebuildDatabase(content, database, options) : content.rebuild({...options, mayBeEmpty: true})
+  return contents.length === 1
+    ? rebuildDatabase(content, database, options)
+    : content.rebuild({...options, mayBeEmpty: true})
 }
 
 function requireOfDatabase({before, database}: SourceChoice, tag: number): void {

@@ -3,7 +3,9 @@
  *
  * @module-tag ci
  */
+import {cpSync, readdirSync, rmSync} from 'node:fs'
 import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'
+import {PLAIN_SUFFIX} from '../../../src/datalog/segment/segment-files.ts'
 import {startNode} from '../../../src/node/node.ts'
 import {ClusterLink} from '../../../src/tools/cluster/cluster-link.ts'
 import {HistoryReader} from '../../../src/tools/cluster/history.ts'
@@ -76,17 +78,30 @@ function undo(event: number, options: Partial<UndoOptions> = {}): Promise<UndoRe
   })
 }
 
+/** Starts a data log of the cluster, and resolves when writes wait for it. */
+async function startLog(nodes: DatabaseNodes, folder: string): Promise<void> {
+  const join = [nodes.nodes[0]!.address]
+  const dataLog = {dir: folder, ack: 'sync', segmentBytes: 2 ** 22, isDaily: false, isCompressed: false} as const
+  nodes.nodes.push(
+    await startNode({...NODE_OPTIONS, hasWatchdog: false, join, isVoterOnly: true, dataLog, dataDir: `${folder}/node`}),
+  )
+  const asking = new ClusterLink(join, {})
+  const isOn = async (): Promise<boolean> => (await asking.state()).members.some((one) => one.isLogOn && !one.isDown)
+  await waitFor('writes wait for the log', isOn, {timeoutMs: 60_000}).finally(() => asking.close())
+}
+
+async function stopLog(): Promise<void> {
+  await cluster.nodes.pop()!.stop('test')
+  await waitFor('the log is down', async () => (await link.state()).members.every(({log, isDown}) => !log || isDown))
+}
+
 beforeAll(async () => {
   await cluster.start(2, {spread: 0, hasWatchdog: false})
   const {address, standalone} = cluster.nodes[0]!
-  const dataLog = {dir, ack: 'sync', segmentBytes: 2 ** 26, isDaily: false, isCompressed: false} as const
   ports = cluster.nodes.map((node) => node.address.port)
   plain = standalone!.port
   link = new ClusterLink([address], {})
-  cluster.nodes.push(
-    await startNode({...NODE_OPTIONS, hasWatchdog: false, join: [address], isVoterOnly: true, dataLog}),
-  )
-  await waitFor('writes wait for the log', async () => (await link.state()).members[2]?.isLogOn, {timeoutMs: 60_000})
+  await startLog(cluster, dir)
 }, 120_000)
 beforeEach(async () => {
   await callOnce(plain, 'FLUSHALL')
@@ -158,6 +173,29 @@ test('a wrong event, a wrong file and a lack of room are refused, and nothing is
   expect(await say('DBSIZE')).toBe(':0')
 })
 
+test("another cluster's log and a log that lacks a segment are refused, and nothing is written", async () => {
+  const [other, foreign, holed] = [new DatabaseNodes(), tempDir('foreign').path, tempDir('holed').path]
+  await other.start(1, {hasWatchdog: false})
+  await startLog(other, foreign).finally(() => other.stop())
+  for (let database = 3; database < 9; database++) await fill(database)
+  const event = await flushed(() => say('FLUSHDB'))
+  cpSync(dir, holed, {recursive: true, filter: (path) => path === dir || path.endsWith(PLAIN_SUFFIX)})
+  rmSync(`${holed}/${readdirSync(holed).sort()[1]}`)
+  expect(await failureOf(undo(event, {paths: [foreign]}))).toMatch(/^E_USAGE .* is of another cluster/)
+  expect(await failureOf(undo(event, {paths: [holed]}))).toMatch(/^E_LOG_MISSING /)
+  expect(await say('DBSIZE')).toBe(':0')
+})
+
+test('the scan of the log reports a share that rises', async () => {
+  for (let i = 0; i < 200; i++) await callOnce(plain, 'INCR', 'counter')
+  const shares: number[] = []
+  await undo(await flushed(() => say('FLUSHDB')), {
+    onProgress: (phase, done, total) => void (phase === 'scan' && shares.push(done / total)),
+  })
+  expect(shares).toEqual(shares.toSorted((a, b) => a - b))
+  expect([shares[0]! <= 1 / 3, shares.at(-1)! > 0.9, shares.at(-1)! <= 1]).toEqual([true, true, true])
+})
+
 test('after Ctrl-C the same command continues', async () => {
   await runAll(plain, [['SELECT', '1'], ...many(1_000, (i) => ['SET', `page:${i}`, 'v'.repeat(8_000)])])
   const before = await storedKeys(ports)
@@ -169,8 +207,27 @@ test('after Ctrl-C the same command continues', async () => {
 
 test('a stopped log is refused, because it lacks later deletions', async () => {
   const event = await flushed(() => say('SELECT 1; FLUSHDB'))
-  await cluster.nodes[2]!.stop('test')
-  await waitFor('the log is down', async () => (await link.state()).members[2]?.isDown)
+  await stopLog()
   expect(await failureOf(undo(event))).toMatch(/^E_TARGET The data log .* is down/)
   expect(await undo(event, {acceptsLoss: true})).toMatchObject({keys: 11})
+  await startLog(cluster, dir)
+})
+
+test('keys that were written while the log was stopped come back too', async () => {
+  await stopLog()
+  await say('SET missed 1; DEL a; SELECT 1; SET missed 1; DEL a')
+  await startLog(cluster, dir)
+  const before = await storedKeys(ports)
+  await undo(await flushed(() => say('FLUSHALL'), 3))
+  expect(await storedKeys(ports)).toEqual(before)
+})
+
+test('a log that began after the flush is refused', async () => {
+  const late = tempDir('late').path
+  const events = [await flushed(() => say('FLUSHDB')), await flushed(() => say('SELECT 1; FLUSHDB'))]
+  await stopLog()
+  await startLog(cluster, late)
+  for (const event of events)
+    expect(await failureOf(undo(event, {paths: [late]}))).toMatch(/^E_NOT_FOUND The log does not have/)
+  expect(await say('DBSIZE; SELECT 1; DBSIZE')).toBe(':0 :0')
 })
