@@ -22,17 +22,17 @@ import {
 } from './execution/command/command.ts'
 import {CommandTable} from './execution/command/command-table.ts'
 import {ALL_COMMANDS} from './commands/all.ts'
-import {HandedLogins} from './execution/acl/handed-logins.ts'
+import {HandedLogins} from './execution/session/handed-logins.ts'
 import {Restrictions} from './execution/acl/restrictions.ts'
-import {revoke} from './execution/acl/revoke.ts'
+import {revoke} from './execution/cluster-wide/revoke.ts'
 import {Users} from './execution/acl/users.ts'
-import {jobOfBatch} from './execution/batches/recorded-job.ts'
-import {FencedRequests} from './execution/fences/fenced-requests.ts'
+import {jobOfBatch} from './routing/master/recorded-job.ts'
+import {FencedRequests} from './execution/running/fenced-requests.ts'
 import {Blocking} from './execution/waiting/blocking.ts'
 import {Databases} from './execution/database/databases.ts'
 import {Locality} from './execution/database/locality.ts'
-import {runWithReceipt, trimReceipts} from './execution/forwarding/older/receipt-keys.ts'
-import {leaveDatabase} from './execution/database/route.ts'
+import {RECEIPT_KEYS, trimReceipts} from './routing/older/receipt-keys.ts'
+import {leaveDatabase} from './execution/admission/enter-database.ts'
 import {Effects} from './storage/changes/effects.ts'
 import {isOutOfMemory} from './storage/changes/not-applied.ts'
 import {EngineStats} from './execution/stats/engine-stats.ts'
@@ -40,7 +40,7 @@ import {Events} from './cluster/events/events.ts'
 import {Eviction} from './cluster/reclaim/eviction.ts'
 import {Expiry} from './cluster/reclaim/expiry.ts'
 import {Faults} from './execution/faults/faults.ts'
-import {failRequest} from './execution/faults/fail-request.ts'
+import {failRequest} from './execution/running/fail-request.ts'
 import {Keyspace} from './storage/keyspace/keyspace.ts'
 import {jobListener, roleListener} from './execution/listeners.ts'
 import {LookAhead} from './execution/look-ahead.ts'
@@ -57,30 +57,30 @@ import {Waits} from './execution/waiting/waits.ts'
 import {PeerCalls} from './cluster/peer/calls.ts'
 import {serveCall} from './commands/procedures.ts'
 import {ClusterSettings} from './commands/server/config/config-cluster.ts'
-import {admit, rejectUnknown} from './execution/admission.ts'
+import {admit, rejectUnknown} from './execution/admission/admission.ts'
 import {Defrag} from './storage/keyspace/defrag.ts'
 import {Scripting} from './execution/script/scripting.ts'
-import {DatabaseSizes} from './execution/database/database-sizes.ts'
-import {Following} from './execution/following.ts'
+import {DatabaseSizes} from './execution/sizes/database-sizes.ts'
+import {Following} from './execution/database/following.ts'
 import type {Command} from './execution/command/command.ts'
-import type {Handler} from './execution/command/handlers.ts'
+import type {Handler} from './execution/handlers.ts'
 import type {BootstrapWait, BorrowedMap} from './execution/ports.ts'
 import type {Host} from './execution/host.ts'
 import type {Job} from './execution/waiting/parking.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../resp/reply-writer.ts'
-import {REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './execution/session.ts'
-import {NO_DATABASE} from './execution/database/indexes.ts'
+import {REPLY_OFF, REPLY_ON, REPLY_SKIP, REPLY_SKIP_NEXT} from './execution/session/session.ts'
+import {NO_DATABASE} from './execution/command/database-indexes.ts'
 import {SENTINEL_PORT_COMMANDS, answerAsSentinel} from './commands/sentinel/sentinel-port.ts'
 import {SentinelWatch} from './execution/sentinel/watch.ts'
-import {noteWrite} from './execution/written-buckets.ts'
-import {warnOfBusyScripts} from './execution/database/busy-ping.ts'
-import {Runner} from './execution/script/runner.ts'
+import {noteWrite} from './execution/session/written-buckets.ts'
+import {warnOfBusyScripts} from './execution/cluster-wide/busy-ping.ts'
+import {Runner} from './execution/script-runner/runner.ts'
 import {Backups} from './execution/backup/backups.ts'
 import {PeerRelay} from './execution/pubsub/relay.ts'
 import {MoveNotices} from './execution/topology/move-notices.ts'
 import {followMap} from './execution/topology/follow-map.ts'
 import {findSentinel} from './commands/sentinel/sentinel.ts'
-import type {Session} from './execution/session.ts'
+import type {Session} from './execution/session/session.ts'
 import type {Cluster} from './cluster/cluster.ts'
 import type {Request} from '../resp/request.ts'
 import type {RelayContext} from './cluster/engine-port.ts'
@@ -132,6 +132,7 @@ export class Engine {
   cluster: Cluster | null = null
   readonly databases = new Databases()
   readonly following = new Following()
+  readonly receiptKeys = RECEIPT_KEYS
   readonly databaseSizes: DatabaseSizes = new DatabaseSizes(this)
   readonly sentinel: SentinelWatch
   readonly pause = new Pause()
@@ -308,7 +309,7 @@ export class Engine {
     else if (admit(context, command)) {
       if (session.batch !== null) session.batch.run(context, this.#runAdmitted)
       else if (session.attempt === null) this.#run(context, context.command)
-      else runWithReceipt(context, session.attempt, this.#runAdmitted)
+      else this.receiptKeys.run(context, session.attempt, this.#runAdmitted)
     }
     if (session.tracking !== null) this.#endTracked(context, command)
   }

@@ -7,13 +7,13 @@ import type {
   ServerCall,
   ServerReplies,
   ShutdownOptions,
-  UsersFile,
   LogPage,
   ProcessSetting,
   ShutdownResult,
 } from '../core/execution/host.ts'
+import type {UsersFile} from '../core/execution/acl/users-file.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
-import type {Session} from '../core/execution/session.ts'
+import type {Session} from '../core/execution/session/session.ts'
 import {EXIT} from '../errors.ts'
 import {logFault} from './fault-log.ts'
 import {memoryUse} from './runtime/memory-use.ts'
@@ -24,7 +24,7 @@ import {Threads} from '../threads/threads.ts'
 import {RdbTransfers} from './clients/rdb-transfers.ts'
 import {ServerCalls} from './clients/server-calls.ts'
 import {processSettings} from './settings.ts'
-import {NOTE_MESSAGE, writeNote} from '../core/execution/forwarding/protocol.ts'
+import {NOTE_MESSAGE, writeNote} from '../core/routing/tunnel/protocol.ts'
 import {usersFileOf} from './security/users-file.ts'
 import {threadCpuUsage} from '../threads/thread-cpu.ts'
 import type {ClientLimits} from '../protocol/client-limits.ts'

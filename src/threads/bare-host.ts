@@ -3,7 +3,7 @@
  */
 import {Threads} from './threads.ts'
 import type {HostFacts, ServerCall, ServerReplies} from '../core/execution/host.ts'
-import type {Session} from '../core/execution/session.ts'
+import type {Session} from '../core/execution/session/session.ts'
 
 export class BareHost {
   readonly usersFile = null

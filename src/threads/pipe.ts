@@ -4,7 +4,7 @@
  *
  * Hot path: each command of a long script is two messages. `npm run bench -- long` measures it.
  */
-import type {Message} from '../core/execution/script/thread-talk.ts'
+import type {Message} from '../core/execution/script-threads.ts'
 
 export const ENGINE = 0
 export const THREAD = 1

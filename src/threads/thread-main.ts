@@ -9,7 +9,7 @@ import {collectGarbage} from './collect.ts'
 import {threadCpuUsage} from './thread-cpu.ts'
 import {Pipe, THREAD} from './pipe.ts'
 import type {ThreadPort} from '../core/execution/script/thread-run.ts'
-import type {Message} from '../core/execution/script/thread-talk.ts'
+import type {Message} from '../core/execution/script-threads.ts'
 
 /** The heap is measured after so many slices of steps. V8's own limit is no guard: a large allocation beyond it ends the whole process. */
 const SLICES_PER_LOOK = 8

@@ -8,7 +8,7 @@ import {Worker} from 'node:worker_threads'
 import {SCRIPT_MEMORY_BYTES_MAX, SCRIPT_THREADS_MAX} from '../constants.ts'
 import {NOT_STARTED, OUT_OF_MEMORY} from '../core/execution/script/thread-talk.ts'
 import {ENGINE, Pipe, pipeMemory} from './pipe.ts'
-import type {Message, ScriptThread, ScriptThreads} from '../core/execution/script/thread-talk.ts'
+import type {Message, ScriptThread, ScriptThreads} from '../core/execution/script-threads.ts'
 
 /** Beside this file, in the sources as in what was built of them. */
 const ENTRY = new URL(`./thread-main${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)

@@ -5,7 +5,7 @@
 import {afterEach, describe, expect, test, vi} from 'vitest'
 import {UserRules} from '../../src/core/execution/acl/user-rules.ts'
 import {WAITING} from '../../src/core/execution/context.ts'
-import {NO_DATABASE} from '../../src/core/execution/database/indexes.ts'
+import {NO_DATABASE} from '../../src/core/execution/command/database-indexes.ts'
 import {Dict} from '../../src/core/storage/keyspace/dict.ts'
 import {SetStore} from '../../src/core/storage/types/set/set-store.ts'
 import {PartCursor} from '../../src/core/storage/types/stream/part-cursor.ts'

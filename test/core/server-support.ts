@@ -4,21 +4,15 @@
  */
 import {DONE, PARKED, WAITING} from '../../src/core/execution/context.ts'
 import {Engine} from '../../src/core/engine.ts'
-import {Session} from '../../src/core/execution/session.ts'
+import {Session} from '../../src/core/execution/session/session.ts'
 import {COMPLETE, RequestDecoder} from '../../src/resp/request-decoder.ts'
 import {ReplyWriter} from '../../src/resp/reply-writer.ts'
 import {encodeCommand, type Arg} from '../support/raw-connection.ts'
 import {parseReply, replyEnd, type Reply} from '../support/resp-split.ts'
 import {copyRequest} from '../../src/resp/request.ts'
 import {Threads} from '../../src/threads/threads.ts'
-import type {
-  Host,
-  UsersFile,
-  HostFacts,
-  ServerCall,
-  ServerReplies,
-  ShutdownOptions,
-} from '../../src/core/execution/host.ts'
+import type {Host, HostFacts, ServerCall, ServerReplies, ShutdownOptions} from '../../src/core/execution/host.ts'
+import type {UsersFile} from '../../src/core/execution/acl/users-file.ts'
 import type {Request} from '../../src/resp/request.ts'
 
 export const START_MS = 1_790_000_000_000

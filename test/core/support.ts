@@ -3,9 +3,9 @@
  * reader, so that what a test sees is what a client sees.
  */
 import {SPREAD_PHASES, type SpreadPhase} from '../../src/base/spread.ts'
-import {NO_DATABASE} from '../../src/core/execution/database/indexes.ts'
+import {NO_DATABASE} from '../../src/core/execution/command/database-indexes.ts'
 import {Engine} from '../../src/core/engine.ts'
-import {Session} from '../../src/core/execution/session.ts'
+import {Session} from '../../src/core/execution/session/session.ts'
 import {PARKED, WAITING} from '../../src/core/execution/context.ts'
 import {COMPLETE, RequestDecoder} from '../../src/resp/request-decoder.ts'
 import {ReplyWriter} from '../../src/resp/reply-writer.ts'

@@ -13,7 +13,7 @@ import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from 
 import {NO_NODE} from './map/cluster-map.ts'
 import {StaleCopies, type StaleCopiesContext} from './stale-copies.ts'
 import type {MapEntry} from './map/entry.ts'
-import type {Stalls} from './membership/stalls.ts'
+import type {Stalls} from './peer/stalls.ts'
 import type {Master} from './replication/master.ts'
 import type {Roles} from './replication/roles.ts'
 

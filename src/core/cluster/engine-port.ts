@@ -2,7 +2,7 @@
 import type {Effects} from '../storage/changes/effects.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
 import type {MemberInfo} from './map/member.ts'
-import type {Links} from './membership/links.ts'
+import type {Links} from './peer/links.ts'
 import type {Link} from './peer/link.ts'
 import type {PeerCalls} from './peer/calls.ts'
 import type {Events} from './events/events.ts'

@@ -1,8 +1,8 @@
 /** Every procedure that other nodes may call (peer/calls.ts). */
-import {HAND_LOGINS} from '../execution/acl/handed-logins.ts'
-import {MESSAGE_PROCEDURES} from '../execution/pubsub/delivery.ts'
-import {BUSY_PROCEDURES} from '../execution/database/busy-ping.ts'
-import {REPORT_SIZES} from '../execution/database/database-sizes.ts'
+import {HAND_LOGINS} from '../execution/session/handed-logins.ts'
+import {MESSAGE_PROCEDURES} from '../execution/cluster-wide/delivery.ts'
+import {BUSY_PROCEDURES} from '../execution/cluster-wide/busy-ping.ts'
+import {REPORT_SIZES} from '../execution/sizes/database-sizes.ts'
 import {CONFIG_PROCEDURES} from './server/config/config-cluster.ts'
 import {CLIENT_PROCEDURES} from './connection/other-clients.ts'
 import {TRACKING_PROCEDURES} from './connection/client-tracking.ts'
@@ -10,7 +10,7 @@ import {HOLD_CLIENTS} from '../execution/sentinel/planned-switch.ts'
 import {LOG_PROCEDURES} from './server/command-logs.ts'
 import {STATS_PROCEDURES} from './server/info-stats.ts'
 import {SET_EXPORT_PASSWORD} from './server/sync.ts'
-import {nodeContext, type NodeProcedure} from '../execution/waiting/whole-cluster.ts'
+import {nodeContext, type NodeProcedure} from '../execution/cluster-wide/whole-cluster.ts'
 import type {CommandPort} from '../execution/context.ts'
 
 const ALL: readonly NodeProcedure<never, unknown>[] = [

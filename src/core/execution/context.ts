@@ -4,7 +4,7 @@
  *
  * The error texts that many commands share are also defined here.
  */
-import type {Following} from './following.ts'
+import type {Following} from './database/following.ts'
 import type {Database, Databases} from './database/databases.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import {KEY_BYTES_MAX, VALUE_BYTES_MAX} from '../../constants.ts'
@@ -15,16 +15,16 @@ import type {Effects} from '../storage/changes/effects.ts'
 import type {Keyspace} from '../storage/keyspace/keyspace.ts'
 import type {Types} from '../storage/types/registry.ts'
 import type {Change} from '../../record/codec.ts'
-import type {Session} from './session.ts'
+import type {Attempt, Session} from './session/session.ts'
 import type {CommandTable} from './command/command-table.ts'
 import {IS_WRITE, type Command} from './command/command.ts'
 import {parseInt64, parseSafeInteger} from '../../base/numbers.ts'
 import {Request} from '../../resp/request.ts'
-import {NO_DATABASE} from './database/indexes.ts'
+import {NO_DATABASE} from './command/database-indexes.ts'
 import type {ClusterPort, DataPort, ServerPort} from './ports.ts'
 import type {Scripting} from './script/scripting.ts'
 import type {Restrictions} from './acl/restrictions.ts'
-import type {DatabaseSizes} from './database/database-sizes.ts'
+import type {DatabaseSizes} from './sizes/database-sizes.ts'
 import type {Job} from './waiting/parking.ts'
 import type {LateReply, Pace, Wait} from './waiting/waits.ts'
 
@@ -49,6 +49,16 @@ export const WAITING = 2
 /** Not executed: its database is not served here, and the driver passes it on. Of EXEC the whole transaction, which is still open. */
 export const ELSEWHERE = 3
 
+/** How a master runs a request of an older entry node once. routing/older/receipt-keys.ts implements it. */
+export interface ReceiptKeys {
+  /** False: the request was answered from its receipt, or must wait or go elsewhere. */
+  admit(c: Context, attempt: Attempt): boolean
+  /** Runs the request, and writes its receipt. */
+  run(c: Context, attempt: Attempt, run: () => void): void
+  /** Writes the receipt of a hold. A `reply` of null is too large to be sent. */
+  write(c: Context, attempt: Attempt, reply: readonly Buffer[] | null): void
+}
+
 /** All that a command may ask of the engine; ports.ts has the narrower views. */
 export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   minReplicas: number
@@ -58,6 +68,7 @@ export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   readonly databaseSizes: DatabaseSizes
   readonly restrictions: Restrictions
   readonly following: Following
+  readonly receiptKeys: ReceiptKeys
   /** The commands of the session's port. */
   tableOf(session: Session): CommandTable
   runInScript(context: Context, command: Command): void

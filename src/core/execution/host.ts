@@ -5,8 +5,9 @@
 import type {ClientLimits} from '../../protocol/client-limits.ts'
 import type {RdbWish} from '../../rdb/order.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
-import type {ScriptThreads} from './script/thread-talk.ts'
-import type {Session} from './session.ts'
+import type {ScriptThreads} from './script-threads.ts'
+import type {UsersFile} from './acl/users-file.ts'
+import type {Session} from './session/session.ts'
 
 export interface OwnLogFacts {
   readonly bytes: number
@@ -112,16 +113,6 @@ export interface ProcessSetting {
   readonly set: (value: string) => string | null
   /** It keeps the value of the start. */
   readonly scope?: 'fixed'
-}
-
-/** What ACL LOAD reads and ACL SAVE writes. Its text has one character for each byte. */
-export interface UsersFile {
-  readonly path: string
-  /** It holds the `user` directives of the configuration file as they were at the start, and cannot be written. */
-  readonly isDirectives?: boolean
-  read(): string | Error
-  /** `done` is called later, when the file is durable or has failed. Writes happen in order. */
-  write(text: string, done: (error: Error | null) => void): void
 }
 
 /** Requests for another server, each of which is answered with one line. */

@@ -1,6 +1,6 @@
 /** What the engine's lower parts tell the parts above them. The order of the calls matters, so there is no event bus. */
-import {NO_DATABASE} from './database/indexes.ts'
-import {movedError} from './topology/route.ts'
+import {NO_DATABASE} from './command/database-indexes.ts'
+import {movedError} from './admission/redirects.ts'
 import type {RoleListener} from '../cluster/replication/roles.ts'
 import type {CommandPort} from './context.ts'
 import type {JobListener} from './waiting/parking.ts'

@@ -2,7 +2,7 @@
  * The engine's interfaces for commands and jobs. engine.ts imports all parts, so none of them may import it. Code that needs less uses a narrower interface.
  * Parts other than commands declare what they need from the engine in their own files.
  */
-import type {HandedLogins} from './acl/handed-logins.ts'
+import type {HandedLogins} from './session/handed-logins.ts'
 import type {Users} from './acl/users.ts'
 import type {Blocking} from './waiting/blocking.ts'
 import type {Cluster} from '../cluster/cluster.ts'
@@ -23,7 +23,7 @@ import type {PubSub} from './pubsub/pubsub.ts'
 import type {Gate} from '../cluster/replication/gate.ts'
 import type {Roles} from '../cluster/replication/roles.ts'
 import type {MemberInfo} from '../cluster/map/member.ts'
-import type {Session} from './session.ts'
+import type {Session} from './session/session.ts'
 import type {PeerCalls} from '../cluster/peer/calls.ts'
 import type {Tracking} from './tracking/tracking.ts'
 import type {SentinelWatch} from './sentinel/watch.ts'

@@ -5,15 +5,15 @@
  * The sizes of requests and replies, for COMMANDLOG, are those of single commands.
  */
 import {POLLER_NAME} from '../../constants.ts'
-import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
-import {untagged} from '../../core/execution/database/tagging.ts'
+import {NO_DATABASE} from '../../core/execution/command/database-indexes.ts'
+import {untagged} from '../../core/execution/command/tagging.ts'
 import {requestBytes} from '../../core/execution/stats/bucket-stats.ts'
 import {countForwarded} from '../../core/execution/stats/forwarded.ts'
-import {LatencyHistogram} from '../../core/execution/stats/latency.ts'
+import {LatencyHistogram} from '../../core/execution/command/latency-histogram.ts'
 import {withoutSecrets, asSent} from '../../core/execution/stats/monitor.ts'
 import {shownArguments} from '../../core/execution/stats/slowlog.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {Session} from '../../core/execution/session.ts'
+import type {Session} from '../../core/execution/session/session.ts'
 import type {BlockedRequest} from '../../core/execution/waiting/blocking.ts'
 import type {Request} from '../../resp/request.ts'
 

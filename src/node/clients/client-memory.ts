@@ -7,7 +7,7 @@
  * one is disconnected. Without a limit nothing is measured.
  */
 import {parseBytes} from '../../core/commands/server/config/setting-value.ts'
-import type {Session} from '../../core/execution/session.ts'
+import type {Session} from '../../core/execution/session/session.ts'
 
 /** As in Redis, a smaller limit counts as this one. Otherwise no client could connect to raise it. */
 const LIMIT_BYTES_MIN = 128 * 1024

@@ -12,7 +12,7 @@ import {
   TLS_PORT,
 } from '../listen.ts'
 import {TlsAcceptor} from '../tls/tls-acceptor.ts'
-import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
+import {NO_DATABASE} from '../../core/execution/command/database-indexes.ts'
 import type {ClientTrouble} from './client-trouble.ts'
 import type {Turn} from './turn.ts'
 import type {Purpose} from '../listen.ts'

@@ -1,6 +1,6 @@
 /** The state that all client connections of a node share. */
 import type {Engine} from '../../core/engine.ts'
-import type {Session} from '../../core/execution/session.ts'
+import type {Session} from '../../core/execution/session/session.ts'
 import type {NodeClock} from '../cluster/node-clock.ts'
 import type {ClientMemory} from './client-memory.ts'
 import type {OutputLimits} from './output-limits.ts'

@@ -14,7 +14,7 @@
  */
 import {NO_TLS} from '../../base/tls-words.ts'
 import {DONE, PARKED, WAITING} from '../../core/execution/context.ts'
-import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
+import {NO_DATABASE} from '../../core/execution/command/database-indexes.ts'
 import {LOOK_AHEAD_REQUESTS} from '../../core/execution/look-ahead.ts'
 import {Backlog} from '../../resp/backlog.ts'
 import {LeavingClient} from './leaving-client.ts'
@@ -27,11 +27,11 @@ import {lastWords} from './last-words.ts'
 import {Output} from './output.ts'
 import {copyRequest, releaseRequest} from '../../resp/request.ts'
 import type {Barrier} from '../../core/cluster/replication/gate.ts'
-import type {ClientConnection, Router} from '../../core/execution/forwarding/host.ts'
+import type {ClientConnection, Router} from '../../core/routing/host.ts'
 import type {Pool} from './connection-pool.ts'
 import type {Transport} from './transport.ts'
 import type {Recipient} from './turn.ts'
-import type {Session} from '../../core/execution/session.ts'
+import type {Session} from '../../core/execution/session/session.ts'
 import type {Request} from '../../resp/request.ts'
 
 export type ConnectionPool = Pool<Connection>

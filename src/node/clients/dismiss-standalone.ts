@@ -10,7 +10,7 @@
  * `kv proxy` continues on another node, so its connections end at once, unless that would make a WATCH fail.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
-import {NO_DATABASE} from '../../core/execution/database/indexes.ts'
+import {NO_DATABASE} from '../../core/execution/command/database-indexes.ts'
 import type {Connection} from './connection.ts'
 import type {ClientServer} from './server.ts'
 

@@ -1,9 +1,9 @@
-/** Gives the core's forwarding (core/execution/forwarding/) this node's sockets. */
+/** Gives the core's forwarding (core/routing/) this node's sockets. */
 import {randomBytes} from 'node:crypto'
 import {Passing} from '../passing/passing.ts'
 import {NODE_LOOP} from '../runtime/event-loop.ts'
 import {Connection, type ConnectionPool} from './connection.ts'
-import type {ForwardingHost} from '../../core/execution/forwarding/host.ts'
+import type {ForwardingHost} from '../../core/routing/host.ts'
 import type {NodeLog} from '../log.ts'
 import type {PeerNet} from '../peer/peer-net.ts'
 

@@ -1,5 +1,5 @@
 /** Tracks how long clients have been idle (CONFIG SET timeout). It uses the monotonic clock, so that setting the wall clock makes no client idle. */
-import type {Session} from '../../core/execution/session.ts'
+import type {Session} from '../../core/execution/session/session.ts'
 
 export class IdleTime {
   /** Ms between two looks at a session. */

@@ -2,7 +2,7 @@
 import {noticeOf} from '../../protocol/proxy-talk.ts'
 import {GOODBYE} from '../../resp/goodbye.ts'
 import type {PubSub} from '../../core/execution/pubsub/pubsub.ts'
-import type {Session} from '../../core/execution/session.ts'
+import type {Session} from '../../core/execution/session/session.ts'
 
 /** `owesReply`: a request has run, or may have, and its reply will not be sent. */
 export function lastWords(session: Session, pubsub: PubSub, owesReply: boolean): Buffer[] {

@@ -3,8 +3,8 @@
  * still run, up to the first one that blocks. That can take several turns here, because a request may wait for its
  * bucket or for another node.
  */
-import type {Router} from '../../core/execution/forwarding/host.ts'
-import type {Session} from '../../core/execution/session.ts'
+import type {Router} from '../../core/routing/host.ts'
+import type {Session} from '../../core/execution/session/session.ts'
 import type {Blocking} from '../../core/execution/waiting/blocking.ts'
 
 /** WAIT and WAITAOF may never end. After so many seconds they count as blocked. */

@@ -6,7 +6,7 @@
 import {UNREAD_REPLY_BYTES_MAX} from '../../constants.ts'
 import {DEFAULT_CLIENT_LIMITS, type OutputLimit} from '../../protocol/client-limits.ts'
 import {parseBytes} from '../../core/commands/server/config/setting-value.ts'
-import type {Session} from '../../core/execution/session.ts'
+import type {Session} from '../../core/execution/session/session.ts'
 
 /** `slave`, `replica` and `master` are taken and mean nothing: peers have a port of their own. */
 const CLASSES = ['normal', 'pubsub', 'slave', 'replica', 'master']

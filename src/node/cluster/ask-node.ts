@@ -1,4 +1,4 @@
-/** Sends one request to another node's client port. core/execution/acl/node-talk.ts chooses the user. */
+/** Sends one request to another node's client port. core/execution/admission/node-talk.ts chooses the user. */
 import {createHmac} from 'node:crypto'
 import {NODE_USER} from '../../base/user-names.ts'
 import {Connection} from '../../client/connection/connection.ts'

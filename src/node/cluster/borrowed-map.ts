@@ -9,7 +9,7 @@ import {resolveAll} from './resolve-names.ts'
 import type {Address} from '../../base/address.ts'
 import type {MemberInfo} from '../../core/cluster/map/member.ts'
 import type {BorrowedMap} from '../../core/execution/ports.ts'
-import type {Session} from '../../core/execution/session.ts'
+import type {Session} from '../../core/execution/session/session.ts'
 
 /** How long an answer is used, and how long a client waits for one. */
 const FRESH_MS = 500

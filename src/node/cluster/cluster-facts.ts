@@ -2,7 +2,7 @@
  * The facts that a node stores beside its Raft log to find its cluster again: the cluster's id and the other members' addresses. The log cannot supply them at
  * startup, because the node does not yet know which entries are committed.
  */
-import {isSettingList, type StoredSetting} from '../../core/cluster/catalog/catalog.ts'
+import {isSettingList, type StoredSetting} from '../../core/cluster/map/catalog.ts'
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
 import {spreadDatabase, type Spread} from '../../base/spread.ts'
 import {NO_PAST, type Past} from '../../core/cluster/map/lineage.ts'

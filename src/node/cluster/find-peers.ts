@@ -136,7 +136,7 @@ const GIVEN_UP_HINT =
   'its data dir is older than that. Start it with another --data-dir and --join host:port: it gets its data from the others'
 
 /**
- * Has its cluster gone on without this node, as a person decided (core/cluster/recovery/survivor.ts)? Not if others that it knows are in a cluster with it: then that one is
+ * Has its cluster gone on without this node, as a person decided (core/cluster/survivor.ts)? Not if others that it knows are in a cluster with it: then that one is
  * alive after all. Asks all at once; never rejects.
  */
 export async function isGivenUp(addresses: readonly Address[], self: Asker): Promise<boolean> {

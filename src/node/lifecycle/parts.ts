@@ -1,5 +1,5 @@
 /** The parts of a running node, and what its shutdown (shutdown.ts) does with them. */
-import {servedKeys} from '../../core/execution/stats/served-keys.ts'
+import {servedKeys} from '../../core/execution/sizes/served-keys.ts'
 import {dismissStandalone} from '../clients/dismiss-standalone.ts'
 import {outlives} from '../cluster/leave-cluster.ts'
 import {withdraw, workLeft} from '../cluster/planned-stop.ts'

@@ -1,17 +1,17 @@
 /**
  * While kv follows a single server, the standalone port passes its commands to that server (protocol/migration.ts).
  *
- * To a batch sender (forwarding/batch-sender.ts) the old server is one more master, behind a tunnel that ends in this process. So a cutover is a
+ * To a batch sender (routing/sender/batch-sender.ts) the old server is one more master, behind a tunnel that ends in this process. So a cutover is a
  * change of master like any other: requests are handed back, wait, and go to the database's own master.
  */
 import {formatAddress} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isActive, isHeld} from '../../protocol/migration.ts'
-import {loopTunnel, type Tunnel} from '../../core/execution/forwarding/tunnel.ts'
+import {loopTunnel, type Tunnel} from '../../core/routing/tunnel/tunnel.ts'
 import {NODE_LOOP} from '../runtime/event-loop.ts'
 import {CONNECT_MS, SourceConnection, type PassingTarget} from './source-connection.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {MigrationSource} from '../../core/execution/forwarding/host.ts'
+import type {MigrationSource} from '../../core/routing/host.ts'
 import type {FollowState} from '../../protocol/migration.ts'
 import type {NodeLog} from '../log.ts'
 

@@ -1,5 +1,5 @@
 /**
- * One session's connection to the old server. It takes the place of a forwarded session (forwarding/forwarded-session.ts): it reads the requests of a
+ * One session's connection to the old server. It takes the place of a forwarded session (routing/master/forwarded-session.ts): it reads the requests of a
  * tunnel's stream, and gives the replies and notes that a master would give.
  *
  * It never closes its stream, because the batch sender would then take writes that were never sent for lost. When it ends, it waits for the replies that
@@ -13,16 +13,16 @@ import {loginOf} from '../../client/connection/handshake.ts'
 import {openSocket} from '../../client/connection/socket.ts'
 import {encodeRequest, type Argument} from '../../client/protocol/encoder.ts'
 import {IS_BLOCKING, IS_READ_ONLY, RUNS_SCRIPT} from '../../core/execution/command/command.ts'
-import {UNKNOWN_REPLY} from '../../core/execution/forwarding/unknown-outcome.ts'
+import {UNKNOWN_REPLY} from '../../core/execution/database/unknown-outcome.ts'
 import {Refusal} from '../../core/execution/script/shebang.ts'
 import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
-import * as talk from '../../core/execution/forwarding/protocol.ts'
-import {ReplySplitter, type ReplySink} from '../../core/execution/forwarding/reply-splitter.ts'
+import * as talk from '../../core/routing/tunnel/protocol.ts'
+import {ReplySplitter, type ReplySink} from '../../core/routing/tunnel/reply-splitter.ts'
 import {OWN_CLIENT_NAME, type SourceLogin} from '../../protocol/migration.ts'
 import type {Socket} from 'node:net'
 import type {Command} from '../../core/execution/command/command.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {Stream, StreamReader} from '../../core/execution/forwarding/stream.ts'
+import type {Stream, StreamReader} from '../../core/routing/tunnel/stream.ts'
 
 export const CONNECT_MS = 1_000
 /** CLIENT UNBLOCK is repeated, since the command may not have begun to wait yet. */

@@ -7,7 +7,7 @@
  *                 both ways   both ways  id: open or  goodbye   dropped until the
  *                                        duplicate              socket is shut
  *
- * A dialler that sends `tunnel` before its proof wants an additional connection for sessions (core/execution/forwarding/), which the acceptor opens. `watchdog` does the same
+ * A dialler that sends `tunnel` before its proof wants an additional connection for sessions (core/routing/), which the acceptor opens. `watchdog` does the same
  * for the notices of a busy node (node/watchdog/).
  *
  * A damaged frame, or one that is invalid in the current state, ends the connection with a refusal that says why. Every state can go to `ending` and to

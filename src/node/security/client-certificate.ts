@@ -3,7 +3,7 @@ import {CERTIFICATE_WANTED} from '../../base/tls-words.ts'
 import {isOfNode} from '../tls/certificate-checks.ts'
 import type {X509Certificate} from 'node:crypto'
 import type {Users} from '../../core/execution/acl/users.ts'
-import type {Session} from '../../core/execution/session.ts'
+import type {Session} from '../../core/execution/session/session.ts'
 import type {TlsSettings} from '../options.ts'
 
 /** As `certificateOf` gives it. */

@@ -9,7 +9,7 @@ import {readUsers} from '../../core/execution/acl/users-file.ts'
 import {describeErrno, replaceFile} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
 import type {CommandTable} from '../../core/execution/command/command-table.ts'
-import type {UsersFile} from '../../core/execution/host.ts'
+import type {UsersFile} from '../../core/execution/acl/users-file.ts'
 import type {StoredUser} from '../../record/catalog.ts'
 import type {Configuration, NodeOptions} from '../options.ts'
 

@@ -3,7 +3,7 @@
  * hello, proof and TLS as the node's own connection, but is marked, so that it does not replace that one.
  */
 import {secureContextOf} from '../../client/connection/tls.ts'
-import {BUSY_NOTICE} from '../../core/cluster/membership/stalls.ts'
+import {BUSY_NOTICE} from '../../core/cluster/peer/stalls.ts'
 import {Link, type LinkHost} from '../peer/peer-link.ts'
 import {connectBy, type PeerRoute} from '../peer/peer-route.ts'
 import type {Briefing} from './briefing.ts'

@@ -3,14 +3,14 @@
  * watchdog is a second thread that tells the peers when the first one is stalled but working.
  *
  *   node's thread    --ticks (shared memory), briefings-->   watchdog-thread.ts
- *   watchdog thread  --a notice every 100 ms, over its own connections-->   every peer: core/cluster/membership/stalls.ts
+ *   watchdog thread  --a notice every 100 ms, over its own connections-->   every peer: core/cluster/peer/stalls.ts
  *
  * A kill, SIGSTOP or a cut network silences the watchdog too. So does a thread that waits, for example for a hung disk.
  * This file is the node's side. The thread costs memory, so it starts only when there is a peer to tell.
  */
 import {readlinkSync} from 'node:fs'
 import {Worker} from 'node:worker_threads'
-import {LEVEL_BUSY} from '../../core/cluster/membership/stalls.ts'
+import {LEVEL_BUSY} from '../../core/cluster/peer/stalls.ts'
 import type {NodeLog} from '../log.ts'
 import type {Briefing, WatchdogData} from './briefing.ts'
 

@@ -5,7 +5,7 @@
  */
 import {expect, test} from 'vitest'
 import {LOOK_AHEAD_REQUESTS} from '../../../src/core/execution/look-ahead.ts'
-import {NO_DATABASE} from '../../../src/core/execution/database/indexes.ts'
+import {NO_DATABASE} from '../../../src/core/execution/command/database-indexes.ts'
 import {tagOf} from '../../../src/core/storage/keyspace/line.ts'
 import {RANDOM_KEYS, randomCommand} from '../../compat/differential/random-commands.ts'
 import {runSeed, seededRandom, type Random} from '../../support/random.ts'

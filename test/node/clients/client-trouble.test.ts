@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {ClientTrouble} from '../../../src/node/clients/client-trouble.ts'
 import {SILENT_LOG} from '../../../src/node/log.ts'
-import {Session} from '../../../src/core/execution/session.ts'
+import {Session} from '../../../src/core/execution/session/session.ts'
 
 test('each trouble is said at once, with what to do, and not for each of thousands', () => {
   const said: [object, string][] = []

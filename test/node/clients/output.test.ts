@@ -6,7 +6,7 @@ import {Turn, type Recipient} from '../../../src/node/clients/turn.ts'
 import type {Socket} from 'node:net'
 import type {Barrier} from '../../../src/core/cluster/replication/gate.ts'
 import type {ReplyWriter} from '../../../src/resp/reply-writer.ts'
-import {Session} from '../../../src/core/execution/session.ts'
+import {Session} from '../../../src/core/execution/session/session.ts'
 
 interface FakeSocket {
   written: string

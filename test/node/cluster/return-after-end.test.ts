@@ -5,7 +5,7 @@
  * @module-tag release
  */
 import {expect, test} from 'vitest'
-import {Catalog} from '../../../src/core/cluster/catalog/catalog.ts'
+import {Catalog} from '../../../src/core/cluster/map/catalog.ts'
 import {keepWishes} from '../../../src/node/cluster/cluster-facts.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'

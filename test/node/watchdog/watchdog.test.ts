@@ -2,7 +2,7 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import {expect, onTestFinished, test} from 'vitest'
 import {makeIncarnation} from '../../../src/base/feature-level.ts'
-import {LEVEL_BUSY} from '../../../src/core/cluster/membership/stalls.ts'
+import {LEVEL_BUSY} from '../../../src/core/cluster/peer/stalls.ts'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import {PeerNet} from '../../../src/node/peer/peer-net.ts'
 import {Certificates} from '../../../src/node/tls/certificates.ts'

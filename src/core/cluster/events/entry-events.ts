@@ -12,9 +12,9 @@ import {MEMBER_ENTRIES, type ApplyResult, type ClusterMap} from '../map/cluster-
 import {MemberEvents} from './member-events.ts'
 import {aboutBuckets, aboutNode, countText, listText, nameText} from './wording.ts'
 import type {EventFacts} from '../../../base/monitoring/cluster-event.ts'
-import type {Catalog} from '../catalog/catalog.ts'
+import type {Catalog} from '../map/catalog.ts'
 import type {MapEntry} from '../map/entry.ts'
-import type {Stamp} from './stamp.ts'
+import type {Stamp} from '../map/stamp.ts'
 
 type CatalogBefore = Pick<Catalog, 'version' | 'users' | 'settings' | 'migration' | 'restore'>
 

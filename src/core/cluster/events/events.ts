@@ -9,10 +9,10 @@
  */
 import {formatAddress} from '../../../base/address.ts'
 import {applyWithEvents} from './entry-events.ts'
-import {timed} from './history.ts'
+import {timed} from '../map/history.ts'
 import {MoveTally} from './move-tally.ts'
 import {ReportQueue} from './report-queue.ts'
-import {LEVEL_EVENTS, stampOf, type Silence} from './stamp.ts'
+import {LEVEL_EVENTS, stampOf, type Silence} from '../map/stamp.ts'
 import {aboutNode} from './wording.ts'
 import type {EventFacts, EventKind, TimedEvent} from '../../../base/monitoring/cluster-event.ts'
 import type {ApplyResult, ClusterMap} from '../map/cluster-map.ts'

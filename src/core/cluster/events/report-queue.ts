@@ -4,7 +4,7 @@
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import type {TimedEvent} from '../../../base/monitoring/cluster-event.ts'
-import type {ReportsEntry} from './history.ts'
+import type {ReportsEntry} from '../map/history.ts'
 
 export const WAITING_PER_KIND_MAX = 32
 const RETRY_MS_MAX = 10_000

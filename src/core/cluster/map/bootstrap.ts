@@ -3,7 +3,7 @@ import {levelOf} from '../../../base/feature-level.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'
 import type {CatalogContent} from '../../../record/catalog.ts'
-import type {StoredSetting} from '../catalog/catalog.ts'
+import type {StoredSetting} from './catalog.ts'
 import {levelNeeded, type MapEntry} from './entry.ts'
 import type {MemberInfo} from './member.ts'
 

@@ -11,8 +11,8 @@
  */
 import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {Catalog} from '../catalog/catalog.ts'
-import {History} from '../events/history.ts'
+import {Catalog} from './catalog.ts'
+import {History} from './history.ts'
 import {levelNeeded} from './entry.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
 import {LONG_LEASE} from './lease-terms.ts'

@@ -12,7 +12,7 @@
  */
 import {bucketsWhere, formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {stampOf} from '../events/stamp.ts'
+import {stampOf} from './stamp.ts'
 import {NO_NODE} from './layout.ts'
 import {removeCopies} from './member-loss.ts'
 import {isAway, isInClusterStop, type Absence, type Member} from './member.ts'

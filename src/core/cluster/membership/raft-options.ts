@@ -2,7 +2,7 @@
 import {ELECTION_TIMEOUT_MS, HEARTBEAT_MS} from '../../../constants.ts'
 import type {RaftOptions} from '../consensus/types.ts'
 import type {ClusterOptions} from '../cluster-host.ts'
-import type {Stalls} from './stalls.ts'
+import type {Stalls} from '../peer/stalls.ts'
 
 /** Entries of the agreed log that are kept before they are replaced by a snapshot of the map. */
 export const RAFT_COMPACT_ENTRIES = 500

@@ -20,7 +20,7 @@ import {wantedVoters} from './voters.ts'
 import type {Raft} from '../consensus/raft.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {OwnDisk} from '../recovery/own-disk.ts'
-import type {Links} from './links.ts'
+import type {Links} from '../peer/links.ts'
 import type {Membership} from './membership.ts'
 
 /** A second for the signals, and some time to agree on the last of them. */

@@ -32,9 +32,9 @@ export interface RoleListener {
 export class Roles {
   readonly role = new Uint8Array(BUCKET_COUNT)
   servingCount = BUCKET_COUNT
-  /** It has had no lease for a while (database/cut-off.ts). */
+  /** It has had no lease for a while (routing/cut-off.ts). */
   isCutOff = false
-  /** Some buckets are followed (execution/following.ts); the standalone port passes its commands to the old server. */
+  /** Some buckets are followed (execution/database/following.ts); the standalone port passes its commands to the old server. */
   isFollowing = false
   isPassing = false
   /** A restore into one database fences only these keys of the followed buckets. Null: all their keys are fenced. */

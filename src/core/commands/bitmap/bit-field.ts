@@ -1,7 +1,7 @@
 /** BITFIELD: numbers of 1 to 64 bits anywhere in a string. */
 import {VALUE_BYTES_MAX} from '../../../constants.ts'
 import {parseInt64} from '../../../base/numbers.ts'
-import {isKeyTooLong, refuse} from '../../execution/command/access.ts'
+import {isKeyTooLong, refuse} from '../shared/arguments.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {Draft} from '../string/draft.ts'
 import {isString} from '../string/string-access.ts'

@@ -14,8 +14,8 @@ import {
   joinBits,
   setsFirstApart,
 } from '../../storage/types/string/bits.ts'
-import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
-import type {LockedKey} from '../../execution/waiting/locked-key.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
+import type {LockedKey} from '../../execution/running/locked-key.ts'
 import type {Memory} from '../../storage/keyspace/memory.ts'
 
 /** So many bytes cost as much to look at as a node to find. */

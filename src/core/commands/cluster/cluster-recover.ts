@@ -1,11 +1,11 @@
 /**
  * CLUSTER RECOVER, an internal command for a cluster that has lost its majority. It reports a node's state, so that `kv cluster recover` can choose a survivor,
- * and it tells that node to continue without the lost members (cluster/recovery/survivor.ts).
+ * and it tells that node to continue without the lost members (cluster/survivor.ts).
  */
 import {CLUSTER_CHANGE_BYTES_MAX} from '../../../constants.ts'
 import {levelNeeded, parseEntry} from '../../cluster/map/entry.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
-import {furthestMap, goOnWithout} from '../../cluster/recovery/survivor.ts'
+import {furthestMap, goOnWithout} from '../../cluster/survivor.ts'
 import {ClusterView} from '../../execution/topology/view.ts'
 import {memberJson} from './cluster-state.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'

@@ -2,7 +2,7 @@
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {MEMORY_COPY_SHARE} from '../../../constants.ts'
 import {forecastLosses, moveProblem} from '../../cluster/memory/forecasts.ts'
-import {refusedWrites} from '../../execution/topology/route.ts'
+import {refusedWrites} from '../../execution/admission/redirects.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import type {ClusterPort} from '../../execution/ports.ts'
 import type {Context} from '../../execution/context.ts'

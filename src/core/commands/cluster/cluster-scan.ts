@@ -5,8 +5,8 @@
  */
 import {keyBucket} from '../../../base/crc16.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {parkOrRefuse} from '../../execution/admission.ts'
-import {movedError} from '../../execution/topology/route.ts'
+import {parkOrRefuse} from '../../execution/admission/admission.ts'
+import {movedError} from '../../execution/admission/redirects.ts'
 import {selfOf} from '../../execution/topology/view.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {scanBuckets} from '../generic/scan.ts'

@@ -14,7 +14,7 @@ import {ClusterMap} from '../../cluster/map/cluster-map.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {isWaiting, needsOf} from '../../execution/topology/bucket-health.ts'
 import {describeBalance, plan} from '../../cluster/planner/planner.ts'
-import {portFor} from '../../execution/topology/route.ts'
+import {portFor} from '../../execution/admission/redirects.ts'
 import {viewOf} from '../../execution/topology/view.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
@@ -24,7 +24,7 @@ import type {ClusterPort} from '../../execution/ports.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Wait, Answer} from '../../execution/waiting/waits.ts'
 import {isAway, type Member} from '../../cluster/map/member.ts'
-import type {Session} from '../../execution/session.ts'
+import type {Session} from '../../execution/session/session.ts'
 
 /** Rounds of the planner that are played to show what a rebalance would do. */
 const PLAN_ROUNDS_MAX = 50

@@ -22,7 +22,7 @@ import {events, report} from './event-commands.ts'
 import {hotkeys, keystats} from '../internal/key-commands.ts'
 import {helpReply} from '../shared/help.ts'
 import {slotStats} from './slot-stats.ts'
-import {withHandlers, withSubcommands} from '../../execution/command/handlers.ts'
+import {withHandlers, withSubcommands} from '../../execution/handlers.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 

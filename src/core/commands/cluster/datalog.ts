@@ -5,7 +5,7 @@
  *   reply: [segment, offset of the next READ, number of the last segment, then one array for each entry: segment, offset, time, kind, body]
  */
 import {ERR_SYNTAX} from '../../execution/context.ts'
-import {requireAllKeys} from '../../execution/acl/guard.ts'
+import {requireAllKeys} from '../../execution/admission/guard.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {withoutPasswords} from '../../../record/catalog.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'

@@ -2,7 +2,7 @@
 import {CLIENT_EVENT_KINDS, type HistoryPage} from '../../../base/monitoring/cluster-event.ts'
 import {viewOf} from '../../execution/topology/view.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
-import {LEVEL_EVENTS} from '../../cluster/events/stamp.ts'
+import {LEVEL_EVENTS} from '../../cluster/map/stamp.ts'
 import {clientText} from '../../cluster/events/wording.ts'
 import type {Context} from '../../execution/context.ts'
 

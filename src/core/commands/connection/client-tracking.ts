@@ -1,13 +1,13 @@
 /** CLIENT TRACKING and related subcommands. Client-side caching itself is in core/execution/tracking/. */
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
-import {trackingProblem} from '../../execution/tracking/tracking-state.ts'
+import {trackingProblem} from '../../execution/session/tracking-state.ts'
 import {RemoteTarget, type Invalidations} from '../../execution/tracking/remote-target.ts'
-import {askPeers, mayWait, procedure} from '../../execution/waiting/whole-cluster.ts'
+import {askPeers, mayWait, procedure} from '../../execution/cluster-wide/whole-cluster.ts'
 import {localClient, nodesOfClient} from './find-client.ts'
-import {redirectOf} from '../../execution/client-info.ts'
+import {redirectOf} from '../../execution/admission/client-info.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Session} from '../../execution/session.ts'
-import type {TrackingOptions} from '../../execution/tracking/tracking-state.ts'
+import type {Session} from '../../execution/session/session.ts'
+import type {TrackingOptions} from '../../execution/session/tracking-state.ts'
 
 const NO_CLIENT = 'ERR The client ID you want redirect to does not exist'
 

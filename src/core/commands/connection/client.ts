@@ -1,13 +1,13 @@
 /** CLIENT, and its subcommands about the caller's own connection. */
 import {ERR_SYNTAX} from '../../execution/context.ts'
-import {describeClient, redirectOf} from '../../execution/client-info.ts'
-import {isClientName} from '../../execution/connection-name.ts'
+import {describeClient, redirectOf} from '../../execution/admission/client-info.ts'
+import {isClientName} from './connection-name.ts'
 import {caching, tracking, trackinginfo} from './client-tracking.ts'
 import {CLIENT_SPEC} from './client-specs.ts'
 import {helpReply} from '../shared/help.ts'
 import {kill, list, pause, unblock, unpause} from './other-clients.ts'
-import {withSubcommands} from '../../execution/command/handlers.ts'
-import {REPLY_OFF, REPLY_ON, REPLY_SKIP_NEXT} from '../../execution/session.ts'
+import {withSubcommands} from '../../execution/handlers.ts'
+import {REPLY_OFF, REPLY_ON, REPLY_SKIP_NEXT} from '../../execution/session/session.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 

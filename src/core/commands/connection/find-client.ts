@@ -1,9 +1,9 @@
 /** Finds a client by its id: on this node, or else the nodes that may have it. */
-import {memberOfClient} from '../../execution/client-id.ts'
+import {memberOfClient} from '../../execution/session/client-id.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
-import {peersOf} from '../../execution/waiting/whole-cluster.ts'
+import {peersOf} from '../../execution/cluster-wide/whole-cluster.ts'
 import type {Member} from '../../cluster/map/member.ts'
-import type {Session} from '../../execution/session.ts'
+import type {Session} from '../../execution/session/session.ts'
 import type {Context} from '../../execution/context.ts'
 
 export function localClient({engine}: Context, id: number): Session | null {

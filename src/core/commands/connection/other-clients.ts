@@ -1,8 +1,8 @@
 /** CLIENT LIST, KILL, UNBLOCK, PAUSE and UNPAUSE: the subcommands that concern other clients. On the standalone port they reach those of all nodes. */
-import {userOf} from '../../execution/acl/guard.ts'
+import {userOf} from '../../execution/admission/guard.ts'
 import {ERR_UNBLOCKED} from '../../execution/waiting/blocking.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
-import {subcommandSyntax} from '../../execution/command/unknown.ts'
+import {subcommandSyntax} from '../../execution/admission/unknown.ts'
 import {
   askPeers,
   mayWait,
@@ -10,11 +10,11 @@ import {
   peersOf,
   procedure,
   type NodeProcedure,
-} from '../../execution/waiting/whole-cluster.ts'
-import {describeClient} from '../../execution/client-info.ts'
+} from '../../execution/cluster-wide/whole-cluster.ts'
+import {describeClient} from '../../execution/admission/client-info.ts'
 import {localClient, nodesOfClient} from './find-client.ts'
 import {OK, okUnless, type Answer} from '../../execution/waiting/waits.ts'
-import type {Session} from '../../execution/session.ts'
+import type {Session} from '../../execution/session/session.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
 
 const TYPES = ['normal', 'master', 'replica', 'slave', 'pubsub']

@@ -4,8 +4,8 @@
  */
 import {tagOf} from '../../../base/database-tag.ts'
 import {SAMPLES_DEFAULT} from '../../storage/types/type.ts'
-import {park} from '../../execution/admission.ts'
-import {newFlush, reportFlush} from '../../execution/database/flush-events.ts'
+import {park} from '../../execution/admission/admission.ts'
+import {newFlush, reportFlush} from '../shared/flush-events.ts'
 import {flushSpread, flushSpreadBucket} from './spread/flush.ts'
 import {deferToMasters} from './spread/whole.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'

@@ -9,18 +9,18 @@
  * ends, and its client waits for the destination without holding anything, and starts over.
  */
 import {VALUE_BYTES_MAX} from '../../../constants.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {recordsDumpJob} from '../generic/dump/records-dump.ts'
 import {isReplicated} from '../generic/dump/replicated.ts'
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {NO_EXPIRY, expireAt} from '../../storage/keyspace/node.ts'
-import {UNKNOWN_REPLY} from '../../execution/forwarding/unknown-outcome.ts'
-import {ERR_IN_USE} from '../../execution/forwarding/forwarding.ts'
+import {UNKNOWN_REPLY} from '../../execution/database/unknown-outcome.ts'
+import {ERR_IN_USE} from '../../execution/database/forwarding.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context, CommandPort} from '../../execution/context.ts'
 import type {Job} from '../../execution/waiting/parking.ts'
-import type {Session} from '../../execution/session.ts'
-import type {Forwarding} from '../../execution/forwarding/forwarding.ts'
+import type {Session} from '../../execution/session/session.ts'
+import type {Forwarding} from '../../execution/database/forwarding.ts'
 
 const TAKEN = Buffer.from('+OK\r\n')
 const IN_USE = Buffer.from(`-${ERR_IN_USE}\r\n`)

@@ -4,9 +4,9 @@
  */
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {ERR_SPREADING} from '../../../protocol/spread-rules.ts'
-import {levelRefusal} from '../../execution/topology/route.ts'
+import {levelRefusal} from '../../execution/admission/redirects.ts'
 import {ERR_TOO_LONG} from '../../execution/context.ts'
-import {changeCatalog, newToken} from '../../execution/script/catalog-change.ts'
+import {changeCatalog, newToken} from '../../execution/cluster-wide/catalog-change.ts'
 import {ERR_NO_SUCH_DATABASE, LEVEL_DATABASES} from '../../execution/database/databases.ts'
 import {STEPS_PER_KEY, flushDatabases} from './flush.ts'
 import {DetachedValue} from './detached-value.ts'

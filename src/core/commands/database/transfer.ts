@@ -1,7 +1,7 @@
 /** MOVE and COPY ... DB: in one step if only this node holds both databases, else as a job (jobs-transfer.ts), whose other half is DBTAKE. */
 import {KEY_BYTES_MAX} from '../../../constants.ts'
-import {park} from '../../execution/admission.ts'
-import {isKeyTooLong} from '../../execution/command/access.ts'
+import {park} from '../../execution/admission/admission.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_TOO_LONG} from '../../execution/context.ts'
 import {EXPIRE_AT_MAX_MS} from '../generic/expire-time.ts'
 import {startRestore} from '../generic/dump/restore-job.ts'

@@ -4,7 +4,7 @@ import {Change, NO_EXPIRY} from '../../../record/codec.ts'
 import {expireAt} from '../../storage/keyspace/node.ts'
 import {startCopy} from './jobs-copy.ts'
 import {EVENT_GENERIC, EVENT_NEW} from '../../storage/changes/events.ts'
-import {isKeyTooLong} from '../../execution/command/access.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
 import {ERR_SAME_OBJECT, databaseArgument, transfer} from '../database/transfer.ts'
 import type {Context} from '../../execution/context.ts'
 

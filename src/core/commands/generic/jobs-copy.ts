@@ -4,12 +4,12 @@
  */
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {expireAt} from '../../storage/keyspace/node.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {longChange, recordValue, storeLarge} from '../shared/long-change.ts'
 import {costOfPart, walkParts} from '../shared/walk-parts.ts'
 import type {Context} from '../../execution/context.ts'
-import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 
 /** Copies key argument 1 to key argument 2. */
 export function startCopy(c: Context): void {

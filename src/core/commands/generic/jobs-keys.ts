@@ -6,11 +6,11 @@
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {keyLength, keyOffset, pageBytes} from '../../storage/keyspace/node.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
 import {isMatch} from './scan-options.ts'
 import type {Database} from '../../execution/database/databases.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
-import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 import type {Holder} from '../../execution/waiting/parking.ts'
 
 const WHOLE_BUCKET_MAX = 1000

@@ -1,6 +1,6 @@
 /** OBJECT: describes how a value is stored, in Redis' terms. It does not count as an access to the key. */
 import {pageBytes, valueLength, valueOffset} from '../../storage/keyspace/node.ts'
-import {withHandlers} from '../../execution/command/handlers.ts'
+import {withHandlers} from '../../execution/handlers.ts'
 import {OBJECT_SPECS} from './key-specs.ts'
 import {parseInt64} from '../../../base/numbers.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'

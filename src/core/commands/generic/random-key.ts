@@ -3,12 +3,12 @@
  * no live key, the search goes on as a job, because a million keys may have expired at once.
  */
 import {keyLength, keyOffset, pageBytes} from '../../storage/keyspace/node.ts'
-import {randomServedKey} from '../../execution/stats/served-keys.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {randomServedKey} from '../../execution/sizes/served-keys.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Database} from '../../execution/database/databases.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
-import type {Steps} from '../../execution/waiting/generator-job.ts'
+import type {Steps} from '../../execution/running/generator-job.ts'
 
 /** Samples before the search becomes a job; also the samples in a row that may delete nothing before the job stops sampling. */
 const SAMPLES_MAX = 100

@@ -1,6 +1,6 @@
 /** Positions on the earth as members of sorted sets: GEOADD GEOPOS GEOHASH GEODIST. Searches are in search.ts. */
 import {ERR_SYNTAX} from '../../execution/context.ts'
-import {withHandlers} from '../../execution/command/handlers.ts'
+import {withHandlers} from '../../execution/handlers.ts'
 import {EVENT_SORTED_SET} from '../../storage/changes/events.ts'
 import {areNamesTooLong, findMember, openSet, openSetToRead, setMemberScore} from '../sorted-set/access.ts'
 import {GEO_SPECS} from './geo-specs.ts'

@@ -1,5 +1,5 @@
 /** Positions and lengths in requests and replies. A reader that returns null has written the error. */
-import {refuse} from '../../execution/command/access.ts'
+import {refuse} from '../shared/arguments.ts'
 import {scoreArgument} from '../sorted-set/score.ts'
 import {LATITUDE_MAX, LONGITUDE_MAX} from './geohash.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'

@@ -31,7 +31,7 @@ import {
   httl,
 } from './hash-expire.ts'
 import {hgetdel, hgetex, hsetex} from './hash-ex.ts'
-import {withHandlers} from '../../execution/command/handlers.ts'
+import {withHandlers} from '../../execution/handlers.ts'
 import {HASH_SPECS} from './hash-specs.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'

@@ -1,13 +1,13 @@
 /** Jobs that read a large hash: they return all its fields, some of them, or random ones with repeats. */
 import {expireHash} from '../../storage/types/hash/field-expiry.ts'
 import {tableOf} from '../../storage/keyspace/node.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
 import {costOfPart, walkTable} from '../shared/walk-parts.ts'
 import {FieldPicker} from './field-picker.ts'
 import type {Change} from '../../../record/codec.ts'
 import type {Context} from '../../execution/context.ts'
 import type {DataPort} from '../../execution/ports.ts'
-import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 import type {PartVisitor} from '../../storage/types/type.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 

@@ -1,10 +1,10 @@
 /** PFADD, PFCOUNT and PFMERGE. Their values are strings to everything else, so they work at every feature level. */
 import {OP_SET_RANGE} from '../../../record/op.ts'
-import {writeRefusal} from '../../execution/topology/route.ts'
-import {isKeyTooLong} from '../../execution/command/access.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {withHandlers} from '../../execution/command/handlers.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {writeRefusal} from '../../execution/admission/redirects.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {withHandlers} from '../../execution/handlers.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {EVENT_STRING} from '../../storage/changes/events.ts'
 import {applyEdit, editString, patchOf} from '../string/string-patch.ts'
 import {ERR_CORRUPT, hyperLogLogOf} from './access.ts'
@@ -16,7 +16,7 @@ import {Sketch} from './sketch.ts'
 import {stringBytes} from '../../storage/types/string/string-store.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Steps} from '../../execution/waiting/generator-job.ts'
+import type {Steps} from '../../execution/running/generator-job.ts'
 
 /** Of going over all registers of a value, and of finding one among runs. */
 const MERGE_COST = 100

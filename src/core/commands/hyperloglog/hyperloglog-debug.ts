@@ -1,6 +1,6 @@
 /** PFDEBUG and PFSELFTEST, which test suites use. */
 import {OP_SET_RANGE} from '../../../record/op.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
 import {applyEdit} from '../string/string-patch.ts'
 import {ERR_CORRUPT, hyperLogLogOf} from './access.ts'
 import {HEADER_BYTES, isDense, readDense, registersOf, runBytes, runLength, runValue} from './format.ts'

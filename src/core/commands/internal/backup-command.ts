@@ -8,7 +8,7 @@
  */
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {HOLD_MS_MAX, type PageHead, type Released} from '../../../protocol/backup.ts'
-import {requireAllKeys} from '../../execution/acl/guard.ts'
+import {requireAllKeys} from '../../execution/admission/guard.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {BACKUPS_MAX} from '../../execution/backup/backups.ts'
 import {recordedConfig} from '../../cluster/catalog/recorded-config.ts'

@@ -1,4 +1,4 @@
-/** KVBATCH, which `kv proxy` and the client library call (protocol/kvbatch.ts). The batches themselves never reach a handler: see forwarding/outside/batch-receiver.ts. */
+/** KVBATCH, which `kv proxy` and the client library call (protocol/kvbatch.ts). The batches themselves never reach a handler: see routing/batch-receiver.ts. */
 import {ERR_NO_MASTER, helloText, type NodeState} from '../../../protocol/kvbatch.ts'
 import {isWaiting} from '../../execution/topology/bucket-health.ts'
 import {selfOf} from '../../execution/topology/view.ts'

@@ -1,8 +1,8 @@
 /** CLUSTER KEYSTATS and CLUSTER HOTKEYS, which `kv keys` sends to every master. Internal. Their queries and replies are JSON (base/monitoring/key-report.ts). */
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {isKeyQuery, SAMPLE_MS_MAX, type KeyQuery} from '../../../base/monitoring/key-report.ts'
-import {requireAllKeys} from '../../execution/acl/guard.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
+import {requireAllKeys} from '../../execution/admission/guard.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
 import {KeyNames, databasesIn, type DatabaseOfTag} from '../../storage/keyspace/key-names.ts'
 import {KeyTally} from '../../storage/keyspace/key-tally.ts'
 import {COUNTS_MAX, KeyCount} from '../../execution/stats/hot-keys.ts'

@@ -1,12 +1,12 @@
 /** Returns many elements of a list: LRANGE, and pops with a count. A pop removes them in the last step. */
 import {EVENT_GENERIC, EVENT_LIST} from '../../storage/changes/events.ts'
 import {OP_PART_CUT} from '../../../record/op.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {LABEL_BYTES, PART_OF_LIST, writeLabel} from '../../storage/types/list/list-labels.ts'
 import {walkList} from './list-walk.ts'
 import type {Context} from '../../execution/context.ts'
-import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
 import type {ListCursor} from '../../storage/types/list/list-cursor.ts'
 
 /** Of an element that is written to the reply. */

@@ -8,8 +8,8 @@ import {expireAt} from '../../storage/keyspace/node.ts'
 import {OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'
 import {longChange, putOrDrop} from '../shared/long-change.ts'
 import {LOOK_COST, aimAtLabel, isValue, walkList} from './list-walk.ts'
-import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
-import type {LockedKey} from '../../execution/waiting/locked-key.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
+import type {LockedKey} from '../../execution/running/locked-key.ts'
 import type {ListCursor} from '../../storage/types/list/list-cursor.ts'
 
 /** More elements are not deleted one by one. */

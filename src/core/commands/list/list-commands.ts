@@ -6,8 +6,8 @@
  */
 import {EVENT_GENERIC, EVENT_LIST} from '../../storage/changes/events.ts'
 import {ERR_INDEX, ERR_NOT_INTEGER, ERR_NO_SUCH_KEY} from '../../execution/context.ts'
-import {isKeyTooLong} from '../../execution/command/access.ts'
-import {withHandlers} from '../../execution/command/handlers.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
+import {withHandlers} from '../../execution/handlers.ts'
 import {openList, openListToRead, push, removeElements, setElement, takeElements} from './list-access.ts'
 import {blmove, blmpop, blpop, brpop, brpoplpush, lmove, lmpop, rpoplpush} from './list-move.ts'
 import {linsert, lpos, lrem} from './list-search.ts'

@@ -3,8 +3,8 @@ import {equalBytes} from '../../../base/bytes.ts'
 import {ListCursor} from '../../storage/types/list/list-cursor.ts'
 import {LABEL_BYTES, PART_OF_LIST, writeLabel} from '../../storage/types/list/list-labels.ts'
 import type {Change} from '../../../record/codec.ts'
-import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
-import type {LockedKey} from '../../execution/waiting/locked-key.ts'
+import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
+import type {LockedKey} from '../../execution/running/locked-key.ts'
 import type {Block} from '../../storage/types/list/list-block.ts'
 
 /** To look at an element costs less than to look up a key. */

@@ -1,17 +1,17 @@
 /** SUBSCRIBE, PUBLISH, PUBSUB and related commands. pubsub.ts does the work. */
 import {PUBLISH_BYTES_MAX} from '../../../constants.ts'
 import {matchesGlob} from '../../../base/glob.ts'
-import {CHANNEL, PATTERN, SHARD} from '../../execution/pubsub/subscriptions.ts'
-import {isKeyTooLong} from '../../execution/command/access.ts'
-import {subcommandSyntax} from '../../execution/command/unknown.ts'
+import {CHANNEL, PATTERN, SHARD} from '../../execution/session/subscriptions.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
+import {subcommandSyntax} from '../../execution/admission/unknown.ts'
 import {helpReply} from '../shared/help.ts'
-import {withHandlers, withSubcommands} from '../../execution/command/handlers.ts'
+import {withHandlers, withSubcommands} from '../../execution/handlers.ts'
 import {PUBSUB_SPEC, PUBSUB_SPECS} from './pubsub-specs.ts'
 import {TO_CLUSTER_SHARD, TO_STANDALONE_SHARD} from '../../execution/pubsub/message.ts'
 import type {Roster} from '../../execution/pubsub/roster.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Kind} from '../../execution/pubsub/subscriptions.ts'
+import type {Kind} from '../../execution/session/subscriptions.ts'
 
 const ERR_MESSAGE_TOO_LONG = `ERR a channel and its message together may have ${PUBLISH_BYTES_MAX} bytes: store the value under a key and publish the key's name`
 

@@ -2,25 +2,30 @@
  * The commands of the sentinel port. Its requests never reach admission.ts or the engine's command table, so its password opens no key, no channel
  * of an application and no other client's connection. It also answers while the node loads its data, is paused or is out of memory.
  */
-import {CHANNEL, PATTERN} from '../../execution/pubsub/subscriptions.ts'
+import {CHANNEL, PATTERN} from '../../execution/session/subscriptions.ts'
 import {PUBSUB_SPECS} from '../pubsub/pubsub-specs.ts'
-import {isKeyTooLong} from '../../execution/command/access.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
 import {IS_FOR_SUBSCRIBERS, IS_NO_AUTH} from '../../execution/command/command.ts'
 import {COMMAND_COMMAND} from '../server/command-command.ts'
 import {CLIENT_COMMAND} from '../connection/client.ts'
 import {CONNECTION_COMMANDS} from '../connection/connection.ts'
-import {withHandlers} from '../../execution/command/handlers.ts'
+import {withHandlers} from '../../execution/handlers.ts'
 import {helpReply} from '../shared/help.ts'
 import {PROCESS_SECTIONS, replyInfo} from '../server/info.ts'
 import {SERVER_SPECS} from '../server/server-specs.ts'
-import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} from '../../execution/command/unknown.ts'
+import {
+  isFromBrowser,
+  onlyForSubscribers,
+  unknownCommand,
+  unknownSubcommand,
+} from '../../execution/admission/unknown.ts'
 import {addressOf} from '../../execution/sentinel/deployment.ts'
 import {pictureOf} from './picture.ts'
 import {SENTINEL_SPEC} from './sentinel.ts'
-import type {Kind} from '../../execution/pubsub/subscriptions.ts'
+import type {Kind} from '../../execution/session/subscriptions.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Handler} from '../../execution/command/handlers.ts'
+import type {Handler} from '../../execution/handlers.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
 
 /** Runs a request of the sentinel port, and returns its verdict. */

@@ -3,15 +3,15 @@
  * port shares. A node without a majority says so in the way that makes each client go on to the next sentinel.
  */
 import {matchesGlob} from '../../../base/glob.ts'
-import {lackOf, userOf} from '../../execution/acl/guard.ts'
+import {lackOf, userOf} from '../../execution/admission/guard.ts'
 import {Command} from '../../execution/command/command.ts'
 import {failover} from './failover.ts'
 import {ownId, pictureOf} from './picture.ts'
 import {writeAddress, writeMaster, writeReplicas, writeSentinels} from './replies.ts'
-import {NO_DATABASE} from '../../execution/database/indexes.ts'
+import {NO_DATABASE} from '../../execution/command/database-indexes.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Handler} from '../../execution/command/handlers.ts'
+import type {Handler} from '../../execution/handlers.ts'
 import type {Picture} from './replies.ts'
 
 const CUT_OFF = 'this node has no contact with a majority of its cluster: ask another, and see kv cluster check'

@@ -1,6 +1,6 @@
 /** MODULE, for a server without modules. Dashboards call it when they connect. Subcommands that would load a module are refused with the reason. */
 import {helpReply} from '../shared/help.ts'
-import {withSubcommands} from '../../execution/command/handlers.ts'
+import {withSubcommands} from '../../execution/handlers.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 
 const HELP: CommandSpec = {

@@ -2,7 +2,7 @@
 import {matchesGlob} from '../../../base/glob.ts'
 import {helpReply} from '../shared/help.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
-import {withSubcommands} from '../../execution/command/handlers.ts'
+import {withSubcommands} from '../../execution/handlers.ts'
 import {COMMAND_SPEC} from './server-container-specs.ts'
 import {categoriesOf} from '../../execution/command/categories.ts'
 import {DESTINATION_FLAGS, flagsOfKey} from '../../execution/command/key-flags.ts'

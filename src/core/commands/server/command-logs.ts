@@ -2,10 +2,10 @@
  * COMMANDLOG, and SLOWLOG, which is its log `slow`. A command is logged on the node that executes it. On the standalone port the logs of all nodes are merged
  * by time, and the entries are numbered as if one server had logged them.
  */
-import {withSubcommands} from '../../execution/command/handlers.ts'
+import {withSubcommands} from '../../execution/handlers.ts'
 import {helpReply} from '../shared/help.ts'
-import {subcommandSyntax} from '../../execution/command/unknown.ts'
-import {onAllNodes, procedure} from '../../execution/waiting/whole-cluster.ts'
+import {subcommandSyntax} from '../../execution/admission/unknown.ts'
+import {onAllNodes, procedure} from '../../execution/cluster-wide/whole-cluster.ts'
 import {COMMANDLOG_SPEC, SLOWLOG_SPEC} from './command-log-specs.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {CommandLog, LoggedCommand} from '../../execution/stats/slowlog.ts'

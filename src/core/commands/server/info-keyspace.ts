@@ -1,8 +1,8 @@
 /** INFO keyspace. The average time to live is an estimate, from a few keys of buckets all over the keyspace. */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {FLAG_EXPIRES, expireAt, nodeFlags} from '../../storage/keyspace/node.ts'
-import {SAMPLED_SLOTS} from '../../execution/database/database-sizes.ts'
-import {servedExpiringKeys, servedKeys} from '../../execution/stats/served-keys.ts'
+import {SAMPLED_SLOTS} from '../../execution/sizes/database-sizes.ts'
+import {servedExpiringKeys, servedKeys} from '../../execution/sizes/served-keys.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
 

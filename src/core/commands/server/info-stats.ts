@@ -1,6 +1,6 @@
 /** INFO stats, commandstats, errorstats and latencystats: what was counted since the start, or since CONFIG RESETSTAT. */
 import {REASONS, type Reason} from '../../execution/acl/denial-log.ts'
-import {peersOf, procedure} from '../../execution/waiting/whole-cluster.ts'
+import {peersOf, procedure} from '../../execution/cluster-wide/whole-cluster.ts'
 import type {Context} from '../../execution/context.ts'
 import type {HostFacts} from '../../execution/host.ts'
 import type {Field} from '../../execution/stats/info-field.ts'

@@ -2,7 +2,7 @@
 import {ADVICE} from '../../execution/stats/latency.ts'
 import {helpReply} from '../shared/help.ts'
 import {latencyGraph} from './latency-graph.ts'
-import {withSubcommands} from '../../execution/command/handlers.ts'
+import {withSubcommands} from '../../execution/handlers.ts'
 import {LATENCY_SPEC} from './server-container-specs.ts'
 import type {Command, CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'

@@ -7,7 +7,7 @@
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
 import {passwordHash} from '../../../base/password-hash.ts'
 import {ERR_SYNTAX, WAITING, type Context} from '../../execution/context.ts'
-import {procedure} from '../../execution/waiting/whole-cluster.ts'
+import {procedure} from '../../execution/cluster-wide/whole-cluster.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 
 const ERR_NO_REPLICAS =

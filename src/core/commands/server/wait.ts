@@ -5,7 +5,7 @@
  * A replica counts only if it is in sync, is connected, and has acknowledged the writes. The commands wait for missing replicas, but not for more than the
  * cluster would ever make: Redisson asks for as many as INFO lists, which on the cluster port is every node that has a copy of any bucket of this one.
  */
-import {levelRefusal} from '../../execution/topology/route.ts'
+import {levelRefusal} from '../../execution/admission/redirects.ts'
 import {viewOf} from '../../execution/topology/view.ts'
 import {waitsOnMasters} from '../database/spread/whole.ts'
 import {LEVEL_FSYNC} from '../../cluster/peer/message.ts'
@@ -13,7 +13,7 @@ import {isDurable} from '../../cluster/replication/disk-syncs.ts'
 import {ERR_NOT_INTEGER} from '../../execution/context.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import type {Copies} from '../../execution/written-buckets.ts'
+import type {Copies} from '../../execution/session/written-buckets.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
 import type {Answer} from '../../execution/waiting/waits.ts'
 

@@ -2,13 +2,13 @@
 import {Change} from '../../../record/codec.ts'
 import {EVENT_GENERIC, EVENT_SET} from '../../storage/changes/events.ts'
 import {tableOf} from '../../storage/keyspace/node.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {takeParts} from '../shared/take-parts.ts'
 import {costOfPart, walkTable} from '../shared/walk-parts.ts'
 import type {Context} from '../../execution/context.ts'
 import type {DataPort} from '../../execution/ports.ts'
-import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
 
 const PICK_COST = 5
 

@@ -1,9 +1,9 @@
 /** Set commands that return, count or store unions, intersections and differences. All but short ones that return their result run as jobs. */
-import {isKeyTooLong} from '../../execution/command/access.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {CombinedSets, DIFFERENCE, INTERSECTION, UNION} from '../../storage/types/set/combined-sets.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {EVENT_GENERIC, EVENT_SET} from '../../storage/changes/events.ts'
 import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
 import {storeLarge, storeSmall} from '../shared/long-change.ts'
@@ -11,7 +11,7 @@ import {walkParts} from '../shared/walk-parts.ts'
 import {isSetOrNone} from './set-access.ts'
 import type {Source} from '../../storage/types/set/combined-sets.ts'
 import type {Context} from '../../execution/context.ts'
-import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 import type {PartVisitor} from '../../storage/types/type.ts'
 
 /** What takes less is done at once. */

@@ -5,7 +5,7 @@
  */
 import {EVENT_SET} from '../../storage/changes/events.ts'
 import {scanValue} from '../shared/scan-value.ts'
-import {withHandlers} from '../../execution/command/handlers.ts'
+import {withHandlers} from '../../execution/handlers.ts'
 import {
   addMember,
   areNamesTooLong,

@@ -4,8 +4,8 @@
  */
 import {NO_EXPIRY} from '../../../record/codec.ts'
 import {OP_DELETE, OP_EXPIRE_AT} from '../../../record/op.ts'
-import type {Steps} from '../../execution/waiting/generator-job.ts'
-import type {LockedKey} from '../../execution/waiting/locked-key.ts'
+import type {Steps} from '../../execution/running/generator-job.ts'
+import type {LockedKey} from '../../execution/running/locked-key.ts'
 
 export interface Outcome {
   /** Makes the records come true, unless the steps have done that. */

@@ -6,8 +6,8 @@
 import {RecordCursor, RecordWriter, walkSealed, type Change} from '../../../record/codec.ts'
 import {OP_PART_DELETE} from '../../../record/op.ts'
 import {longChange} from './long-change.ts'
-import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
-import type {LockedKey} from '../../execution/waiting/locked-key.ts'
+import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
+import type {LockedKey} from '../../execution/running/locked-key.ts'
 
 const PART_COST = 3
 const BYTES_PER_COST = 1024

@@ -1,6 +1,6 @@
 /** Visits all parts of a large value, in steps. The visitor spends the cost of each part. */
 import {Change} from '../../../record/codec.ts'
-import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
 import type {Keyspace} from '../../storage/keyspace/keyspace.ts'
 import type {PartVisitor, PartsOfType} from '../../storage/types/type.ts'
 

@@ -1,9 +1,9 @@
 /** Returns many members of a large sorted set, in steps. */
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {beginMembers, replyMember} from './access.ts'
 import type {Context} from '../../execution/context.ts'
-import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {MemberVisitor} from '../../storage/types/sorted-set/member-record.ts'
 import type {SortedSetStore} from '../../storage/types/sorted-set/sorted-set-store.ts'

@@ -1,13 +1,13 @@
 /** Removes many members of a large sorted set, in steps. It deletes them one by one, or builds a new set from the rest if most are removed (jobs-store.ts). */
 import {EVENT_GENERIC, EVENT_SORTED_SET} from '../../storage/changes/events.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {takeParts} from '../shared/take-parts.ts'
 import {expireAt} from '../../storage/keyspace/node.ts'
 import {giveRanks} from './jobs-range.ts'
 import {copyOfRanks, storeSet} from './jobs-store.ts'
 import type {Context} from '../../execution/context.ts'
-import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
 import type {RangeFormat} from './jobs-range.ts'
 import type {Ranks} from './range.ts'
 

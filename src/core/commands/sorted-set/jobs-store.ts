@@ -4,14 +4,14 @@
  */
 import {EVENT_GENERIC, EVENT_SORTED_SET} from '../../storage/changes/events.ts'
 import {NO_EXPIRY} from '../../../record/codec.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {PARTS_AT_ONCE_MAX} from '../../storage/types/registry.ts'
 import {SCORE_BYTES, aimAtMember} from '../../storage/types/sorted-set/member-record.ts'
 import {storeLarge, storeSmall} from '../shared/long-change.ts'
 import {costOfMember, walkRanks} from './jobs-range.ts'
 import type {Context} from '../../execution/context.ts'
-import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 import type {MemberVisitor} from '../../storage/types/sorted-set/member-record.ts'
 import type {Ranks} from './range.ts'
 

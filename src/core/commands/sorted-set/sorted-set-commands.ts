@@ -1,5 +1,5 @@
 /** Every command on sorted sets with the function that executes it. */
-import {withHandlers} from '../../execution/command/handlers.ts'
+import {withHandlers} from '../../execution/handlers.ts'
 import {SORTED_SET_SPECS} from './sorted-set-specs.ts'
 import {zadd, zincrby} from './zadd.ts'
 import {zdiff, zdiffstore, zinter, zintercard, zinterstore, zunion, zunionstore} from './zcombine.ts'

@@ -1,15 +1,15 @@
 /** Sorted sets: ZUNION ZINTER ZDIFF, their STORE forms, and ZINTERCARD. All are jobs, whose first step is enough for most. */
 import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_WRONG_TYPE} from '../../execution/context.ts'
-import {isKeyTooLong} from '../../execution/command/access.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
 import {TYPE_SET, TYPE_SORTED_SET, typeOf} from '../../storage/keyspace/node.ts'
 import {CombinedMembers, DIFFERENCE, INTERSECTION, MAX, MIN, SUM, TALLY, UNION} from './combine.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {giveRanks, rangeFormat} from './jobs-range.ts'
 import {startStore} from './jobs-store.ts'
 import {scoreArgument} from './score.ts'
 import type {Context} from '../../execution/context.ts'
-import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 import type {Aggregate, Operation} from './combine.ts'
 
 const AGGREGATES: readonly Aggregate[] = [SUM, MIN, MAX, TALLY]

@@ -1,7 +1,7 @@
 /** Sorted set commands that pop the lowest or highest scores, blocking or not: ZPOPMIN ZPOPMAX ZMPOP BZPOPMIN BZPOPMAX BZMPOP. */
 import {INT64_MAX} from '../../../base/numbers.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
-import {waitForKeys, waitUntil} from '../../execution/waiting/wait-for-keys.ts'
+import {waitForKeys, waitUntil} from '../shared/wait-for-keys.ts'
 import {TYPE_SORTED_SET, isLarge, keyLength, keyOffset, pageBytes} from '../../storage/keyspace/node.ts'
 import {countOf, deleteMember, notifyDeleted, openSet} from './access.ts'
 import {startRemove} from './jobs-remove.ts'

@@ -1,6 +1,6 @@
 /** Sorted set commands for ranges: ZRANGE with its older forms, and ZRANGESTORE. Long ones run as jobs. */
-import {isKeyTooLong} from '../../execution/command/access.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {isLarge} from '../../storage/keyspace/node.ts'
 import {beginMembers, openSetToRead, replyMember} from './access.ts'
 import {rangeFormat, startRange} from './jobs-range.ts'

@@ -1,6 +1,6 @@
 /** Lists the groups of a stream, or the consumers of a group, in the order of their names. It works in steps, because there may be a million. */
 import {mergeSort} from '../generic/sort/merge-sort.ts'
-import type {Steps} from '../../execution/waiting/generator-job.ts'
+import type {Steps} from '../../execution/running/generator-job.ts'
 
 /** Of reading one group or consumer, or of writing its part of a reply. */
 export const ITEM_COST = 4

@@ -6,8 +6,8 @@ import {PART_OF_STREAM} from '../../storage/types/stream/part-value.ts'
 import {readId} from '../../storage/types/stream/id.ts'
 import {takeParts} from '../shared/take-parts.ts'
 import type {Change} from '../../../record/codec.ts'
-import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
-import type {LockedKey} from '../../execution/waiting/locked-key.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
+import type {LockedKey} from '../../execution/running/locked-key.ts'
 
 /** So many pending entries are deleted in one step. */
 const AT_ONCE_MAX = 100

@@ -1,10 +1,10 @@
 /** Returns very many entries: XRANGE XREVRANGE XREAD. The keys are parked meanwhile, so the streams do not change, but their nodes may move. */
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
-import {LongReply} from '../../execution/waiting/long-reply.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
+import {LongReply} from '../../execution/running/long-reply.ts'
 import {EntryWalk} from './entries.ts'
 import type {Context} from '../../execution/context.ts'
-import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 import type {Range} from './entries.ts'
 
 /** A slice is small, so that no piece of the reply becomes large. */

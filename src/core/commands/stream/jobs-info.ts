@@ -4,8 +4,8 @@ import {writeEntries} from './jobs-entries.ts'
 import {consumerNames, walkPending} from './jobs-pending.ts'
 import {ID_MAX, replyId} from '../../storage/types/stream/id.ts'
 import {replyCount, replyLag, replyStream} from './stream-facts.ts'
-import type {JobContext, Steps} from '../../execution/waiting/generator-job.ts'
-import type {LockedKey} from '../../execution/waiting/locked-key.ts'
+import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
+import type {LockedKey} from '../../execution/running/locked-key.ts'
 import type {Consumer, Group, Pending} from '../../storage/types/stream/part-value.ts'
 
 /** `count`: so many entries are shown of the stream, and so many pending ones of each group and consumer. */

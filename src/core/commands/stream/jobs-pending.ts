@@ -1,10 +1,10 @@
 /** XPENDING with a range: each pending entry with its consumer, how long ago it was delivered, and how often. */
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {PendingWalk} from '../../storage/types/stream/pending-walk.ts'
 import {replyId} from '../../storage/types/stream/id.ts'
 import type {Context} from '../../execution/context.ts'
-import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 import type {Pending} from '../../storage/types/stream/part-value.ts'
 import type {PendingRange} from '../../storage/types/stream/pending-walk.ts'
 

@@ -1,6 +1,6 @@
 /** Every command on streams with the function that executes it. */
 import {helpReply} from '../shared/help.ts'
-import {withHandlers, withSubcommands} from '../../execution/command/handlers.ts'
+import {withHandlers, withSubcommands} from '../../execution/handlers.ts'
 import {STREAM_SPECS, XGROUP_SPEC, XINFO_SPEC} from './stream-specs.ts'
 import {xadd, xdel, xsetid, xtrim} from './xadd.ts'
 import {xackdel, xdelex} from './xdelex.ts'

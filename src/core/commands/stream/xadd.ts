@@ -1,7 +1,7 @@
 /** Commands that add and remove entries: XADD XTRIM XDEL XSETID. */
 import {ERR_NOT_INTEGER, ERR_NO_SUCH_KEY, ERR_SYNTAX} from '../../execution/context.ts'
 import {EVENT_STREAM} from '../../storage/changes/events.ts'
-import {isKeyTooLong} from '../../execution/command/access.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
 import {addEntry, deleteEntry, idArgument, idArguments, openSequence, openStream, setHead} from './access.ts'
 import {ID_MAX, SEQ_MAX, idOf, replyIdAt} from '../../storage/types/stream/id.ts'
 import {ENTRY_ID_AT, PartName} from '../../storage/types/stream/part-name.ts'

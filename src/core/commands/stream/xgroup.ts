@@ -1,7 +1,7 @@
 /** XGROUP: groups and their consumers. */
 import {ERR_NOT_INTEGER} from '../../execution/context.ts'
 import {EVENT_STREAM} from '../../storage/changes/events.ts'
-import {isKeyTooLong} from '../../execution/command/access.ts'
+import {isKeyTooLong} from '../shared/arguments.ts'
 import {
   ERR_NO_NUMBER,
   consumerArgument,
@@ -13,8 +13,8 @@ import {
   setHead,
   wrongSubcommand,
 } from './access.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {deleteConsumer} from './jobs-consumer.ts'
 import {NOT_KNOWN} from '../../storage/types/stream/part-value.ts'
 import type {Context} from '../../execution/context.ts'

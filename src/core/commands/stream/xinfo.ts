@@ -1,7 +1,7 @@
 /** XINFO: describes a stream, its groups and their consumers. */
 import {ERR_NOT_INTEGER, ERR_NO_SUCH_KEY} from '../../execution/context.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {ITEM_COST, byName} from './by-name.ts'
 import {noGroup, openStreamToRead, wrongSubcommand} from './access.ts'
 import {replyEntryAt} from './entries.ts'

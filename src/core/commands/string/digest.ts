@@ -1,8 +1,8 @@
 /** Digests of strings: DIGEST, and the conditions IFDEQ and IFDNE of SET and DELEX. A large string is hashed in steps, while its key is parked. */
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {ERR_WRONG_TYPE} from '../../execution/context.ts'
-import {startSteps, type Steps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps, type Steps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {pageView, valueLength, valueOffset} from '../../storage/keyspace/node.ts'
 import {keyWithValue, notifySet, setLarge, takesSteps, type LongSet} from './jobs-value.ts'
 import {isString} from './string-access.ts'

@@ -5,10 +5,10 @@ import {OP_SET} from '../../../record/op.ts'
 import {EVENT_GENERIC, EVENT_STRING} from '../../storage/changes/events.ts'
 import {BYTES_PER_COST, LongString} from '../../storage/types/string/long-string.ts'
 import {stringBytes} from '../../storage/types/string/string-store.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import type {Context} from '../../execution/context.ts'
-import type {JobContext, ReplyHead, Steps} from '../../execution/waiting/generator-job.ts'
+import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 
 const CRLF = Buffer.from('\r\n')
 

@@ -1,5 +1,5 @@
 /** Longest common subsequence by dynamic programming (Wagner, Fischer 1974). It backtracks from the end as Redis does, so ties resolve the same way. */
-import type {Steps} from '../../execution/waiting/generator-job.ts'
+import type {Steps} from '../../execution/running/generator-job.ts'
 
 /** So many cells of the table are one node of work. */
 const CELLS_PER_NODE = 128

@@ -3,15 +3,15 @@
  * that of the string: records hold only those (SET_RANGE), and a long string that outgrows its block is copied to a larger one by a job.
  */
 import {OP_SET_RANGE, RANGE_OFFSET_BYTES} from '../../../record/op.ts'
-import {levelRefusal} from '../../execution/topology/route.ts'
-import {startSteps} from '../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../execution/waiting/locked-key.ts'
+import {levelRefusal} from '../../execution/admission/redirects.ts'
+import {startSteps} from '../../execution/running/generator-job.ts'
+import {LockedKey} from '../../execution/running/locked-key.ts'
 import {EVENT_STRING} from '../../storage/changes/events.ts'
 import {valueLength, valueOffset, valueRoom, writeBytes} from '../../storage/keyspace/node.ts'
 import type {Change} from '../../../record/codec.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context, CommandPort} from '../../execution/context.ts'
-import type {Steps} from '../../execution/waiting/generator-job.ts'
+import type {Steps} from '../../execution/running/generator-job.ts'
 
 /** When some bytes of a string change, the record holds all of a string up to this length, else only those bytes. */
 const STRING_WHOLE_RECORD_BYTES_MAX = 256

@@ -9,7 +9,7 @@ import {CROSSES_DATABASES, IS_NO_AUTH, USES_DATABASE} from '../command/command.t
 import {flagsOfKey, possibleFlags} from '../command/key-flags.ts'
 import {USERS_BYTES_MAX} from '../../../constants.ts'
 import {commandNamed, READ, WRITE, type SelectorRules} from './selector-rules.ts'
-import {indexAt, reachOf, NO_DATABASE} from '../database/indexes.ts'
+import {indexAt, reachOf, NO_DATABASE} from '../command/database-indexes.ts'
 import type {Command, KeyFlag} from '../command/command.ts'
 import type {CommandTable} from '../command/command-table.ts'
 import type {Request} from '../../../resp/request.ts'

@@ -6,9 +6,18 @@ import {allowsCommand} from './selector.ts'
 import {STORED_DEFAULT, UserRules} from './user-rules.ts'
 import type {StoredUser} from '../../../record/catalog.ts'
 import type {CommandTable} from '../command/command-table.ts'
-import type {UsersFile} from '../host.ts'
 import type {User} from './user.ts'
 import type {Users} from './users.ts'
+
+/** What ACL LOAD reads and ACL SAVE writes. Its text has one character for each byte. */
+export interface UsersFile {
+  readonly path: string
+  /** It holds the `user` directives of the configuration file as they were at the start, and cannot be written. */
+  readonly isDirectives?: boolean
+  read(): string | Error
+  /** `done` is called later, when the file is durable or has failed. Writes happen in order. */
+  write(text: string, done: (error: Error | null) => void): void
+}
 
 const LOCKED_OUT =
   'this would leave no user who can log in and change users. Make one first: kv user set admin on allcommands allkeys allchannels --generate-password'

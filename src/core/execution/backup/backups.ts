@@ -4,7 +4,7 @@
  */
 import {Feed, type FeedSource} from './feed.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
-import type {Session} from '../session.ts'
+import type {Session} from '../session/session.ts'
 import type {Parking} from '../waiting/parking.ts'
 import type {Pause} from '../waiting/pause.ts'
 

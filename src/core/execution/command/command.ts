@@ -4,7 +4,7 @@
  */
 import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {parseSafeInteger} from '../../../base/numbers.ts'
-import type {LatencyHistogram} from '../stats/latency.ts'
+import type {LatencyHistogram} from './latency-histogram.ts'
 import type {Request} from '../../../resp/request.ts'
 
 /** Flags as Redis names them in `COMMAND`. */

@@ -4,7 +4,7 @@ import {SPREAD_TAG, databaseOfTag, isConverting, isLive, type Spread} from '../.
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import type {OnUnknownOutcome} from '../../../protocol/kvbatch.ts'
-import type {Forwarding} from '../forwarding/forwarding.ts'
+import type {Forwarding} from './forwarding.ts'
 
 /** From this feature level on all nodes take forwarded sessions. */
 export const LEVEL_DATABASES = 5

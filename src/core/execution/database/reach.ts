@@ -4,7 +4,7 @@
  * only copies of those databases.
  */
 import {ROLE_DOWN, ROLE_FOREIGN, type Roles} from '../../cluster/replication/roles.ts'
-import type {ClusterPort} from '../ports.ts'
+import type {Cluster} from '../../cluster/cluster.ts'
 import type {Database, Databases} from './databases.ts'
 
 export const NOT_ALL_HERE =
@@ -17,7 +17,7 @@ export function isElsewhere({role, isCutOff, isPassing}: Roles, bucket: number):
 
 /** Never true of a database that is spread, or on its way there. */
 export function isOnlyHere(
-  {roles, cluster, databases}: ClusterPort & {readonly databases: Databases},
+  {roles, cluster, databases}: {readonly roles: Roles; readonly cluster: Cluster | null; readonly databases: Databases},
   {isSpread, tag, bucket}: Database,
 ): boolean {
   if (isSpread || tag === databases.convertingTag || roles.isPassing || roles.isDatabaseFenced(bucket, tag))

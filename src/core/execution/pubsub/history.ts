@@ -7,7 +7,7 @@
  */
 import {matchesGlob} from '../../../base/glob.ts'
 import {decodeFrames, type Message} from './message.ts'
-import {PATTERN, type Subscriptions} from './subscriptions.ts'
+import {PATTERN, type Subscriptions} from '../session/subscriptions.ts'
 import type {Cursor, Place} from '../../../protocol/message-ids.ts'
 
 /** Longer than a proxy looks for another node. */

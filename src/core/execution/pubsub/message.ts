@@ -36,14 +36,6 @@ export interface Message {
   readonly publisher: Publisher | null
 }
 
-/** A running request that its sender may repeat. */
-export interface MessageSource {
-  readonly isRepeat: boolean
-  readonly publisher?: Publisher
-  /** Names the request's next message. Every attempt gives the same names, and no other request does. */
-  nameMessage(): string
-}
-
 export type FrameFormat = 'current' | 'older'
 
 export function encodeFrame(

@@ -4,8 +4,8 @@
  */
 import {IS_READ_ONLY, RUNS_SCRIPT} from '../command/command.ts'
 import {Refusal, parseScript} from './shebang.ts'
-import type {Catalog} from '../../cluster/catalog/catalog.ts'
-import type {QueuedCommand} from '../session.ts'
+import type {Catalog} from '../../cluster/map/catalog.ts'
+import type {QueuedCommand} from '../session/session.ts'
 
 /** No shebang and no name of a function is longer. */
 const HEAD_BYTES_MAX = 2048

@@ -4,7 +4,7 @@ import type {LuaFunction} from '../../../lua/runtime/value.ts'
 import type {RunningScripts} from './running-scripts.ts'
 import type {ScriptFlags} from './shebang.ts'
 import type {Table} from '../../../lua/runtime/table.ts'
-import type {Session} from '../session.ts'
+import type {Session} from '../session/session.ts'
 
 export interface Program {
   /** A script's SHA-1, or a function's name. */

@@ -2,12 +2,12 @@
  * A node's scripts and functions. It also shares scripts that arrived by EVAL with the other nodes. It does that in the background and a few at a time, so that
  * a client that never repeats a script cannot flood the Raft log.
  */
-import {Catalog} from '../../cluster/catalog/catalog.ts'
+import {Catalog} from '../../cluster/map/catalog.ts'
 import {levelNeeded} from '../../cluster/map/entry.ts'
 import {scriptProgram} from './program.ts'
 import {Libraries} from './libraries.ts'
 import {ScriptCache} from './script-cache.ts'
-import type {Session} from '../session.ts'
+import type {Session} from '../session/session.ts'
 import type {StoredScript} from '../../../record/catalog.ts'
 import type {Script} from './script-cache.ts'
 import type {ScriptRunner} from './program.ts'

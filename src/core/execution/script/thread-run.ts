@@ -12,19 +12,20 @@ import type {Host} from '../host.ts'
 import type {Caller} from './interpreter.ts'
 import type {CallServer} from './lua-calls.ts'
 import type {Compiler, Program} from './program.ts'
+import type {Message} from '../script-threads.ts'
 
 const FIRST_KEY = 2
 
 /** What the thread has around it. */
 export interface ThreadPort extends Pick<Host, 'cpuMs'> {
   /** Sends a message and waits for the answer. */
-  ask(kind: number, bytes?: Buffer): talk.Message
+  ask(kind: number, bytes?: Buffer): Message
   /** Is told the steps so far, again and again. Throws a LimitError if the script has taken too much memory. */
   meter(steps: number, comingBytes: number): void
 }
 
 /** Returns the last message for the engine. */
-export function runInThread(message: talk.Message, port: ThreadPort): readonly [kind: number, bytes: Buffer] {
+export function runInThread(message: Message, port: ThreadPort): readonly [kind: number, bytes: Buffer] {
   // Answers overwrite the message.
   const request = talk.unpackRequest({...message, bytes: Buffer.from(message.bytes.subarray(0, message.length))})
   const text = (i: number): string => request.buf.toString('latin1', request.off[i], request.off[i]! + request.len[i]!)

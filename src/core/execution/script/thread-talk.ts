@@ -5,6 +5,7 @@
 import {tagPrefix} from '../../../base/database-tag.ts'
 import {DATABASES_MAX} from '../../../constants.ts'
 import {Request} from '../../../resp/request.ts'
+import type {Message} from '../script-threads.ts'
 
 /** To the thread. Arguments: a `Start` in JSON, the source, the keys, the other arguments. It may come in place of any answer, and ends the script before it. */
 export const START = 1
@@ -39,31 +40,6 @@ export interface Start {
   readonly endsAtStray: boolean
   /** Of `math.random`. */
   readonly seed: number
-}
-
-/** Its bytes are `bytes[0, length)`, and valid until the next message comes. */
-export interface Message {
-  readonly kind: number
-  readonly bytes: Buffer
-  readonly length: number
-}
-
-/** The engine's end of a thread. */
-export interface ScriptThread {
-  /** It computes. The host asks for background work when it has a message. */
-  readonly isWorking: boolean
-  /** The pieces must stay as they are until the answer has come. */
-  send(kind: number, pieces: readonly Buffer[]): void
-  /** Null: there is no whole message yet. */
-  receive(): Message | null
-  /** Gives the thread back. A script that it still runs is ended. */
-  end(): void
-}
-
-export interface ScriptThreads {
-  readonly hasFree: boolean
-  /** Null: the system allows no further thread. */
-  take(): ScriptThread | null
 }
 
 /** Before each argument of a script's request. It has room for the prefix of a database, and carries the argument's length between threads. */

@@ -2,13 +2,13 @@
  * A planned change of master, which a sentinel announces only when the old master's clients have no request under way.
  *
  * go-redis closes its connections to the old master as soon as it hears of a new one, and sends their unanswered requests again. So a sentinel first calls the
- * old master, which holds new requests unexecuted and answers when its replies have left (execution/forwarding/switch-pause.ts). Until then the sentinel names the old one.
+ * old master, which holds new requests unexecuted and answers when its replies have left (routing/entry/switch-pause.ts). Until then the sentinel names the old one.
  * A call always ends, so a master that dies meanwhile delays the announcement by at most two seconds.
  */
 import {addressOf, instanceOf, isDeparting} from './deployment.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
 import type {Member} from '../../cluster/map/member.ts'
-import type {Forwarding} from '../forwarding/forwarding.ts'
+import type {Forwarding} from '../database/forwarding.ts'
 import type {PeerCalls, Procedure} from '../../cluster/peer/calls.ts'
 import type {Instance} from './deployment.ts'
 

@@ -5,7 +5,7 @@
  * itself as the master, the only event is +switch-master when a node is lost. It goes only to clients that subscribed to that very channel: an
  * application's pattern must not match it.
  */
-import {NO_DATABASE} from '../database/indexes.ts'
+import {NO_DATABASE} from '../command/database-indexes.ts'
 import {PubSub} from '../pubsub/pubsub.ts'
 import {NO_DEPLOYMENT, addressOf, deploymentOf, without} from './deployment.ts'
 import {SWITCH_MASTER, eventsBetween, masterText, switchText} from './events.ts'

@@ -1,5 +1,5 @@
 /** How MONITOR and SLOWLOG show requests: text that is safe to print, and no secrets. */
-import {untagKeys} from '../database/tagging.ts'
+import {untagKeys} from '../command/tagging.ts'
 import {copyRequest, Request} from '../../../resp/request.ts'
 import type {CommandTable} from '../command/command-table.ts'
 

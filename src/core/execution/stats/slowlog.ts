@@ -4,7 +4,7 @@
  * The core reads no clock, so the driver times each chunk of input, and an entry has the time of its chunk. That is one command if the client waits for each
  * reply. For a pipeline it is the whole pipeline, and the entry shows its last command.
  */
-import type {Session} from '../session.ts'
+import type {Session} from '../session/session.ts'
 import type {Request} from '../../../resp/request.ts'
 
 const ARGS_MAX = 32

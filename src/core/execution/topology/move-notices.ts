@@ -9,7 +9,7 @@
  * to it.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
-import {NO_DATABASE} from '../database/indexes.ts'
+import {NO_DATABASE} from '../command/database-indexes.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {Host} from '../host.ts'

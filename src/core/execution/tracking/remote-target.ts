@@ -3,7 +3,7 @@
  * invalidations. If a call gets no answer, or too many are pending, the next call invalidates all keys, and is repeated until it arrives.
  */
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
-import {Session} from '../session.ts'
+import {Session} from '../session/session.ts'
 import type {Member} from '../../cluster/map/member.ts'
 import type {PeerCalls, Procedure} from '../../cluster/peer/calls.ts'
 

@@ -16,7 +16,7 @@ import {WaitedKey} from './waited-key.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Command} from '../command/command.ts'
 import type {Host} from '../host.ts'
-import type {Session} from '../session.ts'
+import type {Session} from '../session/session.ts'
 import type {Watches} from '../../storage/changes/watches.ts'
 import type {Request} from '../../../resp/request.ts'
 

@@ -20,7 +20,7 @@ import type {Effects} from '../../storage/changes/effects.ts'
 import type {Footprint} from '../../storage/changes/footprint.ts'
 import type {Boundary} from '../../cluster/boundary.ts'
 import type {Host} from '../host.ts'
-import type {Session} from '../session.ts'
+import type {Session} from '../session/session.ts'
 import type {Request} from '../../../resp/request.ts'
 
 /** So many of the oldest jobs take turns: a short one need not wait for a long one, and few replies are built at once. */

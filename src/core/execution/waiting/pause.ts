@@ -12,7 +12,7 @@
  */
 import {IS_ADMIN, IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT} from '../command/command.ts'
 import type {Command} from '../command/command.ts'
-import type {QueuedCommand, Session} from '../session.ts'
+import type {QueuedCommand, Session} from '../session/session.ts'
 
 export const RUN = 0
 export const WAIT = 1

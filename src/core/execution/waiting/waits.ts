@@ -10,7 +10,7 @@
 import type {Boundary} from '../../cluster/boundary.ts'
 import type {ConnectionHost, ProcessHost} from '../host.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import type {Session} from '../session.ts'
+import type {Session} from '../session/session.ts'
 
 export type Answer = (out: ReplyWriter) => void
 export type LateReply = (answer: Answer) => void

@@ -1,5 +1,5 @@
 /**
- * Joins the changes of forwarded requests and their receipt into one group of records (execution/batches/). Unlike `beginGroup`, it opens the group only in
+ * Joins the changes of forwarded requests and their receipt into one group of records (routing/master/). Unlike `beginGroup`, it opens the group only in
  * the bucket's writer. So commands inside it behave as they do outside of any group: they pack parts, and a job may begin a long change.
  */
 import {Change, type RecordWriter} from '../../../record/codec.ts'

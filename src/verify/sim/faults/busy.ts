@@ -7,7 +7,7 @@
  * may have lost its last second. The leader needs true signs of life for that, so there a dead process sends none.
  */
 import {HEARTBEAT_MS, LEASE_MS_MAX} from '../../../constants.ts'
-import {BUSY_MS_MAX, BUSY_NOTICE, LEVEL_BUSY} from '../../../core/cluster/membership/stalls.ts'
+import {BUSY_MS_MAX, BUSY_NOTICE, LEVEL_BUSY} from '../../../core/cluster/peer/stalls.ts'
 import {pause, type Restore} from './outages.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {SimCluster} from '../sim-cluster.ts'

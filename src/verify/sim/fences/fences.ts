@@ -5,7 +5,7 @@
 import {tagBucket, tagPrefix} from '../../../base/database-tag.ts'
 import {SPREAD_TAG} from '../../../base/spread.ts'
 import {DATABASES_DEFAULT} from '../../../constants.ts'
-import {NO_DATABASE} from '../../../core/execution/database/indexes.ts'
+import {NO_DATABASE} from '../../../core/execution/command/database-indexes.ts'
 import {ERR_RESTORING} from '../../../protocol/restore.ts'
 import {ERR_SPREADING} from '../../../protocol/spread-rules.ts'
 import {SPREAD_DATABASE, bucketOf} from '../../workload/databases.ts'

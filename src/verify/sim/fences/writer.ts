@@ -5,7 +5,7 @@
  */
 import {tagPrefix} from '../../../base/database-tag.ts'
 import {isLive} from '../../../base/spread.ts'
-import {NO_DATABASE} from '../../../core/execution/database/indexes.ts'
+import {NO_DATABASE} from '../../../core/execution/command/database-indexes.ts'
 import {bucketOf} from '../../workload/databases.ts'
 import {parseReplies} from '../sim-client.ts'
 import {SimSocket} from '../standalone/sim-socket.ts'

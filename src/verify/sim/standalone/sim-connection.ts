@@ -4,8 +4,8 @@ import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {copyRequest, type Request} from '../../../resp/request.ts'
 import type {Barrier} from '../../../core/cluster/replication/gate.ts'
-import type {ClientConnection, Router} from '../../../core/execution/forwarding/host.ts'
-import type {Session} from '../../../core/execution/session.ts'
+import type {ClientConnection, Router} from '../../../core/routing/host.ts'
+import type {Session} from '../../../core/execution/session/session.ts'
 
 const REPLY_BYTES = 256
 

@@ -2,8 +2,8 @@
  * One end of a tunnel's connection on the simulated network. A tunnel relies on TCP, so its packets arrive once and in order: they wait while the network is
  * cut, and a lost packet resets the connection.
  */
-import type {TunnelLink} from '../../../core/execution/forwarding/host.ts'
-import type {TunnelPool} from '../../../core/execution/forwarding/tunnel-pool.ts'
+import type {TunnelLink} from '../../../core/routing/host.ts'
+import type {TunnelPool} from '../../../core/routing/tunnel-pool.ts'
 import type {Network} from '../world/network.ts'
 import type {Schedule} from '../world/schedule.ts'
 

@@ -1,14 +1,14 @@
-/** A simulated process with a standalone port. It runs the real forwarding (core/execution/forwarding/), and is its host. */
-import {Dispatcher} from '../../../core/execution/forwarding/dispatcher.ts'
-import {Session} from '../../../core/execution/session.ts'
+/** A simulated process with a standalone port. It runs the real forwarding (core/routing/), and is its host. */
+import {Dispatcher} from '../../../core/routing/dispatcher.ts'
+import {Session} from '../../../core/execution/session/session.ts'
 import {SimNode} from '../sim-node.ts'
 import {SimConnection, type ConnectionOwner, type Outlet} from './sim-connection.ts'
 import {SimLink, type LinkOwner} from './sim-link.ts'
 import type {Member} from '../../../core/cluster/map/member.ts'
 import type {Barrier} from '../../../core/cluster/replication/gate.ts'
-import type {EventLoop} from '../../../core/execution/forwarding/event-loop.ts'
-import type {ForwardingHost} from '../../../core/execution/forwarding/host.ts'
-import type {TunnelPool} from '../../../core/execution/forwarding/tunnel-pool.ts'
+import type {EventLoop} from '../../../core/execution/database/event-loop.ts'
+import type {ForwardingHost} from '../../../core/routing/host.ts'
+import type {TunnelPool} from '../../../core/routing/tunnel-pool.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {SimNodeOptions} from '../sim-node-options.ts'
 

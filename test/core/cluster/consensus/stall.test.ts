@@ -1,6 +1,6 @@
 /** Raft does not take a stall of its own node for the silence of peers. */
 import {describe, expect, test} from 'vitest'
-import {Stalls} from '../../../../src/core/cluster/membership/stalls.ts'
+import {Stalls} from '../../../../src/core/cluster/peer/stalls.ts'
 import {TIMEOUT_MS, TestGroup} from './group.ts'
 
 const ABC = ['a', 'b', 'c']

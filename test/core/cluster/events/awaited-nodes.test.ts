@@ -1,6 +1,6 @@
 import {expect, test} from 'vitest'
 import {awaitedNodes} from '../../../../src/core/cluster/events/awaited-nodes.ts'
-import {History} from '../../../../src/core/cluster/events/history.ts'
+import {History} from '../../../../src/core/cluster/map/history.ts'
 import type {EventKind} from '../../../../src/base/monitoring/cluster-event.ts'
 
 test.each([

@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {RecordFeed} from '../../../../src/core/storage/changes/record-feed.ts'
 import {Gate} from '../../../../src/core/cluster/replication/gate.ts'
-import {Session} from '../../../../src/core/execution/session.ts'
+import {Session} from '../../../../src/core/execution/session/session.ts'
 import type {Effects} from '../../../../src/core/storage/changes/effects.ts'
 import type {ReplicaSets} from '../../../../src/core/cluster/replication/replica-sets.ts'
 

@@ -1,6 +1,6 @@
 /** CONFIG, SLOWLOG, MONITOR: settings, and what an operator sees. */
 import {describe, expect, it} from 'vitest'
-import {LatencyHistogram} from '../../../../src/core/execution/stats/latency.ts'
+import {LatencyHistogram} from '../../../../src/core/execution/command/latency-histogram.ts'
 import {shownArguments} from '../../../../src/core/execution/stats/slowlog.ts'
 import {withoutSecrets} from '../../../../src/core/execution/stats/monitor.ts'
 import {RequestDecoder} from '../../../../src/resp/request-decoder.ts'

@@ -3,7 +3,7 @@ import {describe, expect, it} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {tagBucket} from '../../../../src/base/database-tag.ts'
 import {WAITING} from '../../../../src/core/execution/context.ts'
-import {WrittenBuckets} from '../../../../src/core/execution/written-buckets.ts'
+import {WrittenBuckets} from '../../../../src/core/execution/session/written-buckets.ts'
 import {ClusterStage, fields, idOf, memberInfo} from '../cluster/cluster-support.ts'
 
 const bucketOf = (key: string): string => String(keyBucket(Buffer.from(key), 0, key.length))

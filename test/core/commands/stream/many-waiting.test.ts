@@ -1,6 +1,6 @@
 /** Many consumers wait for one stream: what that costs, and how it is counted. */
 import {expect, test, vi} from 'vitest'
-import {BlockedRequests} from '../../../../src/core/execution/waiting/blocked-requests.ts'
+import {BlockedRequests} from '../../../../src/core/execution/running/blocked-requests.ts'
 import {TestEngine} from '../../support.ts'
 import {answer, waiting} from '../shared/waiting.ts'
 import type {Client} from '../../support.ts'

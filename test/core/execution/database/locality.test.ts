@@ -1,7 +1,7 @@
 /** When a database goes to its clients, and when it stays. */
 import {expect, test} from 'vitest'
 import {tagBucket} from '../../../../src/base/database-tag.ts'
-import {Catalog} from '../../../../src/core/cluster/catalog/catalog.ts'
+import {Catalog} from '../../../../src/core/cluster/map/catalog.ts'
 import {Databases} from '../../../../src/core/execution/database/databases.ts'
 import {Locality, LOCALITY_ROUNDS, LOCALITY_ROUND_MS} from '../../../../src/core/execution/database/locality.ts'
 import {completeAll, leaving, makeMap, mustApply, nodeId} from '../../cluster/make.ts'

@@ -1,8 +1,8 @@
 /** Makes handlers throw, for one session. */
 import type {Context} from '../../../../src/core/execution/context.ts'
-import type {Handler} from '../../../../src/core/execution/command/handlers.ts'
+import type {Handler} from '../../../../src/core/execution/handlers.ts'
 import type {Engine} from '../../../../src/core/engine.ts'
-import type {Session} from '../../../../src/core/execution/session.ts'
+import type {Session} from '../../../../src/core/execution/session/session.ts'
 
 export type Moment = 'before' | 'after'
 

@@ -2,7 +2,7 @@
 import {expect, test, vi} from 'vitest'
 import {LEVEL_DATABASES} from '../../../../src/core/execution/database/databases.ts'
 import {Roster} from '../../../../src/core/execution/pubsub/roster.ts'
-import {PATTERN} from '../../../../src/core/execution/pubsub/subscriptions.ts'
+import {PATTERN} from '../../../../src/core/execution/session/subscriptions.ts'
 import {Stage} from '../../server-support.ts'
 import type {Link} from '../../../../src/core/cluster/peer/link.ts'
 import type {RelayContext} from '../../../../src/core/cluster/engine-port.ts'

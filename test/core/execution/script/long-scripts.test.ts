@@ -3,7 +3,7 @@ import {afterEach, beforeEach, describe, expect, test} from 'vitest'
 import {SCRIPT_THREADS_MAX} from '../../../../src/constants.ts'
 import {DONE, PARKED, WAITING} from '../../../../src/core/execution/context.ts'
 import {TestEngine, bucketOf, type Client, type Plain} from '../../support.ts'
-import {HeldEngine, LOOP, SLOW, failure} from '../waiting/held-engine.ts'
+import {HeldEngine, LOOP, SLOW, failure} from '../running/held-engine.ts'
 
 const WRITE = "redis.call('incr', KEYS[1]) "
 

@@ -1,8 +1,8 @@
 /** A script or function with the flag no-writes counts as a read. */
 import {expect, test} from 'vitest'
 import {DONE, PARKED} from '../../../../src/core/execution/context.ts'
-import {giveUpWrites} from '../../../../src/core/execution/forwarding/older/lost-writes.ts'
-import {Unanswered} from '../../../../src/core/execution/forwarding/unanswered.ts'
+import {giveUpWrites} from '../../../../src/core/routing/older/lost-writes.ts'
+import {Unanswered} from '../../../../src/core/routing/outgoing/unanswered.ts'
 import {TestEngine} from '../../support.ts'
 
 const LIBRARY = `#!lua name=lib

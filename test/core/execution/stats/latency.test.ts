@@ -1,6 +1,7 @@
 /** LATENCY and what is behind it: histograms, events, and what a chunk of input tells them. */
 import {describe, expect, it} from 'vitest'
-import {ADVICE, LatencyHistogram} from '../../../../src/core/execution/stats/latency.ts'
+import {ADVICE} from '../../../../src/core/execution/stats/latency.ts'
+import {LatencyHistogram} from '../../../../src/core/execution/command/latency-histogram.ts'
 import {meterChunk} from '../../../../src/node/clients/chunk-meter.ts'
 import {requestOf} from '../../../../src/resp/request.ts'
 import {START_MS, Stage, type Client, type Plain} from '../../server-support.ts'

@@ -1,7 +1,7 @@
 /** What clients are told of buckets that have another master. */
 import {expect, test} from 'vitest'
 import {MoveNotices} from '../../../../src/core/execution/topology/move-notices.ts'
-import {Session} from '../../../../src/core/execution/session.ts'
+import {Session} from '../../../../src/core/execution/session/session.ts'
 import {ReplyWriter} from '../../../../src/resp/reply-writer.ts'
 import {addCopies, makeMap, makeMember, moveMaster, mustApply} from '../../cluster/make.ts'
 

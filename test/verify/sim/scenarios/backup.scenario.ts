@@ -5,7 +5,7 @@
 import {formatBuckets, parseBuckets} from '../../../../src/base/bucket-ranges.ts'
 import {BucketDigest} from '../../../../src/core/storage/keyspace/bucket-digest.ts'
 import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
-import {Session} from '../../../../src/core/execution/session.ts'
+import {Session} from '../../../../src/core/execution/session/session.ts'
 import {BucketStore} from '../../../../src/datalog/rebuild/bucket-store.ts'
 import {RecordCursor, RecordWriter} from '../../../../src/record/codec.ts'
 import {keyOfBucket} from '../../../../src/protocol/migration.ts'

@@ -1,5 +1,5 @@
 /** Busy is not dead: the cluster waits for a node whose watchdog sends notices, but only so long, and only while they come. */
-import {BUSY_MS_MAX} from '../../../../src/core/cluster/membership/stalls.ts'
+import {BUSY_MS_MAX} from '../../../../src/core/cluster/peer/stalls.ts'
 import {makeBusy, sendFalseNotices} from '../../../../src/verify/sim/faults/busy.ts'
 import {OPTIONS} from './batches.scenario.ts'
 import {Route} from './route.ts'

@@ -1,6 +1,6 @@
 /** Each fence stays up, and the other databases go on, when the bucket behind it gets another master. */
 import {tagBucket} from '../../../../src/base/database-tag.ts'
-import {hasFence} from '../../../../src/core/execution/fences/fences.ts'
+import {hasFence} from '../../../../src/core/execution/admission/fences.ts'
 import {CONVERTED, FENCES, RESTORED, type Fence} from '../../../../src/verify/sim/fences/fences.ts'
 import {OPTIONS} from './batches.scenario.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'

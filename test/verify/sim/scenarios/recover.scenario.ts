@@ -1,5 +1,5 @@
 /** The disks of most voters are gone, and a person lets the others go on without them. */
-import {goOnWithout} from '../../../../src/core/cluster/recovery/survivor.ts'
+import {goOnWithout} from '../../../../src/core/cluster/survivor.ts'
 import {AWAY_MS} from './words.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'

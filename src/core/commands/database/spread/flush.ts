@@ -1,8 +1,8 @@
 /** FLUSHDB on the spread database. Each bucket that has keys is emptied by itself, exactly once. */
 import {NO_TAG} from '../../../../base/database-tag.ts'
 import {SPREAD_TAG} from '../../../../base/spread.ts'
-import {reportDatabase, type Flush} from '../../../execution/database/flush-events.ts'
-import {takeCensus} from '../../../execution/spread/census.ts'
+import {reportDatabase, type Flush} from '../../shared/flush-events.ts'
+import {takeCensus} from '../../../execution/sizes/census.ts'
 import {isHiddenTag} from '../../../storage/keyspace/database-keys.ts'
 import {tagsIn} from '../../../storage/keyspace/tag-counts.ts'
 import type {Context} from '../../../execution/context.ts'

@@ -5,7 +5,7 @@
 import {SPREAD_TAG, ownerOf} from '../../../../base/spread.ts'
 import {BUCKET_COUNT} from '../../../../constants.ts'
 import {ERR_SWAPPED} from '../../../../protocol/spread-rules.ts'
-import {cursorPosition, spreadCursor} from '../../../execution/spread/cursor.ts'
+import {cursorPosition, spreadCursor} from '../../../execution/database/spread-cursor.ts'
 import {keyLength, keyOffset, pageBytes} from '../../../storage/keyspace/node.ts'
 import {givenCursor, isMatch, scanOptions} from '../../generic/scan-options.ts'
 import type {Context} from '../../../execution/context.ts'

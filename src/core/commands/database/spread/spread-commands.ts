@@ -16,13 +16,13 @@ import {parseBuckets} from '../../../../base/bucket-ranges.ts'
 import {tagBucket, tagPrefix} from '../../../../base/database-tag.ts'
 import {LEVEL_SPREAD, SPREAD_PHASES, spreadDatabase, type Spread, type SpreadPhase} from '../../../../base/spread.ts'
 import {isActive} from '../../../../protocol/migration.ts'
-import {requireAllKeys} from '../../../execution/acl/guard.ts'
+import {requireAllKeys} from '../../../execution/admission/guard.ts'
 import {ERR_SYNTAX, type Context} from '../../../execution/context.ts'
 import {ERR_NO_SUCH_DATABASE} from '../../../execution/database/databases.ts'
-import {changeCatalog, newToken} from '../../../execution/script/catalog-change.ts'
+import {changeCatalog, newToken} from '../../../execution/cluster-wide/catalog-change.ts'
 import {Refusal} from '../../../execution/script/shebang.ts'
-import {countHere} from '../../../execution/spread/census.ts'
-import {levelRefusal} from '../../../execution/topology/route.ts'
+import {countHere} from '../../../execution/sizes/census.ts'
+import {levelRefusal} from '../../../execution/admission/redirects.ts'
 import {NO_EXPIRY, keyLength, keyOffset, pageBytes} from '../../../storage/keyspace/node.ts'
 import {loadArgument} from '../../generic/dump/load.ts'
 import {startRestore} from '../../generic/dump/restore-job.ts'
@@ -30,7 +30,7 @@ import {EXPIRE_AT_MAX_MS} from '../../generic/expire-time.ts'
 import {dbflush, flushDatabases} from '../flush.ts'
 import {spreadNodes} from './flush.ts'
 import {dbscan} from './scan.ts'
-import type {Catalog} from '../../../cluster/catalog/catalog.ts'
+import type {Catalog} from '../../../cluster/map/catalog.ts'
 import type {ArgumentSpec, CommandSpec} from '../../../execution/command/command.ts'
 
 function kvspread(c: Context): void {
@@ -143,7 +143,7 @@ function kvspreadput(c: Context): void {
   startRestore(c, {until: at === 0 ? NO_EXPIRY : Math.min(at, EXPIRE_AT_MAX_MS), idle: -1, event: 'restore'})
 }
 
-/** DBCOUNT ranges 0|1: see execution/spread/census.ts. */
+/** DBCOUNT ranges 0|1: see execution/sizes/census.ts. */
 function dbcount(c: Context): void {
   const buckets = parseBuckets(c.copy(1).toString('latin1'))
   if (buckets === null) c.fail(ERR_SYNTAX)

@@ -8,11 +8,11 @@ import {CATALOG_LIBRARY_BYTES_MAX} from '../../../../constants.ts'
 import {RdbError} from '../../../../rdb/format.ts'
 import {librariesIn, librariesPayload} from '../../../../rdb/payload.ts'
 import {decodeCatalog, encodeCatalog, type StoredLibrary} from '../../../../record/catalog.ts'
-import {levelRefusal} from '../../../execution/topology/route.ts'
+import {levelRefusal} from '../../../execution/admission/redirects.ts'
 import {ERR_PAYLOAD} from './payloads.ts'
 import {NAME, Refusal} from '../../../execution/script/shebang.ts'
 import type {Context} from '../../../execution/context.ts'
-import type {Session} from '../../../execution/session.ts'
+import type {Session} from '../../../execution/session/session.ts'
 
 const CRC_BYTES = 4
 

@@ -8,13 +8,13 @@
 import {EVENT_GENERIC} from '../../../storage/changes/events.ts'
 import {NO_EXPIRY, expireAt} from '../../../storage/keyspace/node.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../../execution/context.ts'
-import {startSteps} from '../../../execution/waiting/generator-job.ts'
-import {LockedKey} from '../../../execution/waiting/locked-key.ts'
+import {startSteps} from '../../../execution/running/generator-job.ts'
+import {LockedKey} from '../../../execution/running/locked-key.ts'
 import {isReplicated} from './replicated.ts'
 import {bytesIn, dumpRdb} from './rdb-dump.ts'
 import type {ServerCall, ServerReplies} from '../../../execution/host.ts'
 import type {CommandPort, Context} from '../../../execution/context.ts'
-import type {JobContext, ReplyHead, Steps} from '../../../execution/waiting/generator-job.ts'
+import type {JobContext, ReplyHead, Steps} from '../../../execution/running/generator-job.ts'
 
 const ERR_KEY_AND_KEYS = 'ERR When using MIGRATE KEYS option, the key argument must be set to the empty string'
 const ERR_LOST_BUCKET =

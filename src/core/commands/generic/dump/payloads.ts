@@ -8,7 +8,7 @@ import {RecordCursor, readFrame, type Change} from '../../../../record/codec.ts'
 import {isPayloadFoot, isRecordsPayload, payloadCrc, payloadFramesEnd} from '../../../../record/payload.ts'
 import {ChangeSink} from '../../../storage/types/rdb/change-sink.ts'
 import type {PartVisitor} from '../../../storage/types/type.ts'
-import type {Steps} from '../../../execution/waiting/generator-job.ts'
+import type {Steps} from '../../../execution/running/generator-job.ts'
 
 export const ERR_PAYLOAD = 'ERR DUMP payload version or checksum are wrong'
 const ERR_FORMAT = 'ERR Bad data format'

@@ -1,5 +1,5 @@
 /** A stable bottom-up merge sort that can pause after any comparison. */
-import type {Steps} from '../../../execution/waiting/generator-job.ts'
+import type {Steps} from '../../../execution/running/generator-job.ts'
 
 /** Of the comparisons between two looks at the budget. */
 const PORTION_COST = 100

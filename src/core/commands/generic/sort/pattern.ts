@@ -4,7 +4,7 @@ import {KEY_BYTES_MAX} from '../../../../constants.ts'
 import {EVENT_MISS} from '../../../storage/changes/events.ts'
 import {TYPE_HASH, TYPE_STRING, typeOf} from '../../../storage/keyspace/node.ts'
 import {stringBytes} from '../../../storage/types/string/string-store.ts'
-import {nameRefusal} from '../../../execution/spread/buckets.ts'
+import {nameRefusal} from '../../../execution/database/spread-buckets.ts'
 import type {Spread} from '../../../../base/spread.ts'
 import type {Context, CommandPort} from '../../../execution/context.ts'
 

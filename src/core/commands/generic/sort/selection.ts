@@ -3,8 +3,8 @@ import {TYPE_LIST, TYPE_SET, typeOf} from '../../../storage/keyspace/node.ts'
 import {limitOf} from '../../sorted-set/score.ts'
 import {mergeSort} from './merge-sort.ts'
 import {Rows} from './rows.ts'
-import type {Steps} from '../../../execution/waiting/generator-job.ts'
-import type {LockedKey} from '../../../execution/waiting/locked-key.ts'
+import type {Steps} from '../../../execution/running/generator-job.ts'
+import type {LockedKey} from '../../../execution/running/locked-key.ts'
 import type {SortOptions} from './sort-options.ts'
 
 /** Elements that are copied between two looks at the budget, unless they have more bytes than this. */

@@ -1,6 +1,6 @@
 /** Reads the options of SORT and SORT_RO. */
-import {readsAllKeys} from '../../../execution/acl/guard.ts'
-import {refuse} from '../../../execution/command/access.ts'
+import {readsAllKeys} from '../../../execution/admission/guard.ts'
+import {refuse} from '../../shared/arguments.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../../execution/context.ts'
 import {Pattern} from './pattern.ts'
 import type {Context} from '../../../execution/context.ts'

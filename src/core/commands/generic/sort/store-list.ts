@@ -9,8 +9,8 @@ import {aimAtLabel} from '../../list/list-walk.ts'
 import {storeLarge, storeSmall} from '../../shared/long-change.ts'
 import {costOf} from './selection.ts'
 import type {Change} from '../../../../record/codec.ts'
-import type {JobContext, Steps} from '../../../execution/waiting/generator-job.ts'
-import type {LockedKey} from '../../../execution/waiting/locked-key.ts'
+import type {JobContext, Steps} from '../../../execution/running/generator-job.ts'
+import type {LockedKey} from '../../../execution/running/locked-key.ts'
 import type {Rows} from './rows.ts'
 
 export function* storeList(job: JobContext, key: LockedKey, rows: Rows): Steps {

@@ -13,15 +13,15 @@ import {
   RUNS_SCRIPT,
 } from '../../../execution/command/command.ts'
 import {Context} from '../../../execution/context.ts'
-import {NO_DATABASE, reachOf} from '../../../execution/database/indexes.ts'
-import {keysRefusal} from '../../../execution/spread/buckets.ts'
-import {spreadKeysOf} from '../../../execution/spread/census.ts'
-import {tagKeys} from '../../../execution/database/tagging.ts'
+import {NO_DATABASE, reachOf} from '../../../execution/command/database-indexes.ts'
+import {keysRefusal} from '../../../execution/database/spread-buckets.ts'
+import {spreadKeysOf} from '../../../execution/sizes/census.ts'
+import {tagKeys} from '../../../execution/command/tagging.ts'
 import {expireAt} from '../../../storage/keyspace/node.ts'
 import {hasTags} from '../../../storage/keyspace/tag-counts.ts'
-import {Session} from '../../../execution/session.ts'
+import {Session} from '../../../execution/session/session.ts'
 import type {Command} from '../../../execution/command/command.ts'
-import type {Rest} from '../../../execution/waiting/hold.ts'
+import type {Rest} from '../../../execution/running/hold.ts'
 import type {Job} from '../../../execution/waiting/parking.ts'
 
 const MINUS = 45

@@ -13,7 +13,7 @@ import {clusterPortContext, isSetting, trySettings} from '../../server/config/co
 import {checkTogether} from '../../scripting/function-commands.ts'
 import {Refusal} from '../../../execution/script/shebang.ts'
 import type {RecordedCatalog, StoredUser} from '../../../../record/catalog.ts'
-import type {Catalog, RestoredCatalog} from '../../../cluster/catalog/catalog.ts'
+import type {Catalog, RestoredCatalog} from '../../../cluster/map/catalog.ts'
 import type {CommandPort} from '../../../execution/context.ts'
 
 /** Throws a Refusal. */

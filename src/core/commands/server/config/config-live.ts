@@ -3,7 +3,7 @@ import {BULK_BYTES_MAX, LEASE_MS_MAX, LEASE_MS_MIN, REQUEST_BYTES_MAX} from '../
 import {mayDisable} from '../../../../protocol/settings.ts'
 import {INT32_MAX, type SettingValues} from '../../../../settings/table.ts'
 import {LEVEL_DATABASES} from '../../../execution/database/databases.ts'
-import {levelRefusal} from '../../../execution/topology/route.ts'
+import {levelRefusal} from '../../../execution/admission/redirects.ts'
 import {ownZone} from '../../../execution/topology/view.ts'
 import {formatEvents, parseEvents} from '../../../storage/changes/events.ts'
 import {APPEND_FSYNC, APPEND_ONLY} from './config-durability.ts'

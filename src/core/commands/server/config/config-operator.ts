@@ -8,15 +8,15 @@
  * A user also needs the permission for CONFIG GET or CONFIG SET. Otherwise a rule such as `-config` would protect nothing.
  */
 import {mainName, type SettingReport} from '../../../../protocol/settings.ts'
-import {lackText, noteDenial, userOf} from '../../../execution/acl/guard.ts'
+import {lackText, noteDenial, userOf} from '../../../execution/admission/guard.ts'
 import {commandNamed} from '../../../execution/acl/selector-rules.ts'
 import {proposalProblem} from '../../cluster/cluster-change.ts'
-import {changeCatalog, newToken} from '../../../execution/script/catalog-change.ts'
+import {changeCatalog, newToken} from '../../../execution/cluster-wide/catalog-change.ts'
 import {ERR_SYNTAX} from '../../../execution/context.ts'
-import {nodeContext} from '../../../execution/waiting/whole-cluster.ts'
+import {nodeContext} from '../../../execution/cluster-wide/whole-cluster.ts'
 import {EVENTS, inScope} from './config-cluster.ts'
 import {clusterPortContext, failed, isSetting, namesOf, scopeOf, trySettings, valueOf} from './config-table.ts'
-import type {Catalog, CatalogEntry} from '../../../cluster/catalog/catalog.ts'
+import type {Catalog, CatalogEntry} from '../../../cluster/map/catalog.ts'
 import type {Assignment} from '../../../execution/ports.ts'
 import type {CommandPort, Context} from '../../../execution/context.ts'
 

@@ -8,8 +8,8 @@
  */
 import {FIXED, FIXED_SHOWN} from './config-fixed.ts'
 import {LIVE} from './config-live.ts'
-import {NO_DATABASE} from '../../../execution/database/indexes.ts'
-import {nodeContext} from '../../../execution/waiting/whole-cluster.ts'
+import {NO_DATABASE} from '../../../execution/command/database-indexes.ts'
+import {nodeContext} from '../../../execution/cluster-wide/whole-cluster.ts'
 import type {Assignment} from '../../../execution/ports.ts'
 import type {CommandPort, Context} from '../../../execution/context.ts'
 import type {Scope, Setting} from './setting-value.ts'

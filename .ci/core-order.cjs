@@ -1,0 +1,57 @@
+/**
+ * The order of the core's folders and files, which `npm run layers` enforces. Each list begins with the lowest row. A
+ * part may import only itself and the rows before its own, so the parts of one row do not know each other.
+ */
+const ORDERS = {
+  'src/core/': ['storage/', 'cluster/', 'execution/', 'commands/ routing/', 'engine.ts'],
+  'src/core/cluster/': [
+    'boundary.ts clients.ts consensus/ map/',
+    'cluster-host.ts events/ planner/',
+    'peer/',
+    'replication/',
+    'catalog/ log-duty.ts reclaim/ stale-copies.ts',
+    'bucket-roles.ts engine-port.ts',
+    'injected-bugs.ts memory/ recovery/',
+    'inbox.ts membership/',
+    'cluster.ts',
+    'survivor.ts',
+  ],
+  'src/core/execution/': [
+    'command/ script-threads.ts',
+    'acl/',
+    'session/',
+    'host.ts',
+    'stats/ waiting/',
+    'backup/ database/ faults/',
+    'look-ahead.ts pubsub/ tracking/',
+    'sentinel/',
+    'ports.ts',
+    'script/ sizes/ topology/',
+    'context.ts',
+    'admission/ handlers.ts',
+    'cluster-wide/ listeners.ts running/',
+    'script-runner/',
+  ],
+  'src/core/routing/': [
+    'cut-off.ts tunnel/ waking.ts',
+    'host.ts',
+    'outgoing/ tunnel-pool.ts',
+    'older/',
+    'master/ sender/',
+    'spread/',
+    'entry/',
+    'batch-receiver.ts',
+    'dispatcher.ts',
+  ],
+}
+
+function rulesOf([folder, rows]) {
+  const anyOf = (parts) => `^${folder}(${parts.join('|').replaceAll(' ', '|').replaceAll('.', '\\.')})`
+  const rule = (name, from, allowed) => ({name, severity: 'error', from, to: {path: `^${folder}`, pathNot: allowed}})
+  const inOrder = rows.map((row, i) =>
+    rule(`${folder} ${row} may import only lower rows`, {path: anyOf([row])}, anyOf([...rows.slice(0, i), '$1'])),
+  )
+  return [...inOrder, rule(`each part of ${folder} needs a row in .ci/core-order.cjs`, {}, anyOf(rows))]
+}
+
+module.exports = {forbidden: Object.entries(ORDERS).flatMap(rulesOf)}

@@ -1,0 +1,42 @@
+/**
+ * What an entry of the Raft log says about its circumstances. The map cannot read a clock, so the leader writes the time into each entry, and every node
+ * derives the same events from it. Entries have a stamp from LEVEL_EVENTS on.
+ */
+import {levelNeeded, type MapEntry} from './entry.ts'
+
+export const LEVEL_EVENTS = levelNeeded('events')
+
+/** Why a node is down, and the words for it. */
+export const CAUSES = {
+  disconnected: 'its connection closed',
+  silent: 'it stopped answering',
+  restarted: 'its process ended',
+} as const
+
+/** What the leader knew of a process that an entry declares down or replaces. */
+export interface Silence {
+  readonly node: string
+  /** Since the process last answered. Absent: the leader started later, and has never heard from it. */
+  readonly ms?: number
+  readonly cause: keyof typeof CAUSES
+}
+
+export interface Stamp {
+  /** Unix ms; the leader sets it. */
+  readonly time?: number
+  /** The client that asked for the entry; the node of that client sets it. */
+  readonly by?: string
+  readonly silences?: readonly Silence[]
+}
+
+/** Entries come from disks and peers, so a field of the wrong type counts as absent. */
+export function stampOf(entry: MapEntry): Stamp {
+  const {time, by, silences} = (entry as {readonly stamp?: Stamp | null}).stamp ?? {}
+  const isSilence = (one: Partial<Silence> | null): boolean =>
+    typeof one?.node === 'string' && Object.hasOwn(CAUSES, one.cause ?? '') && Number.isSafeInteger(one.ms ?? 0)
+  return {
+    ...(Number.isSafeInteger(time) && {time: time!}),
+    ...(typeof by === 'string' && {by}),
+    ...(Array.isArray(silences) && silences.every(isSilence) && {silences}),
+  }
+}

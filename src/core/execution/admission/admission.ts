@@ -1,0 +1,310 @@
+/**
+ * Decides whether a request runs now. It checks arity, AUTH, the user's permissions, the bucket, memory and MULTI. A request that does not run is answered,
+ * queued or parked here.
+ *
+ * Hot path: `admit`, measured by `npm run bench`.
+ */
+import {denial, userOf} from './guard.ts'
+import {isNodeTalk} from './node-talk.ts'
+import {disabledError} from '../acl/restrictions.ts'
+import {levelRefusal, movedError, movedTo, readsReplica, writeRefusal} from './redirects.ts'
+import {
+  IS_DENY_OOM,
+  IS_FOR_SUBSCRIBERS,
+  IS_NO_AUTH,
+  IS_NO_MULTI,
+  IS_READ_ONLY,
+  IS_TRANSACTION_CONTROL,
+  IS_WRITE,
+  RUNS_SCRIPT,
+  USES_DATABASE,
+  answersWhileLoading,
+} from '../command/command.ts'
+import {ELSEWHERE, ERR_OUT_OF_MEMORY, PARKED} from '../context.ts'
+import {isOpenSentinelTalk} from './sentinel-access.ts'
+import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} from './unknown.ts'
+import {LEVEL_DATABASES, ERR_NO_CLUSTER} from '../database/databases.ts'
+import {eachQueued, enterDatabase} from './enter-database.ts'
+import {declaresNoWrites} from '../script/no-writes.ts'
+import {REFUSE, RUN} from '../waiting/pause.ts'
+import {ROLE_SERVING} from '../../cluster/replication/roles.ts'
+import {MANY_BUCKETS, NO_BUCKET, type Session} from '../session/session.ts'
+import {abortTransaction, endTransaction, queueCommand, usesAllBuckets} from './transaction-queue.ts'
+import {ERR_IN_USE} from '../database/forwarding.ts'
+import {NO_DATABASE} from '../command/database-indexes.ts'
+import {ERR_RECEIPT_KEY} from '../../../base/receipt-key.ts'
+import {WAITS_FOR_CLUSTER} from '../../../constants.ts'
+import {bucketOfKeys, namesReceipt} from '../database/key-buckets.ts'
+import {isPassedWithoutKeys} from '../database/following.ts'
+import {clusterPortText, namesClusterPort} from '../../../protocol/cluster-port.ts'
+import {ERR_LOADING} from '../../../protocol/proxy-talk.ts'
+import {fenceError, hasFence, waitsAtFence} from './fences.ts'
+import type {Command} from '../command/command.ts'
+import type {Context} from '../context.ts'
+
+/** What clients of the standalone port ask on their own, whoever their user is. */
+const OF_HANDSHAKE = new Set(['cluster|slots', 'cluster|myid', 'client|capa'])
+
+/** True if it is to be run: the context has its command, or subcommand, and its bucket then. */
+export function admit(c: Context, found: Command): boolean {
+  const {session, request, engine} = c
+  const hasSubcommand = found.subcommands !== null && request.argc > 1
+  const command = hasSubcommand ? found.subcommands.get(c.text(1).toLowerCase()) : found
+  if (command === undefined) return reject(c, unknownSubcommand(c, found))
+  c.command = command
+  const {bits} = command
+  if (command.isDisabled) return refuse(c, disabledError(command))
+  if (!command.acceptsArity(request.argc) || command.run === null) {
+    return refuseOrAbort(c, `ERR wrong number of arguments for '${command.fullName}' command`)
+  }
+  if (!(session.isAuthenticated && userOf(engine, session).mayDoAll) && !isPermitted(c, command)) return false
+  if (engine.borrowedMap !== null && redirectsWhileStarting(c, command)) return false
+  if (engine.isLoading && !passesLoading(c, command)) return false
+  if (!route(c, command) || (engine.pause.isOn && isPaused(c))) return false
+  const isQueued = session.inTransaction && (bits & IS_TRANSACTION_CONTROL) === 0
+  if (engine.eviction.isOver && !findsRoom(c, isQueued)) return false
+  // Whether a database takes the writes of a transaction is for its master to say, at EXEC.
+  const isWrite = (bits & IS_WRITE) !== 0 && !(isQueued && session.database !== NO_DATABASE)
+  const refusal = isWrite ? (levelRefusal(engine, command.level) ?? writeRefusal(engine, c.bucket)) : null
+  if (refusal !== null) return refuse(c, refusal)
+  if (session.subscriptions !== null && session.proto === 2 && (bits & IS_FOR_SUBSCRIBERS) === 0) {
+    return refuseOrAbort(c, onlyForSubscribers(command))
+  }
+  if (!isQueued) return true
+  if ((bits & IS_NO_MULTI) !== 0) return refuse(c, 'ERR Command not allowed inside a transaction')
+  queueCommand(c, command)
+  return false
+}
+
+/** Memory is full. False if the request was refused, or waits for other nodes to evict. */
+function findsRoom(c: Context, isQueued: boolean): boolean {
+  const {command, session} = c
+  const {eviction} = c.engine
+  // A queue takes memory, too.
+  if (((command.bits & IS_DENY_OOM) !== 0 || isQueued) && !eviction.makeRoom()) return refuse(c, ERR_OUT_OF_MEMORY)
+  const isAdding =
+    command.fullName === 'exec' ? session.queue.some((one) => mayAddData(one.command)) : mayAddData(command)
+  if (isQueued || !isAdding || !eviction.isOver || !eviction.isShared || !eviction.helpers!.parks(session)) return true
+  c.verdict = PARKED
+  return false
+}
+
+/** True if the request was redirected, or waits until the node knows where to. */
+function redirectsWhileStarting(c: Context, command: Command): boolean {
+  const {engine, session} = c
+  if (engine.cluster?.isAdmitted && !engine.isLoading) engine.borrowedMap = null
+  if (engine.borrowedMap === null || engine.cluster?.isGone || session.database !== NO_DATABASE) return false
+  const bucket = bucketOfKeys(command, c.request)
+  const master = bucket < 0 ? null : engine.borrowedMap.masterOf(bucket, session)
+  if (master === 'later') c.verdict = PARKED
+  else if (master !== null) refuse(c, movedTo(master, bucket, session))
+  return master !== null
+}
+
+/** False if the request was answered instead. Nodes that wait to create a cluster ask each other with CLUSTER PEERS. */
+function passesLoading(c: Context, command: Command): boolean {
+  const {bootstrap} = c.engine
+  if (answersWhileLoading(command)) return true
+  if (bootstrap === null) return refuse(c, ERR_LOADING)
+  return command.fullName === 'cluster|peers' || refuse(c, `LOADING ${WAITS_FOR_CLUSTER}: ${bootstrap.reason}`)
+}
+
+export function mayAddData({bits}: Command): boolean {
+  return (bits & IS_DENY_OOM) !== 0 || (bits & (RUNS_SCRIPT | IS_READ_ONLY)) === RUNS_SCRIPT
+}
+
+/** False if the request was answered instead. Those of a tunnel were looked at where their client is. */
+function isPermitted(c: Context, command: Command): boolean {
+  const {session} = c
+  if (session.entryNode !== '' || isNodeTalk(c)) return true
+  if (!session.isAuthenticated)
+    return (command.bits & IS_NO_AUTH) !== 0 || isOpenSentinelTalk(c) || refuse(c, 'NOAUTH Authentication required.')
+  // By the error that follows CLUSTER, clients learn which kind of port this is.
+  if (session.database !== NO_DATABASE && OF_HANDSHAKE.has(command.fullName)) return true
+  session.lastCommand = command.fullName
+  const why = denial(c, command, c.request, session.inTransaction ? 'multi' : 'toplevel', selectedDatabase(session))
+  return why === null || refuseOrAbort(c, `NOPERM ${why}`)
+}
+
+/** Finds the command's bucket; false if the request was answered or parked instead. */
+function route(c: Context, command: Command): boolean {
+  if (hasFence(c.engine) && !passesFences(c, command)) return false
+  if (c.session.database !== NO_DATABASE) return routeToDatabase(c, command)
+  const bucket = bucketOfKeys(command, c.request)
+  if (bucket === MANY_BUCKETS) return refuse(c, "CROSSSLOT Keys in request don't hash to the same slot")
+  c.bucket = bucket
+  if (bucket === NO_BUCKET) return !walksIntoHold(c, command)
+  if (namesReceipt(command, c.request, bucket)) return refuse(c, ERR_RECEIPT_KEY)
+  const {engine} = c
+  const {parking} = engine
+  if (engine.roles.role[bucket] !== ROLE_SERVING && !parking.isParked(bucket) && !readsReplica(c)) {
+    return refuse(c, movedError(engine, bucket, c.session))
+  }
+  // A command of a transaction is queued; it is EXEC that waits.
+  if (parking.isFree(bucket) || c.session.inTransaction || !parking.mustWait(bucket, command, c.request)) return true
+  return !parkOrRefuse(c, bucket)
+}
+
+/** False if the request was refused or parked, or is for the old server of a migration though it names no key. */
+function passesFences(c: Context, command: Command): boolean {
+  const {session, engine} = c
+  const error = fenceError(engine, selectedDatabase(session), c)
+  if (error !== null && !waitsAtFence(engine, c)) return refuse(c, error)
+  // A command of a transaction is queued; it is EXEC that waits.
+  if (session.inTransaction) return true
+  if (error !== null) return !parkAtFence(c)
+  const isSubscriber = session.subscriptions !== null && session.proto === 2
+  if (!engine.roles.isPassing || session.database === NO_DATABASE || isSubscriber || !isPassedWithoutKeys(command))
+    return true
+  c.verdict = ELSEWHERE
+  return false
+}
+
+function parkAtFence(c: Context): true {
+  c.engine.parking.waitForUnpause(c.session)
+  c.verdict = PARKED
+  return true
+}
+
+/** The database of the next command, after the SELECTs that are queued. */
+function selectedDatabase({queuedDatabase, database}: Session): number {
+  return queuedDatabase === NO_DATABASE ? database : queuedDatabase
+}
+
+/** For EXEC: the error of the first queued command that a fence keeps out, or null. */
+function queueFenceError({engine, session}: Context): string | null {
+  if (!hasFence(engine) || session.isTransactionBad) return null
+  let error: string | null = null
+  eachQueued(session, engine.databases.count, (queued, selected) => {
+    error ??= fenceError(engine, session.database === NO_DATABASE ? NO_DATABASE : selected, queued)
+  })
+  return error
+}
+
+/** SCAN and other reads of all buckets must not see half of a hold. True if the request was parked or refused. */
+function walksIntoHold(c: Context, {bits, firstKey}: Command): boolean {
+  if (firstKey !== 0 || (bits & IS_READ_ONLY) === 0 || c.session.inTransaction) return false
+  const bucket = c.engine.parking.bucketOfOtherHold
+  return bucket >= 0 && parkOrRefuse(c, bucket)
+}
+
+function routeToDatabase(c: Context, command: Command): boolean {
+  const refusal = (command.bits & USES_DATABASE) === 0 ? clusterRefusal(c, command) : databaseRefusal(c)
+  if (refusal !== null) return refuse(c, refusal)
+  if (!enterDatabase(c, command)) return false
+  const {bucket} = c
+  const {parking} = c.engine
+  const {attempt} = c.session
+  if (bucket === NO_BUCKET || parking.isFree(bucket) || !parking.mustWait(bucket, command, c.request))
+    return attempt === null || c.engine.receiptKeys.admit(c, attempt)
+  if (command.fullName === 'dbtake' && c.is(4, 'MOVE')) return refuse(c, ERR_IN_USE)
+  // BUSY says that nothing was done, so a receipt comes first.
+  if (attempt !== null && parking.holderOf(bucket) && !c.engine.receiptKeys.admit(c, attempt)) return false
+  return !parkOrRefuse(c, bucket)
+}
+
+/** A node that is not let in yet may not know its cluster's level. */
+function databaseRefusal({engine}: Context): string | null {
+  const refusal = levelRefusal(engine, LEVEL_DATABASES)
+  return refusal !== null && engine.cluster!.isAdmitted ? refusal : null
+}
+
+function clusterRefusal({session, engine}: Context, {spec, fullName}: Command): string | null {
+  // It is refused in other words.
+  if (session.subscriptions !== null && session.proto === 2) return null
+  if (spec.group !== 'cluster') return null
+  return ERR_NO_CLUSTER + (namesClusterPort(fullName) ? clusterPortText(engine.host.facts()) : '')
+}
+
+/** True if the command waits for the end of a pause, or was refused instead. */
+function isPaused(c: Context): boolean {
+  const {pause, parking} = c.engine
+  // Its time may have come since the last tick.
+  if (pause.tick(c.now)) parking.wakePaused()
+  const verdict = pause.isOn
+    ? pause.verdict(c.command, c.session, (queued) => declaresNoWrites(c.engine, queued ?? c))
+    : RUN
+  if (verdict === RUN) return false
+  if (verdict === REFUSE) {
+    // In a transaction only EXEC is refused. Its client takes the transaction for ended.
+    if (c.session.inTransaction) endTransaction(c)
+    reject(c, 'CLUSTERDOWN The cluster is down')
+  } else {
+    parking.waitForUnpause(c.session)
+    c.verdict = PARKED
+  }
+  return true
+}
+
+/** The request comes again when something has ended in this bucket. */
+export function park(c: Context, bucket: number): true {
+  c.engine.parking.wait(c.session, bucket)
+  c.verdict = PARKED
+  return true
+}
+
+/** As `park`, but answers BUSY if a script has had the bucket for too long. */
+export function parkOrRefuse(c: Context, bucket: number): true {
+  const refusal = c.engine.parking.holderOf(bucket)?.refusal ?? null
+  if (refusal === null) return park(c, bucket)
+  refuseOrAbort(c, refusal)
+  return true
+}
+
+/** For a command that changes every bucket: true if it must wait, because a bucket or a key is parked. */
+export function parkForAll(c: Context): boolean {
+  const bucket = c.engine.parking.heldBucket
+  return bucket >= 0 && !c.session.inTransaction && parkOrRefuse(c, bucket)
+}
+
+/** For EXEC: true if the transaction was parked or refused, because a bucket or key is in use or its scripts must wait for their turn. */
+export function transactionWaits(c: Context): boolean {
+  const {session} = c
+  const {queue, transactionBucket: bucket} = session
+  const {parking} = c.engine
+  if (queueFenceError(c) !== null && queue.every((queued) => waitsAtFence(c.engine, queued))) return parkAtFence(c)
+  if (queue.some(({command}) => command.spec.group === 'scripting') && c.engine.scripting.runner.turns.mustWait(c))
+    return true
+  if (usesAllBuckets(session)) {
+    const used = usesAllBuckets(session, IS_WRITE) ? parking.heldBucket : parking.bucketOfOtherHold
+    if (used >= 0) return parkOrRefuse(c, used)
+  }
+  if (bucket < 0 || parking.isFree(bucket)) return false
+  return queue.some(({command, request}) => parking.mustWait(bucket, command, request)) && parkOrRefuse(c, bucket)
+}
+
+/** For EXEC: why the transaction cannot run here, or null. */
+export function transactionProblem(c: Context): string | null {
+  const {engine, session} = c
+  const bucket = session.transactionBucket
+  if (bucket >= 0 && engine.roles.role[bucket] !== ROLE_SERVING) return movedError(engine, bucket, session)
+  const isWrite = session.queue.some(({command}) => (command.bits & IS_WRITE) !== 0)
+  return queueFenceError(c) ?? (isWrite ? writeRefusal(engine, bucket) : null)
+}
+
+export function rejectUnknown(c: Context): void {
+  reject(c, unknownCommand(c))
+  if (isFromBrowser(c)) c.session.closesAfterReply = true
+}
+
+/** Answers with an error before anything was applied; a transaction that was being queued is spoilt. */
+function reject({session, engine, out}: Context, error: string): false {
+  session.isTransactionBad ||= session.inTransaction
+  engine.stats.countError(error)
+  out.error(error)
+  return false
+}
+
+/** As `reject`, counted for the command. */
+function refuse(c: Context, error: string): false {
+  c.command.rejectedCalls++
+  return reject(c, error)
+}
+
+/** As `refuse`; an EXEC that is refused so ends its transaction. */
+function refuseOrAbort(c: Context, error: string): false {
+  if (c.command.fullName !== 'exec') return refuse(c, error)
+  c.command.rejectedCalls++
+  abortTransaction(c, error)
+  return false
+}

@@ -1,0 +1,31 @@
+/** A change of users that no client waits for. It is in force on this node at once, and the node proposes it until its cluster has agreed. */
+import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
+import {levelNeeded} from '../../cluster/map/entry.ts'
+import {levelRefusal} from '../admission/redirects.ts'
+import {nodeContext} from './whole-cluster.ts'
+import {newToken} from './catalog-change.ts'
+import {usersEntry} from './change-users.ts'
+import type {CommandPort} from '../context.ts'
+import type {Amendment} from '../acl/users.ts'
+
+export function amendUsers(engine: CommandPort, amendment: Amendment, onAgreed: () => void): void {
+  let proposedAt = Number.NEGATIVE_INFINITY
+  engine.users.amend(amendment)
+  engine.waits.add(null, {
+    look() {
+      const {cluster} = engine
+      if (!cluster?.isAdmitted) return null
+      const {catalog} = cluster.map
+      const wanted = amendment(catalog.users)
+      if (wanted === catalog.users) {
+        engine.users.amend(null)
+        onAgreed()
+        return () => undefined
+      }
+      if (cluster.now - proposedAt < PROPOSAL_RETRY_MS || levelRefusal(engine, levelNeeded('users'))) return null
+      proposedAt = cluster.now
+      cluster.propose(usersEntry(catalog, wanted, newToken(nodeContext(engine))), "the node's users file")
+      return null
+    },
+  })
+}

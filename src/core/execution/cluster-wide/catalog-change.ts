@@ -1,0 +1,92 @@
+/**
+ * Runs a command that changes the catalog. It proposes an entry until the catalog shows the change, and replies when all live nodes have applied it. In a
+ * transaction it replies at once, and the change follows.
+ */
+import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
+import {Refusal} from '../script/shebang.ts'
+import {followCatalog} from '../topology/follow-map.ts'
+import {clientText} from '../../cluster/events/wording.ts'
+import {OK} from '../waiting/waits.ts'
+import type {Catalog, CatalogEntry} from '../../cluster/map/catalog.ts'
+import type {Cluster} from '../../cluster/cluster.ts'
+import type {Context} from '../context.ts'
+import type {Wait, Answer} from '../waiting/waits.ts'
+
+/** How long SCRIPT LOAD and related commands wait for the cluster. */
+const CATALOG_CHANGE_MS_MAX = 5_000
+
+/** The entry that brings the change about in this catalog; null: it is done. Throws a Refusal. */
+type Plan = (catalog: Catalog) => CatalogEntry | null
+
+const ERR_NOT_AGREED = 'CLUSTERDOWN The cluster has not agreed on it in time, but still may: see kv cluster status'
+
+/** Throws a Refusal. */
+export function changeCatalog(c: Context, plan: Plan, answer = OK): void {
+  const {cluster, scripting, waits} = c.engine
+  const entry = plan(scripting.catalog)
+  if (entry !== null && cluster === null) {
+    scripting.catalog.apply(entry)
+    followCatalog(c.engine, scripting.catalog)
+  }
+  // Another client may have made the same change a moment ago, and some nodes may still lack it.
+  const isDone = entry === null && (cluster === null || !scripting.hasCatalog || hasSpread(c, cluster))
+  if (isDone || cluster === null) return answer(c.out)
+  const change = new CatalogChange(cluster, plan, answer, clientText(c.session))
+  if (!c.session.inTransaction) return c.answerWhen(change, 'work')
+  waits.add(null, change, 'work')
+  answer(c.out)
+}
+
+function hasSpread({session}: Context, cluster: Cluster): boolean {
+  return session.inTransaction || cluster.catalogDuty.isEverywhere(cluster.appliedIndex)
+}
+
+/** Names a change among those of all nodes. */
+export function newToken({engine}: Context): string {
+  return engine.nodeId.slice(0, 8) + (engine.chance() * 2 ** 32).toString(16)
+}
+
+export class CatalogChange implements Wait {
+  readonly #cluster: Cluster
+  readonly #plan: Plan
+  readonly #answer: Answer
+  readonly #by: string
+  readonly #until: number
+  /** When it was proposed last, and after how many changes that would make a proposal void. */
+  #proposed = {at: Number.NEGATIVE_INFINITY, after: -1}
+  /** An index of the agreed log at which it was done; 0: it is not. */
+  #index = 0
+
+  /** `by`: the client, for the cluster's history. */
+  constructor(cluster: Cluster, plan: Plan, answer: Answer, by: string) {
+    this.#cluster = cluster
+    this.#plan = plan
+    this.#answer = answer
+    this.#by = by
+    this.#until = cluster.now + CATALOG_CHANGE_MS_MAX
+  }
+
+  look(): Answer | null {
+    const cluster = this.#cluster
+    const isLate = cluster.now > this.#until || cluster.isGone
+    try {
+      if (this.#index === 0) this.#pursue()
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error
+      return (out) => out.error(error.message)
+    }
+    if (this.#index === 0) return isLate ? (out) => out.error(ERR_NOT_AGREED) : null
+    return isLate || cluster.catalogDuty.isEverywhere(this.#index) ? this.#answer : null
+  }
+
+  #pursue(): void {
+    const {map, now, appliedIndex, isGone} = this.#cluster
+    const entry = this.#plan(map.catalog)
+    const after = map.catalog.version + map.catalog.flushes
+    if (entry === null) this.#index = appliedIndex
+    else if (!isGone && (after !== this.#proposed.after || now - this.#proposed.at >= PROPOSAL_RETRY_MS)) {
+      this.#proposed = {at: now, after}
+      this.#cluster.propose(entry, this.#by)
+    }
+  }
+}

@@ -1,0 +1,58 @@
+/** Changes users through entries of the cluster's catalog. A command gets its reply when every live node has applied its change. */
+import {DEFAULT_USER} from '../../../base/user-names.ts'
+import {levelNeeded} from '../../cluster/map/entry.ts'
+import {levelRefusal} from '../admission/redirects.ts'
+import {changeCatalog, newToken} from './catalog-change.ts'
+import {Refusal} from '../script/shebang.ts'
+import {STORED_DEFAULT, UserRules} from '../acl/user-rules.ts'
+import {usersProblem} from '../acl/users-file.ts'
+import type {StoredUser} from '../../../record/catalog.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {Catalog, CatalogEntry} from '../../cluster/map/catalog.ts'
+import type {Context, CommandPort} from '../context.ts'
+
+/** The users that there shall be instead of these. It is asked again if another change came first. A string: why that cannot be. */
+type Edit = (users: readonly StoredUser[]) => readonly StoredUser[] | string
+
+export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) => void): void {
+  const {engine} = c
+  const refusal = levelRefusal(engine, levelNeeded('users'))
+  if (engine.isLoading || engine.cluster?.isAdmitted === false) return c.fail('CLUSTERDOWN The cluster is down')
+  if (refusal !== null) return c.fail(refusal)
+  const token = newToken(c)
+  try {
+    changeCatalog(
+      c,
+      (catalog) => {
+        const {users, tokens} = catalog
+        if (tokens.includes(token)) return null
+        const wanted = edit(users)
+        if (typeof wanted === 'string') throw new Refusal(`ERR ${wanted}`)
+        const problem = usersProblem(wanted, engine.table)
+        if (problem !== null) throw new Refusal(`ERR ${problem}`)
+        return usersEntry(catalog, wanted, token)
+      },
+      answer,
+    )
+    if (engine.cluster === null) engine.users.follow(engine.scripting.catalog.users, null)
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error
+    c.fail(error.message)
+  }
+}
+
+export function usersEntry({users, version}: Catalog, wanted: readonly StoredUser[], token: string): CatalogEntry {
+  const [before, after] = [new Set(users), new Set(wanted)]
+  const removed = users.filter((user) => !after.has(user)).map(({name}) => name)
+  return {type: 'users', version, token, removed, added: wanted.filter((user) => !before.has(user))}
+}
+
+/** Applies rules to one user, which is made if it is missing. */
+export function editOf({users, table}: CommandPort, name: string, words: readonly string[]): Edit {
+  return (all) => {
+    const before = all.find((user) => user.name === name) ?? (name === DEFAULT_USER ? STORED_DEFAULT : undefined)
+    const {nodePassword, grantsChannels} = users
+    const rules = before ? UserRules.of(before, nodePassword, grantsChannels) : new UserRules(grantsChannels)
+    return rules.applyAll(words, table) ?? [...all.filter((user) => user !== before), rules.stored(name)]
+  }
+}

@@ -1,0 +1,36 @@
+/**
+ * Waits until the messages that a node has published so far have reached the other nodes. Calls travel behind messages on the same connections, so one round
+ * trip from that node to each of its peers is enough. A peer that has gone silent is given up at the next tick.
+ */
+import {procedure, type NodeProcedure} from './whole-cluster.ts'
+import {hasSubscribers} from '../pubsub/roster.ts'
+import type {Member} from '../../cluster/map/member.ts'
+import type {ClusterPort} from '../ports.ts'
+
+const PING = {...procedure('ping', () => null), isRepeatable: true}
+const DELIVER: NodeProcedure<null, null> = {
+  name: 'deliver-messages',
+  isRepeatable: true,
+  run: ({engine}, _, answer) => deliverOwn(engine, () => answer(null)),
+}
+
+export const MESSAGE_PROCEDURES = [PING, DELIVER]
+
+function deliverOwn(engine: ClusterPort, done: () => void): void {
+  const {cluster, calls} = engine
+  cluster?.relay.flush()
+  calls.call(calls.peers.filter(hasSubscribers), PING, null, done, (peer) => isListening(engine, peer))
+}
+
+function isListening({cluster}: ClusterPort, {index}: Member): boolean {
+  const link = cluster!.links.ofMember(index)
+  return link !== null && cluster!.relay.roster.isListening(link)
+}
+
+/** `publisher`: the index of a member, perhaps of this node. `done` is called later. */
+export function awaitDelivery(engine: ClusterPort, publisher: number, done: () => void): void {
+  const {cluster, calls} = engine
+  if (publisher === cluster?.selfIndex) return deliverOwn(engine, done)
+  const peers = calls.peers.filter(({index}) => index === publisher)
+  calls.call(peers, DELIVER, null, done, (peer) => isListening(engine, peer))
+}

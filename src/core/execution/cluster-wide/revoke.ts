@@ -1,0 +1,37 @@
+/** Handles the sessions of users that have changed. Most sessions continue under the new rules. */
+import {PATTERN} from '../session/subscriptions.ts'
+import {userOf} from '../admission/guard.ts'
+import {CatalogChange} from './catalog-change.ts'
+import type {Session} from '../session/session.ts'
+import type {User} from '../acl/user.ts'
+import type {UserChange} from '../acl/users.ts'
+import type {CommandPort} from '../context.ts'
+
+export function revoke(engine: CommandPort, changes: ReadonlyMap<User, UserChange>): void {
+  for (const session of engine.host.sessions()) {
+    const user = userOf(engine, session)
+    const change = session.isAuthenticated && !session.isOfSentinelPort ? changes.get(user) : undefined
+    if (change === undefined) continue
+    const isListening = session.subscriptions !== null || session.isMonitor || session.tracking !== null
+    if (change === 'deleted' || (change === 'login' && isListening) || !mayListen(user, session)) close(engine, session)
+    else if (change === 'login') {
+      session.user = null
+      session.isAuthenticated = engine.users.isOpen
+    }
+  }
+}
+
+function mayListen(user: User, {subscriptions}: Session): boolean {
+  const has = (name: string, kind: number): boolean =>
+    user.selectors.some((selector) => selector.hasChannel(Buffer.from(name, 'latin1'), kind === PATTERN))
+  return subscriptions?.names.every((names, kind) => [...names].every((name) => has(name, kind))) ?? true
+}
+
+/** Who has made the change is answered first. */
+function close(engine: CommandPort, session: Session): void {
+  const isAuthor = engine.waits.of(session) instanceof CatalogChange
+  session.closesAfterReply = true
+  session.closeReason = 'a change of its user'
+  engine.leave(session)
+  if (!isAuthor) engine.host.close(session)
+}

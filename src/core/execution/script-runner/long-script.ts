@@ -1,0 +1,254 @@
+/**
+ * A script that did not end within its first run (runner.ts). It runs again from its beginning, in a thread, under a hold (running/hold.ts). This job executes
+ * the commands that the thread asks for.
+ *
+ * Why a thread: generators cannot yield inside `pcall`, a metamethod, `table.sort` or `cjson.decode`, and make a loop of calls 20 times slower.
+ */
+import {SCRIPT_CHANGES_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX} from '../../../constants.ts'
+import {ReplyTooLargeError, ReplyWriter} from '../../../resp/reply-writer.ts'
+import {Request} from '../../../resp/request.ts'
+import {clientText} from '../../cluster/events/wording.ts'
+import {UncommittedMessages} from '../pubsub/pubsub.ts'
+import {asSent} from '../stats/monitor.ts'
+import {shownArguments} from '../stats/slowlog.ts'
+import {BucketHeld, Calls, ERR_KEYS_IN_USE, KeyFenced} from './calls.ts'
+import * as talk from '../script/thread-talk.ts'
+import type {Command} from '../command/command.ts'
+import type {CommandPort, Context} from '../context.ts'
+import type {Holder, Job} from '../waiting/parking.ts'
+import type {Rights} from './calls.ts'
+import type {Program} from '../script/program.ts'
+import type {RunningScript} from '../script/running-scripts.ts'
+import type {Message, ScriptThread} from '../script-threads.ts'
+
+/** Nodes of work that a message counts as, and so many of its bytes. */
+const MESSAGE_COST = 10
+const BYTES_PER_NODE = 1024
+/** A part of a large message, or a short wait for the thread. */
+const WAIT_COST = 100
+const MB = 2 ** 20
+
+export const OUT_OF_MEMORY = `ERR not enough memory: a script may take ${SCRIPT_MEMORY_BYTES_MAX / MB} MB. It was killed`
+const TOO_MUCH = `ERR not enough memory: the changes of a script may take ${SCRIPT_CHANGES_BYTES_MAX / MB} MB. It was killed`
+const NO_THREAD = 'TRYAGAIN the system allows no further thread, which a long script needs. The script was killed'
+const LOST_BUCKET = 'ERR the node has lost the bucket of the script. It was killed'
+
+/** The error of a script that was stopped for this reason. */
+export function killedError(reason: string, name: string): string {
+  return `${reason}, and nothing of it was applied. script: ${name}`
+}
+
+export class LongScript implements Job, RunningScript {
+  readonly bucket = -1
+  readonly isReadOnly = false
+  isDone = false
+  readonly name: string
+  readonly isFunction: boolean
+  readonly command: readonly string[]
+  readonly by: string
+  /** Unix ms. */
+  readonly startedAt: number
+  isOverdue = false
+  killedFor: string | null = null
+  readonly #engine: CommandPort
+  readonly #command: Command
+  readonly #calls: Calls
+  readonly #messages = new UncommittedMessages()
+  readonly #request = new Request()
+  #start: Buffer | null
+  #holder: Holder | null = null
+  #thread: ScriptThread | null = null
+  #dropRecords: (() => void) | null = null
+  /** By how much it has made the keyspace grow. */
+  #grownBytes = 0
+  /** The call that is repeated when this bucket is free. */
+  #waiting: {readonly call: Message; readonly bucket: number} | null = null
+  /** Not null: it is being undone, or has ended. */
+  #reply: Buffer | null = null
+
+  constructor(c: Context, program: Program, firstKey: number, keyCount: number, rights: Rights) {
+    const {name, isFunction, source} = program
+    const seed = Math.floor(c.engine.chance() * 2 ** 32)
+    this.name = name
+    this.isFunction = isFunction
+    this.command = shownArguments(asSent(c.engine.table, c.request)).map((bytes) => bytes.toString('latin1'))
+    this.by = clientText(c.session)
+    // The context's clock stands still in a transaction.
+    this.startedAt = c.effects.time
+    this.#engine = c.engine
+    this.#command = c.command
+    this.#calls = new Calls(c.engine, true)
+    this.#calls.prepare(c, rights)
+    const start = {name, isFunction, keyCount, seed, proto: c.session.proto, endsAtStray: this.#calls.endsAtStray}
+    this.#start = talk.packStart(start, source, c.request, firstKey, c.tagBytes)
+  }
+
+  get isIdle(): boolean {
+    const {parking, host} = this.#engine
+    if (this.#reply !== null || this.#holder === null) return false
+    if (this.#thread === null) return !host.scriptThreads.hasFree
+    if (this.#waiting !== null) return !parking.isFree(this.#waiting.bucket)
+    return this.#calls.context.pending?.isIdle ?? this.#thread.isWorking
+  }
+
+  /** From now on requests for its buckets get this error. */
+  refuseWith(error: string): void {
+    this.isOverdue = this.#holder !== null
+    this.#holder?.refuseWith(error)
+  }
+
+  kill(reason: string): void {
+    if (this.#reply !== null) return
+    this.killedFor = reason
+    this.#failWith(killedError(reason, this.name))
+    this.#engine.host.requestWork()
+  }
+
+  interrupt(): void {
+    this.kill(LOST_BUCKET)
+  }
+
+  breakOff(): void {
+    this.isDone = true
+    this.#thread?.end()
+  }
+
+  step(budget: number): number {
+    const {effects, parking, pubsub, keyspace} = this.#engine
+    const calls = this.#calls
+    const {usedBytes} = keyspace.memory
+    this.#holder = parking.stepping
+    this.#dropRecords ??= effects.uncommitted!.mark()
+    calls.resume()
+    calls.undo.resume()
+    effects.useUndo(calls.undo)
+    pubsub.hold(this.#messages)
+    let left = budget - 1
+    try {
+      while (left > 0 && this.#reply === null && !this.isIdle) left = this.#serve(left)
+      if (this.#reply !== null && !this.isDone) left = this.#undo(Math.max(left, 1))
+    } finally {
+      pubsub.hold(null)
+      effects.useUndo(null)
+      calls.suspend()
+    }
+    this.#grownBytes += keyspace.memory.usedBytes - usedBytes
+    const bytes = Math.max(this.#grownBytes, effects.uncommitted!.bytes) + calls.undo.bytes + this.#messages.bytes
+    if (bytes > SCRIPT_CHANGES_BYTES_MAX) this.kill(TOO_MUCH)
+    if (this.isDone) this.#holder!.refuseWith(null)
+    return left
+  }
+
+  #serve(budget: number): number {
+    const {pending} = this.#calls.context
+    try {
+      if (pending !== null) return this.#stepJob(pending, budget)
+      const thread = this.#thread ?? this.#startThread()
+      const message = this.#waiting?.call ?? thread?.receive() ?? null
+      if (message === null) return budget - WAIT_COST
+      this.#waiting = null
+      this.#answer(message)
+      return budget - MESSAGE_COST - (message.length + this.#calls.context.out.pos) / BYTES_PER_NODE
+    } catch (error) {
+      if (!(error instanceof ReplyTooLargeError)) throw error
+      this.kill(OUT_OF_MEMORY)
+      return budget
+    }
+  }
+
+  #startThread(): ScriptThread | null {
+    const thread = (this.#thread = this.#engine.host.scriptThreads.take())
+    if (thread === null) this.kill(NO_THREAD)
+    else thread.send(talk.START, [this.#start!])
+    this.#start = null
+    return thread
+  }
+
+  #answer(message: Message): void {
+    const {kind, bytes, length} = message
+    const {host, stats} = this.#engine
+    if (kind === talk.CALL_2 || kind === talk.CALL_3) return this.#call(message)
+    if (kind === talk.OUT_OF_MEMORY) return this.kill(OUT_OF_MEMORY)
+    if (kind === talk.NOT_STARTED) return this.kill(NO_THREAD)
+    if (kind >= talk.RETURNED)
+      return this.#end(kind, length < bytes.length ? Buffer.from(bytes.subarray(0, length)) : bytes)
+    if (kind === talk.CHECK) {
+      const isPermitted = this.#calls.isPermitted(talk.unpackRequest(message, this.#request))
+      return this.#thread!.send(talk.VERDICT, isPermitted === null ? [] : [Buffer.of(Number(isPermitted))])
+    }
+    if (kind === talk.COUNT_ERROR) stats.countError(bytes.toString('latin1', 0, length))
+    if (kind === talk.LOG) host.log(...(JSON.parse(bytes.toString('utf8', 0, length)) as Parameters<typeof host.log>))
+    this.#thread!.send(talk.GO_ON, [])
+  }
+
+  #call(message: Message): void {
+    const calls = this.#calls
+    const {out} = calls.context
+    out.clear()
+    try {
+      calls.execute(talk.unpackRequest(message, this.#request), message.kind === talk.CALL_2 ? 2 : 3)
+    } catch (error) {
+      if (error instanceof KeyFenced) return this.#failWith(error.message)
+      if (!(error instanceof BucketHeld)) throw error
+      // Two holds that waited for each other's buckets would never end.
+      if (this.#holder!.buckets.size > 0) return this.#failWith(ERR_KEYS_IN_USE)
+      this.#waiting = {call: message, bucket: error.bucket}
+      return
+    }
+    if (calls.context.pending !== null) return
+    this.#thread!.send(calls.hasStrayed ? talk.REPLY_STRAYED : talk.REPLY, [out.buf.subarray(0, out.pos)])
+  }
+
+  #stepJob(job: Job, budget: number): number {
+    const {context} = this.#calls
+    const left = job.step(budget)
+    if (!job.isDone) return left
+    context.pending = null
+    const pieces = job.pieces() ?? []
+    if (pieces.length === 0) job.reply(context.out)
+    this.#thread!.send(talk.REPLY, pieces.length > 0 ? pieces : [context.out.buf.subarray(0, context.out.pos)])
+    return left
+  }
+
+  #end(kind: number, reply: Buffer): void {
+    this.#conclude(reply, kind !== talk.RETURNED)
+    if (kind === talk.STRAYED) return
+    this.#calls.undo.commit()
+    this.#engine.pubsub.release(true)
+    this.isDone = true
+  }
+
+  #failWith(error: string): void {
+    const out = new ReplyWriter()
+    out.error(error)
+    this.#engine.stats.countError(error)
+    this.#conclude(out.take(), true)
+  }
+
+  #conclude(reply: Buffer, hasFailed: boolean): void {
+    this.#reply = reply
+    if (hasFailed) this.#command.failedCalls++
+    this.#thread?.end()
+    // Another script may wait for a thread.
+    this.#engine.host.requestWork()
+  }
+
+  #undo(budget: number): number {
+    const {context, undo} = this.#calls
+    context.pending?.cancel?.()
+    context.pending = null
+    const left = undo.rollBack(budget)
+    if (left <= 0) return left
+    this.#dropRecords!()
+    this.isDone = true
+    return left
+  }
+
+  reply(out: ReplyWriter): void {
+    out.raw(this.#reply!)
+  }
+
+  pieces(): readonly Buffer[] {
+    return [this.#reply!]
+  }
+}

@@ -1,0 +1,394 @@
+/**
+ * Takes the batches of a sender outside the cluster (protocol/kvbatch.ts). It stands before a connection's usual router from KVBATCH HELLO on, so other
+ * clients pay nothing for it.
+ *
+ *   this node is the master    the requests run here, as those from a tunnel do (master/batch-runner.ts)
+ *   another node is            the standalone port passes them on under the sender's header (passed-attempts.ts); the cluster port answers MOVED
+ *   the database is spread     a batch for several buckets is split, and its pieces are passed on (spread/passed-pieces.ts)
+ *
+ * An attempt takes one of these ways. When anything else happens, the rest of it is handed back, and the sender decides. This node neither repeats a request
+ * nor puts back what it has popped: the sender may get the same element from the receipt.
+ *
+ * Hot path: `npm run bench -- proxy`.
+ */
+import {BATCH_HEADER_BYTES, BatchHeader} from '../../protocol/batch-header.ts'
+import {ERR_OUTCOME_UNKNOWN, handBackText, type HandBackReason} from '../../protocol/kvbatch.ts'
+import {messageId} from '../../protocol/message-ids.ts'
+import {BLOCKED_NOTICE} from '../../protocol/proxy-talk.ts'
+import {isOutside} from '../../record/receipt.ts'
+import {ReplyWriter} from '../../resp/reply-writer.ts'
+import {ROLE_DOWN, ROLE_FOREIGN} from '../cluster/replication/roles.ts'
+import {userOf} from '../execution/admission/guard.ts'
+import {SPREAD_TAG} from '../../base/spread.ts'
+import {BatchRunner, type BatchSource} from './master/batch-runner.ts'
+import {IS_ADMIN, MAY_REPLICATE, USES_DATABASE, mayWrite, type Command} from '../execution/command/command.ts'
+import {DONE, ELSEWHERE, PARKED, WAITING} from '../execution/context.ts'
+import {NO_DATABASE} from '../execution/command/database-indexes.ts'
+import {bucketOfKeys} from '../execution/database/key-buckets.ts'
+import {isElsewhere} from '../execution/database/reach.ts'
+import {transactionDatabase} from '../execution/admission/enter-database.ts'
+import {MANY_BUCKETS, NO_BUCKET} from '../execution/session/session.ts'
+import {spreadBucketOf} from '../execution/database/spread-buckets.ts'
+import {PassedPieces, bucketOfBatch} from './spread/passed-pieces.ts'
+import {untagged} from '../execution/command/tagging.ts'
+import {movedError} from '../execution/admission/redirects.ts'
+import {endTransaction} from '../execution/admission/transaction-queue.ts'
+import {Forwarder} from './entry/forwarder.ts'
+import {PassedAttempts} from './sender/passed-attempts.ts'
+import {writeRequest} from './tunnel/protocol.ts'
+import {isUnrepeatable} from './outgoing/unanswered.ts'
+import type {Request} from '../../resp/request.ts'
+import type {MessageSource} from '../execution/session/running-batch.ts'
+import type {Session} from '../execution/session/session.ts'
+import type {BlockedRequest} from '../execution/waiting/blocking.ts'
+import type {Dispatch} from './outgoing/dispatch.ts'
+import type {ClientConnection, ForwardingEngine, Router} from './host.ts'
+
+const ERR_HEADER = 'ERR Protocol error: invalid header of KVBATCH RUN'
+/** In place of a database or bucket: the request cannot be part of a batch. */
+const NONE = -1
+const DOLLAR = 36
+const NAME_BYTES_MAX = 64
+
+export class BatchReceiver implements Router, BatchSource {
+  /** A sender that closes a connection sends its unanswered requests again on another. */
+  readonly stopsAtClose = true
+  readonly #connection: ClientConnection
+  readonly #session: Session
+  readonly #dispatch: Dispatch
+  readonly #engine: ForwardingEngine
+  /** Null on the cluster port. */
+  readonly #forwarder: Forwarder | null
+  readonly #header = new BatchHeader()
+  readonly #attempt: PassedAttempts
+  readonly #runner: BatchRunner
+  /** Requests of the attempt that have not come yet. */
+  #left = 0
+  /** Null: its first request has not come. */
+  #way: 'here' | 'passed' | 'scattered' | null = null
+  /** Of the way `scattered`; null once no further request may join. */
+  #pieces: PassedPieces | null = null
+  /** Its database, or on the cluster port its bucket. */
+  #target = NONE
+  /** The last request was one of a batch. */
+  #isInBatch = false
+  /** Saves a hash for each message. */
+  #publisher: {readonly secret: string; readonly id: string} | null = null
+  /** From KVBATCH MESSAGE, for the next request. */
+  #messageSource: MessageSource | null = null
+
+  constructor(dispatch: Dispatch, connection: ClientConnection, unfinished: Map<string, BatchRunner>) {
+    this.#connection = connection
+    this.#session = connection.session
+    this.#dispatch = dispatch
+    this.#engine = dispatch.engine
+    this.#forwarder = connection.router instanceof Forwarder ? connection.router : null
+    this.#attempt = new PassedAttempts(dispatch, this.#header, () => this.#forwarder!.outgoing)
+    this.#runner = new BatchRunner(dispatch.engine, connection.session, this, unfinished)
+  }
+
+  get isWaiting(): boolean {
+    return this.#forwarder?.isWaiting ?? false
+  }
+
+  get isBlocked(): boolean {
+    return this.#forwarder?.isBlocked ?? false
+  }
+
+  execute(request: Request, out: ReplyWriter): number {
+    if (request.argc === 0) return DONE
+    if (this.#left > 0) {
+      const verdict = this.#inBatch(request, out)
+      if (verdict !== PARKED) this.#left--
+      return verdict
+    }
+    const isHeader = this.#isHeader(request)
+    if ((isHeader || this.#isInBatch) && this.isWaiting) return this.#forwarder!.park()
+    if (this.#isInBatch) this.#leaveBatch()
+    if (isHeader) return this.#begin(request, out)
+    if (this.#messageSource !== null) return this.#runNamed(request, out)
+    return this.#takesName(request) ? DONE : this.run(request, out)
+  }
+
+  /** True if the request is KVBATCH MESSAGE. */
+  #takesName(request: Request): boolean {
+    const {argc, buf, off, len} = request
+    if (argc !== 6 || this.#engine.table.resolve(request)?.fullName !== 'kvbatch|message') return false
+    const word = (i: number): string => buf.toString('latin1', off[i], off[i]! + Math.min(len[i]!, NAME_BYTES_MAX))
+    const name = word(2)
+    let count = 0
+    const secret = word(4)
+    if (this.#publisher?.secret !== secret) this.#publisher = {secret, id: messageId(secret)}
+    const publisher = {id: this.#publisher.id, generation: Number(word(5)) >>> 0}
+    this.#messageSource = {publisher, isRepeat: word(3) !== '1', nameMessage: () => `${name} ${count++}`}
+    return true
+  }
+
+  #runNamed(request: Request, out: ReplyWriter): number {
+    const {pubsub} = this.#engine
+    pubsub.source = this.#messageSource
+    try {
+      const verdict = this.run(request, out)
+      if (verdict !== PARKED) this.#messageSource = null
+      return verdict
+    } finally {
+      pubsub.source = null
+    }
+  }
+
+  run(request: Request, out: ReplyWriter): number {
+    const forwarder = this.#forwarder
+    return forwarder === null ? this.#engine.execute(this.#session, request, out) : forwarder.execute(request, out)
+  }
+
+  #isHeader(request: Request): boolean {
+    const {argc, len} = request
+    return argc === 3 && len[2] === BATCH_HEADER_BYTES && this.#engine.table.find(request)?.fullName === 'kvbatch'
+  }
+
+  #leaveBatch(): void {
+    this.#isInBatch = false
+    this.#runner.end()
+    this.#forwarder?.pass(null)
+  }
+
+  #begin({buf, off, len}: Request, out: ReplyWriter): number {
+    const header = this.#header
+    if (!header.read(buf, off[2]!, len[2]!) || !isOutside(header.session)) {
+      out.error(ERR_HEADER)
+      this.#session.closesAfterReply = true
+      return DONE
+    }
+    header.database = Math.max(0, this.#session.database)
+    this.#left = header.end - header.first
+    this.#way = this.#pieces = null
+    this.#attempt.reset()
+    return DONE
+  }
+
+  #inBatch(request: Request, out: ReplyWriter): number {
+    const attempt = this.#attempt
+    const command = this.#engine.table.resolve(request)
+    const target = this.#targetOf(command, request)
+    if (this.#way === null && attempt.handBack === null) {
+      if (target === NONE) return this.#runAlone(command, request, out)
+      this.#chooseWay(target, command!, request)
+    }
+    if (attempt.handBack === null && target === this.#target) {
+      if (this.#way === 'here') return this.#runHere(request, out)
+      if (this.#pieces !== null) return this.#scatter(this.#pieces, command!, request, out)
+      if (this.#way === 'passed' && (this.isWaiting || isElsewhere(this.#engine.roles, this.#header.bucket)))
+        return this.#passOn(command!, request, out)
+    }
+    this.#endScatter()
+    // The replies that are due come first.
+    return this.isWaiting ? this.#forwarder!.park() : this.#handBack('back', out)
+  }
+
+  /** A request that cannot join those before it ends the attempt. */
+  #scatter(pieces: PassedPieces, command: Command, request: Request, out: ReplyWriter): number {
+    pieces.position = this.#header.end - this.#left
+    const verdict = this.#passOn(command, request, out)
+    if (verdict === PARKED ? this.isWaiting : this.#left === 1) this.#endScatter()
+    return verdict
+  }
+
+  #endScatter(): void {
+    this.#pieces?.release()
+    this.#pieces = null
+  }
+
+  #targetOf(command: Command | null, request: Request): number {
+    const session = this.#session
+    const isExec = command?.fullName === 'exec'
+    if (command === null || !session.isAuthenticated || session.inTransaction !== isExec) return NONE
+    if (isExec) {
+      if (session.database === NO_DATABASE) return Math.max(NONE, session.transactionBucket)
+      const isVoid = session.isTransactionBad || session.isDirty
+      return isVoid ? NONE : Math.max(NONE, transactionDatabase(session, this.#engine.databases.count))
+    }
+    if ((command.bits & USES_DATABASE) === 0 || !command.acceptsArity(request.argc)) return NONE
+    if (isUnrepeatable(command, request)) return NONE
+    if (session.database === NO_DATABASE) return Math.max(NONE, bucketOfKeys(command, request))
+    const isOfAll =
+      command.firstKey === 0 && this.#header.tag === SPREAD_TAG && spreadBucketOf(command, request) === NO_BUCKET
+    return isOfAll ? NONE : session.database
+  }
+
+  #chooseWay(target: number, command: Command, request: Request): void {
+    const header = this.#header
+    const attempt = this.#attempt
+    const {cluster, roles, databases, pause, isLoading} = this.#engine
+    const forwarder = this.#forwarder
+    this.#target = target
+    if (forwarder === null) header.tag = databases.of(header.database).tag
+    else header.database = target
+    if (!this.#dispatch.sendsBatches) return attempt.end('off')
+    // The stamp may be of another cluster, or of a history that a forced recovery has ended.
+    if (isLoading || (cluster !== null && cluster.appliedIndex < header.stamp)) return attempt.end('back')
+    // This node is about to exit, and would refuse a transaction that an earlier attempt may have run.
+    if (pause.isRefusing) return attempt.end('back')
+    if (header.attempt === 1 && header.tag !== databases.of(header.database).tag) return attempt.end('unserved')
+    this.#isInBatch = true
+    header.bucket = forwarder === null ? target : bucketOfBatch(databases, header, this.#session, command, request)
+    if (header.bucket === MANY_BUCKETS) {
+      this.#way = 'scattered'
+      this.#pieces = new PassedPieces(this.#dispatch, attempt)
+    } else this.#way = forwarder !== null && isElsewhere(roles, header.bucket) ? 'passed' : 'here'
+    forwarder?.pass(attempt, this.#pieces)
+    if (this.#way === 'here') this.#runner.begin(header, userOf(this.#engine, this.#session).name)
+  }
+
+  #runHere(request: Request, out: ReplyWriter): number {
+    const verdict = this.#runner.execute(request, out)
+    if (verdict === WAITING) return this.#waits(request, out)
+    if (verdict !== ELSEWHERE) return verdict
+    if (this.#runner.isUnserved) return this.#handBack('unserved', out)
+    const {roles, cluster} = this.#engine
+    const {bucket} = this.#header
+    const isForeign = roles.role[bucket] === ROLE_FOREIGN || roles.role[bucket] === ROLE_DOWN
+    if (isForeign && this.#forwarder === null) return this.#refuse(movedError(this.#engine, bucket, this.#session), out)
+    this.#attempt.handedBack(isForeign ? 0 : (cluster?.master.promotedAt[bucket] ?? 0))
+    return this.#handBack('back', out)
+  }
+
+  #waits(request: Request, out: ReplyWriter): number {
+    if (this.#rephrases(request)) return this.#handBack('unserved', out)
+    if (this.#session.proxyToken !== null && this.#engine.blocking.has(this.#session)) out.raw(BLOCKED_NOTICE)
+    return WAITING
+  }
+
+  /** True if the request was XREAD with `$`, and waits no longer. */
+  #rephrases(request: Request): boolean {
+    const {blocking} = this.#engine
+    const blocked = blocking.of(this.#session)
+    if (!blocked || !readsFromNow(blocked.command, request)) return false
+    const out = new ReplyWriter()
+    writeRequest(out, untagged(blocked))
+    blocking.forget(this.#session)
+    this.#attempt.end('unserved', 0, out.take())
+    return true
+  }
+
+  /** The header says which master gets it. After SWAPDB that is not the master of the selected database, and it only looks for the receipt. */
+  #passOn(command: Command, request: Request, out: ReplyWriter): number {
+    const session = this.#session
+    const attempt = this.#attempt
+    const start = out.pos
+    attempt.mayBeRephrased = readsFromNow(command, request)
+    session.isPassingOn = true
+    const verdict = this.#forwarder!.execute(request, out)
+    session.isPassingOn = false
+    if (verdict !== DONE || this.isWaiting) return verdict
+    // This node has refused it. An earlier attempt may not have been refused.
+    attempt.end('back')
+    if (this.#header.attempt === 1 || this.#header.first >= this.#header.writeEnd) return DONE
+    out.rewind(start)
+    return this.#refuse(ERR_OUTCOME_UNKNOWN, out)
+  }
+
+  /** For the first request, if it can leave no receipt. */
+  #runAlone(command: Command | null, request: Request, out: ReplyWriter): number {
+    const session = this.#session
+    const {attempt, isWatchLost} = this.#header
+    const {inTransaction, isTransactionBad, queue} = session
+    // Its commands were redirected while they were queued.
+    if (attempt > 1 && isTransactionBad && this.#forwarder === null) return this.#handBack('back', out)
+    const mayHaveRun = inTransaction
+      ? isTransactionBad || queue.some((queued) => hasEffect(queued.command))
+      : command !== null && hasEffect(command) && command.acceptsArity(request.argc)
+    if (attempt > 1 && mayHaveRun) return this.#refuse(ERR_OUTCOME_UNKNOWN, out)
+    session.isDirty ||= isWatchLost && inTransaction
+    const verdict = this.run(request, out)
+    if (verdict !== PARKED) this.#attempt.end('back')
+    return verdict
+  }
+
+  #handBack(reason: HandBackReason, out: ReplyWriter): number {
+    this.#attempt.end(reason)
+    this.#endTransaction()
+    out.error(handBackText(this.#header.session, this.#attempt.handBack!))
+    return DONE
+  }
+
+  #refuse(error: string, out: ReplyWriter): number {
+    this.#attempt.end('back')
+    this.#endTransaction()
+    this.#engine.stats.countError(error)
+    out.error(error)
+    return DONE
+  }
+
+  #endTransaction(): void {
+    if (!this.#session.inTransaction) return
+    endTransaction({session: this.#session, effects: this.#engine.effects})
+    this.#forwarder?.unwatch()
+  }
+
+  // ---- for the runner
+
+  wakeSoon(): void {
+    this.#dispatch.wakeSoon(this.#connection)
+  }
+
+  split(out: ReplyWriter): void {
+    this.#handBack('unserved', out)
+  }
+
+  superseded(): void {
+    this.#engine.host.close(this.#session)
+  }
+
+  invalidate(): void {
+    this.#engine.tracking.pass(this.#session, null)
+  }
+
+  // ---- for the connection
+
+  beforeSeal(): void {
+    this.#runner.close()
+  }
+
+  handBack(blocked: BlockedRequest | null): void {
+    if (!this.#isInBatch) return this.#forwarder!.handBack(blocked)
+    this.#connection.complete((out) => void this.#handBack('unserved', out))
+  }
+
+  /** What was popped for a sender that has closed its side is still sent to it. */
+  abandon(): void {
+    const served = this.#isInBatch ? this.#engine.blocking.takeReply(this.#session) : null
+    this.#forwarder?.abandon()
+    if (served === null) return
+    this.#engine.gate?.touch(served.blocked.bucket, true)
+    this.#connection.complete(served.write)
+  }
+
+  drain(then: () => void): void {
+    this.#forwarder!.drain(then)
+  }
+
+  unblock(write: (out: ReplyWriter) => void): void {
+    this.#forwarder?.unblock(write)
+  }
+
+  changed(): void {
+    this.#forwarder?.changed()
+  }
+
+  close(): void {
+    this.#runner.disconnect()
+    this.#forwarder?.close()
+  }
+}
+
+function hasEffect(command: Command): boolean {
+  return mayWrite(command) || (command.bits & (MAY_REPLICATE | IS_ADMIN)) !== 0
+}
+
+function readsFromNow(command: Command, request: Request): boolean {
+  if (command.fullName !== 'xread') return false
+  const {argc, buf, off, len} = request
+  for (let i = Math.max(1, command.lastKeyOf(request) + 1); i < argc; i++)
+    if (len[i] === 1 && buf[off[i]!] === DOLLAR) return true
+  return false
+}

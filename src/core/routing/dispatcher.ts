@@ -1,0 +1,277 @@
+/**
+ * Every node accepts every command on the standalone port, and forwards those for a database that it does not serve:
+ *
+ *   entry node   client -> connection -> Forwarder -> BatchSender -> MasterStream -> Stream -+
+ *                                                                                            | Tunnel
+ *   master       engine <- ForwardedSession <- connection <------------------------- Stream -+
+ *
+ * For the spread database a Scatter stands before one BatchSender for each bucket (spread/).
+ *
+ * This file connects these parts, and is their interface to the engine. The connections are the host's (host.ts).
+ */
+import {LEVEL_NOTICES, LEVEL_RECEIPTS} from '../../base/feature-level.ts'
+import {RetrySessions} from '../../protocol/retry-sessions.ts'
+import {lookAtLease} from './cut-off.ts'
+import {requestOf} from '../../resp/request.ts'
+import {isElsewhere} from '../execution/database/reach.ts'
+import {NO_BUCKET, type Session} from '../execution/session/session.ts'
+import {spreadBucketOf} from '../execution/database/spread-buckets.ts'
+import {writeKeys} from '../execution/tracking/tracking.ts'
+import {BatchReceiver} from './batch-receiver.ts'
+import {BatchSender} from './sender/batch-sender.ts'
+import {Forwarder, type ForwarderDispatch} from './entry/forwarder.ts'
+import {ForwardedSession} from './master/forwarded-session.ts'
+import {NOTE_INVALIDATE, writeNote} from './tunnel/protocol.ts'
+import {SessionStreams} from './outgoing/session-streams.ts'
+import {QueuePool} from './spread/bucket-queue.ts'
+import {Scatter, type ScatterClient} from './spread/scatter.ts'
+import {sameForEach} from './spread/split.ts'
+import {Stamps} from './outgoing/stamps.ts'
+import {SwitchPause} from './entry/switch-pause.ts'
+import {TunnelPool} from './tunnel-pool.ts'
+import type {BatchRunner} from './master/batch-runner.ts'
+import type {Sender} from './outgoing/dispatch.ts'
+import type {BlockedRequest} from '../execution/waiting/blocking.ts'
+import type {Forwarding} from '../execution/database/forwarding.ts'
+import type {Listening} from './spread/listening.ts'
+import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {EventLoop} from '../execution/database/event-loop.ts'
+import type {ClientConnection, ForwardingEngine, ForwardingHost} from './host.ts'
+import type {Carrier, Stream} from './tunnel/stream.ts'
+import type {Tunnel} from './tunnel/tunnel.ts'
+
+const RETRY_MS = 3
+const RETRIES_PER_MS = 200
+const CONFIRM_MS = 100
+/** A session with several streams closes those that it has not used for between one and two times this. */
+const IDLE_MS = 10_000
+/** Senders that send in one turn: after a failover all want to, and heartbeats must get through. */
+const TURN_SENDERS = 500
+/** Of the commands that nodes ask each other, these leave no receipt. */
+const ASKS_NO_WRITE = new Set(['DBSIZES', 'DBCOUNT', 'DBSCAN', 'WAIT', 'WAITAOF', 'SCRIPT', 'FUNCTION'])
+
+export class Dispatcher implements Forwarding, ForwarderDispatch {
+  readonly engine: ForwardingEngine
+  readonly name: string
+  readonly loop: EventLoop
+  readonly retrySessions: RetrySessions
+  readonly stamps = new Stamps()
+  readonly switchPause: SwitchPause
+  readonly tunnels: TunnelPool
+  readonly queues: QueuePool = new QueuePool(this)
+  readonly listeners = new Set<Listening>()
+  readonly #host: ForwardingHost
+  readonly #idling = new Set<{closeIdle(): boolean}>()
+  readonly #soon: Pick<Sender, 'send'>[] = []
+  readonly #later = new Set<Sender>()
+  readonly #unfinished = new Map<string, BatchRunner>()
+  #unconfirmed = new Set<{confirm(): void}>()
+  #retryMs = RETRY_MS
+
+  constructor(engine: ForwardingEngine, host: ForwardingHost) {
+    this.engine = engine
+    this.name = host.name
+    this.loop = host.loop
+    this.#host = host
+    this.retrySessions = new RetrySessions(host.name, 'node')
+    this.switchPause = new SwitchPause(host)
+    this.tunnels = new TunnelPool(engine.nodeId, this.#accept, host)
+    engine.databases.forwarding = this
+  }
+
+  get passing(): Forwarding['passing'] {
+    return this.#host.source.counts
+  }
+
+  migrationChanged(): void {
+    this.loop.afterReads(() => this.#host.source.review())
+  }
+
+  pauseClients(announce: () => void): void {
+    this.switchPause.begin(announce)
+  }
+
+  forwarderOf(connection: ClientConnection): Forwarder {
+    return new Forwarder(this, connection)
+  }
+
+  takeBatches(session: Session): void {
+    const connection = this.#host.find(session)
+    if (connection && !(connection.router instanceof BatchReceiver))
+      connection.router = new BatchReceiver(this, connection, this.#unfinished)
+  }
+
+  readonly #accept = (stream: Stream, entryNode: string, address: string): void => {
+    stream.reader = new ForwardedSession(this, this.#host, this.#unfinished, stream, {entryNode, address})
+  }
+
+  /** The host calls it after each tick of the cluster. */
+  tick(): void {
+    const {cluster} = this.engine
+    if (cluster === null) return
+    lookAtLease(cluster)
+    this.tunnels.tick(cluster)
+    for (const listener of this.listeners) listener.listen()
+  }
+
+  get sendsBatches(): boolean {
+    const {cluster, roles} = this.engine
+    return !roles.isPassing && (cluster === null || cluster.map.level >= LEVEL_RECEIPTS)
+  }
+
+  get getsNotices(): boolean {
+    const {cluster, roles} = this.engine
+    return !roles.isPassing && (cluster === null || cluster.map.level >= LEVEL_NOTICES)
+  }
+
+  get missesMaster(): boolean {
+    return this.tunnels.missesMaster
+  }
+
+  tunnelTo(bucket: number): Tunnel | null {
+    const {roles, cluster, nodeId} = this.engine
+    if (roles.isPassing) return this.#host.source.tunnel
+    if (!isElsewhere(roles, bucket)) return this.tunnels.toSelf
+    const master = cluster?.map.members[cluster.map.master[bucket]!]
+    return master && !master.isDown && master.id !== nodeId ? this.tunnels.to(master) : null
+  }
+
+  tunnelsToOthers(): Tunnel[] {
+    const {cluster, nodeId} = this.engine
+    const others = cluster?.map.members.filter(
+      (member) => member && !member.isDown && !member.isVoterOnly && member.id !== nodeId,
+    )
+    return others?.flatMap((member) => this.tunnels.to(member!) ?? []) ?? []
+  }
+
+  watchIdle(streams: {closeIdle(): boolean}): void {
+    if (this.#idling.size === 0) this.loop.after(IDLE_MS, this.#closeIdle)
+    this.#idling.add(streams)
+  }
+
+  readonly #closeIdle = (): void => {
+    for (const streams of this.#idling) if (!streams.closeIdle()) this.#idling.delete(streams)
+    if (this.#idling.size > 0) this.loop.after(IDLE_MS, this.#closeIdle)
+  }
+
+  wasTooBusy(tunnel: Carrier): boolean {
+    return this.tunnels.tooBusy.has(tunnel)
+  }
+
+  soon(sender: Pick<Sender, 'send'>): void {
+    if (this.#soon.push(sender) === 1) this.loop.afterReads(this.#send)
+  }
+
+  readonly #send = (): void => {
+    const senders = this.#soon.splice(0, TURN_SENDERS)
+    if (this.#soon.length > 0) this.loop.afterReads(this.#send)
+    for (const sender of senders) sender.send()
+  }
+
+  later(sender: Sender): void {
+    if (this.#later.size === 0) this.loop.after(this.#retryMs, this.#retry)
+    this.#later.add(sender)
+  }
+
+  readonly #retry = (): void => {
+    for (const sender of this.#later) sender.plan()
+    this.#retryMs = RETRY_MS + Math.floor(this.#later.size / RETRIES_PER_MS)
+    this.#later.clear()
+  }
+
+  wakeSoon(connection: {wake(): void}): void {
+    this.loop.after(RETRY_MS, () => connection.wake())
+  }
+
+  confirmSoon(sender: {confirm(): void}): void {
+    if (this.#unconfirmed.size === 0) this.loop.after(CONFIRM_MS, this.#confirm)
+    this.#unconfirmed.add(sender)
+  }
+
+  readonly #confirm = (): void => {
+    const senders = this.#unconfirmed
+    this.#unconfirmed = new Set()
+    for (const sender of senders) sender.confirm()
+  }
+
+  handBack(session: Session, blocked: BlockedRequest | null): void {
+    this.#host.find(session)?.router?.handBack(blocked)
+  }
+
+  isBlocked(session: Session): boolean {
+    return this.#host.find(session)?.router?.isBlocked ?? false
+  }
+
+  unblock(session: Session, write: (out: ReplyWriter) => void): void {
+    this.#host.find(session)?.router?.unblock?.(write)
+  }
+
+  changed(session: Session): void {
+    this.#host.find(session)?.router?.changed?.()
+  }
+
+  invalidate(session: Session, keys: readonly Buffer[] | null): void {
+    this.#host.find(session)?.push((out) => writeNote(out, NOTE_INVALIDATE, () => keys && writeKeys(out, keys)))
+  }
+
+  putBack(database: number, args: readonly (string | Buffer)[]): void {
+    const sender = this.ask(database, args, (reply) => {
+      const text = reply.toString().trim()
+      if (!text.startsWith('-')) return
+      this.#host.log.warn({database, error: text.slice(1)}, 'cannot put back what was popped for a disconnected client')
+    })
+    sender.older.receiptIn = this.engine.databases.of(database)
+  }
+
+  ask(
+    database: number,
+    args: readonly (string | Buffer)[],
+    done: (reply: Buffer) => void,
+    bucket = NO_BUCKET,
+  ): BatchSender {
+    const {streams, client} = this.#ownSession(database, done)
+    const sender: BatchSender = new BatchSender(this, streams, {
+      ...client,
+      executed: () => undefined,
+      reroute: () => {
+        const request = sender.unanswered.requests()[0]!
+        sender.sendTo(Math.max(0, spreadBucketOf(this.engine.table.resolve(request)!, request)))
+      },
+    })
+    sender.database = database
+    sender.keyBucket = bucket
+    sender.unanswered.addArguments(args)
+    const name = args[0]!.toString().toUpperCase()
+    if (name === 'MOVE') sender.exclusive = {kind: 'unrepeatable', isExcepted: false, since: this.loop.now()}
+    else if (!ASKS_NO_WRITE.has(name)) sender.unanswered.markWrite()
+    sender.plan()
+    return sender
+  }
+
+  writeToEach(
+    database: number,
+    buckets: readonly number[],
+    args: readonly string[],
+    done: (reply: Buffer) => void,
+  ): void {
+    const {streams, client} = this.#ownSession(database, done)
+    const scatter = new Scatter(this, this.queues, streams, client)
+    scatter.database = database
+    scatter.addSplit(sameForEach(buckets, requestOf(...args)))
+  }
+
+  /** For one request of this node itself. */
+  #ownSession(database: number, done: (reply: Buffer) => void): {streams: SessionStreams; client: ScatterClient} {
+    let reply: readonly Buffer[] = []
+    const session = this.#host.newSession('node', database)
+    session.user = this.engine.users.root
+    const relay = (bytes: Buffer, from: number, to: number): void =>
+      void (from < to && (reply = [bytes.subarray(from, to)]))
+    const streams = new SessionStreams(this, {session, relay, push: () => undefined})
+    const answered = (): void => {
+      streams.close()
+      done(Buffer.concat(reply))
+    }
+    return {streams, client: {relay, relayPieces: (pieces) => (reply = pieces), answered}}
+  }
+}

@@ -1,0 +1,88 @@
+/**
+ * Passes the replies of forwarded requests to the client. There are three exceptions: CLIENT REPLY drops them, an
+ * unknown outcome may close the connection, and elements that were popped for a client that has left go back.
+ */
+import {ReplyWriter} from '../../../resp/reply-writer.ts'
+import {putBackOf, putBackRequest, type PutBack} from './put-back.ts'
+import {UNKNOWN_REPLY, findUnknownOutcome} from '../../execution/database/unknown-outcome.ts'
+import type {BatchSender} from '../sender/batch-sender.ts'
+import type {Dispatch} from '../outgoing/dispatch.ts'
+import type {ClientConnection} from '../host.ts'
+
+export interface PutBackDispatch extends Dispatch {
+  /** Has the master of the database execute this write exactly once. */
+  putBack(database: number, args: readonly (string | Buffer)[]): void
+}
+
+export class ClientReplies {
+  /** Undoes the last request that may block. */
+  putBack: PutBack | null = null
+  /** The unanswered requests fell under CLIENT REPLY OFF or SKIP. */
+  isMuted = false
+  /** An unknown outcome has ended the connection. */
+  isClosing = false
+  readonly #dispatch: PutBackDispatch
+  readonly #connection: ClientConnection
+  readonly #sender: BatchSender
+  #isAbandoned = false
+  /** The first unanswered request went to the old server of a migration. */
+  #wasPassing = false
+
+  constructor(dispatch: PutBackDispatch, connection: ClientConnection, sender: BatchSender) {
+    this.#dispatch = dispatch
+    this.#connection = connection
+    this.#sender = sender
+  }
+
+  /** Call this before the first of the unanswered requests. */
+  start(): void {
+    const {session} = this.#connection
+    this.#wasPassing = this.#dispatch.engine.roles.isPassing
+    this.isMuted = session.isAnswerMuted
+    session.isAnswerMuted = false
+  }
+
+  relay(bytes: Buffer, from: number, to: number): void {
+    if (this.#hasLeftBlocked && this.#putsBack(this.putBack, [bytes.subarray(from, to)])) return
+    if (this.isMuted) return
+    const end = this.#closesWhenUnknown ? findUnknownOutcome(bytes, from, to) : -1
+    if (end >= 0) this.#connection.session.closesAfterReply = this.isClosing = this.isMuted = true
+    this.#connection.relay(bytes, from, end < 0 ? to : end)
+  }
+
+  relayPieces(pieces: readonly Buffer[]): void {
+    if (this.#hasLeftBlocked && this.#putsBack(this.putBack, pieces)) return
+    const bytes = pieces.reduce((sum, {length}) => sum + length, 0)
+    if (bytes === UNKNOWN_REPLY.length) this.relay(Buffer.concat(pieces), 0, bytes)
+    else if (!this.isMuted) this.#connection.relayPieces(pieces)
+  }
+
+  /** The client has left. */
+  abandon(): void {
+    this.#isAbandoned = true
+    if (this.#sender.passed !== null) return
+    // This node may be the master, and may have read the push just before the EOF.
+    const served = this.#dispatch.engine.blocking.takeReply(this.#connection.session)
+    if (served === null) return
+    const out = new ReplyWriter()
+    served.write(out)
+    this.#putsBack(putBackOf(served.blocked.command, served.blocked.request), [out.take()])
+  }
+
+  get #hasLeftBlocked(): boolean {
+    return this.#isAbandoned && this.#sender.exclusive?.kind === 'blocking'
+  }
+
+  /** During a migration it is the old server that fails, and the application knows that as a closed connection. */
+  get #closesWhenUnknown(): boolean {
+    const {roles, databases} = this.#dispatch.engine
+    return (this.#wasPassing || roles.isPassing || databases.onUnknownOutcome === 'close') && !this.#sender.passed
+  }
+
+  /** True if the reply has elements that were popped for the client that has left. They go back instead. */
+  #putsBack(name: PutBack | null, reply: readonly Buffer[]): boolean {
+    const request = name && putBackRequest(name, Buffer.concat(reply))
+    if (request !== null) this.#dispatch.putBack(this.#connection.session.database, request)
+    return request !== null
+  }
+}

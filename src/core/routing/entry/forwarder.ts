@@ -1,0 +1,403 @@
+/**
+ * The entry node's side of a standalone session. Requests go to the engine. If the engine answers ELSEWHERE, the request goes to the batch sender, and so do
+ * the following ones for the same database. Any other request waits until those are answered, so that replies and effects stay in order.
+ *
+ * Hot path: `npm run bench -- standalone`.
+ */
+import {PRESUMED_BLOCKED_MS} from '../../../constants.ts'
+import {isSurelyPermitted} from '../../execution/admission/guard.ts'
+import {
+  IS_BLOCKING,
+  IS_TRANSACTION_CONTROL,
+  MAY_REPLICATE,
+  USES_DATABASE,
+  mayWrite,
+} from '../../execution/command/command.ts'
+import {DONE, ELSEWHERE, PARKED, WAITING} from '../../execution/context.ts'
+import {isElsewhere} from '../../execution/database/reach.ts'
+import {transactionDatabase} from '../../execution/admission/enter-database.ts'
+import {untagged} from '../../execution/command/tagging.ts'
+import {mayHavePublished, messageCount} from '../waking.ts'
+import {MANY_BUCKETS, NO_BUCKET, REPLY_OFF, REPLY_ON} from '../../execution/session/session.ts'
+import {requestRefusal, spreadBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
+import {notePassed} from '../spread/foretell.ts'
+import {endTransaction} from '../../execution/admission/transaction-queue.ts'
+import {ReplyWriter} from '../../../resp/reply-writer.ts'
+import {BatchSender} from '../sender/batch-sender.ts'
+import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
+import {BLOCKED_NOTICE} from '../../../protocol/proxy-talk.ts'
+import {MessageOrder} from './message-order.ts'
+import {leavesReceiptKey} from '../older/older-attempts.ts'
+import {putBackOf} from './put-back.ts'
+import {SessionStreams} from '../outgoing/session-streams.ts'
+import {Listening} from '../spread/listening.ts'
+import {withNewScripts} from '../spread/new-scripts.ts'
+import {reroute} from '../spread/reroute.ts'
+import {Scatter} from '../spread/scatter.ts'
+import {isUnrepeatable} from '../outgoing/unanswered.ts'
+import {ClientReplies, type PutBackDispatch} from './client-replies.ts'
+import type {Command} from '../../execution/command/command.ts'
+import type {BlockedRequest} from '../../execution/waiting/blocking.ts'
+import type {QueuedCommand, Session} from '../../execution/session/session.ts'
+import type {ClientConnection, ForwardingEngine, Router} from '../host.ts'
+import type {ExclusiveRequest, Outgoing} from '../outgoing/attempts.ts'
+import type {Addressee} from '../sender/batch-sender.ts'
+import type {QueuePool} from '../spread/bucket-queue.ts'
+import type {PassedPieces} from '../spread/passed-pieces.ts'
+import type {PassedAttempts} from '../sender/passed-attempts.ts'
+import type {SwitchPause} from './switch-pause.ts'
+import type {Request} from '../../../resp/request.ts'
+
+const IS_EXCLUSIVE = IS_BLOCKING | IS_TRANSACTION_CONTROL
+/** What these do in a transaction on another node is done to the session here, too. */
+const CHANGES_SESSION = /^(select|auth|hello|[ps]?(un)?subscribe|client\|(setname|setinfo|tracking|no-touch|no-evict))$/
+
+export interface ForwarderDispatch extends PutBackDispatch {
+  readonly switchPause: SwitchPause
+  readonly queues: QueuePool
+  readonly listeners: Set<Listening>
+}
+
+export class Forwarder implements Router, Addressee {
+  readonly session: Session
+  readonly #connection: ClientConnection
+  readonly #dispatch: ForwarderDispatch
+  readonly #engine: ForwardingEngine
+  readonly #streams: SessionStreams
+  readonly #listening: Listening
+  /** At most one of these two has unanswered requests. */
+  readonly #sender: BatchSender
+  #scatter: Scatter | null = null
+  #passedPieces: PassedPieces | null = null
+  readonly #order: MessageOrder
+  readonly #replies: ClientReplies
+  /** The last request that may block has found its keys empty. */
+  #hasBlocked = false
+  #isParked = false
+  #sessionChanges: readonly QueuedCommand[] = []
+  #whenDrained: (() => void) | null = null
+
+  constructor(dispatch: ForwarderDispatch, connection: ClientConnection) {
+    this.session = connection.session
+    this.#connection = connection
+    this.#dispatch = dispatch
+    this.#engine = dispatch.engine
+    this.#streams = new SessionStreams(dispatch, this)
+    this.#listening = new Listening(dispatch, this.#streams, dispatch.listeners)
+    this.#sender = new BatchSender(dispatch, this.#streams, this)
+    this.#order = new MessageOrder(dispatch, connection)
+    this.#replies = new ClientReplies(dispatch, connection, this.#sender)
+  }
+
+  get isWaiting(): boolean {
+    return this.#sender.unanswered.count > 0 || (this.#scatter !== null && this.#scatter.count > 0)
+  }
+
+  get isBlocked(): boolean {
+    return this.#sender.exclusive?.kind === 'blocking'
+  }
+
+  /** A blocking command that finds an element at once runs like any other request. */
+  get stopsAtClose(): boolean {
+    const {switchPause, getsNotices, loop} = this.#dispatch
+    if (switchPause.has(this.#connection)) return true
+    if (!this.isBlocked) return false
+    return this.#hasBlocked || !getsNotices || loop.now() - this.#sender.exclusive!.since > PRESUMED_BLOCKED_MS
+  }
+
+  get outgoing(): Outgoing {
+    return this.#sender
+  }
+
+  /** The next requests are of this batch of another sender (batch-receiver.ts); null: of none. `pieces`: it is split by bucket. No request may be unanswered. */
+  pass(attempts: PassedAttempts | null, pieces: PassedPieces | null = null): void {
+    this.#passedPieces = pieces
+    this.#sender.passed = attempts
+  }
+
+  /** The connection is woken when a reply has come. */
+  park(): number {
+    this.#isParked = true
+    return PARKED
+  }
+
+  unwatch(): void {
+    this.#streams.unwatch()
+  }
+
+  execute(request: Request, out: ReplyWriter): number {
+    const {switchPause} = this.#dispatch
+    if (this.#replies.isClosing || (switchPause.isOn && switchPause.holds(this.#connection))) return PARKED
+    if (this.isWaiting) return this.#follow(request)
+    const command = request.argc === 0 ? null : this.#engine.table.find(request)
+    if (command?.spec.group === 'pubsub' && this.#waitsForRelay(command)) return PARKED
+    const mayPublish = command !== null && this.#order.mayPublish(command)
+    if (mayPublish && this.#order.mustWait(command, request)) return PARKED
+    const messages = mayPublish ? messageCount(this.#engine) : 0
+    const {session} = this
+    const {watchesElsewhere} = session
+    const isExcepted = session.tracking !== null && session.tracking.isExcepted
+    const verdict = this.#engine.execute(session, request, out)
+    if (verdict === ELSEWHERE) return this.#begin(request, isExcepted)
+    if (mayPublish && mayHavePublished(this.#engine, session, messages, verdict === WAITING))
+      this.published(this.#engine.cluster!.selfIndex)
+    if (watchesElsewhere && !session.watchesElsewhere) this.unwatch()
+    this.changed()
+    return verdict
+  }
+
+  /** The session may have changed. */
+  changed(): void {
+    this.#streams.state = ''
+    if (this.session.tracking !== null || this.session.isMonitor) this.#listening.listen()
+  }
+
+  published(index: number): void {
+    this.#order.published(index)
+  }
+
+  #waitsForMessages(command: Command, request: Request): boolean {
+    return this.#order.mayPublish(command) && this.#order.mustWait(command, request)
+  }
+
+  /** True if a message would now be lost between this node and another. The connection is then woken soon. */
+  #waitsForRelay({bits}: Command): boolean {
+    const {relay} = this.#engine
+    const mustWait = relay !== null && (relay.isStarting || (relay.isCongested && (bits & MAY_REPLICATE) !== 0))
+    if (mustWait) this.#dispatch.wakeSoon(this.#connection)
+    return mustWait
+  }
+
+  #begin(request: Request, isExcepted: boolean): number {
+    const {session} = this
+    const sender = this.#sender
+    const {lastCommand, databases} = this.#engine
+    const {bits, fullName} = lastCommand
+    const database = databases.of(session.database)
+    this.#start()
+    session.lastCommand = fullName
+    sender.older.receiptIn = leavesReceiptKey(session, lastCommand, database) ? database : null
+    if (session.inTransaction) return this.#takeTransaction(request, isExcepted)
+    let kind: ExclusiveRequest['kind'] =
+      (bits & IS_BLOCKING) !== 0 ? 'blocking' : fullName === 'watch' ? 'watch' : 'other'
+    if (kind === 'blocking') this.#replies.putBack = sender.passed === null ? putBackOf(lastCommand, request) : null
+    else if (isUnrepeatable(lastCommand, request)) kind = 'unrepeatable'
+    const bucket = this.#isSpread(session.database) ? spreadBucketOf(lastCommand, request) : NO_BUCKET
+    if (this.#passedPieces !== null || bucket === MANY_BUCKETS || (bucket >= 0 && kind === 'other')) {
+      this.#beginScatter(session.database, isExcepted).add(lastCommand, request, bucket)
+      return DONE
+    }
+    if (kind === 'unrepeatable') sender.unanswered.add(request)
+    else this.#add(lastCommand, request)
+    return this.#send(session.database, bucket, kind, isExcepted)
+  }
+
+  /** True if this node finds the buckets of the requests for this database. The header of another sender's batch says that by itself. */
+  #isSpread(index: number): boolean {
+    const {databases, roles} = this.#engine
+    if (this.#sender.passed !== null) return this.#passedPieces !== null
+    return databases.of(index).isSpread && !roles.isPassing
+  }
+
+  #beginScatter(database: number, isExcepted: boolean): Scatter {
+    const scatter = this.#needScatter()
+    this.#sender.older.receiptIn = null
+    scatter.database = database
+    scatter.isExcepted = isExcepted
+    scatter.passed = this.#passedPieces
+    return scatter
+  }
+
+  #add(command: Command, request: Request): void {
+    const {unanswered} = this.#sender
+    if (this.#engine.roles.isPassing) notePassed(this.#engine, this.session.database, this.session, command, request)
+    unanswered.add(request)
+    if (mayWrite(command)) unanswered.markWrite()
+  }
+
+  #takeTransaction(exec: Request, isExcepted: boolean): number {
+    const {session} = this
+    const {queue, watchesElsewhere, tracking} = session
+    const {databases, effects} = this.#engine
+    const {unanswered} = this.#sender
+    const used = transactionDatabase(session, databases.count)
+    const database = used < 0 ? session.database : used
+    const bucket = this.#isSpread(database) ? transactionBucketOf(session) : NO_BUCKET
+    if (this.#engine.roles.isPassing) notePassed(this.#engine, database, session, this.#engine.lastCommand, exec)
+    this.#sessionChanges = queue.filter(({command}) => CHANGES_SESSION.test(command.fullName))
+    endTransaction({session, effects})
+    this.#engine.uncountLast()
+    if (tracking !== null) tracking.isExcepted = false
+    const sent = bucket === NO_BUCKET ? queue : withNewScripts(this.#engine, queue)
+    if (bucket === MANY_BUCKETS) {
+      this.#beginScatter(database, isExcepted).addTransaction(sent)
+      return DONE
+    }
+    unanswered.addTransaction(sent.map(({request}) => request))
+    if (queue.some(({command}) => mayWrite(command) || (command.bits & MAY_REPLICATE) !== 0)) unanswered.markWrite()
+    return this.#send(database, bucket, watchesElsewhere ? 'watched transaction' : 'transaction', isExcepted)
+  }
+
+  /** Before the first of the unanswered requests. */
+  #start(): void {
+    this.#hasBlocked = false
+    this.#replies.start()
+  }
+
+  /** The sender has that request. `waitedMs`: what it has waited for a key. */
+  #send(database: number, bucket: number, kind: ExclusiveRequest['kind'], isExcepted: boolean, waitedMs = 0): number {
+    const sender = this.#sender
+    sender.database = database
+    sender.exclusive =
+      kind !== 'other' || isExcepted ? {kind, isExcepted, since: this.#dispatch.loop.now() - waitedMs} : null
+    sender.sendTo(bucket)
+    return DONE
+  }
+
+  #follow(request: Request): number {
+    if (request.argc === 0) return DONE
+    const command = this.#engine.table.find(request)
+    this.#isParked =
+      command === null ||
+      (command.bits & (USES_DATABASE | IS_EXCLUSIVE)) !== USES_DATABASE ||
+      !isSurelyPermitted(this.#engine, this.session, command, request) ||
+      isUnrepeatable(command, request) ||
+      this.session.replyMode !== (this.#replies.isMuted ? REPLY_OFF : REPLY_ON) ||
+      !(this.#sender.unanswered.count > 0 ? this.#joinsBatch(command, request) : this.#joinsScatter(command, request))
+    if (this.#isParked) return PARKED
+    this.session.activeAt = this.#engine.now
+    return DONE
+  }
+
+  #joinsBatch(command: Command, request: Request): boolean {
+    const sender = this.#sender
+    const {roles, databases} = this.#engine
+    const isAway = this.session.isPassingOn || isElsewhere(roles, databases.of(sender.database).bucket)
+    if (sender.exclusive !== null || sender.unanswered.isFull || !isAway || this.#isSpread(sender.database))
+      return false
+    if (sender.keyBucket !== NO_BUCKET || this.#waitsForMessages(command, request)) return false
+    this.#add(command, request)
+    sender.plan()
+    return true
+  }
+
+  /** A request that is split must be refused as a whole, so the engine gets it. */
+  #joinsScatter(command: Command, request: Request): boolean {
+    const scatter = this.#scatter!
+    if (scatter.isFull || !this.#isSpread(scatter.database) || !command.acceptsArity(request.argc)) return false
+    const bucket = spreadBucketOf(command, request)
+    if (bucket === NO_BUCKET || !scatter.takesNow(command, request, bucket)) return false
+    if (bucket === MANY_BUCKETS && requestRefusal(this.#engine.databases.spread, command, request, bucket) !== null)
+      return false
+    if (this.#waitsForMessages(command, request)) return false
+    scatter.add(command, request, bucket)
+    return true
+  }
+
+  /** A request that has waited for a key on this node goes on at the next master. */
+  handBack(blocked: BlockedRequest | null): void {
+    if (blocked === null) return this.#connection.complete((out) => out.error(ERR_NO_MASTER))
+    const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
+    this.#sender.older.receiptIn = this.#engine.databases.of(this.session.database)
+    this.#replies.putBack = putBackOf(blocked.command, blocked.request)
+    this.#add(blocked.command, untagged(blocked))
+    this.#start()
+    this.#hasBlocked = true
+    this.#send(this.session.database, NO_BUCKET, 'blocking', false, waitedMs)
+    this.#connection.complete(() => undefined)
+  }
+
+  unblock(write: (out: ReplyWriter) => void): void {
+    const out = new ReplyWriter()
+    out.proto = this.session.proto
+    write(out)
+    this.#recall(() => this.#sender.answerHere(out.take().toString(), 0))
+  }
+
+  drain(then: () => void): void {
+    this.#whenDrained = then
+    this.#passedPieces?.release()
+    if (this.isBlocked) this.#recall(then)
+  }
+
+  #recall(then: () => void): void {
+    this.#sender.recalled = then
+    this.#sender.plan()
+  }
+
+  reroute(): void {
+    reroute(this.#engine, this.#sender, this.#needScatter())
+  }
+
+  #needScatter(): Scatter {
+    return (this.#scatter ??= new Scatter(this.#dispatch, this.#dispatch.queues, this.#streams, this))
+  }
+
+  relay(bytes: Buffer, from: number, to: number): void {
+    this.#replies.relay(bytes, from, to)
+  }
+
+  relayPieces(pieces: readonly Buffer[]): void {
+    this.#replies.relayPieces(pieces)
+  }
+
+  abandon(): void {
+    this.#replies.abandon()
+  }
+
+  push(write: (out: ReplyWriter) => void): void {
+    this.#connection.push(write)
+  }
+
+  executed(): void {
+    if (this.#sessionChanges.length === 0) return
+    const out = new ReplyWriter()
+    this.session.isReplaying = true
+    for (const {request} of this.#sessionChanges) {
+      this.#engine.execute(this.session, request, out)
+      this.#engine.uncountLast()
+    }
+    this.session.isReplaying = false
+    this.#streams.state = ''
+    this.#listening.listen()
+  }
+
+  blocked(): void {
+    this.#hasBlocked = true
+    if (this.session.proxyToken !== null) this.#connection.relay(BLOCKED_NOTICE, 0, BLOCKED_NOTICE.length)
+    this.#connection.progressed?.()
+  }
+
+  answered(): void {
+    // What its own write invalidates follows the reply, and must come before the next one.
+    if (this.session.tracking === null) this.#goOn()
+    else this.#dispatch.loop.afterInput(() => this.#goOn())
+  }
+
+  #goOn(): void {
+    if (this.#isParked) {
+      this.#isParked = false
+      this.#connection.wake()
+    }
+    this.#connection.progressed?.()
+    const then = this.#whenDrained
+    if (then === null) return
+    this.#whenDrained = null
+    if (this.isWaiting) this.drain(then)
+    else then()
+  }
+
+  close(): void {
+    this.#listening.stop()
+    this.abandon()
+    // The master may have popped something already: only its answer tells.
+    if (this.isBlocked && this.#replies.putBack !== null) this.drain(() => this.#closeStreams())
+    else this.#closeStreams()
+  }
+
+  #closeStreams(): void {
+    this.#streams.close()
+    this.#sender.close()
+    this.#scatter?.close()
+  }
+}

@@ -1,0 +1,99 @@
+/**
+ * Keeps the messages of one connection in order. PUBLISH leaves from the entry node. The messages of a script or
+ * transaction, and keyspace notifications, leave from the master of their keys. So a later message could overtake an
+ * earlier one. A request that may publish therefore waits until the connection's messages from other nodes are delivered.
+ *
+ * A master reports that a request has published (NOTE_PUBLISHED), so scripts that publish nothing never wait. Nor does a
+ * connection that always publishes from the same node.
+ *
+ * Sending every PUBLISH to the master would keep the order too, but then it would fail or stall with that master.
+ */
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {
+  IS_TRANSACTION_CONTROL,
+  MAY_REPLICATE,
+  RUNS_SCRIPT,
+  USES_DATABASE,
+  mayWrite,
+} from '../../execution/command/command.ts'
+import {NO_DATABASE} from '../../execution/command/database-indexes.ts'
+import {transactionDatabase} from '../../execution/admission/enter-database.ts'
+import {awaitDelivery} from '../../execution/cluster-wide/delivery.ts'
+import {notifiesOfWrites} from '../waking.ts'
+import {spreadBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
+import type {Request} from '../../../resp/request.ts'
+import type {Command} from '../../execution/command/command.ts'
+import type {Dispatch} from '../outgoing/dispatch.ts'
+import type {ClientConnection} from '../host.ts'
+
+const PUBLISHES = MAY_REPLICATE | RUNS_SCRIPT
+
+export class MessageOrder {
+  readonly #dispatch: Dispatch
+  readonly #connection: ClientConnection
+  /** The indexes of the nodes whose messages may still be under way. */
+  #publishers: number[] = []
+  #awaitedCount = 0
+
+  constructor(dispatch: Dispatch, connection: ClientConnection) {
+    this.#dispatch = dispatch
+    this.#connection = connection
+  }
+
+  /** False: the connection's next request cannot publish. On the request path. */
+  mayPublish(command: Command): boolean {
+    const {engine} = this.#dispatch
+    const notifies = notifiesOfWrites(engine)
+    if (!notifies && (command.bits & (PUBLISHES | IS_TRANSACTION_CONTROL)) === 0) return false
+    const {inTransaction, queue} = this.#connection.session
+    if (engine.cluster === null) return false
+    if (!inTransaction) return publishes(command, notifies)
+    return command.fullName === 'exec' && queue.some((queued) => publishes(queued.command, notifies))
+  }
+
+  /** A request of the connection has published on the node with this index. */
+  published(index: number): void {
+    if (!this.#publishers.includes(index)) this.#publishers.push(index)
+  }
+
+  /** For a request that may publish. If true, the request is to be parked, and the connection is woken later. */
+  mustWait(command: Command, request: Request): boolean {
+    const {engine, getsNotices} = this.#dispatch
+    const {session} = this.#connection
+    if (this.#awaitedCount > 0) return true
+    if (session.hasMoved) this.#publishers = [engine.cluster!.selfIndex, ...engine.calls.peers.map(({index}) => index)]
+    session.hasMoved = false
+    if (this.#publishers.length === 0 && getsNotices) return false
+    const next = this.#publisherOf(command, request)
+    const others = this.#publishers.filter((index) => index !== next)
+    this.#publishers = this.#publishers.filter((index) => index === next)
+    this.#awaitedCount = others.length
+    for (const index of others) awaitDelivery(engine, index, () => this.#delivered())
+    // Older masters report nothing. In the spread database this guess would make nearly every script wait.
+    if (!getsNotices && others.length === 0 && !engine.databases.of(session.database).isSpread) this.published(next)
+    return others.length > 0
+  }
+
+  #delivered(): void {
+    if (--this.#awaitedCount === 0) this.#connection.wake()
+  }
+
+  /** NO_NODE: the request may publish on several nodes. */
+  #publisherOf(command: Command, request: Request): number {
+    const {session} = this.#connection
+    const {cluster, databases} = this.#dispatch.engine
+    let index = (command.bits & USES_DATABASE) === 0 ? NO_DATABASE : session.database
+    if (session.inTransaction) index = transactionDatabase(session, databases.count)
+    // A transaction over several databases runs here or nowhere.
+    if (index < 0 || !command.acceptsArity(request.argc)) return cluster!.selfIndex
+    const database = databases.of(index)
+    let {bucket} = database
+    if (database.isSpread)
+      bucket = session.inTransaction ? transactionBucketOf(session) : spreadBucketOf(command, request)
+    return cluster!.map.master[bucket] ?? NO_NODE
+  }
+}
+
+function publishes(command: Command, notifies: boolean): boolean {
+  return (command.bits & PUBLISHES) !== 0 || (notifies && mayWrite(command))
+}

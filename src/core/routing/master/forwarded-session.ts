@@ -1,0 +1,276 @@
+/** The master's side of a forwarded session: an ordinary connection over a stream. It hands a request back instead of replying MOVED. */
+import {BatchHeader} from '../../../protocol/batch-header.ts'
+import {parseSafeInteger} from '../../../base/numbers.ts'
+import {DEFAULT_USER} from '../../../base/user-names.ts'
+import {DATABASES_MAX} from '../../../constants.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {BatchRunner, type BatchSource} from './batch-runner.ts'
+import {DONE, ELSEWHERE, PARKED, WAITING} from '../../execution/context.ts'
+import {ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
+import {dropReceipt} from '../older/receipt-keys.ts'
+import {isElsewhere} from '../../execution/database/reach.ts'
+import {untagged} from '../../execution/command/tagging.ts'
+import {mayHavePublished, messageCount} from '../waking.ts'
+import {REPLY_ON} from '../../execution/session/session.ts'
+import {endWatches} from '../../execution/admission/transaction-queue.ts'
+import {
+  CONTROL_BATCH,
+  CONTROL_POSITION,
+  CONTROL_STATE,
+  CONTROL_UNKNOWN,
+  CONTROL_UNWATCH,
+  NOTE_BLOCKED,
+  NOTE_HANDED_BACK,
+  NOTE_PUBLISHED,
+  NOTE_REPHRASED,
+  NOTE_SPLIT,
+  NOTE_TRANSACTION,
+  NOTE_UNSERVED,
+  insertNote,
+  noteOf,
+  writeNote,
+  writeRequest,
+} from '../tunnel/protocol.ts'
+import {TUNNEL_SESSION_BYTES} from '../tunnel/limits.ts'
+import type {Session} from '../../execution/session/session.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {ClientConnection, ForwardingEngine, ForwardingHost, Router} from '../host.ts'
+import type {Dispatch} from '../outgoing/dispatch.ts'
+import type {SessionState} from '../tunnel/protocol.ts'
+import type {Stream, StreamReader} from '../tunnel/stream.ts'
+import type {Request} from '../../../resp/request.ts'
+
+export class ForwardedSession implements Router, StreamReader, BatchSource {
+  readonly isWaiting = false
+  readonly isBlocked = false
+  readonly stopsAtClose = true
+  readonly #connection: ClientConnection
+  readonly #engine: ForwardingEngine
+  readonly #session: Session
+  readonly #stream: Stream
+  readonly #dispatch: Dispatch
+  readonly #header = new BatchHeader()
+  readonly #batches: BatchRunner
+  /** A user that is deleted keeps its receipts. */
+  #user = DEFAULT_USER
+  /** Its next request waits until the replies so far have left. */
+  #isThrottled = false
+  /** Its transaction has become a hold, and is answered later. */
+  #owesTransaction = false
+  /** The databases in which it may have left a receipt key (older/), and under which name. */
+  readonly #receipts = new Map<number, string>()
+
+  constructor(
+    dispatch: Dispatch,
+    host: ForwardingHost,
+    unfinished: Map<string, BatchRunner>,
+    stream: Stream,
+    {entryNode, address}: {entryNode: string; address: string},
+  ) {
+    const {engine} = dispatch
+    this.#engine = engine
+    this.#stream = stream
+    this.#session = host.newSession(address, 0)
+    this.#session.entryNode = entryNode
+    this.#session.entryIndex = engine.cluster?.map.member(entryNode)?.index ?? NO_NODE
+    this.#session.isAuthenticated = true
+    this.#dispatch = dispatch
+    this.#batches = new BatchRunner(engine, this.#session, this, unfinished)
+    this.#connection = host.connect(this.#session, stream)
+    this.#connection.router = this
+  }
+
+  execute(request: Request, out: ReplyWriter): number {
+    const session = this.#session
+    if (session.closesAfterReply) return DONE
+    if (request.len[0] === 0 && request.argc === 3) return this.#control(request, out)
+    this.#isThrottled = this.#stream.unreadBytes > TUNNEL_SESSION_BYTES
+    if (this.#isThrottled) return PARKED
+    if (this.#isStarting) {
+      this.#writeLast(out, NOTE_HANDED_BACK)
+      return DONE
+    }
+    const start = out.pos
+    const {attempt, inTransaction} = session
+    const messages = messageCount(this.#engine)
+    const verdict = session.inTransaction ? this.#inTransaction(request, out) : this.#batches.execute(request, out)
+    // The entry node has answered and counted MULTI, and has answered what was queued.
+    if (session.inTransaction && !inTransaction) this.#engine.uncountLast()
+    if (session.inTransaction) out.rewind(start)
+    else if (attempt !== null && verdict !== PARKED && !this.#engine.blocking.has(session)) session.attempt = null
+    if (mayHavePublished(this.#engine, session, messages, verdict === WAITING))
+      insertNote(out, start, NOTE_PUBLISHED, String(this.#engine.cluster?.selfIndex))
+    if (verdict === WAITING) this.#reportBlocked(out)
+    // It may wait for a long time, and no confirmation gets past it.
+    if (verdict === WAITING && attempt !== null) this.#dropReceipts(attempt.request - 1)
+    if (verdict !== ELSEWHERE) return verdict
+    this.#receipts.clear()
+    const {roles, databases} = this.#engine
+    const isRecalled = attempt?.isRecalled && !isElsewhere(roles, databases.of(session.database).bucket)
+    this.#writeLast(out, isRecalled || this.#batches.isUnserved ? NOTE_UNSERVED : NOTE_HANDED_BACK)
+    return DONE
+  }
+
+  /** The entry node's map may be old, so its client waits for a master. Only one that loads a backup says LOADING. */
+  get #isStarting(): boolean {
+    return this.#engine.isLoading && !this.#engine.cluster?.replica.isLoading
+  }
+
+  beforeSeal(): void {
+    this.#batches.close()
+  }
+
+  wakeSoon(): void {
+    this.#dispatch.wakeSoon(this.#connection)
+  }
+
+  run(request: Request, out: ReplyWriter): number {
+    return this.#engine.execute(this.#session, request, out)
+  }
+
+  superseded(): void {
+    this.close()
+  }
+
+  invalidate(): void {
+    this.#engine.databases.forwarding?.invalidate(this.#session, null)
+  }
+
+  split(out: ReplyWriter): void {
+    writeNote(out, NOTE_SPLIT)
+  }
+
+  #inTransaction(request: Request, out: ReplyWriter): number {
+    let verdict = DONE
+    writeNote(out, NOTE_TRANSACTION, () => (verdict = this.#batches.execute(request, out)))
+    this.#owesTransaction = verdict === WAITING
+    this.#leaveToEntryNode()
+    return verdict
+  }
+
+  frame(pieces: readonly Buffer[]): readonly Buffer[] {
+    if (!this.#owesTransaction) return pieces
+    this.#owesTransaction = false
+    this.#leaveToEntryNode()
+    return noteOf(NOTE_TRANSACTION, pieces)
+  }
+
+  /** Subscriptions and the reply mode that a transaction has set are the entry node's matter. */
+  #leaveToEntryNode(): void {
+    this.#engine.pubsub.forget(this.#session)
+    this.#session.replyMode = REPLY_ON
+  }
+
+  #reportBlocked(out: ReplyWriter): void {
+    const blocked = this.#engine.blocking.of(this.#session)
+    if (blocked === undefined) return
+    if (blocked.command.fullName === 'xread') writeNote(out, NOTE_REPHRASED, () => writeRequest(out, untagged(blocked)))
+    writeNote(out, NOTE_BLOCKED)
+  }
+
+  /** If the stream only closed, the entry node could not tell that a blocked request has popped nothing. */
+  beforeEnd(): void {
+    const {blocking} = this.#engine
+    if (!blocking.has(this.#session)) return
+    blocking.forget(this.#session)
+    this.handBack()
+  }
+
+  /** The request that was WAITING is not done. */
+  handBack(): void {
+    // Only a blocking request is sure to have nothing unanswered before it.
+    if (this.#session.attempt !== null) this.#dropReceipts()
+    this.#connection.complete((out) => this.#writeLast(out, NOTE_UNSERVED))
+  }
+
+  #writeLast(out: ReplyWriter, kind: number): void {
+    const {batch} = this.#session
+    const promotedAt = batch && this.#engine.cluster?.master.promotedAt[batch.bucket]
+    writeNote(out, kind, () => promotedAt && out.raw(Buffer.from(String(promotedAt))))
+    this.#session.closesAfterReply = true
+  }
+
+  #dropReceipts(received?: number): void {
+    for (const [database, client] of this.#receipts) dropReceipt(this.#engine, database, client, received)
+    if (received === undefined) this.#receipts.clear()
+  }
+
+  #control({buf, off, len}: Request, out: ReplyWriter): number {
+    const kind = String.fromCharCode(buf[off[1]!]!)
+    if (kind === CONTROL_BATCH) {
+      const header = this.#header
+      this.#batches.end()
+      if (header.read(buf, off[2]!, len[2]!)) this.#batches.begin(header, this.#user)
+      else if (len[2] !== 0) this.#stream.destroy()
+    } else if (kind === CONTROL_POSITION) this.#batches.skipTo(parseSafeInteger(buf, off[2]!, len[2]!))
+    else if (kind === CONTROL_UNKNOWN) out.error(ERR_OUTCOME_UNKNOWN)
+    else if (kind === CONTROL_UNWATCH) endWatches({session: this.#session, effects: this.#engine.effects})
+    else {
+      const state = kind === CONTROL_STATE ? parseState(buf.toString('utf8', off[2], off[2]! + len[2]!)) : null
+      if (state === null) this.#stream.destroy()
+      else this.#adopt(state)
+    }
+    return DONE
+  }
+
+  #adopt(state: SessionState): void {
+    const session = this.#session
+    const {tracking, monitors, users} = this.#engine
+    const {user = DEFAULT_USER} = state
+    session.user = user === users.root.name ? users.root : (users.named(user) ?? users.nobody)
+    this.#user = user
+    session.database = state.database
+    session.proto = state.proto
+    session.name = state.name
+    if (typeof state.id === 'number') session.clientId = state.id
+    session.isNoTouch = state.isNoTouch
+    session.isMonitor = state.isMonitor
+    session.attempt = state.attempt
+    if (state.attempt) this.#receipts.set(state.database, state.attempt.client)
+    if (typeof state.received === 'number') this.#dropReceipts(state.received)
+    if (state.isMonitor) monitors.add(session)
+    else monitors.delete(session)
+    if (state.tracking === null || session.tracking?.options.isBroadcast) tracking.stop(session)
+    if (state.tracking === null) return
+    tracking.start(session, {...state.tracking, redirect: null})
+    session.tracking!.isExcepted = state.isExcepted
+  }
+
+  data(bytes: Buffer, from: number, to: number): void {
+    this.#connection.receiveForwarded(bytes, from, to)
+  }
+
+  recalled(): void {
+    this.#engine.blocking.handBack(this.#session)
+  }
+
+  drained(): void {
+    if (this.#isThrottled) this.#connection.wake()
+  }
+
+  closed(isByPeer: boolean): void {
+    if (isByPeer) this.#dropReceipts()
+    this.#batches.disconnect()
+    this.#connection.onClose()
+  }
+
+  drain(then: () => void): void {
+    then()
+  }
+
+  close(): void {
+    this.#stream.destroy()
+  }
+}
+
+function parseState(text: string): SessionState | null {
+  try {
+    const state = JSON.parse(text) as SessionState
+    const {database, proto, name, tracking, attempt} = state
+    const texts = [name, ...(tracking === null ? [] : tracking.prefixes), attempt === null ? '' : attempt.client]
+    const isDatabase = Number.isInteger(database) && database >= 0 && database < DATABASES_MAX
+    return isDatabase && (proto === 2 || proto === 3) && texts.every((one) => typeof one === 'string') ? state : null
+  } catch {
+    return null
+  }
+}

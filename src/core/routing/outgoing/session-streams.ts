@@ -1,0 +1,139 @@
+/**
+ * A session's streams to its masters, at the entry node. Its batch senders share them: one sender for an ordinary database, and one for each bucket of the
+ * spread database.
+ *
+ * When a stream ends, its watched keys count as changed, and the client's cache of its tracked keys is invalidated.
+ */
+import {MasterStream, stateOf, type MasterStreamOwner} from './master-stream.ts'
+import {CONTROL_UNWATCH, NOTE_INVALIDATE, NOTE_PUBLISHED, controlRequest} from '../tunnel/protocol.ts'
+import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
+import type {Session} from '../../execution/session/session.ts'
+import type {Origin} from './attempts.ts'
+import type {Dispatch, Sender} from './dispatch.ts'
+import type {ClientConnection} from '../host.ts'
+import type {Tunnel} from '../tunnel/tunnel.ts'
+
+const NOTHING = Buffer.alloc(0)
+const UNWATCH = controlRequest(CONTROL_UNWATCH)
+
+interface Client extends Pick<ClientConnection, 'session' | 'relay' | 'push'> {
+  /** A request has published on the node with this index. */
+  published?(index: number): void
+}
+
+/** Holds replies back until the earlier requests are answered. */
+interface ReplyOrder {
+  /** Calls `then` when the replies that have arrived so far have gone to the client. */
+  afterArrived(then: () => void): void
+}
+
+export class SessionStreams implements MasterStreamOwner, Origin {
+  readonly session: Session
+  state = ''
+  /** The one whose master watches keys for the session. */
+  watching: MasterStream | null = null
+  replyOrder: ReplyOrder | null = null
+  readonly #dispatch: Dispatch
+  readonly #client: Client
+  #masters: MasterStream[] = []
+  #planned: Sender[] = []
+  #isSending = false
+  /** The retry session of the batches for the spread database that begin in this call of `send`. */
+  #shared: BorrowedSession | null = null
+
+  constructor(dispatch: Dispatch, client: Client) {
+    this.session = client.session
+    this.#dispatch = dispatch
+    this.#client = client
+  }
+
+  /** Has the sender's `send` called at the end of the turn. */
+  plan(sender: Sender): void {
+    if (this.#planned.push(sender) === 1) this.#dispatch.soon(this)
+  }
+
+  send(): void {
+    const senders = this.#planned
+    this.#planned = []
+    this.#isSending = true
+    for (const sender of senders) sender.send()
+    this.#isSending = false
+    this.#shared = null
+  }
+
+  borrow(isShared: boolean): BorrowedSession {
+    if (!isShared || !this.#isSending) return this.#dispatch.retrySessions.borrow()
+    if (this.#shared === null || this.#shared.buckets === 0)
+      return (this.#shared = this.#dispatch.retrySessions.borrow())
+    this.#shared.buckets++
+    return this.#shared
+  }
+
+  over(tunnel: Tunnel): MasterStream {
+    for (const master of this.#masters) if (master.stream.tunnel === tunnel) return master
+    const master = new MasterStream(tunnel.open(this.session.address), this)
+    if (this.#masters.push(master) > 1) this.#dispatch.watchIdle(this)
+    return master
+  }
+
+  /** For a session that is told things unasked: the master at this tunnel's end knows it as it is now. */
+  listenOver(tunnel: Tunnel): MasterStream {
+    const master = this.over(tunnel)
+    if (!master.isCarrying) master.tell((this.state ||= stateOf(this.session)), true)
+    return master
+  }
+
+  unwatch(): void {
+    this.watching?.stream.send(UNWATCH)
+    this.watching = null
+  }
+
+  note(kind: number, body: Buffer): void {
+    if (kind === NOTE_INVALIDATE) this.invalidate(body.length === 0 ? null : Buffer.from(body), true)
+    else if (kind === NOTE_PUBLISHED) this.#client.published?.(Number(body.toString()))
+    else if (this.session.isMonitor) this.#client.push((out) => out.raw(body))
+  }
+
+  /**
+   * `keys`: an array in RESP, or null for all. A cache would keep a stale value if this overtook the value's reply.
+   * `isOfMaster`: a master has sent it, so no request is running now.
+   */
+  invalidate(keys: Buffer | null, isOfMaster = false): void {
+    if (this.session.tracking === null) return
+    const pass = (): void => {
+      this.#dispatch.engine.tracking.pass(this.session, keys)
+      // Relaying nothing puts the message right behind the reply before it, so that the client reads both at once.
+      if (isOfMaster) this.#client.relay(NOTHING, 0, 0)
+    }
+    if (this.replyOrder === null) pass()
+    else this.replyOrder.afterArrived(pass)
+  }
+
+  /** `isLost` false: its master has handed a request back, and has run none behind it. */
+  leave(master: MasterStream, isLost: boolean): void {
+    const senders = master.close()
+    this.#masters = this.#masters.filter((other) => other !== master)
+    this.invalidate(null)
+    if (master === this.watching) {
+      this.watching = null
+      this.session.isDirty ||= this.session.watchesElsewhere
+    }
+    for (const sender of senders) sender.streamEnded(master, isLost)
+  }
+
+  /** Closes those that have carried nothing since the last call, unless their masters have things to tell. False: none is left. */
+  closeIdle(): boolean {
+    const {tracking, isMonitor} = this.session
+    this.#masters = this.#masters.filter((master) => {
+      const isNeeded = master.wasUsed || master.isCarrying || master === this.watching || tracking !== null || isMonitor
+      master.wasUsed = false
+      if (!isNeeded) master.close()
+      return isNeeded
+    })
+    return this.#masters.length > 0
+  }
+
+  close(): void {
+    for (const master of this.#masters.splice(0)) master.close()
+  }
+}

@@ -1,0 +1,176 @@
+/**
+ * A session's forwarded or queued requests that have no reply yet. They are kept as encoded bytes, so that they can be sent again to another master. A
+ * transaction counts as one request. Hot path: `npm run bench -- standalone`.
+ *
+ * A large argument is not copied. It stays in the buffer that it was read into, and an empty argument takes its place among the bytes.
+ */
+import {DATABASES_MAX} from '../../../constants.ts'
+import {ReplyWriter} from '../../../resp/reply-writer.ts'
+import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
+import {OWN_REQUEST_BYTES, copyRequest, type Request} from '../../../resp/request.ts'
+import {reachOf} from '../../execution/command/database-indexes.ts'
+import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../tunnel/limits.ts'
+import type {Command} from '../../execution/command/command.ts'
+import type {Stream} from '../tunnel/stream.ts'
+
+/** There may be 10,000 sessions. */
+const INITIAL_BYTES = 256
+const KEEP_BYTES_MAX = 16 * 1024
+const MULTI = Buffer.from('*1\r\n$5\r\nMULTI\r\n')
+const EXEC = Buffer.from('*1\r\n$4\r\nEXEC\r\n')
+const EMPTY_ARGUMENT = Buffer.from('$0\r\n\r\n')
+const CRLF = Buffer.from('\r\n')
+
+interface LargeArgument {
+  /** Where its empty stand-in begins. */
+  at: number
+  readonly bytes: Buffer
+}
+
+export class Unanswered {
+  count = 0
+  /** The first so many are under way. */
+  sentCount = 0
+  /** The first so many end with the last one that may write. */
+  writeCount = 0
+  #out = new ReplyWriter(INITIAL_BYTES)
+  /** Request i lies between `#bounds[#first + i]` and the next. */
+  readonly #bounds = [0]
+  #first = 0
+  #large: LargeArgument[] = []
+
+  get isFull(): boolean {
+    if (this.#large.length > 0) return true
+    return this.count >= TUNNEL_SESSION_REQUESTS || this.#out.pos - this.#bounds[this.#first]! >= TUNNEL_SESSION_BYTES
+  }
+
+  add(request: Request): void {
+    this.#write(request)
+    this.#close()
+  }
+
+  #write({argc, buf, off, len}: Request): void {
+    const out = this.#out
+    out.array(argc)
+    for (let i = 0; i < argc; i++) {
+      if (len[i]! <= OWN_REQUEST_BYTES) out.bulk(buf, off[i]!, len[i]!)
+      else {
+        this.#large.push({at: out.pos, bytes: buf.subarray(off[i], off[i]! + len[i]!)})
+        out.raw(EMPTY_ARGUMENT)
+      }
+    }
+  }
+
+  addTransaction(requests: readonly Request[]): void {
+    this.#out.raw(MULTI)
+    for (const request of requests) this.#write(request)
+    this.addBytes(EXEC)
+  }
+
+  addArguments(args: readonly (string | Buffer)[]): void {
+    this.#out.array(args.length)
+    for (const arg of args) this.#out.bulkBuffer(typeof arg === 'string' ? Buffer.from(arg) : arg)
+    this.#close()
+  }
+
+  addBytes(bytes: Buffer): void {
+    this.#out.raw(bytes)
+    this.#close()
+  }
+
+  /** These bytes go before the next request, and count as part of it. */
+  prefix(bytes: Buffer): void {
+    this.#out.raw(bytes)
+  }
+
+  /** The request that was added last may write. */
+  markWrite(): void {
+    this.writeCount = this.count
+  }
+
+  #close(): void {
+    this.#bounds[this.#first + ++this.count] = this.#out.pos
+  }
+
+  /** Sends those of the first `count` that are not under way. */
+  sendRest(stream: Pick<Stream, 'send' | 'give'>, count = this.count): void {
+    const {buf} = this.#out
+    const end = this.#bounds[this.#first + count]!
+    let from = this.#bounds[this.#first + this.sentCount]!
+    for (const {at, bytes} of this.#large) {
+      if (at < from || at >= end) continue
+      stream.send(buf, from, at)
+      stream.give([Buffer.from(`$${bytes.length}\r\n`), bytes, CRLF])
+      from = at + EMPTY_ARGUMENT.length
+    }
+    stream.send(buf, from, end)
+    this.sentCount = count
+  }
+
+  /** The first so many have their replies. */
+  drop(count: number): void {
+    const out = this.#out
+    const bounds = this.#bounds
+    this.#first += count
+    this.count -= count
+    this.sentCount = Math.max(0, this.sentCount - count)
+    this.writeCount = Math.max(0, this.writeCount - count)
+    const start = bounds[this.#first]!
+    if (this.#large.length > 0) this.#large = this.#large.filter(({at}) => at >= start)
+    if (start < out.pos - start) return
+    for (const argument of this.#large) argument.at -= start
+    if (this.count > 0) out.buf.copyWithin(0, start, out.pos)
+    else if (out.buf.length > KEEP_BYTES_MAX) this.#out = new ReplyWriter(INITIAL_BYTES)
+    out.pos -= start
+    for (let i = 0; i <= this.count; i++) bounds[i] = bounds[this.#first + i]! - start
+    this.#first = 0
+  }
+
+  /** Decodes all of them; a transaction from MULTI to EXEC. None may be under way. */
+  requests(): Request[] {
+    const pieces: Buffer[] = []
+    const send = (bytes: Buffer, from?: number, to?: number): false => {
+      pieces.push(bytes.subarray(from, to))
+      return false
+    }
+    this.sendRest({send, give: (some) => void pieces.push(...some)})
+    this.sentCount = 0
+    const [bytes, decoder] = [Buffer.concat(pieces), new RequestDecoder()]
+    const requests: Request[] = []
+    for (let at = 0; at < bytes.length; at = decoder.used)
+      if (decoder.next(bytes, at, bytes.length) === COMPLETE) requests.push(copyRequest(decoder.request))
+    return requests
+  }
+
+  /** Copies of all, with their large arguments empty. */
+  all(): Buffer[] {
+    const bounds = this.#bounds.slice(this.#first, this.#first + this.count + 1)
+    return bounds.slice(1).map((end, i) => Buffer.from(this.#out.buf.subarray(bounds[i], end)))
+  }
+
+  /** Puts these bytes in the place of the requests with these indexes. None is under way afterwards. */
+  replace(indexes: ReadonlySet<number>, replacement: Buffer): void {
+    const {writeCount} = this
+    const large = this.#largeByRequest()
+    const all = this.all()
+    this.drop(this.count)
+    for (const [i, bytes] of all.entries()) {
+      if (!indexes.has(i)) for (const one of large[i]!) this.#large.push({...one, at: this.#out.pos + one.at})
+      this.addBytes(indexes.has(i) ? replacement : bytes)
+    }
+    this.writeCount = writeCount
+  }
+
+  /** The large arguments of each request, with `at` counted from its beginning. */
+  #largeByRequest(): LargeArgument[][] {
+    return Array.from({length: this.count}, (_, i) => {
+      const [from, to] = [this.#bounds[this.#first + i]!, this.#bounds[this.#first + i + 1]!]
+      return this.#large.filter(({at}) => at >= from && at < to).map(({at, bytes}) => ({at: at - from, bytes}))
+    })
+  }
+}
+
+/** MOVE, COPY with DB and MIGRATE change something outside their bucket before that has a record of it. No receipt can say that they have not run. */
+export function isUnrepeatable(command: Command, request: Request): boolean {
+  return command.fullName === 'migrate' || reachOf(command, request, DATABASES_MAX).length > 0
+}

@@ -1,0 +1,183 @@
+/**
+ * Sends a session's requests in batches that run once (master/batch-runner.ts is the master's side).
+ *
+ * A batch is all requests that wait when it begins, and the next one begins when it is answered. With two in flight, a write of the second could overtake a
+ * repeated read of the first. Reads that no write follows need neither a header nor a turn.
+ *
+ * When a stream is lost, the batch is *in doubt* and is sent again under its number. It keeps its tag too, so that SWAPDB cannot lead it away from its
+ * receipt. Requests that are known not to have run begin a new batch.
+ *
+ * A request may be what kills its masters. So one that has outlived two, or one that was declared down for being busy, is *spent*: the next master only looks
+ * for its receipt. All connections that are lost in one epoch of the bucket count as one master, and blocked clients keep waiting.
+ */
+import {RECEIPT_MS} from '../../../constants.ts'
+import {BatchHeader} from '../../../protocol/batch-header.ts'
+import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
+import type {Attempts, Outgoing} from '../outgoing/attempts.ts'
+import type {Dispatch} from '../outgoing/dispatch.ts'
+import type {MasterStream} from '../outgoing/master-stream.ts'
+import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
+import type {Carrier} from '../tunnel/stream.ts'
+
+/** A process that was frozen for longer cannot count on the receipt any more. */
+const DOUBT_MS_MAX = RECEIPT_MS / 2
+/** All senders fill it in turn. */
+const HEADER = new BatchHeader()
+
+interface Loss {
+  /** So many unanswered requests, from the front, were under way. */
+  count: number
+  readonly isTooBusy: boolean
+}
+
+export class BatchAttempts implements Attempts {
+  readonly #dispatch: Dispatch
+  readonly #outgoing: Outgoing
+  /** Null: there is no batch, and the fields below it mean nothing. */
+  #session: BorrowedSession | null = null
+  #tag = 0
+  #bucket = 0
+  #attempt = 0
+  /** Positions: of the first unanswered request, behind the last, and behind the last write. */
+  #first = 0
+  #end = 0
+  #writeEnd = 0
+  /** Monotonic ms. */
+  #beganAt = 0
+  /** These count unanswered requests from the front: those that may have run, have outlived a master, and must not run again. */
+  #doubtCount = 0
+  #lostCount = 0
+  #spentCount = 0
+  /** The bucket's epoch when the last attempt was sent. */
+  #epoch = 0
+  /** Of the attempts in that epoch. It counts once the bucket has another. */
+  #loss: Loss | null = null
+
+  constructor(dispatch: Dispatch, outgoing: Outgoing) {
+    this.#dispatch = dispatch
+    this.#outgoing = outgoing
+  }
+
+  get isInDoubt(): boolean {
+    return this.#doubtCount > 0
+  }
+
+  get isRetrying(): boolean {
+    return this.isInDoubt
+  }
+
+  get bucket(): number {
+    const isBound = this.isInDoubt && this.#session !== null
+    return isBound ? this.#bucket : this.#outgoing.bucketIn(this.#dispatch.engine.databases)
+  }
+
+  get sendable(): number {
+    const {count, sentCount, writeCount} = this.#outgoing.unanswered
+    if (this.#session !== null) return this.#end - this.#first
+    return writeCount === 0 ? count : sentCount
+  }
+
+  finalError(): string | null {
+    if (!this.isInDoubt) return null
+    const {sendsBatches, loop} = this.#dispatch
+    const isTooOld = this.#outgoing.exclusive?.kind !== 'blocking' && loop.now() - this.#beganAt > DOUBT_MS_MAX
+    return this.#session === null || !sendsBatches || isTooOld ? ERR_OUTCOME_UNKNOWN : null
+  }
+
+  begin(master: MasterStream, isWatchLost: boolean): void {
+    const {exclusive, unanswered} = this.#outgoing
+    const epoch = this.#dispatch.engine.cluster?.map.epoch[this.bucket] ?? 0
+    if (this.#loss !== null && epoch !== this.#epoch) this.#countLoss(this.#loss)
+    this.#epoch = epoch
+    this.#outgoing.tellState(master)
+    if (!this.isInDoubt) {
+      this.#endBatch()
+      if (unanswered.writeCount === 0 && this.#spentCount === 0 && exclusive?.kind !== 'blocking') return
+      this.#beginBatch()
+    }
+    master.beginBatch(this.#fillHeader(isWatchLost))
+  }
+
+  #countLoss({count, isTooBusy}: Loss): void {
+    this.#loss = null
+    this.#spentCount = Math.max(this.#spentCount, isTooBusy ? count : Math.min(count, this.#lostCount))
+    this.#lostCount = Math.max(this.#lostCount, count)
+  }
+
+  #beginBatch(): void {
+    const {engine, loop} = this.#dispatch
+    const {unanswered, database, streams} = this.#outgoing
+    const {tag, isSpread} = engine.databases.of(database)
+    this.#session = streams.borrow(isSpread)
+    this.#tag = tag
+    this.#bucket = this.#outgoing.bucketIn(engine.databases)
+    this.#attempt = this.#first = 0
+    this.#end = unanswered.count
+    this.#writeEnd = unanswered.writeCount
+    this.#beganAt = loop.now()
+  }
+
+  #fillHeader(isWatchLost: boolean): BatchHeader {
+    const {stamps, engine, loop} = this.#dispatch
+    const {database, exclusive, recalled} = this.#outgoing
+    const session = this.#session!
+    const bucket = this.#bucket
+    HEADER.session = session.id
+    HEADER.batch = session.batch
+    // A master refuses an attempt below the highest that it has seen of the session, in any bucket.
+    HEADER.attempt = session.attempt = this.#attempt = Math.max(this.#attempt + 1, session.attempt)
+    HEADER.stamp = engine.cluster === null ? 0 : stamps.of(bucket, engine.cluster)
+    HEADER.tag = this.#tag
+    HEADER.bucket = bucket
+    HEADER.database = database
+    HEADER.first = this.#first
+    HEADER.end = this.#end
+    HEADER.writeEnd = this.#writeEnd
+    HEADER.spentEnd = this.#first + this.#spentCount
+    HEADER.waitedMs = exclusive?.kind === 'blocking' ? Math.floor(loop.now() - exclusive.since) : 0
+    HEADER.isWatchLost = isWatchLost
+    HEADER.isRecalled = recalled !== null
+    return HEADER
+  }
+
+  /** No master runs the batch any further. */
+  #endBatch(): void {
+    if (this.#session !== null) this.#dispatch.retrySessions.giveBack(this.#session)
+    this.#session = null
+  }
+
+  /** A master has handed the batch back, and has told the Raft index at which it became master. */
+  handedBack(promotedAt: number): void {
+    if (this.#session !== null) this.#dispatch.stamps.raise(this.#bucket, promotedAt)
+  }
+
+  answered(count: number): void {
+    this.#first += count
+    if (this.#first >= this.#end) this.#endBatch()
+    this.#doubtCount = Math.max(0, this.#doubtCount - count)
+    this.#lostCount = Math.max(0, this.#lostCount - count)
+    this.#spentCount = Math.max(0, this.#spentCount - count)
+    if (this.#loss !== null && (this.#loss.count -= count) <= 0) this.#loss = null
+  }
+
+  lost(tunnel: Carrier): void {
+    const {unanswered, exclusive} = this.#outgoing
+    // Injected bug: as a new batch the requests find no receipt.
+    if (this.#dispatch.engine.cluster?.map.injectedBugs.has('forward-twice')) return
+    const count = Math.max(unanswered.sentCount, this.#loss?.count ?? 0)
+    const isTooBusy = this.#loss?.isTooBusy || this.#dispatch.wasTooBusy(tunnel)
+    // A node without a lease may be reading failovers in its log that happened long before the request.
+    if (exclusive?.kind !== 'blocking' && !this.#dispatch.engine.roles.isCutOff) this.#loss = {count, isTooBusy}
+    if (this.#session !== null) this.#doubtCount = Math.max(0, this.#writeEnd - this.#first)
+    else if (exclusive?.kind === 'unrepeatable') this.#doubtCount = 1
+  }
+
+  unserved(): void {
+    this.#doubtCount = 0
+  }
+
+  errors(): string[] {
+    const {count} = this.#outgoing.unanswered
+    return Array.from({length: count}, (_, i) => (i < this.#doubtCount ? ERR_OUTCOME_UNKNOWN : ERR_NO_MASTER))
+  }
+}

@@ -1,0 +1,277 @@
+/**
+ * Forwards a session's requests for one bucket to its current master, and brings the replies back.
+ *
+ *   handed back          the master executed nothing further: all unanswered requests go to the next master
+ *   the stream is lost   they go there too, and each runs once (batch-attempts.ts). older/ has the protocol for masters that know no batches
+ *   no master            after DATABASE_PATIENCE_MS: CLUSTERDOWN, or `outcome unknown` for a request that may have run
+ *
+ * The batch of a sender outside the cluster is handed back to that sender in all three cases (sender/passed-attempts.ts).
+ */
+import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
+import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
+import {NO_BUCKET} from '../../execution/session/session.ts'
+import {Outgoing, type Attempts} from '../outgoing/attempts.ts'
+import {BatchAttempts} from './batch-attempts.ts'
+import {OlderAttempts} from '../older/older-attempts.ts'
+import {
+  NOTE_BLOCKED,
+  NOTE_HANDED_BACK,
+  NOTE_REPHRASED,
+  NOTE_SPLIT,
+  NOTE_TRANSACTION,
+  NOTE_UNSERVED,
+} from '../tunnel/protocol.ts'
+import {Unanswered} from '../outgoing/unanswered.ts'
+import type {Dispatch, Sender} from '../outgoing/dispatch.ts'
+import type {ClientConnection} from '../host.ts'
+import type {MasterStream, Passenger} from '../outgoing/master-stream.ts'
+import type {SessionStreams} from '../outgoing/session-streams.ts'
+import type {PassedAttempts} from './passed-attempts.ts'
+import type {Tunnel} from '../tunnel/tunnel.ts'
+import type {Carrier} from '../tunnel/stream.ts'
+
+/** A master that kept the requests for so long was the right one: the wait for a master starts again. */
+const SETTLED_MS = 1_000
+/** A node that has handed requests back is not sent them again at once. */
+const RETRY_MS_MIN = 2
+const RETRY_MS_MAX = 100
+/** Another sender's batch waits only so long for a master: that sender may reach one through another node. */
+const PASSED_PATIENCE_MS = 500
+
+export interface Addressee extends Pick<ClientConnection, 'relay' | 'relayPieces'> {
+  /** The transaction was executed; its reply follows. */
+  executed(): void
+  /** Replies were relayed, and are no longer among the unanswered. */
+  answered(): void
+  /** The request has found nothing at its master, and waits for a key. */
+  blocked?(): void
+  /** The database has become a spread one, and the sender does not know the buckets of its requests. */
+  reroute(): void
+}
+
+export class BatchSender extends Outgoing<SessionStreams> implements Passenger, Sender {
+  readonly older: OlderAttempts
+  readonly #batches: BatchAttempts
+  /** Null: the requests are not those of another sender's batch. It changes only while none is unanswered. */
+  passed: PassedAttempts | null = null
+  /** The requests are not sent again. They get an error instead. */
+  isOneTry = false
+  /** One of these three. */
+  #attempts: Attempts
+  readonly #dispatch: Dispatch
+  readonly #addressee: Addressee
+  /** The one that has the requests under way. */
+  #carrying: MasterStream | null = null
+  #isPlanned = false
+  /** Since when the requests get nowhere, who had them last, and when they were sent or came back; monotonic ms. */
+  #stuck: {readonly since: number; tunnel: Carrier | null; at: number} | null = null
+
+  constructor(dispatch: Dispatch, streams: SessionStreams, addressee: Addressee) {
+    super(streams, new Unanswered())
+    this.#dispatch = dispatch
+    this.#addressee = addressee
+    this.older = new OlderAttempts(dispatch, this)
+    this.#attempts = this.#batches = new BatchAttempts(dispatch, this)
+  }
+
+  get awaitsPop(): boolean {
+    return this.exclusive?.kind === 'blocking'
+  }
+
+  /** Requests were added. */
+  plan(): void {
+    if (this.#isPlanned) return
+    this.#isPlanned = true
+    this.streams.plan(this)
+  }
+
+  /** The requests are for this bucket of the spread database. */
+  sendTo(keyBucket: number): void {
+    this.keyBucket = keyBucket
+    this.plan()
+  }
+
+  send(): void {
+    this.#isPlanned = false
+    if (this.unanswered.count === 0) return
+    const master = this.#carrying ?? this.#findMaster()
+    if (master === null) return
+    this.#carrying = master
+    const {sendable} = this.#attempts
+    master.carry(this, sendable - this.unanswered.sentCount)
+    this.unanswered.sendRest(master.stream, sendable)
+    if (this.recalled === null) return
+    // Again and again: it may not have begun to wait yet.
+    master.stream.tunnel.recall(master.stream.id)
+    this.#dispatch.later(this)
+  }
+
+  /** The stream that takes the requests, told of the session. Null: they were answered here, or will be tried again. */
+  #findMaster(): MasterStream | null {
+    const {exclusive, recalled} = this
+    const attempts = this.#chooseProtocol()
+    if (this.isOneTry && this.#stuck !== null) {
+      this.answerHere(`-${ERR_NO_MASTER}\r\n`, 1)
+      return null
+    }
+    if (recalled !== null && !attempts.isInDoubt) {
+      this.#drop(1)
+      recalled()
+      return null
+    }
+    const error = attempts.finalError()
+    if (error !== null && attempts === this.passed) {
+      this.#giveUp()
+      return null
+    }
+    if (error !== null) {
+      this.#dispatch.engine.stats.countError(error)
+      this.answerHere(`-${error}\r\n`, 1)
+      this.plan()
+      return null
+    }
+    const {bucket} = attempts
+    if (bucket === NO_BUCKET && !this.#dispatch.engine.roles.isPassing) {
+      this.#addressee.reroute()
+      return null
+    }
+    const tunnel = this.#dispatch.tunnelTo(bucket)
+    if ((tunnel === null || this.#stuck !== null) && !this.#mayTry(tunnel)) return null
+    const master = this.streams.over(tunnel!)
+    const isWatchLost = exclusive?.kind === 'watched transaction' && master !== this.streams.watching
+    if (isWatchLost && !attempts.isInDoubt) {
+      this.answerHere(this.session.proto === 3 ? '_\r\n' : '*-1\r\n', 1)
+      return null
+    }
+    if (attempts !== this.passed) master.endBatch()
+    attempts.begin(master, isWatchLost)
+    return master
+  }
+
+  /** A request finishes in the protocol in which it was lost: the other one would not find its receipt. */
+  #chooseProtocol(): Attempts {
+    if (!this.#attempts.isRetrying)
+      this.#attempts = this.passed ?? (this.#dispatch.sendsBatches ? this.#batches : this.older)
+    return this.#attempts
+  }
+
+  #mayTry(tunnel: Tunnel | null): boolean {
+    const now = this.#dispatch.loop.now()
+    const stuck = (this.#stuck ??= {since: now, tunnel: null, at: now})
+    const pause = Math.min(RETRY_MS_MAX, RETRY_MS_MIN + (stuck.at - stuck.since) / 2)
+    if (this.#hasWaitedTooLong(stuck.since, now)) this.#giveUp()
+    else if (tunnel === null || (tunnel === stuck.tunnel && now - stuck.at < pause)) this.#dispatch.later(this)
+    else {
+      stuck.at = now
+      return true
+    }
+    return false
+  }
+
+  #hasWaitedTooLong(since: number, now: number): boolean {
+    const {cluster} = this.#dispatch.engine
+    if (this.passed !== null) return now - since > PASSED_PATIENCE_MS
+    if (cluster === null) return now - since > DATABASE_PATIENCE_MS
+    // A node that has left hears of no new master.
+    return cluster.isGone ? now - since > RETRY_MS_MAX : cluster.stalls.hasWaitedTooLong(since, now)
+  }
+
+  #giveUp(): void {
+    const errors = this.#attempts.errors().map((error) => (error === ERR_NO_MASTER ? this.#noMaster : error))
+    if (this.passed === null) for (const error of errors) this.#dispatch.engine.stats.countError(error)
+    this.answerHere(errors.map((error) => `-${error}\r\n`).join(''), errors.length)
+  }
+
+  /** The rest of the spread database works while one bucket has no master. */
+  get #noMaster(): string {
+    const {roles, databases} = this.#dispatch.engine
+    const isOneBucket = databases.of(this.database).isSpread && this.keyBucket >= 0 && !roles.isCutOff
+    return isOneBucket ? `CLUSTERDOWN Bucket ${this.keyBucket} has no master: see kv cluster check` : ERR_NO_MASTER
+  }
+
+  /** `count`: of the unanswered that these replies are for. */
+  answerHere(replies: string, count: number): void {
+    this.#addressee.relay(Buffer.from(replies), 0, replies.length)
+    this.#answered(count)
+  }
+
+  replies(bytes: Buffer, from: number, to: number, count: number): void {
+    this.#addressee.relay(bytes, from, to)
+    this.#answered(count)
+  }
+
+  longReply(pieces: readonly Buffer[]): void {
+    this.#addressee.relayPieces(pieces)
+    this.#answered(1)
+  }
+
+  #answered(count: number): void {
+    const kind = this.exclusive?.kind
+    const {streams} = this
+    if (kind === 'watched transaction') streams.unwatch()
+    if (kind === 'watch') {
+      const master = this.#carrying
+      if (master === null || (streams.watching !== null && streams.watching !== master)) {
+        streams.unwatch()
+        this.session.isDirty = true
+      }
+      streams.watching = master
+      this.session.watchesElsewhere = true
+    }
+    this.#drop(count)
+    this.#addressee.answered()
+  }
+
+  #drop(count: number): void {
+    this.unanswered.drop(count)
+    this.#stuck = null
+    this.passed?.answered(count)
+    this.#batches.answered(count)
+    this.older.answered(count, this.#attempts === this.older ? this.#carrying : null)
+    this.exclusive = this.recalled = null
+    if (this.unanswered.sentCount > 0) return
+    this.#carrying = null
+    if (this.unanswered.count > 0) this.plan()
+  }
+
+  note(master: MasterStream, kind: number, body: Buffer): void {
+    if (kind === NOTE_HANDED_BACK || kind === NOTE_UNSERVED) {
+      if (kind === NOTE_UNSERVED) this.#attempts.unserved()
+      else (this.passed ?? this.#batches).handedBack(Number(body.toString()))
+      this.streams.leave(master, false)
+    } else if (kind === NOTE_SPLIT) {
+      this.#attempts.unserved()
+      this.#sendAgain()
+    } else if (kind === NOTE_REPHRASED && this.passed?.mayBeRephrased) {
+      this.passed.end('unserved', 0, body)
+      this.streams.leave(master, false)
+    } else if (kind === NOTE_REPHRASED) {
+      this.unanswered.drop(1)
+      this.unanswered.addBytes(body)
+      this.unanswered.sentCount = 1
+    } else if (kind === NOTE_TRANSACTION) {
+      if (/^\*\d/.test(body.toString('latin1', 0, 2))) this.#addressee.executed()
+      this.replies(body, 0, body.length, 1)
+    } else if (kind === NOTE_BLOCKED) this.#addressee.blocked?.()
+  }
+
+  streamEnded(master: MasterStream, isLost: boolean): void {
+    if (master !== this.#carrying) return
+    if (isLost) this.#attempts.lost(master.stream.tunnel)
+    const now = this.#dispatch.loop.now()
+    const since = this.#stuck !== null && now - this.#stuck.at < SETTLED_MS ? this.#stuck.since : now
+    this.#stuck = {since, tunnel: master.stream.tunnel, at: now}
+    this.#sendAgain()
+  }
+
+  #sendAgain(): void {
+    this.#carrying = null
+    this.unanswered.sentCount = 0
+    this.plan()
+  }
+
+  /** Forgets its requests. If any is under way, the streams must be closed too. */
+  close(): void {
+    this.#drop(this.unanswered.count)
+  }
+}

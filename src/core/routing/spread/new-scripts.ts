@@ -1,0 +1,44 @@
+/**
+ * Clients such as ioredis send a script once with EVAL, and from then on with EVALSHA, whatever its keys are. The other
+ * masters learn the script only a moment later (script/scripting.ts). So the entry node keeps the scripts that it
+ * forwards, and turns EVALSHA back into EVAL while a script is new.
+ */
+import {latin1} from '../../../base/latin1.ts'
+import {sha1} from '../../../base/sha1.ts'
+import {SCRIPT_BYTES_MAX} from '../../../constants.ts'
+import {requestOfList, type Request} from '../../../resp/request.ts'
+import {RUNS_SCRIPT, type Command} from '../../execution/command/command.ts'
+import {SHA_CHARS} from '../../execution/script/script-cache.ts'
+import {Refusal} from '../../execution/script/shebang.ts'
+import type {QueuedCommand} from '../../execution/session/session.ts'
+import type {ForwardingEngine} from '../host.ts'
+
+/** The request to forward in place of this one. Its keys are at the same positions. */
+export function withNewScript(engine: ForwardingEngine, {bits, fullName}: Command, request: Request): Request {
+  if ((bits & RUNS_SCRIPT) === 0 || !fullName.startsWith('eval')) return request
+  const {buf, argc, off, len} = request
+  const argument = (i: number): Buffer => buf.subarray(off[i], off[i]! + len[i]!)
+  if (!fullName.startsWith('evalsha')) {
+    keep(engine, argument(1))
+    return request
+  }
+  if (len[1] !== SHA_CHARS) return request
+  const source = engine.scripting.newSourceOf(latin1(buf, off[1]!, SHA_CHARS).toLowerCase())
+  if (source === undefined) return request
+  const rest = Array.from({length: argc - 2}, (_, i) => argument(i + 2))
+  return requestOfList([fullName.replace('sha', ''), Buffer.from(source, 'latin1'), ...rest])
+}
+
+export function withNewScripts(engine: ForwardingEngine, queue: readonly QueuedCommand[]): QueuedCommand[] {
+  return queue.map(({command, request}) => ({command, request: withNewScript(engine, command, request)}))
+}
+
+function keep({scripting}: ForwardingEngine, source: Buffer): void {
+  if (source.length > SCRIPT_BYTES_MAX) return
+  try {
+    scripting.compiled(sha1(source), source.toString('latin1'))
+  } catch (error) {
+    // The master reports a script that does not compile.
+    if (!(error instanceof Refusal)) throw error
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * Passes one attempt of another sender's batch to the masters of the spread database (batch-receiver.ts).
+ *
+ * Each bucket gets the sender's header, and its requests keep their positions in the whole batch. So a later attempt finds their receipts, through any node
+ * and whatever it still has of the batch. Nothing leaves before the last request has come: a master must know which reads a write follows.
+ *
+ * When one request is handed back, so are all behind it, although some of those may have run. The sender is told that, and keeps the batch's number.
+ */
+import {SPREAD_TAG} from '../../../base/spread.ts'
+import {BatchHeader} from '../../../protocol/batch-header.ts'
+import {ERR_OUTCOME_UNKNOWN, handBackText, type HandBack} from '../../../protocol/kvbatch.ts'
+import {ERR_SWAPPED} from '../../../protocol/spread-rules.ts'
+import {MANY_BUCKETS, type Session} from '../../execution/session/session.ts'
+import {spreadBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
+import {PassedAttempts} from '../sender/passed-attempts.ts'
+import {CONTROL_POSITION, controlRequest} from '../tunnel/protocol.ts'
+import type {Request} from '../../../resp/request.ts'
+import type {Command} from '../../execution/command/command.ts'
+import type {Databases} from '../../execution/database/databases.ts'
+import type {BatchSender} from '../sender/batch-sender.ts'
+import type {Dispatch} from '../outgoing/dispatch.ts'
+import type {Slot} from './bucket-queue.ts'
+
+/** The first of these that any piece has is the sender's reason. */
+const GRAVEST = ['lost', 'off', 'stale', 'back'] as const
+
+export class PassedPieces {
+  /** Of the request that is being added. */
+  position = 0
+  readonly #dispatch: Dispatch
+  readonly #attempt: PassedAttempts
+  /** Null once they are released. */
+  #held: BatchSender[] | null = []
+  /** Null: no request was handed back so far. */
+  #handBack: readonly Buffer[] | null = null
+
+  constructor(dispatch: Dispatch, attempt: PassedAttempts) {
+    this.#dispatch = dispatch
+    this.#attempt = attempt
+  }
+
+  /** Names the request that is being added. Each attempt gives it the same name. */
+  get requestName(): string {
+    const {session, batch} = this.#attempt.header
+    return `${batch} ${this.position} ${session}`
+  }
+
+  beforeRequest(sender: BatchSender, position: number): void {
+    if (sender.passed === null) {
+      const own = {bucket: sender.keyBucket, first: position, end: position, writeEnd: 0}
+      const header = Object.assign(new BatchHeader(), this.#attempt.header, own)
+      sender.passed = new PassedAttempts(this.#dispatch, header, () => sender)
+      if (this.#held === null) sender.plan()
+      else this.#held.push(sender)
+    }
+    if (sender.passed.header.end < position)
+      sender.unanswered.prefix(controlRequest(CONTROL_POSITION, String(position)))
+  }
+
+  afterRequest({passed}: BatchSender, position: number, isWrite: boolean): void {
+    const {header} = passed!
+    header.end = position + 1
+    if (isWrite) header.writeEnd = header.end
+  }
+
+  /** No further request joins this attempt. */
+  release(): void {
+    for (const sender of this.#held ?? []) sender.plan()
+    this.#held = null
+  }
+
+  /** A piece of the slot has its reply from this sender. True: that is a hand-back. */
+  note({passed}: BatchSender, slot: Slot): boolean {
+    const {handBack, header} = passed!
+    if (handBack !== null) (slot.handBacks ??= []).push(handBack)
+    else slot.hasRun ||= header.writeEnd > 0
+    return handBack !== null
+  }
+
+  /** Pieces of the slot are not sent, because others were handed back. An earlier attempt may have run them. */
+  noteUnsent({handBacks}: Slot): void {
+    if (this.#attempt.header.attempt > 1) handBacks!.push({...handBacks![0]!, reason: 'back'})
+  }
+
+  /** What the sender gets in place of the reply to this request, or null. If a piece of it was handed back, all requests are settled. */
+  replyInstead(slots: readonly Slot[], index: number): readonly Buffer[] | null {
+    const {handBacks, hasRun} = slots[index]!
+    this.#attempt.answered(1)
+    if (this.#handBack !== null || handBacks === null) return this.#handBack
+    const rest = slots.slice(index)
+    const all = rest.flatMap((slot) => slot.handBacks ?? [])
+    const isPartial = rest.some((slot) => slot.hasRun)
+    const {databases} = this.#dispatch.engine
+    const isSwapped = databases.of(this.#attempt.header.database).tag !== SPREAD_TAG
+    // It can neither run in this batch, nor begin a new one with the requests behind it.
+    if (isPartial && isSwapped && handBacks.every(isUnserved))
+      return errorReply(hasRun ? ERR_OUTCOME_UNKNOWN : ERR_SWAPPED)
+    const reason = GRAVEST.find((one) => all.some((other) => other.reason === one)) ?? (isPartial ? 'back' : 'unserved')
+    this.#attempt.end(
+      reason,
+      all.reduce((newest, {stamp}) => Math.max(newest, stamp), 0),
+    )
+    const text = handBackText(this.#attempt.header.session, {...this.#attempt.handBack!, isPartial})
+    return (this.#handBack = errorReply(text))
+  }
+}
+
+/** On the standalone port, with the first request of an attempt. MANY_BUCKETS: it is to be split. */
+export function bucketOfBatch(
+  databases: Databases,
+  header: BatchHeader,
+  session: Session,
+  command: Command,
+  request: Request,
+): number {
+  if (header.tag !== SPREAD_TAG) return databases.withTag(header.tag).bucket
+  if (!session.inTransaction) return header.end - header.first > 1 ? MANY_BUCKETS : spreadBucketOf(command, request)
+  return transactionBucketOf(session)
+}
+
+function isUnserved({reason}: HandBack): boolean {
+  return reason === 'unserved'
+}
+
+function errorReply(text: string): Buffer[] {
+  return [Buffer.from(`-${text}\r\n`)]
+}

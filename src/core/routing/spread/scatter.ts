@@ -1,0 +1,303 @@
+/**
+ * Forwards a session's requests to the spread database. Each bucket's requests go through a batch sender of their own (bucket-queue.ts), and the replies are put
+ * back in order. So the requests for one bucket run in order and once.
+ *
+ * Different buckets run in parallel, except that a write which can wake another client waits for all requests before it.
+ * A request for very many buckets leaves in waves, so that the nodes serve other clients in between.
+ *
+ * Hot path: `npm run bench -- spread`.
+ */
+import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
+import {isErrorReply} from '../../../resp/reply-elements.ts'
+import {copyRequest, type Request} from '../../../resp/request.ts'
+import {mayWrite, type Command} from '../../execution/command/command.ts'
+import {mayWake} from '../waking.ts'
+import {MANY_BUCKETS, type QueuedCommand} from '../../execution/session/session.ts'
+import {firstKeyBucket, isSplit} from '../../execution/database/spread-buckets.ts'
+import {isGathered} from '../../execution/admission/gather.ts'
+import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../tunnel/limits.ts'
+import {Slot, type BucketQueue, type QueueOwner, type QueuePool} from './bucket-queue.ts'
+import {withNewScript} from './new-scripts.ts'
+import {splitRequest, splitTransaction, whole, type Piece, type Split} from './split.ts'
+import type {Addressee} from '../sender/batch-sender.ts'
+import type {Dispatch} from '../outgoing/dispatch.ts'
+import type {SessionStreams} from '../outgoing/session-streams.ts'
+import type {PassedPieces} from './passed-pieces.ts'
+
+/** A merged reply up to this size is copied into one piece. */
+const JOINED_BYTES_MAX = 256 * 1024
+const WAVE_BUCKETS = 512
+/** A master reads a gathered request in one step. */
+const GATHERED_KEYS_MAX = 100_000
+const NO_MASTER = [Buffer.from(`-${ERR_NO_MASTER}\r\n`)]
+
+/** A request whose pieces have not all been given to their senders. */
+interface Unsent {
+  readonly split: Split
+  readonly slot: Slot
+  /** In another sender's batch. */
+  readonly position: number
+  /** The first piece is sent only when everything before it is answered. */
+  readonly waits: boolean
+  next: number
+}
+
+export type ScatterClient = Pick<Addressee, 'relay' | 'relayPieces' | 'answered'>
+
+export class Scatter implements QueueOwner {
+  /** The index of the database. It changes only while no request is unanswered. */
+  database = 0
+  /** Null: the requests are not those of another sender's batch. The same holds for it. */
+  passed: PassedPieces | null = null
+  /** CLIENT CACHING applies to the only request. */
+  isExcepted = false
+  readonly #dispatch: Dispatch
+  readonly #pool: QueuePool
+  readonly #streams: SessionStreams
+  readonly #client: ScatterClient
+  /** By bucket. */
+  readonly #queues = new Map<number, BucketQueue>()
+  /** The unanswered ones begin at `#next`. */
+  readonly #slots: Slot[] = []
+  #next = 0
+  /** Of the requests since it was last empty. Infinity: nothing may follow the last one. */
+  #bytes = 0
+  /** The only request, while it is tried master by master (execution/admission/gather.ts). */
+  #gathered: {readonly command: Command; readonly request: Request} | null = null
+  readonly #unsent: Unsent[] = []
+  /**
+   * The last request of another sender that left in waves, unless it has its reply. Its next attempt sends only the
+   * missing pieces. While buckets move, no single attempt might get through all of them.
+   */
+  #resumable: {readonly name: string; readonly slot: Slot} | null = null
+
+  constructor(dispatch: Dispatch, pool: QueuePool, streams: SessionStreams, client: ScatterClient) {
+    this.#dispatch = dispatch
+    this.#pool = pool
+    this.#streams = streams
+    this.#client = client
+    streams.replyOrder = this
+  }
+
+  /** Of the client's requests that have no reply yet. */
+  get count(): number {
+    return this.#slots.length - this.#next
+  }
+
+  /** It stays so until all requests are answered. */
+  get isFull(): boolean {
+    return this.isExcepted || this.#slots.length >= TUNNEL_SESSION_REQUESTS || this.#bytes >= TUNNEL_SESSION_BYTES
+  }
+
+  /** False: the request must wait until the earlier ones are answered. */
+  takesNow(command: Command, {argc}: Request, bucket: number): boolean {
+    const queues = this.#queues
+    // A bucket gets one header in each attempt of another sender, so no earlier request may share one with a later wave.
+    if (this.#unsent.length > 0 || (bucket === MANY_BUCKETS && argc > WAVE_BUCKETS)) return false
+    return (queues.size === 1 && queues.has(bucket)) || !mayWake(this.#dispatch.engine, command)
+  }
+
+  /** As `add`, for a request that may have to wait. Its bytes must not change. */
+  addInTurn(command: Command, request: Request, bucket: number): void {
+    const own = bucket === MANY_BUCKETS && !isSplit(command) ? firstKeyBucket(command, request) : bucket
+    const split = own === MANY_BUCKETS ? splitRequest(command, request) : whole({command, request}, own)
+    this.addSplit(split, mayWake(this.#dispatch.engine, command))
+  }
+
+  /** An older node would split a later attempt differently, so the order holds only when there is none. */
+  addTransaction(queue: readonly QueuedCommand[]): void {
+    const {engine, getsNotices} = this.#dispatch
+    this.addSplit(splitTransaction(queue, (command) => getsNotices && mayWake(engine, command)))
+  }
+
+  /** `bucket`: as `spreadBucketOf` gives it, but not NO_BUCKET. A request for several that cannot be split goes to a master, which refuses it. */
+  add(command: Command, given: Request, bucket: number): void {
+    const request = withNewScript(this.#dispatch.engine, command, given)
+    const last = request.argc - 1
+    this.#bytes += request.off[last]! + request.len[last]! - request.off[0]!
+    if (bucket === MANY_BUCKETS && isSplit(command)) return this.#addKeys(command, request)
+    const position = this.passed?.position ?? 0
+    const queue = this.#queueOf(bucket === MANY_BUCKETS ? firstKeyBucket(command, request) : bucket, position)
+    queue.sender.unanswered.add(request)
+    queue.expect(this.#open(1, null), 0)
+    this.#added(queue, position, mayWrite(command))
+  }
+
+  #addKeys(command: Command, request: Request): void {
+    const masters = this.#dispatch.engine.cluster?.map.master
+    const mayGather = this.count === 0 && this.passed === null && request.argc <= GATHERED_KEYS_MAX
+    if (!masters || !mayGather || !isGathered(command, request, this.#streams.session))
+      return this.addSplit(splitRequest(command, request.argc > WAVE_BUCKETS ? copyRequest(request) : request))
+    this.#gathered = {command, request: copyRequest(request)}
+    this.#bytes = Infinity
+    this.addSplit(splitRequest(command, request, masters))
+  }
+
+  /** True if that try has failed, and the request is sent again bucket by bucket. */
+  #gathersAgain({replies, followers}: Slot): boolean {
+    const {command, request} = this.#gathered!
+    this.#gathered = null
+    if (!replies.some((reply) => isErrorReply(reply[0]!))) return false
+    this.#slots.length = this.#next = 0
+    followers?.forEach((then) => then())
+    this.addSplit(splitRequest(command, request))
+    return true
+  }
+
+  /** `waits`: until the earlier requests are answered. */
+  addSplit(split: Split, waits = false): void {
+    const slot = this.#open(split.count, split.merge)
+    const isLarge = split.count > WAVE_BUCKETS
+    if (split.isTransaction || isLarge) this.#bytes = Infinity
+    if (isLarge && this.passed !== null) this.#resume(this.passed.requestName, slot)
+    this.#unsent.push({split, slot, position: this.passed?.position ?? 0, waits, next: 0})
+    this.#sendWave()
+  }
+
+  #resume(name: string, slot: Slot): void {
+    const earlier = this.#resumable?.name === name ? this.#resumable.slot : null
+    this.#resumable = {name, slot}
+    if (earlier === null) return
+    slot.replies = earlier.replies
+    slot.hasRun = earlier.hasRun
+  }
+
+  /** Gives pieces to their senders, up to one that must wait. */
+  #sendWave(): void {
+    for (let one = this.#unsent[0]; one !== undefined; one = this.#unsent[0]) {
+      const {split, slot} = one
+      for (; one.next < split.count; one.next++) {
+        if (slot.replies[one.next] !== undefined) {
+          slot.owed--
+          continue
+        }
+        const piece = split.piece(one.next)
+        const waits = piece.waits || (one.waits && one.next === 0)
+        const limit = waits ? 1 : split.count > WAVE_BUCKETS ? WAVE_BUCKETS : Infinity
+        if (this.#queues.size >= limit) return
+        // Without masters each further wave would wait as long again.
+        if (slot.failedCount >= limit) this.#skip(one)
+        else this.#sendPiece(one, piece)
+      }
+      this.#unsent.shift()
+    }
+  }
+
+  #sendPiece({split, slot, position, next}: Unsent, {bucket, requests, isWrite}: Piece): void {
+    const queue = this.#queueOf(bucket, position)
+    const {sender} = queue
+    if (split.isTransaction) {
+      sender.unanswered.addTransaction(requests)
+      sender.exclusive = {kind: 'transaction', isExcepted: this.isExcepted, since: this.#dispatch.loop.now()}
+    } else sender.unanswered.add(requests[0]!)
+    queue.expect(slot, next)
+    this.#added(queue, position, isWrite)
+  }
+
+  #skip({slot, next}: Unsent): void {
+    slot.owed--
+    if (slot.handBacks === null) slot.replies[next] = NO_MASTER
+    else this.passed!.noteUnsent(slot)
+  }
+
+  /** A request that gets this error in its turn. `flush` must follow. */
+  addRefused(error: string): void {
+    this.#open(0, null).replies.push([Buffer.from(`-${error}\r\n`)])
+  }
+
+  #open(pieces: number, merge: Slot['merge']): Slot {
+    const slot = new Slot(pieces, merge)
+    this.#slots.push(slot)
+    return slot
+  }
+
+  #queueOf(bucket: number, position: number): BucketQueue {
+    let queue = this.#queues.get(bucket)
+    if (queue === undefined) {
+      this.#queues.set(bucket, (queue = this.#pool.take(this.#streams, this)))
+      queue.sender.database = this.database
+      queue.sender.keyBucket = bucket
+      queue.sender.isOneTry = this.#gathered !== null
+    }
+    if (this.isExcepted) queue.sender.exclusive = {kind: 'other', isExcepted: true, since: this.#dispatch.loop.now()}
+    this.passed?.beforeRequest(queue.sender, position)
+    return queue
+  }
+
+  #added({sender}: BucketQueue, position: number, isWrite: boolean): void {
+    if (isWrite) sender.unanswered.markWrite()
+    if (this.passed === null) sender.plan()
+    else this.passed.afterRequest(sender, position, isWrite)
+  }
+
+  take(queue: BucketQueue, slot: Slot, piece: number, reply: readonly Buffer[]): void {
+    const isHandedBack = this.passed?.note(queue.sender, slot)
+    slot.owed--
+    if (!isHandedBack) slot.replies[piece] = reply
+    if (isHandedBack || lacksMaster(reply[0]!)) slot.failedCount++
+  }
+
+  answered(queue: BucketQueue): void {
+    if (queue.sender.unanswered.count === 0) {
+      this.#queues.delete(queue.sender.keyBucket)
+      this.#pool.giveBack(queue)
+      if (this.#queues.size === 0) this.#sendWave()
+    }
+    this.flush()
+  }
+
+  afterArrived(then: () => void): void {
+    const last = this.#slots.findLastIndex(({replies}) => replies.length > 0)
+    // A later attempt must read again, because the values that it would take over may be stale.
+    if (!this.#resumable?.slot.hasRun) this.#resumable = null
+    if (last < this.#next) then()
+    else (this.#slots[last]!.followers ??= []).push(then)
+  }
+
+  /** Sends the replies whose turn it is. */
+  flush(): void {
+    const slots = this.#slots
+    while (this.#next < slots.length && slots[this.#next]!.owed === 0) {
+      const slot = slots[this.#next]!
+      if (this.#gathered !== null && this.#gathersAgain(slot)) return
+      // Why it is handed back depends on what has become of the requests behind it.
+      if (slot.handBacks !== null && this.#queues.size > 0) return
+      this.#relay(this.passed?.replyInstead(slots, this.#next) ?? replyOf(slot))
+      if (slot.handBacks === null) {
+        slot.replies.length = 0
+        this.#resumable = null
+      }
+      this.#next++
+      slot.followers?.forEach((then) => then())
+    }
+    if (this.#next < slots.length || slots.length === 0) return
+    slots.length = this.#next = this.#bytes = 0
+    this.#client.answered()
+  }
+
+  #relay(reply: readonly Buffer[]): void {
+    const bytes = reply.length === 1 ? reply[0]!.length : reply.reduce((sum, {length}) => sum + length, 0)
+    if (bytes > JOINED_BYTES_MAX) this.#client.relayPieces(reply)
+    else this.#client.relay(joined(reply), 0, bytes)
+  }
+
+  /** Its queues are not used again: replies to them may be on their way. */
+  close(): void {
+    for (const {sender} of this.#queues.values()) sender.close()
+    this.#queues.clear()
+    this.#gathered = this.#resumable = null
+    this.#unsent.length = this.#slots.length = this.#next = 0
+  }
+}
+
+function lacksMaster(reply: Buffer): boolean {
+  return isErrorReply(reply) && /^-(CLUSTERDOWN|ERR outcome unknown)/.test(reply.toString('latin1'))
+}
+
+function replyOf({merge, replies}: Slot): readonly Buffer[] {
+  return merge === null ? replies[0]! : merge(replies.map(joined))
+}
+
+function joined(pieces: readonly Buffer[]): Buffer {
+  return pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)
+}

@@ -1,0 +1,157 @@
+/**
+ * Splits a request or a transaction by bucket, and merges the replies of its pieces. Only a first try may be split by master, because the buckets of
+ * one master fail over to different replicas.
+ */
+import {keyBucket} from '../../../base/crc16.ts'
+import {arrayElements, isErrorReply} from '../../../resp/reply-elements.ts'
+import {Request} from '../../../resp/request.ts'
+import {MAY_REPLICATE, mayWrite, type Command} from '../../execution/command/command.ts'
+import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand} from '../../execution/session/session.ts'
+import {queuedBucket} from '../../execution/database/spread-buckets.ts'
+import {UNKNOWN_REPLY} from '../../execution/database/unknown-outcome.ts'
+
+export interface Piece {
+  readonly bucket: number
+  /** They share their bytes with the client's requests. Unless it is a transaction there is one. */
+  readonly requests: Request[]
+  isWrite: boolean
+  /** The piece is sent only when everything before it is answered. */
+  waits?: boolean
+}
+
+export interface Split {
+  readonly count: number
+  /** A large request makes its pieces only when they are sent. */
+  readonly piece: (index: number) => Piece
+  readonly isTransaction: boolean
+  /** Takes a reply for each piece, and gives the client's reply in parts. */
+  readonly merge: (replies: readonly Buffer[]) => readonly Buffer[]
+}
+
+/** For one of SPLIT_COMMANDS. With `masters`, by bucket, each master gets one piece, which names the bucket of its first key. */
+export function splitRequest(command: Command, request: Request, masters?: ArrayLike<number>): Split {
+  const {argc, buf, off, len} = request
+  const {fullName, keyStep} = command
+  const isWrite = mayWrite(command)
+  const keyCount = (argc - 1) / keyStep
+  const places = new Map<number, number>()
+  /** By piece: its bucket, its first key and its last. */
+  const [buckets, firsts, lasts]: [number[], number[], number[]] = [[], [], []]
+  /** By key: its piece, and the next key of that piece or -1. */
+  const [order, nexts] = [new Int32Array(keyCount), new Int32Array(keyCount).fill(-1)]
+  for (let key = 0; key < keyCount; key++) {
+    const bucket = keyBucket(buf, off[1 + key * keyStep]!, len[1 + key * keyStep]!)
+    const group = masters ? masters[bucket]! : bucket
+    let place = places.get(group)
+    if (place === undefined) {
+      places.set(group, (place = buckets.push(bucket) - 1))
+      firsts.push(key)
+    } else nexts[lasts[place]!] = key
+    lasts[place] = key
+    order[key] = place
+  }
+  const piece = (index: number): Piece => {
+    const own = nameOf(request)
+    for (let key = firsts[index]!; key >= 0; key = nexts[key]!) {
+      for (let i = 1 + key * keyStep; i <= (key + 1) * keyStep; i++) {
+        own.off[own.argc] = off[i]!
+        own.len[own.argc++] = len[i]!
+      }
+    }
+    return {bucket: buckets[index]!, requests: [own], isWrite}
+  }
+  const merge = (replies: readonly Buffer[]): readonly Buffer[] => {
+    const error = errorOf(replies, isWrite)
+    if (error !== null || fullName === 'mset') return [error ?? replies[0]!]
+    return fullName === 'mget' ? valuesInOrder(replies, order) : [sumOf(replies)]
+  }
+  return {count: buckets.length, piece, isTransaction: false, merge}
+}
+
+/** The same write for each of these buckets. It answers OK. */
+export function sameForEach(buckets: readonly number[], request: Request): Split {
+  return {
+    count: buckets.length,
+    piece: (index) => ({bucket: buckets[index]!, requests: [request], isWrite: true}),
+    isTransaction: false,
+    merge: (replies) => [errorOf(replies, true) ?? replies[0]!],
+  }
+}
+
+/**
+ * Each bucket gets its commands as a transaction of its own. The buckets with a command that `wakes` another client come
+ * last, one after the other. Commands without keys go with the last of those, or else with the first key.
+ */
+export function splitTransaction(queue: readonly QueuedCommand[], wakes: (command: Command) => boolean): Split {
+  const parts = queue.map((queued) => {
+    const bucket = queuedBucket(queued)
+    const {count, piece, merge} =
+      bucket === MANY_BUCKETS ? splitRequest(queued.command, queued.request) : whole(queued, bucket)
+    return {own: Array.from({length: count}, (_, i) => piece(i)), merge, isWaking: wakes(queued.command)}
+  })
+  const keyed = parts.filter(({own}) => own[0]!.bucket !== NO_BUCKET)
+  const forKeyless = (keyed.findLast(({isWaking}) => isWaking)?.own.at(-1) ?? keyed[0]!.own[0]!).bucket
+  const byBucket = new Map<number, Piece>()
+  const place = ({bucket: own, requests, isWrite}: Piece, isWaking: boolean): readonly [Piece, element: number] => {
+    const bucket = own === NO_BUCKET ? forKeyless : own
+    const piece = byBucket.get(bucket) ?? {bucket, requests: [], isWrite}
+    if (isWaking) byBucket.delete(bucket)
+    byBucket.set(bucket, piece)
+    piece.isWrite ||= isWrite
+    piece.waits ||= isWaking
+    return [piece, piece.requests.push(requests[0]!) - 1]
+  }
+  const commands = parts.map(({own, merge, isWaking}) => ({merge, places: own.map((one) => place(one, isWaking))}))
+  const pieces = [...byBucket.values()].sort((a, b) => Number(a.waits) - Number(b.waits))
+  const merge = (replies: readonly Buffer[]): readonly Buffer[] => {
+    if (replies.every(isErrorReply)) return [errorOf(replies, true)!]
+    const elementsOf = ({requests}: Piece, reply: Buffer): Buffer[] =>
+      isErrorReply(reply) ? requests.map(() => reply) : arrayElements(reply)
+    const elements = new Map(pieces.map((piece, i) => [piece, elementsOf(piece, replies[i]!)]))
+    const merged = commands.map((one) =>
+      one.merge(one.places.map(([piece, i]) => elements.get(piece)![i] ?? UNKNOWN_REPLY)),
+    )
+    return [Buffer.from(`*${commands.length}\r\n`), ...merged.flat()]
+  }
+  return {count: pieces.length, piece: (index) => pieces[index]!, isTransaction: true, merge}
+}
+
+/** A request for one bucket. */
+export function whole({command, request}: QueuedCommand, bucket: number): Split {
+  const isWrite = mayWrite(command) || (command.bits & MAY_REPLICATE) !== 0
+  return {
+    count: 1,
+    piece: () => ({bucket, requests: [request], isWrite}),
+    isTransaction: false,
+    merge: (replies) => replies,
+  }
+}
+
+function nameOf({buf, off, len}: Request): Request {
+  const request = new Request()
+  request.buf = buf
+  request.argc = 1
+  request.off[0] = off[0]!
+  request.len[0] = len[0]!
+  return request
+}
+
+/** Null: no piece has failed. An ordinary error would tell the client of a partly refused write that nothing has changed. */
+function errorOf(replies: readonly Buffer[], isWrite: boolean): Buffer | null {
+  const errors = replies.filter(isErrorReply)
+  const error = errors.find((one) => one.equals(UNKNOWN_REPLY)) ?? errors[0] ?? null
+  if (error === null || !isWrite || errors.length === replies.length || error.equals(UNKNOWN_REPLY)) return error
+  const cause = error.toString('latin1', 1, error.length - 2)
+  return Buffer.from(`-ERR outcome unknown: only some of the keys were changed (${cause})\r\n`, 'latin1')
+}
+
+function valuesInOrder(replies: readonly Buffer[], order: Int32Array): Buffer[] {
+  const values = replies.map((reply) => arrayElements(reply).reverse())
+  const merged: Buffer[] = [Buffer.from(`*${order.length}\r\n`)]
+  for (const piece of order) merged.push(values[piece]!.pop()!)
+  return merged
+}
+
+function sumOf(replies: readonly Buffer[]): Buffer {
+  return Buffer.from(`:${replies.reduce((sum, reply) => sum + Number(reply.toString('latin1', 1)), 0)}\r\n`)
+}

@@ -1,0 +1,99 @@
+/** One session's bytes in a tunnel, both ways. Either end may close it. On the master it takes the place of a client's socket. */
+import {Outbox} from '../../../resp/outbox.ts'
+import type {EventLoop} from '../../execution/database/event-loop.ts'
+
+/** What a stream needs from its tunnel. */
+export interface Carrier {
+  readonly loop: EventLoop
+  write(id: number, bytes: Buffer, from: number, to: number): boolean
+  askForTurn(stream: Stream): void
+  recall(id: number): void
+  closeStream(stream: Stream): void
+}
+
+/** Is called while no client is served. */
+export interface StreamReader {
+  /** The bytes do not change afterwards. */
+  data(bytes: Buffer, from: number, to: number): void
+  recalled?(): void
+  /** All that had to wait for the tunnel has left. */
+  drained?(): void
+  /** `isByPeer`: the other end said so. */
+  closed(isByPeer: boolean): void
+}
+
+export class Stream {
+  readonly tunnel: Carrier
+  readonly id: number
+  reader!: StreamReader
+  isDestroyed = false
+  /** What waits for the tunnel: `#sending`, the last one first, and behind it the outbox. */
+  unreadBytes = 0
+  #sending: Buffer[] = []
+  readonly #outbox = new Outbox()
+  #isEnding = false
+
+  constructor(tunnel: Carrier, id: number) {
+    this.tunnel = tunnel
+    this.id = id
+  }
+
+  /** The bytes are copied. */
+  send(bytes: Buffer, from = 0, to = bytes.length): false {
+    if (this.isDestroyed || from === to) return false
+    if (this.unreadBytes === 0 && this.tunnel.write(this.id, bytes, from, to)) return false
+    this.#outbox.add(bytes.subarray(from, to))
+    this.unreadBytes += to - from
+    this.tunnel.askForTurn(this)
+    return false
+  }
+
+  give(pieces: readonly Buffer[]): void {
+    if (this.isDestroyed) return
+    this.#outbox.append(pieces)
+    for (const {length} of pieces) this.unreadBytes += length
+    if (this.unreadBytes > 0) this.tunnel.askForTurn(this)
+  }
+
+  /** The tunnel has room for so many bytes. */
+  takeTurn(bytes: number): void {
+    if (this.#sending.length === 0) this.#sending = this.#outbox.take().reverse()
+    const piece = this.#sending.pop()!
+    const length = Math.min(bytes, piece.length)
+    this.tunnel.write(this.id, piece, 0, length)
+    if (length < piece.length) this.#sending.push(piece.subarray(length))
+    this.unreadBytes -= length
+    if (this.unreadBytes > 0) this.tunnel.askForTurn(this)
+    else if (this.#isEnding) this.destroy()
+    else this.reader.drained?.()
+  }
+
+  resume(): void {
+    // It never stops reading: the other end sends no more than a session's window.
+  }
+
+  end(): void {
+    this.#isEnding = true
+    if (this.unreadBytes === 0) this.destroy()
+  }
+
+  destroy(): void {
+    if (this.isDestroyed) return
+    this.closed()
+    this.tunnel.loop.afterInput(() => this.reader.closed(false))
+  }
+
+  /** The other end has closed it, or the tunnel is gone. */
+  lose(isByPeer: boolean): void {
+    this.closed()
+    this.reader.closed(isByPeer)
+  }
+
+  closed(): void {
+    this.isDestroyed = true
+    this.unreadBytes = 0
+    this.#sending = []
+    this.#outbox.take()
+    this.tunnel.closeStream(this)
+  }
+}

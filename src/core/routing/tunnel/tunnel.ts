@@ -1,0 +1,251 @@
+/**
+ * Multiplexes many byte streams over one connection between two nodes. Its packets hold frames:
+ *
+ *   u32 LE stream | u8 type | u24 LE length | payload
+ *
+ * Only the node that dialled opens streams. At most one window of data is in flight. The rest waits in its stream, and waiting streams take turns, so that a
+ * large reply does not delay the others. Hot path: `npm run bench -- standalone`.
+ */
+import {SHARED_READ_BYTES} from '../../../constants.ts'
+import {BUSY_MS_MAX} from '../../cluster/peer/stalls.ts'
+import {Stream} from './stream.ts'
+import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
+import type {EventLoop} from '../../execution/database/event-loop.ts'
+
+/** What a tunnel may have sent that its other end has not taken. Beyond it sessions take turns. */
+export const TUNNEL_WINDOW_BYTES = 1024 * 1024
+/** A tunnel whose other end is silent for so long is given up. Up to BUSY_MS_MAX in which that end is busy do not count. */
+export const TUNNEL_SILENCE_MS = 3_000
+/** With the client's address. */
+const OPEN = 1
+const DATA = 2
+const CLOSE = 3
+/** Hand back the request, if it waits for a key. */
+const RECALL = 4
+/** In place of a stream: bytes of data that were taken since the last one. Also the heartbeat. */
+const CREDIT = 5
+
+const HEAD_BYTES = 8
+const SLICE_BYTES = SHARED_READ_BYTES
+const BLOCK_BYTES = 4 * SLICE_BYTES
+/** After so much the rest is read in the next turn of the loop; a frame counts for some more than its bytes. */
+const TURN_BYTES = 512 * 1024
+const FRAME_COST_BYTES = 1024
+const LOOP_MAX = 64
+const NOTHING = Buffer.alloc(0)
+
+export interface Line {
+  /** The bytes do not change afterwards. */
+  send(packet: Buffer): void
+  destroy(): void
+}
+
+export class Tunnel {
+  readonly loop: EventLoop
+  isOpen = true
+  readonly #line: Line
+  readonly #accept: ((stream: Stream, address: string) => void) | null
+  readonly #streams = new Map<number, Stream>()
+  /** Those that have more to send, in the order of their turns. */
+  readonly #backlogged = new Set<Stream>()
+  #lastId = 0
+  #credit = TUNNEL_WINDOW_BYTES
+  #taken = 0
+  #silentBeats = 0
+  #busyBeats = 0
+  /** Packets that are not read to their end; the first is up to `#at`. */
+  readonly #received: Buffer[] = []
+  #at = 0
+  #budget = TURN_BYTES
+  /** The next packet is `#block[#start, #end)`. */
+  #block = NOTHING
+  #start = 0
+  #end = 0
+  /** Where its last frame begins, if that is DATA; else -1. */
+  #lastData = -1
+  #isFlushPlanned = false
+
+  /** `accept`: takes the streams that the other end opens. */
+  constructor(loop: EventLoop, line: Line, accept: ((stream: Stream, address: string) => void) | null = null) {
+    this.loop = loop
+    this.#line = line
+    this.#accept = accept
+  }
+
+  /** The other end has missed a heartbeat. */
+  get isSilent(): boolean {
+    return this.#silentBeats > 1
+  }
+
+  open(address: string): Stream {
+    do this.#lastId = (this.#lastId + 1) & 0x3fff_ffff
+    while (this.#streams.has(this.#lastId))
+    this.#frame(this.#lastId, OPEN, Buffer.from(address))
+    return this.#add(this.#lastId)
+  }
+
+  #add(id: number): Stream {
+    const stream = new Stream(this, id)
+    this.#streams.set(id, stream)
+    return stream
+  }
+
+  /** False: there is no room, and the stream must keep the bytes and ask for a turn. */
+  write(id: number, bytes: Buffer, from: number, to: number): boolean {
+    if (this.#credit <= 0 || to - from > SLICE_BYTES) return false
+    this.#credit -= to - from
+    this.#frame(id, DATA, bytes, from, to)
+    return true
+  }
+
+  askForTurn(stream: Stream): void {
+    this.#backlogged.add(stream)
+    this.#planFlush()
+  }
+
+  recall(id: number): void {
+    this.#frame(id, RECALL)
+  }
+
+  closeStream(stream: Stream): void {
+    this.#backlogged.delete(stream)
+    if (this.#streams.delete(stream.id)) this.#frame(stream.id, CLOSE)
+  }
+
+  receive(packet: Buffer): void {
+    this.#silentBeats = this.#busyBeats = 0
+    if (this.#received.push(packet) === 1) this.#read()
+  }
+
+  /** One packet may bring work for thousands of sessions: the cluster's heartbeats must get through between them. */
+  #read(): void {
+    while (this.#received.length > 0 && this.isOpen && this.#budget > 0) this.#readFrame(this.#received[0]!)
+    if (this.#taken >= TUNNEL_WINDOW_BYTES / 4) this.#giveCredit()
+    if (this.#received.length === 0 || !this.isOpen) return
+    this.#budget = TURN_BYTES
+    this.loop.afterReads(() => this.#read())
+  }
+
+  #readFrame(packet: Buffer): void {
+    const from = this.#at + HEAD_BYTES
+    if (from > packet.length) return this.destroy()
+    const id = packet.readInt32LE(this.#at)
+    const word = packet.readInt32LE(this.#at + 4)
+    const to = from + (word >>> 8)
+    if (to > packet.length || to - from > SLICE_BYTES) return this.destroy()
+    this.#budget -= FRAME_COST_BYTES + to - from
+    this.#at = to === packet.length ? 0 : to
+    if (this.#at === 0) this.#received.shift()
+    if ((word & 0xff) !== DATA) return this.#control(id, word & 0xff, packet.subarray(from, to))
+    this.#taken += to - from
+    this.#streams.get(id)?.reader.data(packet, from, to)
+  }
+
+  #control(id: number, type: number, payload: Buffer): void {
+    if (type === OPEN && this.#accept && !this.#streams.has(id)) this.#accept(this.#add(id), payload.toString())
+    else if (type === CLOSE) this.#streams.get(id)?.lose(true)
+    else if (type === RECALL) this.#streams.get(id)?.reader.recalled?.()
+    else if (type === CREDIT) {
+      this.#credit += id
+      this.#planFlush()
+    } else this.destroy()
+  }
+
+  /** Every TUNNEL_HEARTBEAT_MS. Silence is counted in these, since time in which this process stood still says nothing of the other. */
+  beat(isPeerBusy = false): void {
+    if (isPeerBusy && this.#busyBeats * TUNNEL_HEARTBEAT_MS < BUSY_MS_MAX) this.#busyBeats++
+    else this.#silentBeats++
+    if (this.#silentBeats * TUNNEL_HEARTBEAT_MS > TUNNEL_SILENCE_MS) this.destroy()
+    else this.#giveCredit()
+  }
+
+  /** The line has ended. Replies that have come count; requests are not begun, since nobody would hear of them. */
+  lineEnded(): void {
+    this.#budget = Infinity
+    if (this.#accept === null) this.#read()
+    this.destroy()
+  }
+
+  /** Not while a client is served: all streams are told. */
+  destroy(): void {
+    if (!this.isOpen) return
+    this.isOpen = false
+    this.#line.destroy()
+    for (const stream of this.#streams.values()) stream.lose(false)
+  }
+
+  #giveCredit(): void {
+    this.#frame(this.#taken, CREDIT)
+    this.#taken = 0
+  }
+
+  #frame(id: number, type: number, bytes: Buffer = NOTHING, from = 0, to = bytes.length): void {
+    if (!this.isOpen) return
+    const length = to - from
+    if (this.#end + HEAD_BYTES + length > this.#block.length) {
+      this.#sendPacket()
+      this.#block = Buffer.allocUnsafeSlow(BLOCK_BYTES)
+      this.#start = this.#end = 0
+    }
+    const block = this.#block
+    const at = this.#head(id, type, length)
+    if (length > LOOP_MAX) bytes.copy(block, at, from, to)
+    else for (let i = 0; i < length; i++) block[at + i] = bytes[from + i]!
+    this.#end = at + length
+    this.#planFlush()
+  }
+
+  /** Returns where the payload belongs. Data joins the stream's previous frame if it can, because the other end pays for each frame. */
+  #head(id: number, type: number, length: number): number {
+    const block = this.#block
+    const last = this.#lastData
+    const joined = this.#end - last - HEAD_BYTES + length
+    if (type === DATA && last >= 0 && joined <= SLICE_BYTES && block.readInt32LE(last) === id) {
+      block.writeInt32LE(DATA | (joined << 8), last + 4)
+      return this.#end
+    }
+    this.#lastData = type === DATA ? this.#end : -1
+    return block.writeInt32LE(type | (length << 8), block.writeInt32LE(id, this.#end))
+  }
+
+  /** Both ends write all that a turn has for the tunnel in one go, so there is nothing to wait for. */
+  #planFlush(): void {
+    if (this.#isFlushPlanned) return
+    this.#isFlushPlanned = true
+    this.loop.afterInput(this.#flush)
+  }
+
+  readonly #flush = (): void => {
+    for (const stream of this.#backlogged) {
+      if (this.#credit <= 0) break
+      this.#backlogged.delete(stream)
+      stream.takeTurn(SLICE_BYTES)
+    }
+    this.#isFlushPlanned = false
+    this.#sendPacket()
+  }
+
+  #sendPacket(): void {
+    this.#lastData = -1
+    if (this.#end > this.#start && this.isOpen) this.#line.send(this.#block.subarray(this.#start, this.#end))
+    this.#start = this.#end
+  }
+}
+
+/** A tunnel whose other end is in this process, where `accept` gets its streams. */
+export function loopTunnel(loop: EventLoop, accept: (stream: Stream, address: string) => void): Tunnel {
+  const lineTo = (end: () => Tunnel): Line => ({
+    send: (packet) => loop.afterReads(() => end().receive(packet)),
+    destroy: () => end().destroy(),
+  })
+  const far: Tunnel = new Tunnel(
+    loop,
+    lineTo(() => near),
+    accept,
+  )
+  const near: Tunnel = new Tunnel(
+    loop,
+    lineTo(() => far),
+  )
+  return near
+}
