@@ -99,8 +99,12 @@ export const RECEIPT_MS = 24 * 3_600_000
 export const RECEIPT_REPLY_MS = 60_000
 /** A longer reply is not kept in a receipt. */
 export const RECEIPT_REPLY_BYTES_MAX = 16 * 1024 * 1024
-/** The long replies in all receipts of a node. Beyond it the oldest are discarded. */
+/** A longer reply is kept only in memory, and not in a journal or data log. */
+export const LOGGED_REPLY_BYTES_MAX = 4 * 1024
+/** The memory of a node's receipts: their replies, their index and their sessions. */
 export const RECEIPT_REPLIES_BYTES_MAX = 128 * 1024 * 1024
+export const RECEIPT_ROWS_BYTES_MAX = 64 * 1024 * 1024
+export const RETRY_SESSIONS_BYTES_MAX = 64 * 1024 * 1024
 /** Retry sessions of one user that a master knows. An entry node needs one for each connection that has a write in flight. */
 export const RETRY_SESSIONS_MAX = 250_000
 

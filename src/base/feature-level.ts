@@ -46,6 +46,8 @@ export const LEVEL_RDB = 7
 export const LEVEL_RECEIPTS = 8
 /** From this level on, masters report blocked requests and published messages, and all nodes number their messages. */
 export const LEVEL_NOTICES = 9
+/** From this level on, a snapshot can say that its bucket has lost receipts (record/receipt.ts). */
+export const LEVEL_RECEIPT_LOSSES = 9
 
 const LIFE_DIGITS = 16
 const LEVEL_DIGITS = 4

@@ -98,6 +98,10 @@ export function frameEnd(row: Buffer, start: number): number {
   return start + FRAME_HEAD_BYTES + row.readUInt32LE(start + 4)
 }
 
+export function frameFlags(row: Buffer, start: number): number {
+  return row[start + 16]!
+}
+
 /** As `crc32(frame, before)`, but from the CRCs in the sealed frame's head, without reading its records. */
 export function sumFrame(frame: Buffer, before: number): number {
   const head = crc32Of(frame, 0, FRAME_HEAD_BYTES, before)
@@ -111,7 +115,7 @@ export function chainFrames(row: Buffer, previous: number): number {
   let crc = previous
   for (let at = 0; at < row.length;) {
     const end = frameEnd(row, at)
-    crc = sealFrame(row, at, end, row.readUInt32LE(at + 8), row[at + 16]!, crc)
+    crc = sealFrame(row, at, end, row.readUInt32LE(at + 8), frameFlags(row, at), crc)
     at = end
   }
   return crc

@@ -2,7 +2,7 @@
  * A row is a buffer of whole frames that this process sealed or checked. A large group is kept as a list of rows, because joining
  * them would copy up to 1 GB in one turn. The functions here read frame heads, and as few records as they can.
  */
-import {FRAME_CONTINUED, FRAME_HEAD_BYTES, frameEnd} from './batch.ts'
+import {FRAME_CONTINUED, FRAME_HEAD_BYTES, frameEnd, frameFlags} from './batch.ts'
 import type {RecordCursor} from './cursor.ts'
 
 /** Called for `count` consecutive changes of one bucket. The cursor is at the record with the first of them. */
@@ -26,7 +26,7 @@ export function runsOf(rows: readonly Buffer[]): Buffer[][] {
   for (const row of rows) {
     for (let at = 0; at < row.length; at = frameEnd(row, at)) {
       run.push(row.subarray(at, frameEnd(row, at)))
-      if ((row[at + 16]! & FRAME_CONTINUED) !== 0) continue
+      if ((frameFlags(row, at) & FRAME_CONTINUED) !== 0) continue
       runs.push(run)
       run = []
     }

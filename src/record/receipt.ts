@@ -9,13 +9,19 @@
  *     8    4   age       seconds since the batch ran; zero except in snapshots
  *    12        replies   each a u32 length and so many bytes of RESP. Length zero: the reply was too large to keep. No replies at all: they were discarded.
  *                         A length of 2^31 + n has no bytes, and stands for n positions of other buckets
+ *
+ * From feature level 9 on, a snapshot may have a record with the key LOSS_KEY. It says that the bucket has lost receipts,
+ * the newest of which had this age.
  */
 import {isReceiptKey} from '../base/receipt-key.ts'
 import {OP_RECEIPT} from './op.ts'
+import type {Change} from './change.ts'
 
 export const SESSION_ID_BYTES = 12
 export const RECEIPT_HEAD_BYTES = 12
 export const REPLY_LENGTH_BYTES = 4
+/** No sender has this session id: it is not an outside one, and no node counts its sessions so far. */
+export const LOSS_KEY = 'kv:forgotten'
 /** In the last byte of a session's id: its sender is no node. Such senders cannot name the sessions of nodes, nor use up their share of the table. */
 const OUTSIDE = 0x80
 const GAP = 2 ** 31
@@ -35,6 +41,22 @@ export interface ReceiptHead {
   readonly from: number
   readonly end: number
   readonly ageSeconds: number
+}
+
+export interface Receipt extends ReceiptHead {
+  /** The key and the replies of its record, in Latin-1. */
+  readonly key: string
+  readonly replies: string
+}
+
+/** Makes `change` the record of the receipt. */
+export function describeReceipt(receipt: Receipt, change: Change): void {
+  const {key, replies} = receipt
+  const bytes = Buffer.from(key + '\0'.repeat(RECEIPT_HEAD_BYTES) + replies, 'latin1')
+  writeReceiptHead(bytes, key.length, receipt)
+  change.op = OP_RECEIPT
+  change.setKey(bytes, 0, key.length)
+  change.setValue(bytes, key.length, bytes.length - key.length)
 }
 
 export function writeReceiptHead(bytes: Buffer, at: number, {batch, from, end, ageSeconds}: ReceiptHead): void {
@@ -83,6 +105,20 @@ export function firstReplies(replies: string, positions: number): string {
   const gap = Buffer.alloc(left === 0 ? 0 : REPLY_LENGTH_BYTES)
   if (left > 0) gap.writeUInt32LE(gapWord(left))
   return replies.slice(0, at) + gap.toString('latin1')
+}
+
+/** Returns the pieces of a record's replies in which each longer reply is marked as not kept. */
+export function repliesUpTo(replies: Buffer, bytesMax: number): Buffer[] {
+  const pieces: Buffer[] = []
+  let from = 0
+  for (let at = 0, end; at + REPLY_LENGTH_BYTES <= replies.length; at = end) {
+    const word = replies.readUInt32LE(at)
+    end = at + REPLY_LENGTH_BYTES + (word < GAP ? word : 0)
+    if (word >= GAP || word <= bytesMax) continue
+    pieces.push(replies.subarray(from, at), Buffer.alloc(REPLY_LENGTH_BYTES))
+    from = end
+  }
+  return [...pieces, replies.subarray(from)]
 }
 
 /** True if the record is no user data: a RECEIPT, or a change of a receipt key (base/receipt-key.ts). Backups and tools skip it. */

@@ -76,7 +76,7 @@ test('a savefile of format 6 has the receipts of its node', async () => {
   await loadSavefile(join(path, 'kv.save'), (buf, frame) => {
     for (cursor.openFrame(buf, frame); cursor.next();) replay.apply(cursor)
   })
-  const receipts = engine.keyspace.receipts.of(tagBucket(0))
+  const receipts = [...engine.keyspace.receipts.of(tagBucket(0))]
   expect(receipts.map(({replies}) => splitReplies(replies))).toEqual([['*1\r\n:4\r\n']])
 })
 

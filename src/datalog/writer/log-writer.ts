@@ -15,7 +15,8 @@ import {LogUpkeep} from './log-upkeep.ts'
 import {WriteQueue} from './write-queue.ts'
 import {isCatalogNote} from '../../record/catalog.ts'
 import {bytesOf} from '../../record/frame-rows.ts'
-import {LOG_NOTE} from '../../record/log-entry.ts'
+import {withoutLargeReplies} from '../../record/large-replies.ts'
+import {LOG_NOTE, hasFrames} from '../../record/log-entry.ts'
 import type {LogPositions} from '../../record/log-position.ts'
 import type {LogWriterOptions} from './log-writer-options.ts'
 import type {SegmentTable} from '../segment/segment-table.ts'
@@ -150,7 +151,8 @@ export class FolderWriter implements LogWriter {
 
   /** What is appended must be well-formed and follow what is there (LogPositions); records of buckets of which the log has no image yet may be among it. */
   append(kind: number, bytes: Buffer | readonly Buffer[], time: number): number {
-    const rows = Buffer.isBuffer(bytes) ? [bytes] : bytes
+    const given = Buffer.isBuffer(bytes) ? [bytes] : bytes
+    const rows = hasFrames(kind) ? withoutLargeReplies(given) : given
     const length = bytesOf(rows)
     assert(this.#closing === null, 'nothing is appended to a closed log')
     assert(length <= LOG_ENTRY_BYTES_MAX, 'an entry must fit its limit')

@@ -33,7 +33,7 @@ import {ERR_SPENT, ERR_OUTCOME_UNKNOWN, handBackText} from '../../../protocol/kv
 import {endTransaction} from '../../execution/admission/transaction-queue.ts'
 import {ReplyLog} from './reply-log.ts'
 import type {Request} from '../../../resp/request.ts'
-import type {RetrySession} from '../../storage/keyspace/receipt-table.ts'
+import type {RetrySession} from '../../storage/receipts/retry-session.ts'
 import type {Session} from '../../execution/session/session.ts'
 import type {RunningBatch, RunningCommand} from '../../execution/session/running-batch.ts'
 
@@ -230,13 +230,22 @@ export class BatchRunner implements RunningBatch {
     if (known.batch !== batch || known.attempt !== attempt) return ELSEWHERE
     const earlier = attempt === 1 ? undefined : this.#unfinished.get(this.#name)
     if (earlier !== undefined && earlier.#header.batch === batch && !earlier.#cancel()) return this.#retrySoon()
-    const receipt = known.receiptIn(this.bucket)
     this.#retrySession = known
-    this.#recordedFrom = receipt?.from ?? 0
-    this.#recordedEnd = receipt?.end ?? 0
-    this.#recorded = this.#recordedEnd === 0 ? NO_REPLIES : splitReplies(receipt!.replies)
+    this.#recordedEnd = 0
+    this.#recorded = NO_REPLIES
+    if (attempt > 1) this.#readReceipt(known)
     this.#log.begin(known.key, batch)
     return RUNS
+  }
+
+  #readReceipt(session: RetrySession): void {
+    const {receipts} = this.#engine.keyspace
+    const receipt = receipts.find(session, this.bucket)
+    if (receipt !== null) {
+      this.#recordedFrom = receipt.from
+      this.#recordedEnd = receipt.end
+      this.#recorded = splitReplies(receipt.replies)
+    } else if (receipts.mayHaveLost(session, this.bucket)) this.#recordedEnd = this.#header.writeEnd
   }
 
   /** False: its request is running, and cannot be stopped. */

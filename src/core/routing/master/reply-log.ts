@@ -2,7 +2,7 @@
  * The replies of a running batch that no receipt has yet. They are kept as the key and value of the next RECEIPT record (record/receipt.ts), so that writing
  * it copies them once. Hot path: `npm run bench -- standalone`.
  */
-import {latin1, writeLatin1} from '../../../base/latin1.ts'
+import {writeLatin1} from '../../../base/latin1.ts'
 import {RECEIPT_REPLY_BYTES_MAX} from '../../../constants.ts'
 import {RECEIPT_HEAD_BYTES, REPLY_LENGTH_BYTES, gapWord, writeReceiptHead} from '../../../record/receipt.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
@@ -80,7 +80,7 @@ export class ReplyLog {
     writeLatin1(buf, 0, key)
     writeReceiptHead(buf, key.length, head)
     effects.recordReceipt(bucket, buf, key.length, end)
-    effects.keyspace.receipts.add(key, bucket, head, latin1(buf, repliesAt, end - repliesAt))
+    effects.keyspace.receipts.add(key, bucket, head, {buf, from: repliesAt, to: end})
     if (end === out.pos) return this.#clear()
     buf.copyWithin(repliesAt, end, out.pos)
     out.pos -= end - repliesAt

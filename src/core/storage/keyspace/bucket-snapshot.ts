@@ -11,10 +11,10 @@
 import {isReceiptKey} from '../../../base/receipt-key.ts'
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
 import {OP_EXPIRE_AT} from '../../../record/op.ts'
+import {describeReceipt, type Receipt} from '../../../record/receipt.ts'
 import {expireAt, isLarge, tableOf} from './node.ts'
 import {LongValue} from './long-value.ts'
 import type {Effects} from '../changes/effects.ts'
-import type {Receipt} from './receipt-table.ts'
 import type {PartsPacker, RecordWriter} from '../../../record/codec.ts'
 
 /** A record counts as one, and once more for each so many bytes of its value: copying those takes as long. */
@@ -52,7 +52,7 @@ export class BucketSnapshot {
   /** Values that are too large for one step. */
   readonly #values: LongValue[] = []
   /** Those that are not written yet; null until all keys are. */
-  #receipts: Receipt[] | null = null
+  #receipts: Iterator<Receipt, undefined> | null = null
   /** What is being written. */
   readonly #change = new Change()
   /** Keys written so far. */
@@ -97,12 +97,13 @@ export class BucketSnapshot {
         continue
       }
       if (this.#isLastSlot) {
-        const receipt = (this.#receipts ??= this.#effects.keyspace.receipts.of(this.bucket)).pop()
+        const receipt = (this.#receipts ??= this.#effects.keyspace.receipts.of(this.bucket)).next().value
         if (receipt === undefined) {
           this.end()
           return left
         }
-        left -= this.#effects.keyspace.receipts.describe(receipt, this.#change) ? this.#writeNow() : 0.25
+        describeReceipt(receipt, this.#change)
+        left -= this.#writeNow()
         continue
       }
       this.#cursor = dict.scan(table, this.#cursor, (node) => {

@@ -2,7 +2,7 @@
 import {Types} from '../types/registry.ts'
 import {KeyStore} from './key-store.ts'
 import {Prefetch} from './prefetch.ts'
-import {ReceiptTable} from './receipt-table.ts'
+import {ReceiptTable} from '../receipts/receipt-table.ts'
 import type {PartsOfType} from '../types/type.ts'
 
 /** Copying a smaller value in one go takes a few ms at most. */

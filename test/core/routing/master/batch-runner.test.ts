@@ -8,8 +8,9 @@ import {ERR_SPENT, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.t
 import {Replay} from '../../../../src/core/storage/changes/replay.ts'
 import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {BatchHeader} from '../../../../src/protocol/batch-header.ts'
-import {RecordCursor, RecordWriter, walkSealed} from '../../../../src/record/codec.ts'
+import {RecordCursor, RecordWriter, walkFrames, walkSealed} from '../../../../src/record/codec.ts'
 import {runsOf} from '../../../../src/record/frame-rows.ts'
+import {withoutLargeReplies} from '../../../../src/record/large-replies.ts'
 import {OP_NAMES} from '../../../../src/record/op.ts'
 import {Stage, type Client, type Plain} from '../../server-support.ts'
 import {request} from '../../support.ts'
@@ -169,7 +170,7 @@ test('a write behind long replies is left to the next batch', () => {
 
 test('the same session id of another user finds no receipt, and each user has a limit of its own', () => {
   const master = new Master()
-  master.receipts.sessionsMax = 1
+  master.receipts.sessions.ofUserMax = 1
   expect(master.run(['INCR n'])).toEqual([1])
   expect(master.run(['INCR n'], {attempt: 2, user: 'other'})).toEqual([2])
   expect(master.run(['INCR n'], {session: 'session-5678'})).toEqual(['-ERR max number of retry sessions reached'])
@@ -178,7 +179,7 @@ test('the same session id of another user finds no receipt, and each user has a 
 
 test('replies go after a minute, and sessions after a day; a snapshot does not make them younger', () => {
   const master = new Master()
-  master.receipts.sessionsMax = 1
+  master.receipts.sessions.ofUserMax = 1
   master.run(['INCR n'])
   master.age(RECEIPT_REPLY_MS - 2_000)
   const replica = new Master()
@@ -197,16 +198,50 @@ test('replies go after a minute, and sessions after a day; a snapshot does not m
 test('the oldest long replies make room for new ones, and a huge one is never kept', () => {
   const master = new Master()
   const element = 'v'.repeat(1_000)
-  master.receipts.longBytesMax = 1_500
+  master.receipts.replyBytesMax = 1_500
   master.connect().call('RPUSH', 'q', element, element, 'last')
   for (const user of ['first', 'second']) master.run(['LPOP q'], {user})
   expect(master.run(['LPOP q'], {user: 'first', attempt: 2})).toEqual([UNKNOWN])
   expect(master.run(['LPOP q'], {user: 'second', attempt: 2})).toEqual([element])
   master.engine.keyspace.longValueBytes = Infinity
   master.connect().call('SET', 'a', Buffer.alloc(RECEIPT_REPLY_BYTES_MAX))
-  master.receipts.longBytesMax = Infinity
+  master.receipts.replyBytesMax = Infinity
   master.run(['GETDEL a'])
   expect(master.run(['GETDEL a'], {attempt: 2})).toEqual([UNKNOWN])
+})
+
+test('a write whose receipt was discarded does not run again, here or on a later copy', () => {
+  const [master, copy] = [new Master(), new Master()]
+  Object.assign(master.receipts, {rowsMax: 2, mayLose: true})
+  for (const user of ['first', 'second', 'third']) master.run(['INCR n'], {user})
+  copy.replay(master.snapshot())
+  for (const node of [master, copy]) {
+    expect(node.run(['INCR n', 'GET n'], {user: 'first', attempt: 2, writeEnd: 1})).toEqual([UNKNOWN, '3'])
+    expect(node.run(['INCR n'], {user: 'third', attempt: 2})).toEqual([3])
+    expect(node.run(['INCR n'], {user: 'first', batch: 2})).toEqual([4])
+  }
+  expect(master.run(['INCR n'], {user: 'new', attempt: 2})).toEqual([5])
+  expect(copy.run(['INCR n'], {user: 'new', attempt: 2})).toEqual([UNKNOWN])
+  copy.age(RECEIPT_MS + 1_000)
+  expect(copy.run(['INCR n'], {user: 'later', attempt: 2})).toEqual([5])
+})
+
+test.each([5_000, 3_000_000])('a log gets a receipt without its reply of %i bytes, and with the others', (bytes) => {
+  const [master, restarted] = [new Master(), new Master()]
+  const lines = ['HSET h f v', 'SET b 1 EX 99', 'GETEX a EX 99']
+  master.connect().call('SET', 'a', 'v'.repeat(bytes))
+  restarted.replay(master.records.frames())
+  master.run(lines)
+  master.run(['INCR n'], {user: 'other'})
+  const rows = master.records.frames()
+  const sent = Buffer.concat(rows)
+  const logged = Buffer.concat(withoutLargeReplies(rows))
+  expect(Buffer.concat(rows).equals(sent)).toBe(true)
+  expect(logged.length).toBeLessThan(500)
+  expect(walkFrames(logged, new RecordCursor(), () => undefined)).toBeNull()
+  restarted.replay([logged])
+  expect(restarted.run([...lines, 'TTL a'], {attempt: 2})).toEqual([1, 'OK', UNKNOWN, 99])
+  expect(restarted.run(['INCR n'], {user: 'other', attempt: 2})).toEqual([1])
 })
 
 test('records give the same receipt when they are applied twice, and only dropping the copy removes it', () => {

@@ -1,6 +1,6 @@
 /** KVBATCH on both client ports, with users and real sockets. test/verify/sim/scenarios/outside.scenario.ts has the cases in which nodes are lost. */
 import {afterAll, beforeAll, describe, expect, onTestFinished, test, vi} from 'vitest'
-import {ReceiptTable} from '../../../../src/core/storage/keyspace/receipt-table.ts'
+import {ReceiptTable} from '../../../../src/core/storage/receipts/receipt-table.ts'
 import {BatchHeader} from '../../../../src/protocol/batch-header.ts'
 import {ERR_OUTCOME_UNKNOWN, parseHello, runRequest} from '../../../../src/protocol/kvbatch.ts'
 import {RetrySessions} from '../../../../src/protocol/retry-sessions.ts'
