@@ -18,6 +18,8 @@ export interface LoggedEntry extends LogEntry {
   readonly offset: number
   /** Unix ms at which it was written; never falls within a log. */
   readonly time: number
+  /** With `joinsRecords`: the number of entries that this one stands for. */
+  readonly joinedCount?: number
 }
 
 /** Damage that a reader went around (`salvage`), or at which it stopped. */
@@ -48,6 +50,8 @@ export interface ReadOptions {
   readonly onDamage?: (damage: LogDamage) => void
   /** The body of an entry is valid only until the next is asked for, so that one buffer serves all. */
   readonly reusesBuffer?: boolean
+  /** Small RECORDS entries come as one, which only `walkSealed` can read. This is for readers of whole segments. */
+  readonly joinsRecords?: boolean
   /** At the end of the log, wait for more, until it is aborted. */
   readonly follow?: AbortSignal
 }

@@ -38,6 +38,7 @@ const FRAME_FLAGS = FRAME_CONTINUED | FRAME_CONTINUATION | FRAME_CHAINED
 
 /** 'KVB' and the version, as bytes. */
 const MAGIC = Buffer.from([0x4b, 0x56, 0x42, FRAME_VERSION])
+const MAGIC_WORD = MAGIC.readUInt32LE()
 const HEAD_CRC_OFF = 20
 const CRC_OFF = 24
 
@@ -81,7 +82,7 @@ export function sealFrame(
   recordsCrc: number | null = null,
 ): number {
   for (let i = 0; i < MAGIC.length; i++) buf[start + i] = MAGIC[i]!
-  buf.writeUInt32LE(end - start - FRAME_HEAD_BYTES, start + 4)
+  setFrameLength(buf, start, end)
   buf.writeUInt32LE(count, start + 8)
   buf.writeUInt32LE(previous ?? 0, start + 12)
   buf.writeUInt32LE(previous === null ? flags : flags | FRAME_CHAINED, start + 16)
@@ -96,6 +97,17 @@ export function sealFrame(
 /** Where the sealed frame at `start` ends. */
 export function frameEnd(row: Buffer, start: number): number {
   return start + FRAME_HEAD_BYTES + row.readUInt32LE(start + 4)
+}
+
+export function setFrameLength(buf: Buffer, start: number, end: number): void {
+  buf.writeUInt32LE(end - start - FRAME_HEAD_BYTES, start + 4)
+}
+
+/** True if the bytes are exactly one frame without flags. Its CRCs are not checked. */
+export function isPlainFrame(view: DataView, start: number, end: number): boolean {
+  const length = end - start - FRAME_HEAD_BYTES
+  if (length < RECORD_HEAD_BYTES || view.getUint32(start, true) !== MAGIC_WORD) return false
+  return view.getUint32(start + 4, true) === length && view.getUint32(start + 16, true) === 0
 }
 
 export function frameFlags(row: Buffer, start: number): number {

@@ -7,6 +7,7 @@
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {errnoCode} from '../../disk/durable-file.ts'
+import {LOG_RECORDS} from '../../record/log-entry.ts'
 import {damaged, foreign, logError, missing, noLog, unknownFormat, removedMeanwhile} from '../log-errors.ts'
 import {nodeLogFileSystem, type LogFileSystem} from '../log-fs.ts'
 import {
@@ -26,6 +27,7 @@ import {
   readIdentity,
   type Block,
 } from '../segment/segment-format.ts'
+import {joinRecords, type Span} from '../segment/record-span.ts'
 import {scanBuffer, scanSegment} from '../segment/segment-scan.ts'
 import {decodeFoot, rangeOf} from '../segment/segment-table.ts'
 import type {LogDamage, LogIdentity, LoggedEntry, LogReader, ReadOptions} from '../types.ts'
@@ -235,6 +237,11 @@ export class FolderReader implements LogReader {
   }
 }
 
+function joinedEntry(span: Span, segment: number): LoggedEntry {
+  const {offset, time, blockCount} = span
+  return {kind: LOG_RECORDS, body: joinRecords(span), segment, offset, time, joinedCount: blockCount}
+}
+
 /** Reads one segment, to its end or as long as it grows. */
 class SegmentReader {
   readonly #folder: FolderReader
@@ -259,7 +266,10 @@ class SegmentReader {
     let isLastTry = false
     const scratch = this.#options.reusesBuffer ? (this.#folder.scratch ??= scanBuffer()) : undefined
     for (;;) {
-      for await (const item of scanSegment(this.#source, at, previous, scratch)) {
+      for await (const item of scanSegment(this.#source, at, previous, {
+        scratch,
+        wantsSpans: this.#options.joinsRecords,
+      })) {
         if (item.kind === 'damage') {
           if (item.end >= this.#from) this.#tell(item.offset, item.words)
         } else if (item.kind === 'end') {
@@ -267,7 +277,7 @@ class SegmentReader {
           at = item.offset
         } else {
           previous = item.blocks.at(-1)!.crc
-          const run: LoggedEntry[] = []
+          const run = item.span === null ? [] : [joinedEntry(item.span, name.number)]
           const ending = this.#take(item.blocks, range.last, run)
           if (run.length > 0) yield run
           if (ending !== null) return ending

@@ -77,8 +77,20 @@ export const TRAILER_BYTES = 16
 export const SKIPPABLE_HEAD_BYTES = 8
 
 const MAGIC = Buffer.from('KVLB')
+export const BLOCK_MAGIC = MAGIC.readUInt32LE()
+/** The offsets in a block's head. */
+export const FIELD = {
+  kind: 4,
+  time: 6,
+  length: 12,
+  segment: 16,
+  previous: 20,
+  offset: 24,
+  synced: 30,
+  headCrc: 36,
+  crc: 40,
+} as const
 const TRAILER_MAGIC = Buffer.from('KVLEND')
-const HEAD_CRC_OFF = 36
 const SKIPPABLE_MAGIC = 0x184d2a50
 const VERSION_OFF = 44
 const ID_DIGITS = /^[0-9a-f]{40}$/
@@ -131,21 +143,25 @@ export function writeUint48(view: DataView, at: number, value: number): void {
   view.setUint16(at + 4, Math.floor(value / 2 ** 32), true)
 }
 
+export function readUint48(view: DataView, at: number): number {
+  return view.getUint16(at + 4, true) * 2 ** 32 + view.getUint32(at, true)
+}
+
 /** The head of a block with this body, which is valid until the next call, and its crc, which the next block names. */
 export function encodeBlockHead(place: BlockPlace, body: Buffer | SummedBody): {head: Buffer; crc: number} {
   assert(place.time >= 0 && place.time <= TIME_MS_MAX, 'a time has 48 bits')
   assert(body.length <= LOG_ENTRY_BYTES_MAX, 'an entry must fit its limit')
-  head[4] = place.kind
-  writeUint48(headView, 6, place.time)
-  headView.setUint32(12, body.length, true)
-  headView.setUint32(16, place.segment, true)
-  headView.setUint32(20, place.previous, true)
-  writeUint48(headView, 24, place.offset)
-  writeUint48(headView, 30, place.synced)
-  const headCrc = crc32Of(head, 0, HEAD_CRC_OFF)
+  head[FIELD.kind] = place.kind
+  writeUint48(headView, FIELD.time, place.time)
+  headView.setUint32(FIELD.length, body.length, true)
+  headView.setUint32(FIELD.segment, place.segment, true)
+  headView.setUint32(FIELD.previous, place.previous, true)
+  writeUint48(headView, FIELD.offset, place.offset)
+  writeUint48(headView, FIELD.synced, place.synced)
+  const headCrc = crc32Of(head, 0, FIELD.headCrc)
   const crc = Buffer.isBuffer(body) ? crc32Of(body, 0, body.length, headCrc) : joinCrc32(headCrc, body.crc, body.length)
-  headView.setUint32(HEAD_CRC_OFF, headCrc, true)
-  headView.setUint32(HEAD_CRC_OFF + 4, crc, true)
+  headView.setUint32(FIELD.headCrc, headCrc, true)
+  headView.setUint32(FIELD.crc, crc, true)
   return {head, crc}
 }
 
@@ -164,41 +180,45 @@ export function readBlock(buf: Buffer, off: number, base: number, segment: numbe
   const have = buf.length - off
   for (let i = 0; i < MAGIC.length && i < have; i++) if (buf[off + i] !== MAGIC[i]) return bad('no block begins here')
   if (have < BLOCK_HEAD_BYTES) return {kind: 'need', bytes: BLOCK_HEAD_BYTES - have}
-  const headCrc = buf.readUInt32LE(off + HEAD_CRC_OFF)
-  if (crc32Of(buf, off, off + HEAD_CRC_OFF) !== headCrc) return bad('the head of the block does not match its CRC')
-  const offset = buf.readUIntLE(off + 24, 6)
-  if (buf.readUInt32LE(off + 16) !== segment || offset !== base + off)
+  const headCrc = buf.readUInt32LE(off + FIELD.headCrc)
+  if (crc32Of(buf, off, off + FIELD.headCrc) !== headCrc) return bad('the head of the block does not match its CRC')
+  const offset = buf.readUIntLE(off + FIELD.offset, 6)
+  if (buf.readUInt32LE(off + FIELD.segment) !== segment || offset !== base + off)
     return bad('the block is of another place in the log')
-  const kind = buf[off + 4]!
-  const length = buf.readUInt32LE(off + 12)
-  const time = buf.readUIntLE(off + 6, 6)
+  const kind = buf[off + FIELD.kind]!
+  const length = buf.readUInt32LE(off + FIELD.length)
+  const time = buf.readUIntLE(off + FIELD.time, 6)
   // A right CRC over nonsense: not damage but a foreign or hostile writer.
   if (!isKind(kind) || length > LOG_ENTRY_BYTES_MAX)
     return bad(`there is no block of kind ${kind} with ${length} bytes`)
   const bodyOff = off + BLOCK_HEAD_BYTES
   if (bodyOff + length > buf.length) return {kind: 'need', bytes: bodyOff + length - buf.length}
   const end = offset + BLOCK_HEAD_BYTES + length
-  const crc = buf.readUInt32LE(off + HEAD_CRC_OFF + 4)
+  const crc = buf.readUInt32LE(off + FIELD.crc)
   const body = buf.subarray(bodyOff, bodyOff + length)
   if (crc32Of(body, 0, length, headCrc) !== crc)
     return bad(`the ${length} bytes of the block do not match its CRC`, end)
-  const previous = buf.readUInt32LE(off + 20)
-  return {kind: 'ok', block: {kind, time, offset, end, previous, synced: buf.readUIntLE(off + 30, 6), crc, body}}
+  const previous = buf.readUInt32LE(off + FIELD.previous)
+  return {
+    kind: 'ok',
+    block: {kind, time, offset, end, previous, synced: buf.readUIntLE(off + FIELD.synced, 6), crc, body},
+  }
 }
 
 /** The next offset in the buffer, from `from` on, where the head of a block stands whole that belongs there; -1 if none does. */
 export function findBlockHead(buf: Buffer, from: number, base: number, segment: number): number {
   for (let at = buf.indexOf(MAGIC, from); at >= 0; at = buf.indexOf(MAGIC, at + 1)) {
     if (buf.length - at < BLOCK_HEAD_BYTES) return -1
-    const isHere = buf.readUInt32LE(at + 16) === segment && buf.readUIntLE(at + 24, 6) === base + at
-    if (isHere && crc32Of(buf, at, at + HEAD_CRC_OFF) === buf.readUInt32LE(at + HEAD_CRC_OFF)) return at
+    const isHere =
+      buf.readUInt32LE(at + FIELD.segment) === segment && buf.readUIntLE(at + FIELD.offset, 6) === base + at
+    if (isHere && crc32Of(buf, at, at + FIELD.headCrc) === buf.readUInt32LE(at + FIELD.headCrc)) return at
   }
   return -1
 }
 
 /** What the block whose head `findBlockHead` found says was durable before it. */
 export function syncedOf(buf: Buffer, at: number): number {
-  return buf.readUIntLE(at + 30, 6)
+  return buf.readUIntLE(at + FIELD.synced, 6)
 }
 
 /** What HEAD and FOOT say alike. */

@@ -12,11 +12,15 @@ import {
   type Block,
 } from './segment-format.ts'
 import {LOG_READ_BYTES} from '../limits.ts'
+import {spanAt, type Span} from './record-span.ts'
 import type {SegmentSource} from './segment-files.ts'
 
 export type Scanned =
-  /** Entries that follow each other, or one block of another kind. Each step of a generator costs more than a small block. */
-  | {readonly kind: 'blocks'; readonly blocks: readonly Block[]}
+  /**
+   * Entries that follow each other, or one block of another kind. Each step of a generator costs more than a small block.
+   * The blocks of `span` come before them.
+   */
+  | {readonly kind: 'blocks'; readonly span: Span | null; readonly blocks: readonly Block[]}
   /** Between these offsets there is no whole block; or, if they are equal, the block there does not follow the one before it. */
   | {readonly kind: 'damage'; readonly offset: number; readonly end: number; readonly words: string}
   /** The last thing told. `torn`: what is wrong with the bytes from `offset` on that are not whole; null: there are none. */
@@ -31,25 +35,30 @@ export function scanBuffer(): Buffer {
   return Buffer.allocUnsafeSlow(2 * LOG_READ_BYTES)
 }
 
-/** `start`: offset of a block. `previous`: crc of the block before it, if that is known. `scratch`: from `scanBuffer`; with it blocks are valid until the next step. */
+interface Scanning {
+  /** A buffer from `scanBuffer`. With it, blocks are valid only until the next step. */
+  readonly scratch?: Buffer | undefined
+  readonly wantsSpans?: boolean | undefined
+}
+
+/** `start`: offset of a block. `previous`: crc of the block before it, if that is known. */
 export async function* scanSegment(
   source: SegmentSource,
   start: number,
   previous: number | null,
-  scratch?: Buffer,
+  {scratch, wantsSpans}: Scanning = {},
 ): AsyncGenerator<Scanned, void> {
-  let buf = NOTHING
-  let base = start
-  let at = 0
-  for (;;) {
+  for (let [buf, base, at] = [NOTHING, start, 0]; ;) {
+    const span = wantsSpans && previous !== null ? spanAt(buf, at, base, source.name.number, previous) : null
+    at += span?.bytes.length ?? 0
     const verdict = readBlock(buf, at, base, source.name.number)
     const offset = base + at
     if (verdict.kind === 'ok') {
       const {block} = verdict
-      const isNext = previous === null || block.previous === previous
+      const isNext = previous === null || block.previous === (span?.crc ?? previous)
       if (!isNext) yield {kind: 'damage', offset, end: offset, words: 'the block does not follow the one before it'}
-      const blocks = runFrom(block, buf, base, source.name.number)
-      yield {kind: 'blocks', blocks}
+      const blocks = wantsSpans ? [block] : runFrom(block, buf, base, source.name.number)
+      yield {kind: 'blocks', span, blocks}
       if (block.kind === BLOCK_FOOT) {
         yield* endBehindFoot(source, block)
         return

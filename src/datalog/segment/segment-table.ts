@@ -106,6 +106,13 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     return fault ?? this.#misfit
   }
 
+  /** As `takeOwn`, for a block of a span (record-span.ts), whose body is `bytes[from, to)`. */
+  takeSmall(bytes: Buffer, from: number, to: number, offset: number, time: number): string | null {
+    this.#begin(LOG_RECORDS, to - from, offset, time)
+    const fault = walkSealed(bytes, this.#cursor, this.#takeRecord, from, to)
+    return fault ?? (this.#cursor.isGroupEnd ? this.#misfit : 'the entry ends within a group')
+  }
+
   readonly #takeRecord = ({bucket, epoch, firstSeq, changes}: RecordCursor): void =>
     this.record(this.#kind, bucket, epoch, firstSeq, changes)
 

@@ -10,6 +10,7 @@
 import {replaceFile} from '../../disk/durable-file.ts'
 import {damaged, missing} from '../log-errors.ts'
 import {checkIdentity, readHead} from '../reader/log-reader.ts'
+import {eachBlock, type Span} from '../segment/record-span.ts'
 import {listLeftovers, listSegments, SegmentSource, type SegmentName} from '../segment/segment-files.ts'
 import {BLOCK_FOOT, BLOCK_HEAD, BLOCK_MARK, type Block} from '../segment/segment-format.ts'
 import {scanBuffer, scanSegment} from '../segment/segment-scan.ts'
@@ -107,8 +108,9 @@ class OpenSegment {
     if ((await readHead(this.#source)) === null) throw refusal(name, 0, 'the head of the segment is damaged')
     let size = 0
     let torn: string | null = null
-    for await (const item of scanSegment(this.#source, 0, crcBefore, scanBuffer())) {
+    for await (const item of scanSegment(this.#source, 0, crcBefore, {scratch: scanBuffer(), wantsSpans: true})) {
       if (item.kind === 'damage') throw refusal(name, item.offset, item.words)
+      if (item.kind === 'blocks' && item.span !== null) this.#takeSpan(item.span)
       if (item.kind === 'blocks') for (const block of item.blocks) this.#take(block)
       else ({offset: size, torn} = item)
     }
@@ -118,6 +120,13 @@ class OpenSegment {
     await this.#fs.settle(name.file, size, last.synced)
     const open = {file: name.file, size, isMarked: last.kind !== BLOCK_HEAD ? last.kind === BLOCK_MARK : true}
     return {table: this.#table, number: name.number, open, crc: last.crc, time: last.time, cut}
+  }
+
+  #takeSpan(span: Span): void {
+    eachBlock(span, (from, to, offset, time) => {
+      const words = this.#table.takeSmall(span.bytes, from, to, offset, time)
+      if (words !== null) throw refusal(this.#source.name, offset, words)
+    })
   }
 
   #take(block: Block): void {

@@ -219,7 +219,8 @@ export class ClusterDriver implements ClusterHost {
   /** What the node's own log is of, if there is one. `clusterId`: '' if the node was killed before it was written down. */
   get past(): JournalPast {
     const {state, facts} = this.#stored
-    return {isMember: state !== null && !hasLeft(facts), hasLeft: hasLeft(facts), clusterId: keptClusterId(facts)}
+    const isMember = state !== null && !hasLeft(facts)
+    return {isMember, hasLeft: hasLeft(facts), clusterId: keptClusterId(facts), level: keptLevel(facts)}
   }
 
   /** It joins a cluster that it is no member of; one that is comes back to its own, also if it is told whom to join. */

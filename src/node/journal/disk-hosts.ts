@@ -41,6 +41,8 @@ export async function beginDisks(options: ClusterDriverOptions, owner: DiskOwner
   })
   await journal?.begin(incarnation, {
     ...common,
+    engine,
+    isSettled: () => isSettled(owner.cluster()),
     failed: (problem) =>
       owner.input((core, now) => {
         core.disk?.fail(problem, now)
@@ -56,4 +58,9 @@ export async function beginDisks(options: ClusterDriverOptions, owner: DiskOwner
     renew: (buckets) => owner.input((core) => core.journal?.renew(buckets)),
     note: (body) => owner.input((core) => core.journal?.note(body)),
   })
+}
+
+function isSettled(cluster: Cluster | null): boolean {
+  if (!cluster?.isAdmitted || !cluster.journal) return false
+  return cluster.stop.phase === 'running' && cluster.journal.isComplete && cluster.journal.kept.size === 0
 }

@@ -1,4 +1,7 @@
-/** Measures the size of a log's folder for INFO and the metrics. It does so periodically, because those callers cannot wait for the disk. */
+/**
+ * Measures the size of a log's folder for INFO and the metrics. It does so once a second, because those callers cannot
+ * wait for the disk. The folder's owner uses the same timer for its own chores.
+ */
 import {readdir, stat} from 'node:fs/promises'
 import {join} from 'node:path'
 
@@ -11,24 +14,34 @@ export class FolderMeter {
   baseBytes = 0
 
   readonly #dir: string
+  readonly #chore: () => Promise<void>
+  #choring: Promise<void> | null = null
   #timer: NodeJS.Timeout | undefined
   #looking: Promise<void> | null = null
   #isNew = true
 
-  constructor(dir: string) {
+  /** `chore` runs with each periodic look, unless its last run is still under way. */
+  constructor(dir: string, chore: () => Promise<void>) {
+    this.#chore = chore
     this.#dir = dir
   }
 
   /** The folder was opened. */
   begin(): void {
-    this.stop()
+    clearInterval(this.#timer)
     this.#isNew = true
-    this.#timer = setInterval(() => void (this.#looking ?? this.look()), LOOK_MS).unref()
+    this.#timer = setInterval(() => this.#tick(), LOOK_MS).unref()
     void this.look()
   }
 
-  stop(): void {
+  async stop(): Promise<void> {
     clearInterval(this.#timer)
+    await this.#choring
+  }
+
+  #tick(): void {
+    void (this.#looking ?? this.look())
+    this.#choring ??= this.#chore().finally(() => (this.#choring = null))
   }
 
   /** Resolves when the figures are of a look that began after this call. */

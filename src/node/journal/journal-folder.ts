@@ -13,20 +13,22 @@
 import {readFile, rename, rm, stat, statfs} from 'node:fs/promises'
 import {dirname, join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
+import {LEVEL_RECEIPT_LOSSES} from '../../base/feature-level.ts'
 import {DISK_RETRY_MS, KV_VERSION} from '../../constants.ts'
-import {JournalContent} from '../../core/cluster/replication/journal-content.ts'
-import {clusterOfLog, openLogReader} from '../../datalog/reader/log-reader.ts'
+import {clusterOfLog} from '../../datalog/reader/log-reader.ts'
 import {openLogWriter, type FolderWriter} from '../../datalog/writer/log-writer.ts'
-import {nodeLogFileSystem} from '../../datalog/log-fs.ts'
-import {listSegments} from '../../datalog/segment/segment-files.ts'
+import {SMALL_BODY_BYTES_MAX} from '../../datalog/segment/record-span.ts'
 import {errnoCode, replaceFile, makeFolder} from '../../disk/durable-file.ts'
-import {LOG_NOTE, keptRows} from '../../record/log-entry.ts'
-import {damaged, logError} from '../../datalog/log-errors.ts'
+import {LOG_NOTE, LOG_RECORDS, keptRows} from '../../record/log-entry.ts'
+import {logError} from '../../datalog/log-errors.ts'
 import {readStaleNote} from '../../datalog/stale-note.ts'
 import {FolderMeter} from './folder-meter.ts'
+import {IdleRewrite} from './idle-rewrite.ts'
 import {isDamage, notLoaded, systemWords} from './journal-errors.ts'
+import {replayJournal, requireOwnJournal} from './journal-replay.ts'
 import {rewriteJournal} from './journal-rewrite.ts'
 import {OWN_LOG, type JournalHost} from './journal-settings.ts'
+import {KeyCountWriter} from './key-counts.ts'
 import {ReadingMeter} from './load-progress.ts'
 import {SaveTimes} from '../savefile/save-times.ts'
 import type {Engine} from '../../core/engine.ts'
@@ -51,6 +53,7 @@ export interface JournalPast {
   readonly hasLeft: boolean
   /** '' if it is not known. */
   readonly clusterId: string
+  readonly level: number
 }
 
 interface Waiting {
@@ -82,23 +85,27 @@ export class JournalFolder implements JournalSink {
   #isUpkeepOk = true
   readonly #meter: FolderMeter
   readonly #rewrites = new SaveTimes()
+  readonly #idle = new IdleRewrite()
+  readonly #keyCounts: KeyCountWriter
 
   constructor(dataDir: string, nodeId: string, log: NodeLog) {
     this.dir = join(dataDir, LOG_FOLDER)
     this.#nodeId = nodeId
     this.#log = log
-    this.#meter = new FolderMeter(this.dir)
+    this.#meter = new FolderMeter(this.dir, () => this.#prepareRestart())
+    this.#keyCounts = new KeyCountWriter(this.dir)
   }
 
   /**
    * Reads what is there into the empty engine. Errors: E_LOG and its kin: nothing is half loaded and served.
    */
-  async load(engine: Engine, {isMember, hasLeft, clusterId}: JournalPast): Promise<void> {
+  async load(engine: Engine, {isMember, hasLeft, clusterId, level}: JournalPast): Promise<void> {
     if (!(await this.#isThere())) return
     // Other nodes have all that it held, and have changed it since. But they may have had too few copies.
     if (hasLeft && (await readStaleNote(this.dir))) return this.#putAside('stale', OF_THE_PAST)
     if (hasLeft) return rm(this.dir, {recursive: true, force: true})
     if (!isMember) return this.#putAside('old', OF_ANOTHER)
+    engine.keyspace.receipts.mayLose = level >= LEVEL_RECEIPT_LOSSES
     try {
       const known = clusterId || (await clusterOfLog(this.dir))
       if (known !== null) await this.#read(engine, known)
@@ -108,34 +115,16 @@ export class JournalFolder implements JournalSink {
   }
 
   async #read(engine: Engine, clusterId: string): Promise<void> {
-    await this.#requireOwn()
+    await requireOwnJournal(this.dir, this.#nodeId)
     await this.#openFirst(clusterId)
     const firstSegments = this.#writer!.firstSegments()
-    const content = new JournalContent(engine.effects, firstSegments)
-    const reader = await openLogReader(this.dir)
     const meter = await ReadingMeter.of(this.dir, Math.min(...firstSegments))
     this.loading = meter
-    for await (const run of reader.runs({from: meter.start, reusesBuffer: true}))
-      for (const {kind, body, segment, offset} of run) {
-        meter.at(segment, offset)
-        const words = content.take(kind, body, segment)
-        if (words !== null) throw damaged({segment, file: this.dir, offset, words})
-      }
-    this.whole = content.end()
+    const {whole, smallEntries} = await replayJournal(this.dir, engine.effects, firstSegments, meter)
+    this.whole = whole
+    this.#idle.smallEntries = smallEntries
     this.loading = null
     this.#log.info({dir: this.dir, keys: engine.keyspace.keyCount, buckets: this.whole.length}, 'data read from disk')
-  }
-
-  /** Before anything is written there: what another node of the cluster held is not what this one held. */
-  async #requireOwn(): Promise<void> {
-    if ((await listSegments(this.dir, nodeLogFileSystem)).length === 0) return
-    const {identity} = await openLogReader(this.dir)
-    if (identity.nodeId === this.#nodeId) return
-    throw new KvError(
-      'E_LOG_FOREIGN',
-      `${this.dir} has what node ${identity.nodeId} held, and this is node ${this.#nodeId}`,
-      'put the folder back that was there; without it move this one away, and the node gets its data from the others',
-    )
   }
 
   /** The cluster wants a log. */
@@ -157,6 +146,7 @@ export class JournalFolder implements JournalSink {
     if (!writer || !host)
       return `ERR the journal of this node cannot be written: ${this.#problem || 'it is not open yet'}`
     this.#isUpkeepOk = true
+    this.#idle.reset()
     const problem = (): string => {
       if (writer !== this.#writer) return this.#problem || 'the disk has failed meanwhile'
       if (host.mode() === 'no') return 'the cluster no longer writes to disk'
@@ -171,6 +161,16 @@ export class JournalFolder implements JournalSink {
       },
     )
     return null
+  }
+
+  /** Runs once a second, and does what makes the next start quicker. */
+  async #prepareRestart(): Promise<void> {
+    if (!this.#host?.isSettled()) return
+    const {keyspace, stats} = this.#host.engine
+    const {usedBytes} = keyspace.memory
+    const isDue = this.#idle.isDue({work: stats.commandsEver + this.#count, keys: keyspace.keyCount, usedBytes})
+    await this.#keyCounts.update(keyspace)
+    if (isDue && (await this.#hasRoom(2 * usedBytes).catch(() => false))) this.rewrite()
   }
 
   /** This life is noted before the cluster hears of it. Errors: the disk's. */
@@ -194,6 +194,7 @@ export class JournalFolder implements JournalSink {
   readonly appendRows = this.append.bind(this)
 
   append(kind: number, body: Buffer | readonly Buffer[]): number {
+    if (kind === LOG_RECORDS && Buffer.isBuffer(body) && body.length <= SMALL_BODY_BYTES_MAX) this.#idle.smallEntries++
     if (this.#writer) this.#writer.append(kind, body, Date.now())
     else if (this.#problem === '') {
       this.#waiting.push({kind, body: keptRows(body)})
@@ -229,7 +230,7 @@ export class JournalFolder implements JournalSink {
     this.#stopped.abort()
     await this.#mending
     this.#stopped = new AbortController()
-    this.#meter.stop()
+    await this.#meter.stop()
     // What comes from now on has no place.
     this.#problem = 'it is closed'
     const writer = this.#writer
@@ -342,9 +343,9 @@ export class JournalFolder implements JournalSink {
   }
 
   /** Of a disk that is full to the last block the next entry would be refused again. */
-  async #hasRoom(): Promise<boolean> {
+  async #hasRoom(moreBytes = 0): Promise<boolean> {
     const {bavail, bsize} = await statfs(dirname(this.dir))
-    return bavail * bsize >= DISK_ROOM_BYTES
+    return bavail * bsize >= DISK_ROOM_BYTES + moreBytes
   }
 
   async #isThere(): Promise<boolean> {

@@ -1,5 +1,5 @@
 /**
- * BGREWRITEAOF: rewrites a node's log at an operator's request, instead of when it has grown too large.
+ * Rewrites a node's journal before it has grown too large: for BGREWRITEAOF, or on an idle node (idle-rewrite.ts).
  *
  *   a new segment begins -> every bucket gets a new snapshot -> that segment is sealed, which makes them durable -> upkeep removes the older ones
  *

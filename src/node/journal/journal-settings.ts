@@ -1,6 +1,7 @@
 /** The settings in which a node's own log differs from a data log, and what it needs from its node. */
 import {otherThreadsCpuMs} from '../../threads/thread-cpu.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
+import type {Engine} from '../../core/engine.ts'
 import type {LogWriterOptions} from '../../datalog/writer/log-writer-options.ts'
 import type {LogPositions} from '../../record/log-position.ts'
 
@@ -14,6 +15,9 @@ export const OWN_LOG = {
 } satisfies Partial<LogWriterOptions>
 
 export interface JournalHost {
+  readonly engine: Pick<Engine, 'keyspace' | 'stats'>
+  /** The node is a running member, and its journal has exactly its buckets. */
+  isSettled(): boolean
   /** 40 hex digits; empty while it is not known. */
   clusterId(): string
   mode(): FsyncMode

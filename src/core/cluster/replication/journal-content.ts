@@ -31,9 +31,18 @@ export class JournalContent {
   readonly #cursor = new RecordCursor()
   readonly #state = new Uint8Array(BUCKET_COUNT)
   readonly #firstSegments: Float64Array
+  readonly #keyCounts: readonly number[]
 
-  /** Fills the keyspace behind `effects`, which is empty. `firstSegments`: for each bucket, where its last complete image begins. */
-  constructor(effects: Effects, firstSegments: Float64Array = new Float64Array(BUCKET_COUNT)) {
+  /**
+   * Fills the keyspace behind `effects`, which is empty. `firstSegments` says for each bucket where its last complete
+   * snapshot begins, and `keyCounts` about how many keys it will have.
+   */
+  constructor(
+    effects: Effects,
+    firstSegments: Float64Array = new Float64Array(BUCKET_COUNT),
+    keyCounts: readonly number[] = [],
+  ) {
+    this.#keyCounts = keyCounts
     this.#firstSegments = firstSegments
     this.#effects = effects
     this.#replay = new Replay(effects)
@@ -58,10 +67,18 @@ export class JournalContent {
 
   /** To be called at the end: the buckets that are whole. The others are empty then. */
   end(): readonly number[] {
+    const {keyspace} = this.#effects
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
-      if (this.#state[bucket] === BEGUN) this.#effects.keyspace.dropCopy(bucket)
+      if (this.#state[bucket] === BEGUN) keyspace.dropCopy(bucket)
+      if (this.#keyCounts[bucket]) keyspace.dict.trim(keyspace.table(bucket))
     }
     return bucketsWhere((bucket) => this.#state[bucket]! >= WHOLE)
+  }
+
+  #beginCopy(bucket: number): void {
+    const {keyspace} = this.#effects
+    keyspace.dropCopy(bucket)
+    keyspace.dict.reserve(keyspace.table(bucket), this.#keyCounts[bucket] ?? 0)
   }
 
   #line(kind: number, {bucket, epoch, seq, code}: LogLine): void {
@@ -71,7 +88,7 @@ export class JournalContent {
       this.#effects.keyspace.dropCopy(bucket)
     } else if (kind === LOG_IMAGE_BEGIN) {
       this.#state[bucket] = state >= WHOLE && code === IMAGE_RENEWED ? RENEWED : BEGUN
-      if (this.#state[bucket] === BEGUN) this.#effects.keyspace.dropCopy(bucket)
+      if (this.#state[bucket] === BEGUN) this.#beginCopy(bucket)
     } else if (kind === LOG_IMAGE_END && state !== NONE) this.#state[bucket] = WHOLE
     this.#effects.epoch[bucket] = epoch
     this.#effects.seq[bucket] = seq
