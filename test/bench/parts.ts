@@ -171,9 +171,15 @@ export const PARTS: Readonly<Record<string, Part>> = {
   },
   spread: {
     about: "CPU of a spread database beside twemproxy before three Valkeys, and the busiest node's share",
-    flags: ['rounds', 'only'],
+    flags: ['rounds', 'only', 'before'],
     peer: 'Valkey',
     load: async () => (await import('./standalone/spread.ts')).runSpread,
+  },
+  route: {
+    about: 'CPU and BullMQ jobs a second through `kv proxy` to a spread database, beside one Valkey and its replica',
+    flags: ['rounds', 'only', 'before'],
+    peer: 'Valkey',
+    load: async () => (await import('./standalone/spread.ts')).runRoute,
   },
   proxy: {
     about: 'CPU and memory of `kv proxy`, beside twemproxy',

@@ -1,5 +1,6 @@
 /** Lua scripts beside Redis: CPU of short scripts, BullMQ, and scripts that never end. */
 import {Queue, Worker} from 'bullmq'
+import {Redis} from 'ioredis'
 import {sha1} from '../../src/base/sha1.ts'
 import {ENDLESS} from '../lua/endless.ts'
 import {encodeCommand, withConnection} from '../support/raw-connection.ts'
@@ -77,11 +78,22 @@ async function calls(servers: readonly Server[], rounds: number): Promise<void> 
   }
 }
 
+/** Sends `WAIT 1` behind each script that is not in a pipeline, and holds the script's reply until that is answered. */
+class WaitingClient extends Redis {
+  override sendCommand(...[command, stream]: Parameters<Redis['sendCommand']>): unknown {
+    const reply = super.sendCommand(command, stream)
+    if (stream || !command.name.startsWith('eval')) return reply
+    return Promise.all([reply, this.wait(1, 0)]).then(([own]) => own)
+  }
+}
+
 /** Returns the jobs a second, from the first that is added to the last that is done. */
-export async function runJobs(port: number, count: number): Promise<number> {
-  const options = {connection: {host: '127.0.0.1', port}, prefix: '{bench}'}
-  const queue = new Queue('jobs', options)
-  const worker = new Worker('jobs', async () => 'done', {...options, concurrency: 50})
+export async function runJobs(port: number, count: number, waitsForReplica = false): Promise<number> {
+  const Client = waitsForReplica ? WaitingClient : Redis
+  const connect = (): Redis => new Client({host: '127.0.0.1', port, maxRetriesPerRequest: null})
+  const [adding, working, prefix] = [connect(), connect(), '{bench}']
+  const queue = new Queue('jobs', {connection: adding, prefix})
+  const worker = new Worker('jobs', async () => 'done', {connection: working, prefix, concurrency: 50})
   await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()])
   let left = count
   const done = new Promise((resolve, reject) =>
@@ -92,10 +104,12 @@ export async function runJobs(port: number, count: number): Promise<number> {
     await queue.addBulk(
       Array.from({length: Math.min(100, count - added)}, (_, i) => ({name: 'mail', data: {to: added + i}})),
     )
+    if (waitsForReplica) await adding.wait(1, 0)
   }
   await done
   const tookMs = performance.now() - began
   await Promise.all([worker.close(), queue.close()])
+  for (const client of [adding, working]) client.disconnect()
   return (count * 1000) / tookMs
 }
 

@@ -20,7 +20,7 @@ const LOADS = [
   {pipeline: 16, requests: 1_000_000},
 ]
 
-async function startProxy({name, path}: Program, nodePort: number, children: Child[]): Promise<Way> {
+export async function startProxy({name, path}: Program, nodePort: number, children: Child[]): Promise<Way> {
   const child = startChild(path, ['proxy', '--node', `127.0.0.1:${nodePort}`, '--port', '0', '--json'])
   children.push(child)
   const port = await waitFor('the proxy', () => /"port":(\d+)/.exec(child.stdout())?.[1])

@@ -1,13 +1,16 @@
 /** What a spread database costs, beside twemproxy before three Valkeys, and how evenly its nodes share the work. Both sides have logs and one replica. */
 import {waitFor} from '../../support/wait.ts'
-import {cpuUs, pin, redisBenchmark, SERVER_CORE, sum} from '../processes.ts'
-import {kvProgram, requirePeer} from '../programs.ts'
+import {cpuUs, median, onLoadCore, pin, redisBenchmark, SERVER_CORE, sum} from '../processes.ts'
+import {kvProgram, requirePeer, type Program} from '../programs.ts'
 import {printTable, type Cell} from '../report.ts'
+import {runJobs} from '../scripts.ts'
 import {ask, withServers, type Server} from '../server.ts'
 import {startKvCluster} from '../table/kv-cluster.ts'
 import {KEYS, compare, type Way} from '../ways.ts'
+import {startProxy} from './proxy.ts'
 import {startTwemproxy} from './twemproxy.ts'
 import {UsageError, type PartOptions} from '../options.ts'
+import type {Child} from '../../support/child.ts'
 
 const KEY = 'key:__rand_int__'
 const SET = ['SET', KEY, 'v'.repeat(64)]
@@ -22,17 +25,18 @@ const LOADS = [
 ]
 type Load = (typeof LOADS)[number]
 const SHARDS = 3
+const JOBS = 4_000
 
 /** Clients connect to each of the ports in turn. */
 interface Ports extends Way {
   readonly ports: readonly number[]
 }
 
-async function startKv(start: typeof Server.start, count: number): Promise<Ports> {
+async function startKv(start: typeof Server.start, count: number, program = kvProgram()): Promise<Ports> {
   const nodes = Array.from({length: count}, () => ({flags: ['--spread', '0']}))
-  const servers = await startKvCluster(start, kvProgram(), nodes, 1)
+  const servers = await startKvCluster(start, program, nodes, 1)
   const ports = servers.map(({port}) => port)
-  return {name: `kv, ${count} nodes`, port: ports[0]!, ports, pids: servers.map(({pid}) => pid)}
+  return {name: program.name, port: ports[0]!, ports, pids: servers.map(({pid}) => pid)}
 }
 
 /** Returns the master and its replica. */
@@ -55,7 +59,55 @@ function fill({port}: Way): void {
   redisBenchmark(port, 3 * KEYS, 16, KEYS, SET)
 }
 
-function printCosts(loads: readonly Load[], rounds: number): Promise<void> {
+function printWays(title: string, ways: readonly Ports[], loads: readonly Load[], rounds: number): void {
+  ways.forEach(fill)
+  const rowOf = (load: Load): Cell[] => [load.name, ...compare(ways, rounds, (way) => sum(cpuOf(way, load)))]
+  const head = ['', ...ways.map(({name}) => name)]
+  printTable(`${title}: CPU of all processes for each request, with 50 clients, us`, head, loads.map(rowOf))
+}
+
+/** The route that the README recommends, beside the one Valkey and its replica that it replaces. */
+export function runRoute({rounds = 5, only, before}: PartOptions): Promise<void> {
+  return withServers(async (start) => {
+    const shard = await startShard(start)
+    const {port} = shard[0]!
+    const ways: Ports[] = [{name: 'Valkey and a replica', port, ports: [port], pids: shard.map(({pid}) => pid)}]
+    const children: Child[] = []
+    try {
+      for (const program of programsOf(before)) {
+        const nodes = await startKv(start, SHARDS, program)
+        const proxy = await startProxy(program, nodes.port, children)
+        pin(proxy.pids[0]!, SERVER_CORE)
+        ways.push({...proxy, ports: [proxy.port], pids: [...proxy.pids, ...nodes.pids]})
+      }
+      printWays('Through kv proxy', ways, loadsOf(only), rounds)
+      if (only.test('BullMQ')) await onLoadCore(() => printJobs(ways, rounds))
+    } finally {
+      await Promise.all(children.map((child) => child.stop()))
+    }
+  })
+}
+
+/** The first way is Valkey's. The first round warms up. */
+async function printJobs([valkey, ...others]: readonly Way[], rounds: number): Promise<void> {
+  const waiting = {...valkey!, name: 'the same with WAIT 1'}
+  const ways = [valkey!, waiting, ...others]
+  const rates = ways.map((): number[] => [])
+  for (let round = 0; round <= rounds; round++)
+    for (const [i, way] of ways.entries()) rates[i]!.push(await runJobs(way.port, JOBS, way === waiting))
+  const row = ['jobs a second', ...rates.map((own) => median(own.slice(1)))]
+  printTable('BullMQ, with one worker that takes 50 jobs at a time', ['', ...ways.map(({name}) => name)], [row])
+}
+
+function programsOf(before: string | undefined): Program[] {
+  return [kvProgram(), ...(before ? [kvProgram(before, 'before')] : [])]
+}
+
+function loadsOf(only: RegExp): Load[] {
+  return LOADS.filter(({name}) => only.test(name))
+}
+
+function printCosts(loads: readonly Load[], rounds: number, before: string | undefined): Promise<void> {
   return withServers(async (start) => {
     const shards: Server[][] = []
     while (shards.length < SHARDS) shards.push(await startShard(start))
@@ -64,11 +116,9 @@ function printCosts(loads: readonly Load[], rounds: number): Promise<void> {
     try {
       pin(twemproxy.pid, SERVER_CORE)
       const pids = [twemproxy, ...shards.flat()].map(({pid}) => pid)
-      const ways = [{...twemproxy, ports: [twemproxy.port], pids}, await startKv(start, SHARDS)]
-      ways.forEach(fill)
-      const rowOf = (load: Load): Cell[] => [load.name, ...compare(ways, rounds, (way) => sum(cpuOf(way, load)))]
-      const head = ['', 'twemproxy and Valkey', 'kv']
-      printTable('CPU of all processes for each request, with 50 clients, us', head, loads.map(rowOf))
+      const ways: Ports[] = [{...twemproxy, name: 'twemproxy and Valkey', ports: [twemproxy.port], pids}]
+      for (const program of programsOf(before)) ways.push(await startKv(start, SHARDS, program))
+      printWays('Through the nodes', ways, loads, rounds)
     } finally {
       await twemproxy.stop()
     }
@@ -88,9 +138,9 @@ function busiestShares(count: number, loads: readonly Load[]): Promise<Cell[]> {
   })
 }
 
-export async function runSpread({rounds = 5, only}: PartOptions): Promise<void> {
-  const loads = LOADS.filter(({name}) => only.test(name))
-  await printCosts(loads, rounds)
+export async function runSpread({rounds = 5, only, before}: PartOptions): Promise<void> {
+  const loads = loadsOf(only)
+  await printCosts(loads, rounds, before)
   const rows = [await busiestShares(3, loads), await busiestShares(6, loads)]
   const head = ['', '1/N', ...loads.map(({name}) => name)]
   printTable("The busiest node's share of the CPU, with clients on all nodes", head, rows)
