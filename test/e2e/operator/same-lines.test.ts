@@ -1,55 +1,14 @@
 /** The same three lines bring the same cluster back, after every kind of stop and in every order. */
-import {cpSync, rmSync} from 'node:fs'
 import {expect, test} from 'vitest'
-import {withCluster} from '../../../src/cli/connection/connect.ts'
 import {kv} from '../../cli/kv-command.ts'
-import {callOnce} from '../../support/database-nodes.ts'
 import {waitFor} from '../../support/wait.ts'
+import {expectBack, greet, testEveryOrder, untilJoined} from './same-lines.ts'
 import {PATIENCE, killAll, threeLines, type Line} from './support.ts'
-import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 
-const ORDERS = ['012', '021', '102', '120', '201', '210']
 const LONG = {tags: ['release'], timeout: 600_000}
-const WAYS: Readonly<Record<string, (line: Line) => Promise<unknown>>> = {
-  'Ctrl-C': async (line) => expect(await line.end('SIGINT')).toBe(0),
-  'kill -9': (line) => line.end('SIGKILL'),
-  'a stop for a restart': (line) =>
-    callOnce(line.port, 'CONFIG', 'SET', 'on-stop', 'restart').then(() => line.end('SIGTERM')),
-  'kv cluster stop': async ({child, address}) => {
-    if (child.process.exitCode === null) await kv(['cluster', 'stop', '--node', address])
-    await child.exited
-  },
-}
 
-/** `kv cluster stop` ends all nodes at once, so only the node that is asked makes a difference. */
-const STOPS = Object.keys(WAYS).flatMap((way) =>
-  (way === 'kv cluster stop' ? ['012', '102', '201'] : ORDERS).map((order) => [way, order] as const),
-)
-
-const inOrder = (lines: readonly Line[], order: string): Line[] => Array.from(order, (i) => lines[Number(i)]!)
-const stateOf = ({address}: Line): Promise<ClusterState> => withCluster({node: address}, (link) => link.state())
-const identityOf = ({clusterId, members}: ClusterState): string[] => [clusterId, ...members.map(({id}) => id).sort()]
-
-async function greet(lines: readonly Line[]): Promise<string[]> {
-  expect(await callOnce(lines[0]!.standalonePort, 'SET', 'greeting', 'hello')).toBe('+OK\r\n')
-  for (const {port} of lines) await callOnce(port, 'WAITAOF', 1, 0, 0)
-  return identityOf(await stateOf(lines[0]!))
-}
-
-async function untilJoined(lines: readonly Line[]): Promise<ClusterState> {
-  const hasJoined = async (line: Line): Promise<boolean> => {
-    expect(line.child.process.exitCode, line.child.stdout()).toBeNull()
-    const {isAdmitted, members} = await stateOf(line)
-    return isAdmitted && members.filter(({isDown}) => !isDown).length === 3
-  }
-  for (const line of lines) await waitFor('the node is one of three members', () => hasJoined(line), PATIENCE)
-  return stateOf(lines[0]!)
-}
-
-async function expectBack(lines: readonly Line[], identity: readonly string[]): Promise<void> {
-  expect(identityOf(await untilJoined(lines))).toEqual(identity)
-  for (const line of lines) expect(await callOnce(line.standalonePort, 'GET', 'greeting')).toBe('$5\r\nhello\r\n')
-}
+// This ends all nodes at once, so only the node that is asked makes a difference.
+testEveryOrder('kv cluster stop', ['012', '102', '201'])
 
 test('after Ctrl-C, the first two nodes say that they wait for the third', {...LONG, tags: ['ci']}, async () => {
   const {lines} = await threeLines()
@@ -79,20 +38,6 @@ test('a node that loses its majority names the nodes to start', LONG, async () =
   for (const {address} of others) expect(first.child.stderr().split('half of the voters').at(-1)).toContain(address)
   await others[0].start()
   await hasLogged('the wait is over')
-})
-
-test.each(STOPS)('%s in the order %s, and a start in every order', LONG, async (way, stops) => {
-  const {lines, folder} = await threeLines()
-  const identity = await greet(lines)
-  for (const line of inOrder(lines, stops)) await WAYS[way]!(line)
-  cpSync(`${folder}/data`, `${folder}/stopped`, {recursive: true})
-  for (const starts of ORDERS) {
-    for (const line of inOrder(lines, starts)) await line.start()
-    await expectBack(lines, identity)
-    await killAll(lines)
-    rmSync(`${folder}/data`, {recursive: true})
-    cpSync(`${folder}/stopped`, `${folder}/data`, {recursive: true})
-  }
 })
 
 test('a cluster without journals comes back empty, with the flags of its first line', LONG, async () => {

@@ -1,0 +1,66 @@
+/** Stops and starts three nodes in every order. Each way has a test file, so that the release parts share the time. */
+import {cpSync, rmSync} from 'node:fs'
+import {expect, test} from 'vitest'
+import {withCluster} from '../../../src/cli/connection/connect.ts'
+import {kv} from '../../cli/kv-command.ts'
+import {callOnce} from '../../support/database-nodes.ts'
+import {waitFor} from '../../support/wait.ts'
+import {PATIENCE, killAll, threeLines, type Line} from './support.ts'
+import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
+
+const ORDERS = ['012', '021', '102', '120', '201', '210']
+const WAYS = {
+  'Ctrl-C': async (line) => expect(await line.end('SIGINT')).toBe(0),
+  'kill -9': (line) => line.end('SIGKILL'),
+  'a stop for a restart': (line) =>
+    callOnce(line.port, 'CONFIG', 'SET', 'on-stop', 'restart').then(() => line.end('SIGTERM')),
+  'kv cluster stop': async ({child, address}) => {
+    if (child.process.exitCode === null) await kv(['cluster', 'stop', '--node', address])
+    await child.exited
+  },
+} satisfies Record<string, (line: Line) => Promise<unknown>>
+
+const inOrder = (lines: readonly Line[], order: string): Line[] => Array.from(order, (i) => lines[Number(i)]!)
+const stateOf = ({address}: Line): Promise<ClusterState> => withCluster({node: address}, (link) => link.state())
+const identityOf = ({clusterId, members}: ClusterState): string[] => [clusterId, ...members.map(({id}) => id).sort()]
+
+export async function greet(lines: readonly Line[]): Promise<string[]> {
+  expect(await callOnce(lines[0]!.standalonePort, 'SET', 'greeting', 'hello')).toBe('+OK\r\n')
+  for (const {port} of lines) await callOnce(port, 'WAITAOF', 1, 0, 0)
+  return identityOf(await stateOf(lines[0]!))
+}
+
+export async function untilJoined(lines: readonly Line[]): Promise<ClusterState> {
+  const hasJoined = async (line: Line): Promise<boolean> => {
+    expect(line.child.process.exitCode, line.child.stdout()).toBeNull()
+    const {isAdmitted, members} = await stateOf(line)
+    return isAdmitted && members.filter(({isDown}) => !isDown).length === 3
+  }
+  for (const line of lines) await waitFor('the node is one of three members', () => hasJoined(line), PATIENCE)
+  return stateOf(lines[0]!)
+}
+
+export async function expectBack(lines: readonly Line[], identity: readonly string[]): Promise<void> {
+  expect(identityOf(await untilJoined(lines))).toEqual(identity)
+  for (const line of lines) expect(await callOnce(line.standalonePort, 'GET', 'greeting')).toBe('$5\r\nhello\r\n')
+}
+
+export function testEveryOrder(way: keyof typeof WAYS, orders = ORDERS): void {
+  test.each(orders)(
+    `${way} in the order %s, and a start in every order`,
+    {tags: ['release'], timeout: 600_000},
+    async (stops) => {
+      const {lines, folder} = await threeLines()
+      const identity = await greet(lines)
+      for (const line of inOrder(lines, stops)) await WAYS[way](line)
+      cpSync(`${folder}/data`, `${folder}/stopped`, {recursive: true})
+      for (const starts of ORDERS) {
+        for (const line of inOrder(lines, starts)) await line.start()
+        await expectBack(lines, identity)
+        await killAll(lines)
+        rmSync(`${folder}/data`, {recursive: true})
+        cpSync(`${folder}/stopped`, `${folder}/data`, {recursive: true})
+      }
+    },
+  )
+}
