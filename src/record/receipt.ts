@@ -15,7 +15,6 @@
  */
 import {isReceiptKey} from '../base/receipt-key.ts'
 import {OP_RECEIPT} from './op.ts'
-import type {Change} from './change.ts'
 
 export const SESSION_ID_BYTES = 12
 export const RECEIPT_HEAD_BYTES = 12
@@ -47,16 +46,6 @@ export interface Receipt extends ReceiptHead {
   /** The key and the replies of its record, in Latin-1. */
   readonly key: string
   readonly replies: string
-}
-
-/** Makes `change` the record of the receipt. */
-export function describeReceipt(receipt: Receipt, change: Change): void {
-  const {key, replies} = receipt
-  const bytes = Buffer.from(key + '\0'.repeat(RECEIPT_HEAD_BYTES) + replies, 'latin1')
-  writeReceiptHead(bytes, key.length, receipt)
-  change.op = OP_RECEIPT
-  change.setKey(bytes, 0, key.length)
-  change.setValue(bytes, key.length, bytes.length - key.length)
 }
 
 export function writeReceiptHead(bytes: Buffer, at: number, {batch, from, end, ageSeconds}: ReceiptHead): void {

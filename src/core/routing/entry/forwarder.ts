@@ -6,13 +6,7 @@
  */
 import {PRESUMED_BLOCKED_MS} from '../../../constants.ts'
 import {isSurelyPermitted} from '../../execution/admission/guard.ts'
-import {
-  IS_BLOCKING,
-  IS_TRANSACTION_CONTROL,
-  MAY_REPLICATE,
-  USES_DATABASE,
-  mayWrite,
-} from '../../execution/command/command.ts'
+import {IS_BLOCKING, MAY_REPLICATE, USES_DATABASE, mayWrite, type Command} from '../../execution/command/command.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../../execution/context.ts'
 import {isElsewhere} from '../../execution/database/reach.ts'
 import {transactionDatabase} from '../../execution/admission/enter-database.ts'
@@ -23,7 +17,7 @@ import {requestRefusal, spreadBucketOf, transactionBucketOf} from '../../executi
 import {notePassed} from '../spread/foretell.ts'
 import {endTransaction} from '../../execution/admission/transaction-queue.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
-import {BatchSender} from '../sender/batch-sender.ts'
+import {BatchSender, type Addressee} from '../sender/batch-sender.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {BLOCKED_NOTICE} from '../../../protocol/proxy-talk.ts'
 import {MessageOrder} from './message-order.ts'
@@ -34,21 +28,18 @@ import {Listening} from '../spread/listening.ts'
 import {withNewScripts} from '../spread/new-scripts.ts'
 import {reroute} from '../spread/reroute.ts'
 import {Scatter} from '../spread/scatter.ts'
+import {IS_EXCLUSIVE, type ExclusiveRequest, type Outgoing} from '../outgoing/attempts.ts'
 import {isUnrepeatable} from '../outgoing/unanswered.ts'
 import {ClientReplies, type PutBackDispatch} from './client-replies.ts'
-import type {Command} from '../../execution/command/command.ts'
 import type {BlockedRequest} from '../../execution/waiting/blocking.ts'
 import type {QueuedCommand, Session} from '../../execution/session/session.ts'
 import type {ClientConnection, ForwardingEngine, Router} from '../host.ts'
-import type {ExclusiveRequest, Outgoing} from '../outgoing/attempts.ts'
-import type {Addressee} from '../sender/batch-sender.ts'
 import type {QueuePool} from '../spread/bucket-queue.ts'
 import type {PassedPieces} from '../spread/passed-pieces.ts'
 import type {PassedAttempts} from '../sender/passed-attempts.ts'
 import type {SwitchPause} from './switch-pause.ts'
 import type {Request} from '../../../resp/request.ts'
 
-const IS_EXCLUSIVE = IS_BLOCKING | IS_TRANSACTION_CONTROL
 /** What these do in a transaction on another node is done to the session here, too. */
 const CHANGES_SESSION = /^(select|auth|hello|[ps]?(un)?subscribe|client\|(setname|setinfo|tracking|no-touch|no-evict))$/
 

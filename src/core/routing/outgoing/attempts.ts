@@ -1,10 +1,14 @@
 /** The part of a batch sender (batch-sender.ts) that depends on the protocol: what a master is told before the requests, and what follows from losing it. */
 import {stateOf, type MasterStream} from './master-stream.ts'
+import {IS_BLOCKING, IS_TRANSACTION_CONTROL} from '../../execution/command/command.ts'
 import {NO_BUCKET, type Session} from '../../execution/session/session.ts'
 import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
 import type {Databases} from '../../execution/database/databases.ts'
 import type {Carrier} from '../tunnel/stream.ts'
 import type {Unanswered} from './unanswered.ts'
+
+/** A command with one of these bits always travels as an `ExclusiveRequest`. */
+export const IS_EXCLUSIVE = IS_BLOCKING | IS_TRANSACTION_CONTROL
 
 /** A request that nothing follows until it is answered. */
 export interface ExclusiveRequest {

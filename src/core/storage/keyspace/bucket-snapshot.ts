@@ -10,8 +10,8 @@
  */
 import {isReceiptKey} from '../../../base/receipt-key.ts'
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
-import {OP_EXPIRE_AT} from '../../../record/op.ts'
-import {describeReceipt, type Receipt} from '../../../record/receipt.ts'
+import {OP_EXPIRE_AT, OP_RECEIPT} from '../../../record/op.ts'
+import {RECEIPT_HEAD_BYTES, writeReceiptHead, type Receipt} from '../../../record/receipt.ts'
 import {expireAt, isLarge, tableOf} from './node.ts'
 import {LongValue} from './long-value.ts'
 import type {Effects} from '../changes/effects.ts'
@@ -225,4 +225,14 @@ export class BucketSnapshot {
     if (this.#packer === null) this.#writer.write(change)
     else this.#packer.write(this.#writer, change)
   }
+}
+
+/** Makes `change` the record of the receipt. */
+function describeReceipt(receipt: Receipt, change: Change): void {
+  const {key, replies} = receipt
+  const bytes = Buffer.from(key + '\0'.repeat(RECEIPT_HEAD_BYTES) + replies, 'latin1')
+  writeReceiptHead(bytes, key.length, receipt)
+  change.op = OP_RECEIPT
+  change.setKey(bytes, 0, key.length)
+  change.setValue(bytes, key.length, bytes.length - key.length)
 }

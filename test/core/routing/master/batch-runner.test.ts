@@ -10,7 +10,7 @@ import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snaps
 import {BatchHeader} from '../../../../src/protocol/batch-header.ts'
 import {RecordCursor, RecordWriter, walkFrames, walkSealed} from '../../../../src/record/codec.ts'
 import {runsOf} from '../../../../src/record/frame-rows.ts'
-import {withoutLargeReplies} from '../../../../src/record/large-replies.ts'
+import {withoutLargeReplies} from '../../../../src/datalog/writer/large-replies.ts'
 import {OP_NAMES} from '../../../../src/record/op.ts'
 import {Stage, type Client, type Plain} from '../../server-support.ts'
 import {request} from '../../support.ts'

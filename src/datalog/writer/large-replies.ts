@@ -4,16 +4,16 @@
  *
  * Hot path: every entry of a log passes here, so only the lengths of its records are read.
  */
-import {LOGGED_REPLY_BYTES_MAX} from '../constants.ts'
-import {FRAME_CONTINUATION, FRAME_HEAD_BYTES, frameEnd, frameFlags, sealFrame} from './batch.ts'
-import {FLAG_EXPIRE_AT, FLAG_FIELD, FLAG_VALUE, RECORD_HEAD_BYTES} from './layout.ts'
-import {OP_RECEIPT} from './op.ts'
-import {RECEIPT_HEAD_BYTES, repliesUpTo} from './receipt.ts'
+import {LOGGED_REPLY_BYTES_MAX} from '../../constants.ts'
+import {FRAME_CONTINUATION, FRAME_HEAD_BYTES, frameEnd, frameFlags, sealFrame} from '../../record/batch.ts'
+import {FLAG_EXPIRE_AT, FLAG_FIELD, FLAG_VALUE, RECORD_HEAD_BYTES} from '../../record/layout.ts'
+import {OP_RECEIPT} from '../../record/op.ts'
+import {RECEIPT_HEAD_BYTES, repliesUpTo} from '../../record/receipt.ts'
 
 const LENGTH_BYTES = 4
 const KEY_LENGTH_OFF = RECORD_HEAD_BYTES - LENGTH_BYTES
 
-/** `rows`: see frame-rows.ts. They are not changed, and only frames with a large receipt are copied. */
+/** `rows`: see record/frame-rows.ts. They are not changed, and only frames with a large receipt are copied. */
 export function withoutLargeReplies(rows: readonly Buffer[]): readonly Buffer[] {
   return rows.some(({length}) => length > LOGGED_REPLY_BYTES_MAX) ? rows.flatMap(shortenRow) : rows
 }
