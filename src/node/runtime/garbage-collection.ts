@@ -3,12 +3,18 @@
  * and all buffers, the keyspace included, have grown several times over. The collection runs in steps, since `gc()` would stop the node for 40 ms and more.
  */
 import {getHeapStatistics} from 'node:v8'
+import {RECEIPT_REPLY_MS} from '../../constants.ts'
 import {collectInSteps} from '../../threads/collect.ts'
 import type {Memory} from '../../core/storage/keyspace/memory.ts'
 
 const DROPPED_BYTES_MIN = 32 * 1024 * 1024
 /** No more often than this, ms. */
 const INTERVAL_MS = 2000
+/**
+ * The last collection of a burst finds its requests alive, and an idle node allocates too little to cause another. So
+ * two more follow after these pauses. By the second, the replies in the burst's receipts have been discarded too.
+ */
+const FOLLOW_UP_MS = [30_000, RECEIPT_REPLY_MS]
 
 /** Lets buffers go, and counts their bytes. */
 export interface Dropper {
@@ -44,6 +50,7 @@ export class Collector {
   readonly #droppers: readonly Dropper[]
   readonly #collect: () => void
   #lastAt = 0
+  #followUps = FOLLOW_UP_MS.length
 
   constructor(droppers: readonly Dropper[], collect = collectInSteps) {
     this.#droppers = droppers
@@ -54,7 +61,9 @@ export class Collector {
   tick(now: number): void {
     let bytes = 0
     for (const dropper of this.#droppers) bytes += dropper.droppedBytes
-    if (bytes < DROPPED_BYTES_MIN || now - this.#lastAt < INTERVAL_MS) return
+    const hasGrown = bytes >= DROPPED_BYTES_MIN
+    if (now - this.#lastAt < (hasGrown ? INTERVAL_MS : (FOLLOW_UP_MS[this.#followUps] ?? Infinity))) return
+    this.#followUps = hasGrown ? 0 : this.#followUps + 1
     this.#lastAt = now
     for (const dropper of this.#droppers) dropper.takeDroppedBytes()
     this.#collect()

@@ -34,3 +34,12 @@ test('a keyspace that grows starts no collection', () => {
   expect(keyspace.stats().extentBytes).toBeGreaterThan(BYTES)
   expect(collect).not.toHaveBeenCalled()
 })
+
+test('two collections follow a burst, and an idle node then starts no more', () => {
+  const dropper = {droppedBytes: BYTES, takeDroppedBytes: (): number => (dropper.droppedBytes = 0)}
+  const times: number[] = []
+  let now = 10_000
+  const collector = new Collector([dropper], () => void times.push(now))
+  for (; now < 1e6; now += 1_000) collector.tick(now)
+  expect(times).toEqual([10_000, 40_000, 100_000])
+})
