@@ -4,7 +4,7 @@
  * @module-tag release
  */
 import {RETURN_EVERYSEC_MS} from '../../../src/constants.ts'
-import {readdirSync, statSync, truncateSync} from 'node:fs'
+import {readFileSync, readdirSync, statSync, truncateSync} from 'node:fs'
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {expect, test, vi} from 'vitest'
@@ -65,6 +65,9 @@ test('the only disk with the last second is waited for while it is read', async 
   await sleep(2_000)
   const synced = options.slice(0, 2).map(({dataDir}) => sizes(dataDir))
   expect(await set('new')).toBe(true)
+  // A replica acknowledges a change just before it writes it to its journal.
+  const hasIt = ([file]: readonly [string, number]): boolean => readFileSync(file).includes('lastnew')
+  await waitFor('the third disk has the write', () => sizes(options[2]!.dataDir).some(hasIt))
   await killed(nodes)
   // A power cut took what two of the disks had not synced.
   for (const [file, bytes] of synced.flat()) truncateSync(file, bytes)

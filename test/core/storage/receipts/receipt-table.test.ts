@@ -143,3 +143,10 @@ test('outside senders leave room for the sessions of nodes', () => {
   for (let i = 100; table.open(`outside-${i}\x80`, 1, 1) !== null;) i++
   expect(table.open('session-0001', 1, 1)).not.toBeNull()
 })
+
+test('the stored record of a loss keeps its key and its age', () => {
+  const table = new Table()
+  const stored = {key: 'kv:forgotten', batch: 1, from: 0, end: 1, ageSeconds: 90, replies: ''}
+  table.put(7, stored)
+  expect([[...table.of(7)], table.answer({bucket: 7}), table.answer({bucket: 8})]).toEqual([[stored], '', null])
+})
