@@ -9,7 +9,7 @@ export interface Message {
 
 /** The engine's end of a thread. */
 export interface ScriptThread {
-  /** It computes. The host asks for background work when it has a message. */
+  /** The thread computes. The host asks for background work when it has a message. */
   readonly isWorking: boolean
   /** The pieces must stay as they are until the answer has come. */
   send(kind: number, pieces: readonly Buffer[]): void

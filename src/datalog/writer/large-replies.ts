@@ -1,6 +1,7 @@
 /**
  * Takes large replies out of the RECEIPT records that go to a log. Otherwise each GETEX or LPOP would write its whole
- * value to every disk again. The receipt stays, so the request never runs twice, and the copies in memory keep the reply.
+ * value to every disk again. The receipt stays, so the request never runs twice, and the copies in memory keep the
+ * reply.
  *
  * Hot path: every entry of a log passes here, so only the lengths of its records are read.
  */

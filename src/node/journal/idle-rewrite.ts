@@ -22,7 +22,7 @@ export class IdleRewrite {
   #idleSeconds = 0
   #keysPeak = 0
 
-  /** Is called once a second. */
+  /** The journal asks this once a second. */
   isDue({work, keys, usedBytes}: Activity): boolean {
     this.#idleSeconds = work - this.#work > IDLE_WORK_MAX ? 0 : this.#idleSeconds + 1
     this.#work = work

@@ -1,4 +1,4 @@
-/** What a node does so that its next start is quick. */
+/** A node notes its key counts and rewrites its idle journal, so that its next start is quick. */
 import {existsSync, writeFileSync} from 'node:fs'
 import {expect, test, vi} from 'vitest'
 import {BUCKET_COUNT} from '../../../src/constants.ts'

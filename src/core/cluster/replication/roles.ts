@@ -32,7 +32,7 @@ export interface RoleListener {
 export class Roles {
   readonly role = new Uint8Array(BUCKET_COUNT)
   servingCount = BUCKET_COUNT
-  /** It has had no lease for a while (routing/cut-off.ts). */
+  /** This node has had no lease for a while (routing/cut-off.ts). */
   isCutOff = false
   /** Some buckets are followed (execution/database/following.ts); the standalone port passes its commands to the old server. */
   isFollowing = false

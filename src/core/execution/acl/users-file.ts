@@ -9,10 +9,10 @@ import type {CommandTable} from '../command/command-table.ts'
 import type {User} from './user.ts'
 import type {Users} from './users.ts'
 
-/** What ACL LOAD reads and ACL SAVE writes. Its text has one character for each byte. */
+/** The file that ACL LOAD reads and ACL SAVE writes. Its text has one character for each byte. */
 export interface UsersFile {
   readonly path: string
-  /** It holds the `user` directives of the configuration file as they were at the start, and cannot be written. */
+  /** The text is the `user` directives of the configuration file as they were at the start, and cannot be written. */
   readonly isDirectives?: boolean
   read(): string | Error
   /** `done` is called later, when the file is durable or has failed. Writes happen in order. */

@@ -5,7 +5,7 @@ const STEPS = 4
 const STEP_BITS = 2
 /** 2^30 us = 18 minutes; what took longer counts there. */
 const DOUBLINGS = 31
-/** What took longer than 2^24 us = 17 s is not told apart where steps are listed. */
+/** Times above 2^24 us = 17 s are not told apart where steps are listed. */
 const MERGED_DOUBLINGS = 24
 const CELLS = DOUBLINGS * STEPS
 
@@ -35,7 +35,10 @@ export class LatencyHistogram {
     return 0
   }
 
-  /** Of all of these together, how many took no longer than 1, 3, 7 ... us and, at last, at all; every step, so that the bounds are the same each time. */
+  /**
+   * Counts the samples of all these histograms that took no longer than 1, 3, 7 ... us and, at last, at all; every
+   * step, so that the bounds are the same each time.
+   */
   static merge(histograms: readonly LatencyHistogram[]): [us: number, count: number][] {
     const rows: [number, number][] = []
     let seen = 0

@@ -1,4 +1,4 @@
-/** What the engine sees of the batch that a forwarded session is running. routing/master/batch-runner.ts implements it. */
+/** The engine's view of the batch that a forwarded session is running. routing/master/batch-runner.ts implements it. */
 import type {Publisher} from '../../../protocol/message-ids.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 

@@ -68,7 +68,7 @@ export class Session implements Watcher {
   isAuthenticated: boolean
   /** Null: `default`. */
   user: User | null = null
-  /** It is another node's, see admission/node-talk.ts; and it has shown a node's certificate. */
+  /** The client is another node (admission/node-talk.ts), and has shown a node's certificate. */
   isNode = false
   hasNodeCertificate = false
   /** It came by --tls-port, and is told those of other nodes. */

@@ -2,8 +2,8 @@
  * The index of a node's receipts. A row says which positions of a session's batch have run in one bucket. A pipeline to
  * the spread database needs a row for nearly each request, so rows are words of one array instead of objects.
  *
- * Each row is in two lists, its bucket's and its session's, with the newest row first. A row is named by the index of its
- * first word, and 0 is no row. Hot path: `npm run bench -- spread`.
+ * Each row is in two lists, its bucket's and its session's, with the newest row first. A row is named by the index of
+ * its first word, and 0 is no row. Hot path: `npm run bench -- spread`.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_REPLIES, type RetrySession} from './retry-session.ts'

@@ -3,13 +3,13 @@
  * still part of a bucket's copy: they are in its snapshots, and they go when the copy goes. Otherwise a deposed master
  * would confirm a write that no replica got.
  *
- * A session keeps the receipts of its newest batch only. No record deletes a receipt: each node lets its own age. Replies
- * go after a minute, and the session after a day. No tick adds more than TICK_MS to an age, so a step of the wall clock
- * discards nothing early.
+ * A session keeps the receipts of its newest batch only. No record deletes a receipt: each node lets its own age.
+ * Replies go after a minute, and the session after a day. No tick adds more than TICK_MS to an age, so a step of the
+ * wall clock discards nothing early.
  *
- * Replies, rows and sessions each have a limit. Beyond it the oldest replies or rows are discarded, and new sessions are
- * refused. A bucket remembers that it has lost rows, and its snapshots say so. A missing receipt then no longer proves
- * that a request has not run (`mayHaveLost`).
+ * Replies, rows and sessions each have a limit. Beyond it the oldest replies or rows are discarded, and new sessions
+ * are refused. A bucket remembers that it has lost rows, and its snapshots say so. A missing receipt then no longer
+ * proves that a request has not run (`mayHaveLost`).
  */
 import {latin1} from '../../../base/latin1.ts'
 import {RECEIPT_MS, RECEIPT_REPLIES_BYTES_MAX, RECEIPT_REPLY_MS, RECEIPT_ROWS_BYTES_MAX} from '../../../constants.ts'

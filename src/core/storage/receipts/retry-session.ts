@@ -5,7 +5,7 @@ import {latin1} from '../../../base/latin1.ts'
 export const NO_REPLIES = -1
 const LENGTH_BYTES = 4
 const BUFFER_BYTES_MIN = 64
-/** What a buffer takes beside its content, about. */
+/** A buffer takes about this much memory beside its content. */
 const BUFFER_OVERHEAD_BYTES = 192
 const SHORT_BYTES_MAX = 16 * 1024
 /** Up to this length a loop is faster than a call into the runtime. */

@@ -3,7 +3,7 @@ import {RETRY_SESSIONS_BYTES_MAX, RETRY_SESSIONS_MAX} from '../../../constants.t
 import {SESSION_ID_BYTES, isOutside} from '../../../record/receipt.ts'
 import {RetrySession} from './retry-session.ts'
 
-/** What a session takes on the heap beside its key, about. */
+/** A session takes about this much of the heap beside its key. */
 const SESSION_BYTES = 200
 /** Senders outside the cluster can do without receipts, so they leave the rest to the nodes. */
 const OUTSIDE_SHARE = 0.8
