@@ -44,7 +44,7 @@ async function connectPair(level: number): Promise<{told: string[]; b: PeerNet; 
     reset()
   })
   a.setPeers([{id: 'b'.repeat(40), host: HOST, port: (relay.address() as AddressInfo).port}])
-  await waitFor('they are connected', () => told.length === 1)
+  await waitFor('they are connected', () => told.length === 1 && b.isConnected('a'.repeat(40)))
   const now = performance.now.bind(performance)
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + 2 * PEER_BACKOFF_MS_MAX)
   onTestFinished(() => clock.mockRestore())
