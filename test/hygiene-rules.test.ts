@@ -3,9 +3,10 @@
  *
  * @module-tag release
  */
-import {cruise, type ICruiseOptions, type ICruiseResult} from 'dependency-cruiser'
+import {cruise, type ICruiseResult} from 'dependency-cruiser'
+import readConfig from 'dependency-cruiser/config-utl/extract-depcruise-config'
 import {ESLint} from 'eslint'
-import {mkdirSync, readFileSync, writeFileSync} from 'node:fs'
+import {mkdirSync, writeFileSync} from 'node:fs'
 import {dirname} from 'node:path'
 import {describe, expect, test} from 'vitest'
 import {REPO_ROOT} from './support/kv.ts'
@@ -51,11 +52,7 @@ describe('layers', {tags: ['ci']}, () => {
       mkdirSync(dirname(`${dir.path}/${path}`), {recursive: true})
       writeFileSync(`${dir.path}/${path}`, text)
     }
-    const config = JSON.parse(readFileSync(`${REPO_ROOT}.dependency-cruiser.json`, 'utf8')) as {
-      forbidden: NonNullable<ICruiseOptions['ruleSet']>['forbidden']
-      options: ICruiseOptions
-    }
-    const {forbidden, options} = config
+    const {forbidden, options} = await readConfig(`${REPO_ROOT}.dependency-cruiser.json`)
     const {output} = await cruise(['bin', 'commands', 'src'], {
       ...options,
       baseDir: dir.path,
@@ -84,9 +81,16 @@ describe('layers', {tags: ['ci']}, () => {
     ['codecs-and-lua-stand-on-base', {'src/resp/a.ts': "import '../record/b.ts'", 'src/record/b.ts': NOTHING}],
     ['core-is-pure', {'src/core/a.ts': "import '../node/b.ts'", 'src/node/b.ts': NOTHING}],
     ['core-is-pure', {'src/core/a.ts': "import 'node:fs'"}],
-    ['storage-is-the-lowest-layer-of-the-core', upward('storage', 'cluster')],
-    ['cluster-stands-on-storage', upward('cluster', 'execution')],
-    ['execution-knows-no-command', upward('execution', 'commands')],
+    ['src/core/ storage/ may import only lower rows', upward('storage', 'cluster')],
+    ['src/core/ cluster/ may import only lower rows', upward('cluster', 'execution')],
+    ['src/core/ execution/ may import only lower rows', upward('execution', 'commands')],
+    ['src/core/ execution/ may import only lower rows', upward('execution', 'routing')],
+    ['src/core/ commands/ routing/ may import only lower rows', upward('routing', 'commands')],
+    [
+      'src/core/cluster/ peer/ may import only lower rows',
+      {'src/core/cluster/peer/a.ts': "import '../memory/b.ts'", 'src/core/cluster/memory/b.ts': NOTHING},
+    ],
+    ['each part of src/core/ needs a row in .ci/core-order.cjs', upward('routing', 'unlisted')],
     ['client-knows-no-server', {'src/client/a.ts': "import '../record/b.ts'", 'src/record/b.ts': NOTHING}],
     ['node-knows-no-command-line', {'src/node/a.ts': "import '../cli/b.ts'", 'src/cli/b.ts': NOTHING}],
     [

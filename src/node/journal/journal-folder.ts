@@ -230,12 +230,11 @@ export class JournalFolder implements JournalSink {
     this.#stopped.abort()
     await this.#mending
     this.#stopped = new AbortController()
-    await this.#meter.stop()
     // What comes from now on has no place.
     this.#problem = 'it is closed'
     const writer = this.#writer
     this.#writer = null
-    await writer?.close()
+    await Promise.all([this.#meter.stop(), writer?.close()])
     this.#opening = null
     this.#waiting = []
     this.#problem = ''

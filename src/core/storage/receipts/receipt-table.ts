@@ -138,7 +138,13 @@ export class ReceiptTable {
   drop(bucket: number): void {
     if (this.dropsNothing) return
     const rows = this.#rows
-    for (const row of rows.ofBucket(bucket)) rows.remove(this.sessions.inSlot(rows.slot(row)), row)
+    for (const row of rows.ofBucket(bucket)) {
+      const session = this.sessions.inSlot(rows.slot(row))
+      const bytes = session.lengthAt(rows.repliesAt(row))
+      session.replyBytes -= bytes
+      this.replyBytes -= bytes
+      rows.remove(session, row)
+    }
     this.#losses.delete(bucket)
   }
 
@@ -258,6 +264,7 @@ export class ReceiptTable {
     for (const session of this.#oldestFirst(({lastRow}) => lastRow !== 0)) {
       if (rows.count <= KEPT_SHARE * this.rowsMax) return
       session.hasLostRows = true
+      this.#discardReplies(session)
       for (; session.lastRow !== 0; this.lostCount++) {
         this.#noteLoss(rows.bucket(session.lastRow), session.usedAtMs, false)
         rows.remove(session, session.lastRow)

@@ -56,7 +56,7 @@ export class RetrySession {
 
   /** True if `addReplies` can continue the replies at this offset. */
   endsWith(at: number): boolean {
-    return at !== NO_REPLIES && at + LENGTH_BYTES + this.#buffer!.readUInt32LE(at) === this.#end
+    return at !== NO_REPLIES && at + LENGTH_BYTES + this.lengthAt(at) === this.#end
   }
 
   addReplies(at: number, bytes: Buffer, from: number, to: number): void {
@@ -68,8 +68,12 @@ export class RetrySession {
     buffer.writeUInt32LE(this.#end - at - LENGTH_BYTES, at)
   }
 
+  lengthAt(at: number): number {
+    return at === NO_REPLIES ? 0 : this.#buffer!.readUInt32LE(at)
+  }
+
   repliesAt(at: number): string {
-    return at === NO_REPLIES ? '' : latin1(this.#buffer!, at + LENGTH_BYTES, this.#buffer!.readUInt32LE(at))
+    return at === NO_REPLIES ? '' : latin1(this.#buffer!, at + LENGTH_BYTES, this.lengthAt(at))
   }
 
   clearReplies(keepsBuffer: boolean): void {

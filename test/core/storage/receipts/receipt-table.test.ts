@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import {expect, test, vi} from 'vitest'
 import {RECEIPT_MS, RECEIPT_REPLY_MS} from '../../../../src/constants.ts'
 import {ReceiptTable} from '../../../../src/core/storage/receipts/receipt-table.ts'
-import {LOSS_KEY, splitReplies, type Receipt} from '../../../../src/record/receipt.ts'
+import {LOSS_KEY, REPLY_LENGTH_BYTES, splitReplies, type Receipt} from '../../../../src/record/receipt.ts'
 
 const BUCKETS = [0, 1, 16_383]
 const steps = fc.array(
@@ -85,6 +85,15 @@ test("a table and its snapshots have exactly the receipts of each session's newe
     expect(listed.sort()).toEqual([...new Set(all.map(({key, bucket}) => `${key} ${bucket}`))].sort())
     for (const one of [table, table.copy()])
       expect(all.map((ran) => one.answer(ran))).toEqual(all.map(({reply}) => reply))
+  })
+  fc.assert(property)
+})
+
+test('the bytes of the replies follow new batches and dropped buckets', () => {
+  const property = fc.property(steps, (script) => {
+    const table = new Table()
+    const all = table.play(script.filter(({kind}) => kind !== 'add twice'))
+    expect(table.replyBytes).toBe(all.reduce((sum, {reply}) => sum + REPLY_LENGTH_BYTES + reply.length, 0))
   })
   fc.assert(property)
 })
