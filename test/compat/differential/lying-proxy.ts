@@ -15,6 +15,8 @@ export async function startLyingProxy(server: TestServer, truth: string, lie: st
       socket.once('close', () => sockets.delete(socket))
     }
     client.pipe(upstream)
+    // A pipe passes on an end, but not a reset.
+    client.once('close', () => upstream.end())
     upstream.on('data', (chunk: Buffer) => client.write(chunk.toString('latin1').replaceAll(truth, lie), 'latin1'))
     upstream.once('close', () => client.end())
   })
