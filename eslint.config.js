@@ -12,6 +12,7 @@ const PURE = [
   'src/resp/**',
   'src/record/**',
   'src/protocol/**',
+  'src/tunnel/**',
   'src/settings/**',
   'src/rdb/**',
   'src/base/**',

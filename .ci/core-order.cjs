@@ -33,7 +33,7 @@ const ORDERS = {
     'script-runner/',
   ],
   'src/core/routing/': [
-    'cut-off.ts tunnel/ waking.ts',
+    'cut-off.ts stream-protocol.ts waking.ts',
     'host.ts',
     'outgoing/ tunnel-pool.ts',
     'older/',

@@ -90,6 +90,8 @@ export const DISK_RETRY_MS = 1_000
 
 /** So long requests wait for their database to have a master that can be reached; then CLUSTERDOWN. */
 export const DATABASE_PATIENCE_MS = 5_000
+/** A busy node's notices postpone its failover by at most this. */
+export const BUSY_MS_MAX = 10_000
 /** A blocking command without a reply for so long counts as blocked, even if no master has reported that. */
 export const PRESUMED_BLOCKED_MS = 1_000
 /** The client name of the connections with which kv's own tools poll a node. The slow log leaves them out. */

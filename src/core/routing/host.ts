@@ -10,9 +10,9 @@ import type {Command} from '../execution/command/command.ts'
 import type {CommandPort} from '../execution/context.ts'
 import type {Session} from '../execution/session/session.ts'
 import type {BlockedRequest} from '../execution/waiting/blocking.ts'
-import type {EventLoop} from '../execution/database/event-loop.ts'
-import type {Stream} from './tunnel/stream.ts'
-import type {Tunnel} from './tunnel/tunnel.ts'
+import type {EventLoop} from '../../tunnel/event-loop.ts'
+import type {Stream} from '../../tunnel/stream.ts'
+import type {Tunnel} from '../../tunnel/tunnel.ts'
 
 export interface ForwardingEngine extends CommandPort {
   readonly lastCommand: Command

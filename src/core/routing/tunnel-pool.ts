@@ -4,12 +4,12 @@
  * it through a tunnel to itself.
  */
 import {FAILURE_TIMEOUT_MS, PEER_BACKOFF_MS_MIN} from '../../constants.ts'
-import {Tunnel, loopTunnel} from './tunnel/tunnel.ts'
-import {TUNNEL_HEARTBEAT_MS} from './tunnel/limits.ts'
+import {Tunnel, loopTunnel} from '../../tunnel/tunnel.ts'
+import {TUNNEL_HEARTBEAT_MS} from '../../tunnel/limits.ts'
 import type {Cluster} from '../cluster/cluster.ts'
 import type {ForwardingHost, TunnelLink} from './host.ts'
-import type {Carrier, Stream} from './tunnel/stream.ts'
-import type {Line} from './tunnel/tunnel.ts'
+import type {Carrier, Stream} from '../../tunnel/stream.ts'
+import type {Line} from '../../tunnel/tunnel.ts'
 import type {Member} from '../cluster/map/member.ts'
 
 /** By then the leader would have declared the master down, had it lost the master too. */

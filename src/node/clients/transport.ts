@@ -1,5 +1,5 @@
 /**
- * Carries the bytes of one session over TCP, a Unix socket, TLS, or a stream of a tunnel (routing/tunnel/stream.ts). A connection sees only the `Transport` interface.
+ * Carries the bytes of one session over TCP, a Unix socket, TLS, or a stream of a tunnel (stream.ts). A connection sees only the `Transport` interface.
  * `transportOf` is the only way to make one from a socket, and it uses the raw descriptor only if the socket is not encrypted.
  *
  * Hot path: measured by `npm run bench` and `npm run bench -- security`.

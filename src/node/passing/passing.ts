@@ -7,7 +7,7 @@
 import {formatAddress} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isActive, isHeld} from '../../protocol/migration.ts'
-import {loopTunnel, type Tunnel} from '../../core/routing/tunnel/tunnel.ts'
+import {loopTunnel, type Tunnel} from '../../tunnel/tunnel.ts'
 import {NODE_LOOP} from '../runtime/event-loop.ts'
 import {CONNECT_MS, SourceConnection, type PassingTarget} from './source-connection.ts'
 import type {Engine} from '../../core/engine.ts'

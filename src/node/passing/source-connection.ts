@@ -16,13 +16,13 @@ import {IS_BLOCKING, IS_READ_ONLY, RUNS_SCRIPT} from '../../core/execution/comma
 import {UNKNOWN_REPLY} from '../../core/execution/database/unknown-outcome.ts'
 import {Refusal} from '../../core/execution/script/shebang.ts'
 import {COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
-import * as talk from '../../core/routing/tunnel/protocol.ts'
-import {ReplySplitter, type ReplySink} from '../../core/routing/tunnel/reply-splitter.ts'
+import * as talk from '../../core/routing/stream-protocol.ts'
+import {ReplySplitter, type ReplySink} from '../../tunnel/reply-splitter.ts'
 import {OWN_CLIENT_NAME, type SourceLogin} from '../../protocol/migration.ts'
 import type {Socket} from 'node:net'
 import type {Command} from '../../core/execution/command/command.ts'
 import type {Engine} from '../../core/engine.ts'
-import type {Stream, StreamReader} from '../../core/routing/tunnel/stream.ts'
+import type {Stream, StreamReader} from '../../tunnel/stream.ts'
 
 export const CONNECT_MS = 1_000
 /** CLIENT UNBLOCK is repeated, since the command may not have begun to wait yet. */

@@ -1,5 +1,5 @@
 /** Node.js' event loop, as the core's forwarding uses it. Its timers do not keep the process alive. */
-import type {EventLoop} from '../../core/execution/database/event-loop.ts'
+import type {EventLoop} from '../../tunnel/event-loop.ts'
 
 export const NODE_LOOP: EventLoop = {
   now: () => performance.now(),

@@ -10,15 +10,13 @@
  * Refusals. If a peer's connection breaks and its port then refuses a new one, the peer is not stalled: its process has probably ended. That proves nothing,
  * because a firewall looks the same. So a refusal only skips the failure timeout, and never the wait for a lease.
  */
-import {DATABASE_PATIENCE_MS, HEARTBEAT_MS} from '../../../constants.ts'
+import {DATABASE_PATIENCE_MS, HEARTBEAT_MS, BUSY_MS_MAX} from '../../../constants.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 
 /** From this feature level on, all nodes accept a watchdog's connection. */
 export const LEVEL_BUSY = 7
 /** A notice is a packet without content. */
 export const BUSY_NOTICE = Buffer.alloc(0)
-/** Notices postpone the failover of a node by at most this. */
-export const BUSY_MS_MAX = 10_000
 /** A peer counts as busy for so long after a notice. Less than the failure timeout: a peer that is declared down for silence is not busy. */
 const NOTICE_MS = 5 * HEARTBEAT_MS
 

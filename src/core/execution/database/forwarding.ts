@@ -3,7 +3,7 @@ import type {FollowState} from '../../../protocol/migration.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {Session} from '../session/session.ts'
-import type {EventLoop} from './event-loop.ts'
+import type {EventLoop} from '../../../tunnel/event-loop.ts'
 
 /** Between nodes only: see jobs-transfer.ts. */
 export const ERR_IN_USE = 'TRYAGAIN The key is in use'

@@ -30,14 +30,14 @@ import {
   noteOf,
   writeNote,
   writeRequest,
-} from '../tunnel/protocol.ts'
-import {TUNNEL_SESSION_BYTES} from '../tunnel/limits.ts'
+} from '../stream-protocol.ts'
+import {TUNNEL_SESSION_BYTES} from '../../../tunnel/limits.ts'
 import type {Session} from '../../execution/session/session.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {ClientConnection, ForwardingEngine, ForwardingHost, Router} from '../host.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
-import type {SessionState} from '../tunnel/protocol.ts'
-import type {Stream, StreamReader} from '../tunnel/stream.ts'
+import type {SessionState} from '../stream-protocol.ts'
+import type {Stream, StreamReader} from '../../../tunnel/stream.ts'
 import type {Request} from '../../../resp/request.ts'
 
 export class ForwardedSession implements Router, StreamReader, BatchSource {

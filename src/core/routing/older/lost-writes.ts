@@ -2,7 +2,7 @@
 import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {MAY_REPLICATE, mayWrite} from '../../execution/command/command.ts'
 import {declaresNoWrites} from '../../execution/script/no-writes.ts'
-import {CONTROL_UNKNOWN, controlRequest} from '../tunnel/protocol.ts'
+import {CONTROL_UNKNOWN, controlRequest} from '../stream-protocol.ts'
 import type {CommandPort} from '../../execution/context.ts'
 import type {Unanswered} from '../outgoing/unanswered.ts'
 

@@ -15,7 +15,7 @@ import type {Database} from '../../execution/database/databases.ts'
 import type {Attempt, Session} from '../../execution/session/session.ts'
 import type {Attempts, Outgoing} from '../outgoing/attempts.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
-import type {Carrier} from '../tunnel/stream.ts'
+import type {Carrier} from '../../../tunnel/stream.ts'
 
 export class OlderAttempts implements Attempts {
   /** Where the first unanswered request leaves a receipt key; null: it leaves none. */

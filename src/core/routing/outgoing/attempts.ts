@@ -4,7 +4,7 @@ import {IS_BLOCKING, IS_TRANSACTION_CONTROL} from '../../execution/command/comma
 import {NO_BUCKET, type Session} from '../../execution/session/session.ts'
 import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
 import type {Databases} from '../../execution/database/databases.ts'
-import type {Carrier} from '../tunnel/stream.ts'
+import type {Carrier} from '../../../tunnel/stream.ts'
 import type {Unanswered} from './unanswered.ts'
 
 /** A command with one of these bits always travels as an `ExclusiveRequest`. */

@@ -1,10 +1,10 @@
 /** What a batch sender needs from the dispatcher (dispatcher.ts). */
-import type {EventLoop} from '../../execution/database/event-loop.ts'
+import type {EventLoop} from '../../../tunnel/event-loop.ts'
 import type {ForwardingEngine} from '../host.ts'
 import type {RetrySessions} from '../../../protocol/retry-sessions.ts'
 import type {Stamps} from './stamps.ts'
-import type {Carrier} from '../tunnel/stream.ts'
-import type {Tunnel} from '../tunnel/tunnel.ts'
+import type {Carrier} from '../../../tunnel/stream.ts'
+import type {Tunnel} from '../../../tunnel/tunnel.ts'
 
 export interface Sender {
   plan(): void

@@ -10,12 +10,12 @@ import {
   NOTE_TRANSACTION,
   controlRequest,
   readNote,
-} from '../tunnel/protocol.ts'
-import {ReplySplitter} from '../tunnel/reply-splitter.ts'
+} from '../stream-protocol.ts'
+import {ReplySplitter} from '../../../tunnel/reply-splitter.ts'
 import type {Attempt, Session} from '../../execution/session/session.ts'
-import type {SessionState} from '../tunnel/protocol.ts'
-import type {ReplySink} from '../tunnel/reply-splitter.ts'
-import type {Stream, StreamReader} from '../tunnel/stream.ts'
+import type {SessionState} from '../stream-protocol.ts'
+import type {ReplySink} from '../../../tunnel/reply-splitter.ts'
+import type {Stream, StreamReader} from '../../../tunnel/stream.ts'
 
 /** All streams fill it in turn. */
 const HEADER_REQUEST = controlRequest(CONTROL_BATCH, '0'.repeat(BATCH_HEADER_BYTES))

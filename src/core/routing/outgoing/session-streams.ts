@@ -5,13 +5,13 @@
  * When a stream ends, its watched keys count as changed, and the client's cache of its tracked keys is invalidated.
  */
 import {MasterStream, stateOf, type MasterStreamOwner} from './master-stream.ts'
-import {CONTROL_UNWATCH, NOTE_INVALIDATE, NOTE_PUBLISHED, controlRequest} from '../tunnel/protocol.ts'
+import {CONTROL_UNWATCH, NOTE_INVALIDATE, NOTE_PUBLISHED, controlRequest} from '../stream-protocol.ts'
 import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
 import type {Session} from '../../execution/session/session.ts'
 import type {Origin} from './attempts.ts'
 import type {Dispatch, Sender} from './dispatch.ts'
 import type {ClientConnection} from '../host.ts'
-import type {Tunnel} from '../tunnel/tunnel.ts'
+import type {Tunnel} from '../../../tunnel/tunnel.ts'
 
 const NOTHING = Buffer.alloc(0)
 const UNWATCH = controlRequest(CONTROL_UNWATCH)

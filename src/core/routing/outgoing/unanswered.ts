@@ -9,9 +9,9 @@ import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {OWN_REQUEST_BYTES, copyRequest, type Request} from '../../../resp/request.ts'
 import {reachOf} from '../../execution/command/database-indexes.ts'
-import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../tunnel/limits.ts'
+import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../../../tunnel/limits.ts'
 import type {Command} from '../../execution/command/command.ts'
-import type {Stream} from '../tunnel/stream.ts'
+import type {Stream} from '../../../tunnel/stream.ts'
 
 /** There may be 10,000 sessions. */
 const INITIAL_BYTES = 256

@@ -17,7 +17,7 @@ import type {Attempts, Outgoing} from '../outgoing/attempts.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {MasterStream} from '../outgoing/master-stream.ts'
 import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
-import type {Carrier} from '../tunnel/stream.ts'
+import type {Carrier} from '../../../tunnel/stream.ts'
 
 /** A process that was frozen for longer cannot count on the receipt any more. */
 const DOUBT_MS_MAX = RECEIPT_MS / 2

@@ -20,15 +20,15 @@ import {
   NOTE_SPLIT,
   NOTE_TRANSACTION,
   NOTE_UNSERVED,
-} from '../tunnel/protocol.ts'
+} from '../stream-protocol.ts'
 import {Unanswered} from '../outgoing/unanswered.ts'
 import type {Dispatch, Sender} from '../outgoing/dispatch.ts'
 import type {ClientConnection} from '../host.ts'
 import type {MasterStream, Passenger} from '../outgoing/master-stream.ts'
 import type {SessionStreams} from '../outgoing/session-streams.ts'
 import type {PassedAttempts} from './passed-attempts.ts'
-import type {Tunnel} from '../tunnel/tunnel.ts'
-import type {Carrier} from '../tunnel/stream.ts'
+import type {Tunnel} from '../../../tunnel/tunnel.ts'
+import type {Carrier} from '../../../tunnel/stream.ts'
 
 /** A master that kept the requests for so long was the right one: the wait for a master starts again. */
 const SETTLED_MS = 1_000

@@ -3,7 +3,7 @@ import {isElsewhere} from '../../execution/database/reach.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {MasterStream} from '../outgoing/master-stream.ts'
 import type {SessionStreams} from '../outgoing/session-streams.ts'
-import type {Tunnel} from '../tunnel/tunnel.ts'
+import type {Tunnel} from '../../../tunnel/tunnel.ts'
 
 export class Listening {
   readonly #dispatch: Dispatch

@@ -6,8 +6,8 @@
  * There is one exception. With `everysec`, copies that die together must be declared down together, because one of them
  * may have lost its last second. The leader needs true signs of life for that, so there a dead process sends none.
  */
-import {HEARTBEAT_MS, LEASE_MS_MAX} from '../../../constants.ts'
-import {BUSY_MS_MAX, BUSY_NOTICE, LEVEL_BUSY} from '../../../core/cluster/peer/stalls.ts'
+import {HEARTBEAT_MS, LEASE_MS_MAX, BUSY_MS_MAX} from '../../../constants.ts'
+import {BUSY_NOTICE, LEVEL_BUSY} from '../../../core/cluster/peer/stalls.ts'
 import {pause, type Restore} from './outages.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {SimCluster} from '../sim-cluster.ts'

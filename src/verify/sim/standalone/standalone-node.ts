@@ -6,7 +6,7 @@ import {SimConnection, type ConnectionOwner, type Outlet} from './sim-connection
 import {SimLink, type LinkOwner} from './sim-link.ts'
 import type {Member} from '../../../core/cluster/map/member.ts'
 import type {Barrier} from '../../../core/cluster/replication/gate.ts'
-import type {EventLoop} from '../../../core/execution/database/event-loop.ts'
+import type {EventLoop} from '../../../tunnel/event-loop.ts'
 import type {ForwardingHost} from '../../../core/routing/host.ts'
 import type {TunnelPool} from '../../../core/routing/tunnel-pool.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'

@@ -1,10 +1,10 @@
 /** To whom the leader grants leases: not to those whose buckets are being given to others. */
 import {expect, test} from 'vitest'
 import {makeIncarnation} from '../../../../src/base/feature-level.ts'
-import {FAILURE_TIMEOUT_MS, LEASE_MS_DEFAULT, LEASE_MS_MAX} from '../../../../src/constants.ts'
+import {FAILURE_TIMEOUT_MS, LEASE_MS_DEFAULT, LEASE_MS_MAX, BUSY_MS_MAX} from '../../../../src/constants.ts'
 import {LEVEL_SHORT_LEASE} from '../../../../src/core/cluster/map/lease-terms.ts'
 import {Leader} from '../../../../src/core/cluster/membership/leader.ts'
-import {BUSY_MS_MAX, Stalls} from '../../../../src/core/cluster/peer/stalls.ts'
+import {Stalls} from '../../../../src/core/cluster/peer/stalls.ts'
 import {down, incarnation, leaving, makeMap, makeMember, mustApply, nodeId, up} from '../make.ts'
 import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
 import type {RaftConfig} from '../../../../src/core/cluster/consensus/types.ts'

@@ -1,7 +1,7 @@
 /** Timeouts count only the time in which this node was running, and are longer for a busy peer. */
 import {expect, test} from 'vitest'
-import {DATABASE_PATIENCE_MS} from '../../../../src/constants.ts'
-import {BUSY_MS_MAX, Stalls} from '../../../../src/core/cluster/peer/stalls.ts'
+import {DATABASE_PATIENCE_MS, BUSY_MS_MAX} from '../../../../src/constants.ts'
+import {Stalls} from '../../../../src/core/cluster/peer/stalls.ts'
 import {lookAtLease} from '../../../../src/core/routing/cut-off.ts'
 import {down, incarnation, makeMap, mustApply, nodeId} from '../make.ts'
 import type {Cluster} from '../../../../src/core/cluster/cluster.ts'

@@ -4,7 +4,7 @@ import {UNKNOWN, giveUpWrites} from '../../../../src/core/routing/older/lost-wri
 import {Unanswered} from '../../../../src/core/routing/outgoing/unanswered.ts'
 import {OWN_REQUEST_BYTES} from '../../../../src/resp/request.ts'
 import {TestEngine, encode, request} from '../../support.ts'
-import type {Stream} from '../../../../src/core/routing/tunnel/stream.ts'
+import type {Stream} from '../../../../src/tunnel/stream.ts'
 
 const LARGE = Buffer.alloc(OWN_REQUEST_BYTES + 1, 'large')
 const SET = ['SET', 'a', LARGE, 'EX', 5]

@@ -6,7 +6,7 @@ import type {BatchHeader} from '../../../../src/protocol/batch-header.ts'
 import type {Outgoing} from '../../../../src/core/routing/outgoing/attempts.ts'
 import type {Dispatch} from '../../../../src/core/routing/outgoing/dispatch.ts'
 import type {MasterStream} from '../../../../src/core/routing/outgoing/master-stream.ts'
-import type {Carrier} from '../../../../src/core/routing/tunnel/stream.ts'
+import type {Carrier} from '../../../../src/tunnel/stream.ts'
 
 /** A read loses its stream, and its bucket then has a new epoch, once for each element: whether the entry node was cut off at the time. */
 function isSpentAfter(losses: readonly boolean[]): boolean {

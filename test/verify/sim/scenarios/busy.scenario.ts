@@ -1,9 +1,9 @@
 /** Busy is not dead: the cluster waits for a node whose watchdog sends notices, but only so long, and only while they come. */
-import {BUSY_MS_MAX} from '../../../../src/core/cluster/peer/stalls.ts'
 import {makeBusy, sendFalseNotices} from '../../../../src/verify/sim/faults/busy.ts'
 import {OPTIONS} from './batches.scenario.ts'
 import {Route} from './route.ts'
 import {VERBS} from './words.ts'
+import {BUSY_MS_MAX} from '../../../../src/constants.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
 

@@ -1,6 +1,6 @@
 /** One session's bytes in a tunnel, both ways. Either end may close it. On the master it takes the place of a client's socket. */
-import {Outbox} from '../../../resp/outbox.ts'
-import type {EventLoop} from '../../execution/database/event-loop.ts'
+import {Outbox} from '../resp/outbox.ts'
+import type {EventLoop} from './event-loop.ts'
 
 /** What a stream needs from its tunnel. */
 export interface Carrier {

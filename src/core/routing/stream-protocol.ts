@@ -5,10 +5,10 @@
  *   to the master   a control request: its name is empty, then a kind and perhaps a text
  *   from it         a note: like a bulk string, but with `&`; its first byte is its kind
  */
-import type {Attempt} from '../../execution/session/session.ts'
-import type {TrackingOptions} from '../../execution/session/tracking-state.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
-import type {Request} from '../../../resp/request.ts'
+import type {Attempt} from '../execution/session/session.ts'
+import type {TrackingOptions} from '../execution/session/tracking-state.ts'
+import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {Request} from '../../resp/request.ts'
 
 /** With a SessionState in JSON. No reply. */
 export const CONTROL_STATE = 's'
@@ -21,7 +21,6 @@ export const CONTROL_POSITION = 'p'
 /** Only without batches: stands for a write that must not be repeated, so that its error comes in its place among the replies. */
 export const CONTROL_UNKNOWN = '?'
 
-export const NOTE = 38
 /** The next request was not executed, and no other will be in this stream. Of a batch: with the master's promotion index in decimal. */
 export const NOTE_HANDED_BACK = 1
 /** The same, and no master before this one has executed it either. */

@@ -6,11 +6,10 @@
  * Only the node that dialled opens streams. At most one window of data is in flight. The rest waits in its stream, and waiting streams take turns, so that a
  * large reply does not delay the others. Hot path: `npm run bench -- standalone`.
  */
-import {SHARED_READ_BYTES} from '../../../constants.ts'
-import {BUSY_MS_MAX} from '../../cluster/peer/stalls.ts'
+import {SHARED_READ_BYTES, BUSY_MS_MAX} from '../constants.ts'
 import {Stream} from './stream.ts'
 import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
-import type {EventLoop} from '../../execution/database/event-loop.ts'
+import type {EventLoop} from './event-loop.ts'
 
 /** What a tunnel may have sent that its other end has not taken. Beyond it sessions take turns. */
 export const TUNNEL_WINDOW_BYTES = 1024 * 1024

@@ -1,6 +1,8 @@
 /** Splits the bytes of a stream into whole replies and notes, without decoding them. Hot path: `npm run bench -- standalone`. */
-import {ReplyScanner} from '../../../resp/reply-scanner.ts'
-import {NOTE} from './protocol.ts'
+import {ReplyScanner} from '../resp/reply-scanner.ts'
+
+/** A note of the master begins with `&`. */
+const NOTE = 38
 
 export interface ReplySink {
   /** The most replies that the next call of `replies` may bring. Absent: any number. */

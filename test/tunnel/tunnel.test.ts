@@ -1,12 +1,12 @@
 /** The parts of a tunnel without sockets; test/e2e/tunnel.test.ts has it between nodes. */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
-import {BUSY_MS_MAX} from '../../../../src/core/cluster/peer/stalls.ts'
-import {ReplySplitter} from '../../../../src/core/routing/tunnel/reply-splitter.ts'
-import {Tunnel, TUNNEL_SILENCE_MS, TUNNEL_WINDOW_BYTES} from '../../../../src/core/routing/tunnel/tunnel.ts'
-import {NODE_LOOP} from '../../../../src/node/runtime/event-loop.ts'
-import {runSeed, seededRandom} from '../../../support/random.ts'
-import {TUNNEL_HEARTBEAT_MS} from '../../../../src/core/routing/tunnel/limits.ts'
+import {ReplySplitter} from '../../src/tunnel/reply-splitter.ts'
+import {Tunnel, TUNNEL_SILENCE_MS, TUNNEL_WINDOW_BYTES} from '../../src/tunnel/tunnel.ts'
+import {NODE_LOOP} from '../../src/node/runtime/event-loop.ts'
+import {runSeed, seededRandom} from '../support/random.ts'
+import {TUNNEL_HEARTBEAT_MS} from '../../src/tunnel/limits.ts'
+import {BUSY_MS_MAX} from '../../src/constants.ts'
 
 const REPLIES = [
   ...['+OK\r\n', '-ERR *3 -1\r\n', ':-12\r\n', '$-1\r\n', '*-1\r\n', '*0\r\n', '_\r\n', '$0\r\n\r\n', ',1.5\r\n'],
