@@ -98,6 +98,8 @@ export interface LogSink {
 export interface JournalSink extends LogSink {
   /** Somebody waits for what was appended. */
   hurry(): void
+  /** Tries a failed disk again at once. The host reports the result, as after every try. */
+  retry?(): void
   /** As `append`, of a body that is a list of rows (frame-rows.ts). A sink without it gets them joined. */
   appendRows?(kind: number, rows: readonly Buffer[]): number
 }

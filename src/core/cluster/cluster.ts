@@ -408,6 +408,7 @@ export class Cluster {
     const isEverything = buckets === null || wasReplaying || wasAdmitted !== this.isAdmitted
     if (membersChanged || wasReplaying) this.#host.setPeers(this.links.peers(this.map, this.self.id))
     if (this.isAdmitted) this.disk?.follow(this.map, this.master)
+    this.disk?.retryBeforeRefusing(membersChanged ? null : buckets, this.map, this.#selfIndex, this.#now)
     this.bucketRoles.changed(isEverything ? null : buckets, kind)
     if (membersChanged && !isEverything) this.bucketRoles.membersChanged()
     this.#notices.note(this.map, wasReplaying ? null : buckets)

@@ -81,6 +81,8 @@ export class JournalFolder implements JournalSink {
   #problem = ''
   #mending: Promise<void> = Promise.resolve()
   #stopped = new AbortController()
+  /** Aborting this ends the pause between two tries of a failed disk. */
+  #retryPause = new AbortController()
   /** Old segments could not be removed. */
   #isUpkeepOk = true
   readonly #meter: FolderMeter
@@ -212,6 +214,10 @@ export class JournalFolder implements JournalSink {
     this.#writer?.hurry()
   }
 
+  retry(): void {
+    this.#retryPause.abort()
+  }
+
   /** Writes what was appended, so that the death of this process loses nothing that clients are told next. True if more is durable now. */
   writeNow(): boolean {
     return this.#writer?.writeNow() ?? false
@@ -228,6 +234,7 @@ export class JournalFolder implements JournalSink {
   async close(): Promise<void> {
     await this.#opening
     this.#stopped.abort()
+    this.#retryPause.abort()
     await this.#mending
     this.#stopped = new AbortController()
     // What comes from now on has no place.
@@ -316,9 +323,15 @@ export class JournalFolder implements JournalSink {
     const {signal} = this.#stopped
     await broken?.close()
     while (!signal.aborted) {
-      await sleep(DISK_RETRY_MS, null, {signal}).catch(() => null)
-      const writer = signal.aborted ? null : await this.#tryAgain()
-      if (!writer) continue
+      await sleep(DISK_RETRY_MS, null, {signal: this.#retryPause.signal}).catch(() => null)
+      this.#retryPause = new AbortController()
+      if (signal.aborted) return
+      const writer = await this.#tryAgain()
+      if (!writer) {
+        // If the core asked for a try during this one, it gets the result of the next.
+        if (!this.#retryPause.signal.aborted) this.#host?.failed(this.#problem)
+        continue
+      }
       this.#writer = writer
       this.#problem = ''
       this.#log.info({dir: this.dir}, 'the disk works again: what changed meanwhile is being written')
@@ -333,10 +346,7 @@ export class JournalFolder implements JournalSink {
     } catch (error) {
       if (error instanceof KvError && isDamage(error))
         await this.#putAside('damaged', error.message).catch(() => undefined)
-      else if (systemWords(error) !== this.#problem) {
-        this.#problem = systemWords(error)
-        this.#host?.failed(this.#problem)
-      }
+      else this.#problem = systemWords(error)
       return null
     }
   }

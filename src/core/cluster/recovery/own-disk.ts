@@ -4,6 +4,7 @@
  *
  *   fails   the log writes nothing --> shortly after, the node proposes `disk`: the planner moves its buckets away, as for a leaving node
  *           with `always`, writes wait for that; if no node takes over, writes that would reach no disk are refused
+ *           with `everysec`, a bucket that loses its last other disk makes writes wait for one more try of this disk
  *   works   the log catches up --> everything is on disk: the node reports that in the map, and buckets come back
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
@@ -11,6 +12,7 @@ import {Journal} from '../replication/journal.ts'
 import {levelNeeded} from '../map/entry.ts'
 import {isSound} from '../map/map-state.ts'
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
+import type {JournalSink} from '../../../record/log-entry.ts'
 import type {LogPositions} from '../../../record/log-position.ts'
 import type {Position} from '../peer/message.ts'
 import type {Master} from '../replication/master.ts'
@@ -24,9 +26,11 @@ import type {MemberInfo} from '../map/member.ts'
 import type {ClusterEngine} from '../engine-port.ts'
 
 /** A node's own disk that fails for longer costs it its buckets; and with `everysec` changes that are on no other disk are refused then. */
-const DISK_GRACE_MS = 1_000
+export const DISK_GRACE_MS = 1_000
 /** With `always`, writes wait while other nodes take the buckets. They are refused if none has left for so long. */
 const RELIEF_MS = 5_000
+/** Writes wait at most this long for the result of a try, since a disk may hang. */
+const RETRY_WAIT_MS = 2_000
 
 export class OwnDisk {
   readonly journal: Journal
@@ -36,7 +40,9 @@ export class OwnDisk {
   readonly #replica: Replica
   readonly #sets: ReplicaSets
   readonly #engine: ClusterEngine
+  readonly #sink: JournalSink
   #isWindowFull = false
+  #retry: 'none' | 'awaited' | 'overdue' = 'none'
   /** Another node could take this node's buckets. */
   #hasRelief = false
   #awaitsRelief = false
@@ -44,10 +50,12 @@ export class OwnDisk {
   /** Monotonic ms. */
   #failedAt = 0
   #relievedAt = 0
+  #retriedAt = 0
   #proposedAt = Number.NEGATIVE_INFINITY
 
   constructor(engine: ClusterEngine, {sink, whole, lives}: JournalOptions, replica: Replica, sets: ReplicaSets) {
     this.#engine = engine
+    this.#sink = sink
     const onFull = (isFull: boolean): void => {
       this.#isWindowFull = isFull
       this.#pauseWrites()
@@ -69,6 +77,26 @@ export class OwnDisk {
     master.peersChanged()
   }
 
+  /**
+   * Tries the disk again if the map's change of `buckets` (null: all) would make this node refuse writes. The last try
+   * may be a second old, and the change itself often comes because the disk has room again for Raft.
+   */
+  retryBeforeRefusing(buckets: readonly number[] | null, map: ClusterMap, selfIndex: number, now: number): void {
+    if (this.problem === '' || this.journal.mode !== 'everysec' || this.#retry !== 'none' || !this.#sink.retry) return
+    const isRefused = (bucket: number): boolean =>
+      map.master[bucket] === selfIndex && this.refuses(bucket, map, selfIndex, now)
+    if (!(buckets ?? [...map.master.keys()]).some(isRefused)) return
+    this.#retriedAt = now
+    this.#setRetry('awaited')
+    this.#sink.retry()
+  }
+
+  #setRetry(retry: 'none' | 'awaited' | 'overdue'): void {
+    if (retry === this.#retry) return
+    this.#retry = retry
+    this.#pauseWrites()
+  }
+
   /** The log still writes snapshots of buckets that are in memory. A stop must wait, or it loses them. */
   get isBehind(): boolean {
     return this.journal.isOn && !this.journal.isBroken && !this.journal.isComplete
@@ -88,12 +116,13 @@ export class OwnDisk {
     return held.map((bucket) => this.#replica.position(bucket, map.epoch[bucket]!))
   }
 
-  /** A write failed. `problem`: the system's words; `now`: monotonic ms. */
+  /** A write or a later try failed. `problem`: the system's words; `now`: monotonic ms. */
   fail(problem: string, now: number): void {
     if (this.problem === '') this.#failedAt = this.#relievedAt = now
     this.problem = problem
     this.#awaitRelief(now)
     this.journal.fail()
+    this.#setRetry('none')
   }
 
   #awaitRelief(now: number): void {
@@ -112,7 +141,7 @@ export class OwnDisk {
 
   #pauseWrites(): void {
     const {pause, parking, blocking} = this.#engine
-    const isPaused = this.#isWindowFull || this.#awaitsRelief
+    const isPaused = this.#isWindowFull || this.#awaitsRelief || this.#retry === 'awaited'
     pause.forDisk(isPaused)
     if (isPaused) return
     parking.wakePaused()
@@ -125,6 +154,7 @@ export class OwnDisk {
     this.#sets.flush()
     this.problem = ''
     this.journal.resume(positions, this.#replica.copy)
+    this.#setRetry('none')
   }
 
   /**
@@ -140,6 +170,7 @@ export class OwnDisk {
   ): void {
     this.#hasRelief = map.members.some((other) => other !== null && other.id !== node && isSound(other))
     this.#awaitRelief(now)
+    if (this.#retry === 'awaited' && now - this.#retriedAt > RETRY_WAIT_MS) this.#setRetry('overdue')
     const wasBad = map.member(node)?.hasBadDisk ?? false
     const isFailing = this.problem === '' ? wasBad && !this.journal.isComplete : this.#isOverdue(now)
     const mayStay = isMute && this.journal.mode === 'everysec'

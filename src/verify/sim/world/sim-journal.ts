@@ -58,6 +58,8 @@ export class SimJournal {
   /** Injected bug: syncs fail and nobody cares, and where the first entry stands that only the system's memory has. */
   #failsUnnoticed = false
   #hole = Infinity
+  /** For scenarios: the failed disk has room again, which the node learns only if it asks for a try. */
+  worksAtRetry = false
 
   constructor(schedule: Schedule) {
     this.#schedule = schedule
@@ -106,7 +108,14 @@ export class SimJournal {
         return this.#entries.length + this.#offset
       },
       hurry: () => this.#sync(0),
+      retry: () => this.#schedule.after(user.delay(), () => this.#retry(user)),
     }
+  }
+
+  #retry(user: SimJournalUser): void {
+    if (user !== this.#user || !this.isBroken) return
+    if (this.worksAtRetry) this.mend()
+    else user.failed()
   }
 
   #sync(after: number): void {

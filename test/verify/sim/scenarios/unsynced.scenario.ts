@@ -1,5 +1,7 @@
 /** What copies and logs have in their memory, and no disk has, when the bucket gets another master. */
 import {keyBucket} from '../../../../src/base/crc16.ts'
+import {DISK_GRACE_MS} from '../../../../src/core/cluster/recovery/own-disk.ts'
+import {keyOfBucket} from '../../../../src/protocol/migration.ts'
 import {encodeCommand} from '../../../support/raw-connection.ts'
 import {AWAY_MS} from './words.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
@@ -102,7 +104,28 @@ function* lessIsNoHeir(stage: Stage): Script {
   if (left.reply !== '$3\r\nnew\r\n') stage.sim.violated(`what was acknowledged is ${JSON.stringify(left.reply)} now`)
 }
 
+/** The master's disk has failed for over a second when its only replica is declared down. */
+function* lastOtherDiskGoes(stage: Stage, hasRoom: boolean): Script {
+  const {bucket, source, copies} = stage.cast()
+  const {ownDisk, cluster} = stage.node(source)
+  ownDisk!.fail(1)
+  ownDisk!.worksAtRetry = hasRoom
+  yield stage.wait(DISK_GRACE_MS)
+  stage.lose(copies[0]!, 'kill')
+  stage.depose(copies[0]!)
+  yield stage.until('the master has the only copy', () => cluster.map.copyCount(bucket) === 1)
+  const set = ask(stage, source, ['SET', keyOfBucket(bucket), 'new'])
+  yield stage.must('the write is answered', () => set.reply !== null, LOG_LATE_MS)
+  if (!set.reply!.startsWith(hasRoom ? '+OK' : '-MISCONF')) stage.sim.violated(`the write got ${set.reply}`)
+  ownDisk!.mend()
+}
+
 export const unsynced: readonly Scenario[] = [
+  ...[true, false].map((hasRoom): Scenario => ({
+    name: `a master that loses its replica tries its disk, which ${hasRoom ? 'has room again' : 'is still full'}`,
+    options: {fsync: 'everysec', clocks: 'exact', nodes: 5},
+    script: (stage) => lastOtherDiskGoes(stage, hasRoom),
+  })),
   {
     name: 'a copy that came back with less is no successor',
     options: {fsync: 'everysec', clocks: 'exact', nodes: 5},
