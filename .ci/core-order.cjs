@@ -33,9 +33,9 @@ const ORDERS = {
     'script-runner/',
   ],
   'src/core/routing/': [
-    'cut-off.ts stream-protocol.ts waking.ts',
+    'cut-off.ts plain.ts stream-protocol.ts waking.ts',
     'host.ts',
-    'outgoing/ tunnel-pool.ts',
+    'outgoing/ proxy-notes.ts tunnel-pool.ts',
     'older/',
     'master/ sender/',
     'spread/',

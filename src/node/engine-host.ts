@@ -204,6 +204,10 @@ export class EngineHost implements Host {
     return {normal, pubsub, idleMs: idleTimeoutS * 1000, totalBytes: clientMemory.limitBytes, inputBytes}
   }
 
+  openTunnel(session: Session): boolean {
+    return this.#live.server.proxyTunnels.open(session)
+  }
+
   close(session: Session): void {
     this.#live.server.find(session)?.kill()
   }

@@ -4,6 +4,7 @@
  *
  *   KVBATCH HELLO          `+<state> <stamp> <error or close>`; see `Hello`. It needs no login, and a node that is loading or has no cluster map answers LOADING
  *   KVBATCH NODES          an array with `[id, host, standalone port, state, [databases that it is master of]]` for each node; see `NodeState`
+ *   KVBATCH NODES BUCKETS  since 0.9: each row ends with the ranges of the buckets that the node is master of
  *   KVBATCH RUN <header>   no reply, also inside MULTI. The next `end - first` requests are the batch (batch-header.ts)
  *
  * The node ignores the header's `database` and `bucket`. On the cluster port it ignores `tag` too, and takes the bucket from the keys of the first request.

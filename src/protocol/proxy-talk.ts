@@ -1,6 +1,6 @@
 /**
  * The subcommands of KVBATCH (kvbatch.ts) that only `kv proxy` uses, and the notices that a node sends to it. Nodes have
- * them since 0.9. None needs a login or a permission.
+ * them since 0.9. Only TUNNEL needs a login and a permission.
  *
  *   STATUS                      the reply of HELLO, a space, and a `NodeStatus` in JSON
  *   ATTACH token previous user isMove
@@ -8,6 +8,8 @@
  *   MESSAGE name attempt publisher generation
  *                               no reply. Names the next request, so that its messages arrive once however often it runs
  *   REPLAY cursor ageMs         sends the messages that the subscriber has missed. The reply is a `Replay`
+ *   TUNNEL                      after its reply the connection is a tunnel (tunnel/). Each stream begins with an `Opening`
+ *   ACTIVE command              no reply. The client has run this command on a lane
  *
  * `token` is a secret name of the connection, and `previous` that of the client's last connection. `isMove` is 1 if the
  * client has just left a node that still runs, where its messages may be under way.
@@ -22,6 +24,7 @@
  *                           the place, id and publisher of the message that follows
  *   gap                     the node has missed messages of another node
  */
+import {DATABASES_MAX} from '../constants.ts'
 import type {ClientLimits} from './client-limits.ts'
 
 /** A node has refused the request without running it. */
@@ -35,6 +38,46 @@ export interface NodeStatus {
   /** The node cannot reach a master that the leader still hears, so no failover will help its clients. */
   readonly missesMaster: boolean
   readonly limits: ClientLimits
+  /** The index of the spread database, if its plain requests may take lanes now. */
+  readonly laneDatabase?: number | null
+}
+
+/** What the master at the end of a lane must know of its client. Texts are in Latin-1. */
+export interface LaneState {
+  /** The id of the client's own node; empty if the proxy does not know it. */
+  readonly node: string
+  readonly database: number
+  readonly protocol: 2 | 3
+  readonly name: string
+  readonly isNoTouch: boolean
+  readonly user: string
+  /** Null: the client has not logged in. */
+  readonly password: string | null
+}
+
+/** Opens a stream, in JSON. Without `lane`, the stream is a new client connection. */
+export interface Opening {
+  /** The client's `host:port`. An empty host stands for the proxy's own machine. */
+  readonly address: string
+  readonly lane?: LaneState
+}
+
+/** Null: the text is no valid opening. */
+export function parseOpening(text: string): Opening | null {
+  try {
+    const opening = JSON.parse(text) as Opening
+    const {address, lane} = opening
+    const isAddress = typeof address === 'string' && /^[\w.:%-]{0,64}:\d{1,5}$/.test(address)
+    return isAddress && (lane === undefined || isLaneState(lane)) ? opening : null
+  } catch {
+    return null
+  }
+}
+
+function isLaneState({node, database, protocol, name, isNoTouch, user, password}: LaneState): boolean {
+  const isDatabase = Number.isInteger(database) && database >= 0 && database < DATABASES_MAX
+  const hasTexts = [node, name, user, password === null ? '' : password].every((one) => typeof one === 'string')
+  return isDatabase && hasTexts && [2, 3].includes(protocol) && typeof isNoTouch === 'boolean'
 }
 
 /** `resumed`: the connection has the login of the previous one. `open`: it needs no login. `locked`: it needs one. */

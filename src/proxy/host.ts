@@ -4,6 +4,8 @@ import type {GenerationStart, Place, RecentIds} from '../protocol/message-ids.ts
 import type {RetrySessions} from '../protocol/retry-sessions.ts'
 import type {Clock} from './clock.ts'
 import type {Endpoint, NodeList} from './nodes/node-list.ts'
+import type {Opening} from '../protocol/proxy-talk.ts'
+import type {Stream} from '../tunnel/stream.ts'
 
 /** pino implements it. Keys, values and secrets are never logged. */
 export interface ProxyLog {
@@ -17,6 +19,8 @@ export interface ProxyLog {
 export interface Channel {
   /** The other end is on this machine. Of a node it is known once that has answered. */
   readonly isLocal: boolean
+  /** A client's address, as `Opening` has it. */
+  readonly address?: string
   /** Bytes that the other end has not taken. */
   readonly backlogBytes: number
   /** The bytes are copied. They leave together when the current event is dealt with. */
@@ -46,6 +50,8 @@ export interface ChannelListener {
 export interface Counts {
   connections: number
   requests: number
+  /** The requests that were answered on a lane. */
+  laneRequests: number
   /** Connections to nodes that were lost or given up, and that moved to a better node. */
   losses: number
   moves: number
@@ -71,6 +77,7 @@ export function newCounts(): Counts {
     ...{
       connections: 0,
       requests: 0,
+      laneRequests: 0,
       losses: 0,
       moves: 0,
       retries: 0,
@@ -104,6 +111,14 @@ export interface NodeHost {
   readonly log: ProxyLog
   /** The channel takes writes at once. */
   connect(endpoint: Endpoint, listener: ChannelListener): Channel
+  /** Have `advance` called when all sockets of this turn are read. */
+  afterReads(task: Task): void
+}
+
+/** The proxy's tunnel to a node (nodes/node-tunnel.ts). */
+export interface OpenTunnel {
+  openStream(opening: Opening): Stream
+  connect(address: string, listener: ChannelListener): Channel
 }
 
 export interface SessionHost extends NodeHost {
@@ -114,11 +129,12 @@ export interface SessionHost extends NodeHost {
   readonly seenMessages: RecentIds<Place[]>
   /** By publisher: where its last few generations after the first have begun. */
   readonly generationStarts: RecentIds<GenerationStart[]>
+  /** Null: the proxy has no working tunnel to the node. */
+  tunnelTo(endpoint: Endpoint): OpenTunnel | null
   /** Returns a unique text that cannot be guessed. */
   newToken(): string
-  /** Have `advance` called when the current event is dealt with, when all sockets of this turn are read, or in a few ms. */
+  /** Have `advance` called when the current event is dealt with, or in a few ms. */
   soon(task: Task): void
-  afterReads(task: Task): void
   later(task: Task): void
   /** The session has ended. */
   forget(task: Task): void

@@ -2,8 +2,8 @@
  * `kv proxy` without its listeners: it takes connected clients, gives their sessions sockets and time, and drains them at the end. cli/proxy/ adds the ports,
  * TLS toward the clients, and the admin port.
  *
- * The proxy is a client of the cluster and not a member. It holds no data and no cluster secret, routes no keys, and opens one connection for each client, under
- * that client's own login.
+ * The proxy is a client of the cluster and not a member. It holds no data and no cluster secret.
+ * Each client has its own connection or stream to a node, and its own lanes, all under its own login.
  */
 import {randomBytes, randomUUID} from 'node:crypto'
 import {connect, type Socket} from 'node:net'
@@ -21,6 +21,7 @@ import {
   type ProxyLog,
   type SessionHost,
   type Task,
+  type OpenTunnel,
 } from './host.ts'
 import {NodeList, type Endpoint} from './nodes/node-list.ts'
 import {NodeWatch} from './nodes/node-watch.ts'
@@ -136,6 +137,10 @@ export class Proxy implements SessionHost {
     return wire
   }
 
+  tunnelTo(endpoint: Endpoint): OpenTunnel | null {
+    return this.watch.tunnelTo(endpoint)
+  }
+
   newToken(): string {
     return randomUUID()
   }
@@ -165,7 +170,7 @@ export class Proxy implements SessionHost {
   readonly #endTurn = (): void => {
     const tasks = this.#afterReads
     this.#afterReads = []
-    for (const task of tasks) task.advance()
+    this.#pool.runEvent(() => tasks.forEach((task) => task.advance()))
   }
 
   readonly #retry = (): void => {
@@ -179,9 +184,7 @@ export class Proxy implements SessionHost {
     const {clock, nodes} = this
     clock.set(performance.now())
     this.watch.tick()
-    const hasStranded =
-      [...nodes.endpoints.values()].some((one) => (one.isDead || one.missesMaster) && one.sessionCount > 0) &&
-      nodes.hasGood
+    const hasStranded = [...nodes.endpoints.values()].some((one) => one.hasStranded) && nodes.hasGood
     const isDue = clock.nowMs - this.#sweptAtMs >= SWEEP_MS
     if (hasStranded || isDue) {
       this.#sweptAtMs = clock.nowMs

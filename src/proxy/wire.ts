@@ -45,6 +45,13 @@ export class WirePool {
     this.#endEvent()
   }
 
+  /** Runs work as one event, so that its writes leave as soon as it ends. */
+  runEvent(work: () => void): void {
+    this.#isEndNear = true
+    work()
+    this.#endEvent()
+  }
+
   /** Makes sure that `beforeFlush` and `flush` are called soon. */
   planFlush(): void {
     if (this.#isEndNear || this.#isEndPlanned) return
@@ -113,6 +120,11 @@ export class Wire implements Channel {
     const {remoteAddress, destroyed} = this.#socket
     // A Unix socket has no address, and neither has a closed one.
     return remoteAddress === undefined ? !destroyed && this.#socket.localPort === undefined : isLoopback(remoteAddress)
+  }
+
+  get address(): string {
+    const {remoteAddress = '', remotePort = 0} = this.#socket
+    return `${this.isLocal ? '' : remoteAddress}:${remotePort}`
   }
 
   start(listener: ChannelListener): void {

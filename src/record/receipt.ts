@@ -15,6 +15,7 @@
  */
 import {isReceiptKey} from '../base/receipt-key.ts'
 import {OP_RECEIPT} from './op.ts'
+import {DEFAULT_USER} from '../base/user-names.ts'
 
 export const SESSION_ID_BYTES = 12
 export const RECEIPT_HEAD_BYTES = 12
@@ -25,6 +26,11 @@ export const LOSS_KEY = 'kv:forgotten'
 const OUTSIDE = 0x80
 const GAP = 2 ** 31
 const POSITION_MAX = 0xffff
+
+/** The key of a retry session's receipts, in Latin-1. */
+export function receiptKeyOf(id: string, user: string): string {
+  return user === DEFAULT_USER ? id : id + Buffer.from(user).toString('latin1')
+}
 
 export function markOutside(id: Buffer): void {
   id[SESSION_ID_BYTES - 1]! |= OUTSIDE

@@ -8,3 +8,6 @@ export interface EventLoop {
   afterReads(run: () => void): void
   after(ms: number, run: () => void): void
 }
+
+/** The part of the loop that a tunnel needs. */
+export type TurnLoop = Pick<EventLoop, 'afterInput' | 'afterReads'>

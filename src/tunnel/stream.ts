@@ -1,13 +1,16 @@
 /** One session's bytes in a tunnel, both ways. Either end may close it. On the master it takes the place of a client's socket. */
 import {Outbox} from '../resp/outbox.ts'
-import type {EventLoop} from './event-loop.ts'
+import type {TurnLoop} from './event-loop.ts'
+
+export type Signal = 'pause' | 'resume' | 'end'
 
 /** What a stream needs from its tunnel. */
 export interface Carrier {
-  readonly loop: EventLoop
+  readonly loop: TurnLoop
   write(id: number, bytes: Buffer, from: number, to: number): boolean
   askForTurn(stream: Stream): void
   recall(id: number): void
+  signal(id: number, signal: Signal): void
   closeStream(stream: Stream): void
 }
 
@@ -16,6 +19,8 @@ export interface StreamReader {
   /** The bytes do not change afterwards. */
   data(bytes: Buffer, from: number, to: number): void
   recalled?(): void
+  /** The other end sends nothing more, and still reads. */
+  ended?(): void
   /** All that had to wait for the tunnel has left. */
   drained?(): void
   /** `isByPeer`: the other end said so. */
@@ -32,6 +37,10 @@ export class Stream {
   #sending: Buffer[] = []
   readonly #outbox = new Outbox()
   #isEnding = false
+  #owesHalfClose = false
+  /** This end has asked for a pause; the other end has. */
+  #isPaused = false
+  #isHeld = false
 
   constructor(tunnel: Carrier, id: number) {
     this.tunnel = tunnel
@@ -41,7 +50,7 @@ export class Stream {
   /** The bytes are copied. */
   send(bytes: Buffer, from = 0, to = bytes.length): false {
     if (this.isDestroyed || from === to) return false
-    if (this.unreadBytes === 0 && this.tunnel.write(this.id, bytes, from, to)) return false
+    if (this.unreadBytes === 0 && !this.#isHeld && this.tunnel.write(this.id, bytes, from, to)) return false
     this.#outbox.add(bytes.subarray(from, to))
     this.unreadBytes += to - from
     this.tunnel.askForTurn(this)
@@ -57,6 +66,7 @@ export class Stream {
 
   /** The tunnel has room for so many bytes. */
   takeTurn(bytes: number): void {
+    if (this.#isHeld) return
     if (this.#sending.length === 0) this.#sending = this.#outbox.take().reverse()
     const piece = this.#sending.pop()!
     const length = Math.min(bytes, piece.length)
@@ -65,11 +75,30 @@ export class Stream {
     this.unreadBytes -= length
     if (this.unreadBytes > 0) this.tunnel.askForTurn(this)
     else if (this.#isEnding) this.destroy()
+    else if (this.#owesHalfClose) this.halfClose()
     else this.reader.drained?.()
   }
 
+  /** Asks the other end to keep its bytes. At most the tunnel's window still arrives. */
+  pause(): void {
+    if (!this.#isPaused) this.tunnel.signal(this.id, 'pause')
+    this.#isPaused = true
+  }
+
   resume(): void {
-    // It never stops reading: the other end sends no more than a session's window.
+    if (this.#isPaused) this.tunnel.signal(this.id, 'resume')
+    this.#isPaused = false
+  }
+
+  setHeld(isHeld: boolean): void {
+    this.#isHeld = isHeld
+    if (!isHeld && this.unreadBytes > 0) this.tunnel.askForTurn(this)
+  }
+
+  /** Tells the other end, behind the bytes so far, that no more follow. */
+  halfClose(): void {
+    this.#owesHalfClose = this.unreadBytes > 0
+    if (!this.#owesHalfClose) this.tunnel.signal(this.id, 'end')
   }
 
   end(): void {

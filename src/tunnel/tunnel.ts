@@ -1,15 +1,16 @@
 /**
- * Multiplexes many byte streams over one connection between two nodes. Its packets hold frames:
+ * Multiplexes many byte streams over one connection between two nodes, or from `kv proxy` to a node.
+ * Its packets hold frames:
  *
  *   u32 LE stream | u8 type | u24 LE length | payload
  *
- * Only the node that dialled opens streams. At most one window of data is in flight. The rest waits in its stream, and waiting streams take turns, so that a
+ * Only the end that dialled opens streams. At most one window of data is in flight. The rest waits in its stream, and waiting streams take turns, so that a
  * large reply does not delay the others. Hot path: `npm run bench -- standalone`.
  */
 import {SHARED_READ_BYTES, BUSY_MS_MAX} from '../constants.ts'
-import {Stream} from './stream.ts'
+import {Stream, type Signal} from './stream.ts'
 import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
-import type {EventLoop} from './event-loop.ts'
+import type {TurnLoop} from './event-loop.ts'
 
 /** What a tunnel may have sent that its other end has not taken. Beyond it sessions take turns. */
 export const TUNNEL_WINDOW_BYTES = 1024 * 1024
@@ -23,6 +24,8 @@ const CLOSE = 3
 const RECALL = 4
 /** In place of a stream: bytes of data that were taken since the last one. Also the heartbeat. */
 const CREDIT = 5
+/** Only in a proxy's tunnel, whose streams stand for sockets: the reader stops or resumes, or the writer has ended. */
+const SIGNALS = {pause: 6, resume: 7, end: 8} satisfies Record<Signal, number>
 
 const HEAD_BYTES = 8
 const SLICE_BYTES = SHARED_READ_BYTES
@@ -40,7 +43,7 @@ export interface Line {
 }
 
 export class Tunnel {
-  readonly loop: EventLoop
+  readonly loop: TurnLoop
   isOpen = true
   readonly #line: Line
   readonly #accept: ((stream: Stream, address: string) => void) | null
@@ -56,6 +59,8 @@ export class Tunnel {
   readonly #received: Buffer[] = []
   #at = 0
   #budget = TURN_BYTES
+  /** The beginning of a frame that `receiveBytes` has not got whole. */
+  #partial = NOTHING
   /** The next packet is `#block[#start, #end)`. */
   #block = NOTHING
   #start = 0
@@ -65,7 +70,7 @@ export class Tunnel {
   #isFlushPlanned = false
 
   /** `accept`: takes the streams that the other end opens. */
-  constructor(loop: EventLoop, line: Line, accept: ((stream: Stream, address: string) => void) | null = null) {
+  constructor(loop: TurnLoop, line: Line, accept: ((stream: Stream, address: string) => void) | null = null) {
     this.loop = loop
     this.#line = line
     this.#accept = accept
@@ -74,6 +79,10 @@ export class Tunnel {
   /** The other end has missed a heartbeat. */
   get isSilent(): boolean {
     return this.#silentBeats > 1
+  }
+
+  get streamCount(): number {
+    return this.#streams.size
   }
 
   open(address: string): Stream {
@@ -106,6 +115,10 @@ export class Tunnel {
     this.#frame(id, RECALL)
   }
 
+  signal(id: number, signal: Signal): void {
+    this.#frame(id, SIGNALS[signal])
+  }
+
   closeStream(stream: Stream): void {
     this.#backlogged.delete(stream)
     if (this.#streams.delete(stream.id)) this.#frame(stream.id, CLOSE)
@@ -116,10 +129,25 @@ export class Tunnel {
     if (this.#received.push(packet) === 1) this.#read()
   }
 
+  /** As `receive`, for a line that cuts its bytes anywhere and reuses their buffer. */
+  receiveBytes(shared: Buffer, length: number): void {
+    const bytes = Buffer.concat([this.#partial, shared.subarray(0, length)])
+    let end = 0
+    while (end + HEAD_BYTES <= bytes.length) {
+      const payloadBytes = bytes.readUInt32LE(end + 4) >>> 8
+      if (payloadBytes > SLICE_BYTES) return this.destroy()
+      if (end + HEAD_BYTES + payloadBytes > bytes.length) break
+      end += HEAD_BYTES + payloadBytes
+    }
+    this.#silentBeats = 0
+    this.#partial = end === bytes.length ? NOTHING : bytes.subarray(end)
+    if (end > 0) this.receive(end === bytes.length ? bytes : bytes.subarray(0, end))
+  }
+
   /** One packet may bring work for thousands of sessions: the cluster's heartbeats must get through between them. */
   #read(): void {
     while (this.#received.length > 0 && this.isOpen && this.#budget > 0) this.#readFrame(this.#received[0]!)
-    if (this.#taken >= TUNNEL_WINDOW_BYTES / 4) this.#giveCredit()
+    if (this.#taken >= TUNNEL_WINDOW_BYTES / 4) this.giveCredit()
     if (this.#received.length === 0 || !this.isOpen) return
     this.#budget = TURN_BYTES
     this.loop.afterReads(() => this.#read())
@@ -144,6 +172,8 @@ export class Tunnel {
     if (type === OPEN && this.#accept && !this.#streams.has(id)) this.#accept(this.#add(id), payload.toString())
     else if (type === CLOSE) this.#streams.get(id)?.lose(true)
     else if (type === RECALL) this.#streams.get(id)?.reader.recalled?.()
+    else if (type === SIGNALS.pause || type === SIGNALS.resume) this.#streams.get(id)?.setHeld(type === SIGNALS.pause)
+    else if (type === SIGNALS.end) this.#streams.get(id)?.reader.ended?.()
     else if (type === CREDIT) {
       this.#credit += id
       this.#planFlush()
@@ -155,7 +185,7 @@ export class Tunnel {
     if (isPeerBusy && this.#busyBeats * TUNNEL_HEARTBEAT_MS < BUSY_MS_MAX) this.#busyBeats++
     else this.#silentBeats++
     if (this.#silentBeats * TUNNEL_HEARTBEAT_MS > TUNNEL_SILENCE_MS) this.destroy()
-    else this.#giveCredit()
+    else this.giveCredit()
   }
 
   /** The line has ended. Replies that have come count; requests are not begun, since nobody would hear of them. */
@@ -173,7 +203,8 @@ export class Tunnel {
     for (const stream of this.#streams.values()) stream.lose(false)
   }
 
-  #giveCredit(): void {
+  /** Also shows the other end that this one is alive. */
+  giveCredit(): void {
     this.#frame(this.#taken, CREDIT)
     this.#taken = 0
   }
@@ -232,7 +263,7 @@ export class Tunnel {
 }
 
 /** A tunnel whose other end is in this process, where `accept` gets its streams. */
-export function loopTunnel(loop: EventLoop, accept: (stream: Stream, address: string) => void): Tunnel {
+export function loopTunnel(loop: TurnLoop, accept: (stream: Stream, address: string) => void): Tunnel {
   const lineTo = (end: () => Tunnel): Line => ({
     send: (packet) => loop.afterReads(() => end().receive(packet)),
     destroy: () => end().destroy(),

@@ -254,6 +254,10 @@ export class Rig implements SessionHost {
     return this.node
   }
 
+  tunnelTo(): null {
+    return null
+  }
+
   newToken(): string {
     return `t${++this.#tokens}`
   }

@@ -2,11 +2,12 @@
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
 import {ReplySplitter} from '../../src/tunnel/reply-splitter.ts'
-import {Tunnel, TUNNEL_SILENCE_MS, TUNNEL_WINDOW_BYTES} from '../../src/tunnel/tunnel.ts'
+import {Tunnel, TUNNEL_SILENCE_MS, TUNNEL_WINDOW_BYTES, type Line} from '../../src/tunnel/tunnel.ts'
 import {NODE_LOOP} from '../../src/node/runtime/event-loop.ts'
 import {runSeed, seededRandom} from '../support/random.ts'
 import {TUNNEL_HEARTBEAT_MS} from '../../src/tunnel/limits.ts'
 import {BUSY_MS_MAX} from '../../src/constants.ts'
+import type {Stream} from '../../src/tunnel/stream.ts'
 
 const REPLIES = [
   ...['+OK\r\n', '-ERR *3 -1\r\n', ':-12\r\n', '$-1\r\n', '*-1\r\n', '*0\r\n', '_\r\n', '$0\r\n\r\n', ',1.5\r\n'],
@@ -76,4 +77,44 @@ test.each<[string, (tunnel: Tunnel) => void]>([
   tunnel.open('').reader = {data: () => undefined, closed: () => ended.push('stream')}
   harm(tunnel)
   expect(ended).toEqual(['line', 'stream'])
+})
+
+test('over a line that cuts anywhere, a paused stream waits alone, and its end follows its bytes', async () => {
+  const random = seededRandom(runSeed())
+  const lineTo = (end: () => Tunnel): Line => ({
+    send: (packet) => {
+      for (let at = 0, size; at < packet.length; at += size) {
+        const shared = Buffer.from(packet.subarray(at, at + 1 + random.below(20)))
+        end().receiveBytes(shared, (size = shared.length))
+        shared.fill(0)
+      }
+    },
+    destroy: () => undefined,
+  })
+  const got: string[] = []
+  const accepted: Stream[] = []
+  const near: Tunnel = new Tunnel(
+    NODE_LOOP,
+    lineTo(() => far),
+  )
+  const far: Tunnel = new Tunnel(
+    NODE_LOOP,
+    lineTo(() => near),
+    (stream) => {
+      if (accepted.push(stream) === 1) stream.pause()
+      const data = (bytes: Buffer, from: number, to: number): number => got.push(bytes.toString('latin1', from, to))
+      stream.reader = {data, ended: () => got.push('end'), closed: () => got.push('closed')}
+    },
+  )
+  const streams = Object.entries({paused: near.open(''), other: near.open('')})
+  await nextTurn()
+  for (const [name, stream] of streams) {
+    stream.send(Buffer.from(name))
+    stream.halfClose()
+  }
+  await nextTurn()
+  expect(got).toEqual(['other', 'end'])
+  accepted[0]!.resume()
+  await nextTurn()
+  expect(got).toEqual(['other', 'end', 'paused', 'end'])
 })

@@ -38,6 +38,7 @@ export function proxyMetrics(proxy: Proxy): Family[] {
     ),
     counter('kv_proxy_connections_total', 'Clients that have connected.', counts.connections),
     counter('kv_proxy_requests_total', 'Requests of clients.', counts.requests),
+    counter('kv_proxy_lane_requests_total', 'Requests that went straight to their masters.', counts.laneRequests),
     counter('kv_proxy_node_losses_total', 'Connections to nodes that were lost or given up.', counts.losses),
     counter('kv_proxy_moves_total', 'Connections that have moved to a better node.', counts.moves),
     counter('kv_proxy_retries_total', "Times that a client's requests had to be sent again.", counts.retries),

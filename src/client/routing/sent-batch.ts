@@ -109,6 +109,11 @@ export class SentBatch {
 
   /** `KVBATCH RUN` for the next attempt, which has `count` requests. The result is overwritten by the next call. */
   header(flags?: AttemptFlags): Buffer {
+    return runRequest(this.nextAttempt(flags))
+  }
+
+  /** The fields of that header, which the next call overwrites too. */
+  nextAttempt(flags?: AttemptFlags): BatchHeader {
     const session = this.#session!
     HEADER.session = session.id
     HEADER.batch = session.batch
@@ -122,7 +127,7 @@ export class SentBatch {
     HEADER.waitedMs = Math.floor(flags?.waitedMs ?? 0)
     HEADER.isWatchLost = flags?.isWatchLost ?? false
     HEADER.isRecalled = flags?.isRecalled ?? false
-    return runRequest(HEADER)
+    return HEADER
   }
 
   /** Null: this error is the request's own reply. */

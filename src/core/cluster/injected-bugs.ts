@@ -85,6 +85,8 @@ export const INJECTED_BUGS: Readonly<Record<string, string>> = {
   'serve-gone': 'a client that waited for a list, and is gone, is still given an element',
   'forward-twice': 'a forwarded write is sent twice: again after its stream was lost, as if it were new',
   'forward-rereads': 'a forwarded read runs again although a write behind it has run, and sees that write',
+  'lane-twice': 'a write whose lane was lost is sent again as if it were new',
+  'lane-wrong-client': 'a client gets the reply that a lane brought for the client before it',
   'receipt-outlives-copy': 'a deposed master keeps its receipts, and confirms a write that no replica got',
   'entry-unrecorded': 'an entry that is added to a stream does not reach the copies',
   'group-unrecorded': 'copies do not learn how far a consumer group has read',
@@ -98,7 +100,7 @@ export const INJECTED_BUGS: Readonly<Record<string, string>> = {
 /**
  * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft, `forward-twice` in the batch sender,
  * `forward-rereads` in the batch runner, `second-cluster` in the bootstrap rule, `promote-on-reset` in the leader, `failed-sync-counts` and
- * `unfinished-image-counts` in the simulator's disks.
+ * `unfinished-image-counts` in the simulator's disks, and those of lanes in the lane sender.
  */
 export function injectBugs(names: ReadonlySet<string>, cluster: BuggyCluster, engine: ClusterEngine): void {
   injectQueueBugs(names, engine)

@@ -161,6 +161,8 @@ export interface ConnectionHost {
   sessions(): Iterable<Session>
   /** Absent in a host without sockets. */
   readonly clientLimits?: ClientLimits
+  /** Makes a tunnel of the session's connection, from its next input on. False: it has no socket of its own. */
+  openTunnel?(session: Session): boolean
   /** Closes the connection, after its replies are sent. */
   close(session: Session): void
   /** For MIGRATE. `done` is called later, once. */

@@ -13,7 +13,6 @@
  */
 import {BATCH_HEADER_BYTES, BatchHeader} from '../../protocol/batch-header.ts'
 import {ERR_OUTCOME_UNKNOWN, handBackText, type HandBackReason} from '../../protocol/kvbatch.ts'
-import {messageId} from '../../protocol/message-ids.ts'
 import {BLOCKED_NOTICE} from '../../protocol/proxy-talk.ts'
 import {isOutside} from '../../record/receipt.ts'
 import {ReplyWriter} from '../../resp/reply-writer.ts'
@@ -37,18 +36,17 @@ import {Forwarder} from './entry/forwarder.ts'
 import {PassedAttempts} from './sender/passed-attempts.ts'
 import {writeRequest} from './stream-protocol.ts'
 import {isUnrepeatable} from './outgoing/unanswered.ts'
+import {ProxyNotes} from './proxy-notes.ts'
 import type {Request} from '../../resp/request.ts'
-import type {MessageSource} from '../execution/session/running-batch.ts'
 import type {Session} from '../execution/session/session.ts'
 import type {BlockedRequest} from '../execution/waiting/blocking.ts'
 import type {Dispatch} from './outgoing/dispatch.ts'
-import type {ClientConnection, ForwardingEngine, Router} from './host.ts'
+import type {ClientConnection, ForwardingEngine, Router, ReplyKeeper} from './host.ts'
 
 const ERR_HEADER = 'ERR Protocol error: invalid header of KVBATCH RUN'
 /** In place of a database or bucket: the request cannot be part of a batch. */
 const NONE = -1
 const DOLLAR = 36
-const NAME_BYTES_MAX = 64
 
 export class BatchReceiver implements Router, BatchSource {
   /** A sender that closes a connection sends its unanswered requests again on another. */
@@ -72,10 +70,7 @@ export class BatchReceiver implements Router, BatchSource {
   #target = NONE
   /** The last request was one of a batch. */
   #isInBatch = false
-  /** Saves a hash for each message. */
-  #publisher: {readonly secret: string; readonly id: string} | null = null
-  /** From KVBATCH MESSAGE, for the next request. */
-  #messageSource: MessageSource | null = null
+  readonly #notes = new ProxyNotes()
 
   constructor(dispatch: Dispatch, connection: ClientConnection, unfinished: Map<string, BatchRunner>) {
     this.#connection = connection
@@ -89,6 +84,10 @@ export class BatchReceiver implements Router, BatchSource {
 
   get isWaiting(): boolean {
     return this.#forwarder?.isWaiting ?? false
+  }
+
+  get lanes(): ReplyKeeper | null {
+    return this.#forwarder?.lanes ?? null
   }
 
   get isBlocked(): boolean {
@@ -106,30 +105,16 @@ export class BatchReceiver implements Router, BatchSource {
     if ((isHeader || this.#isInBatch) && this.isWaiting) return this.#forwarder!.park()
     if (this.#isInBatch) this.#leaveBatch()
     if (isHeader) return this.#begin(request, out)
-    if (this.#messageSource !== null) return this.#runNamed(request, out)
-    return this.#takesName(request) ? DONE : this.run(request, out)
-  }
-
-  /** True if the request is KVBATCH MESSAGE. */
-  #takesName(request: Request): boolean {
-    const {argc, buf, off, len} = request
-    if (argc !== 6 || this.#engine.table.resolve(request)?.fullName !== 'kvbatch|message') return false
-    const word = (i: number): string => buf.toString('latin1', off[i], off[i]! + Math.min(len[i]!, NAME_BYTES_MAX))
-    const name = word(2)
-    let count = 0
-    const secret = word(4)
-    if (this.#publisher?.secret !== secret) this.#publisher = {secret, id: messageId(secret)}
-    const publisher = {id: this.#publisher.id, generation: Number(word(5)) >>> 0}
-    this.#messageSource = {publisher, isRepeat: word(3) !== '1', nameMessage: () => `${name} ${count++}`}
-    return true
+    if (this.#notes.messageSource !== null) return this.#runNamed(request, out)
+    return this.#notes.takes(this.#engine, this.#session, request) ? DONE : this.run(request, out)
   }
 
   #runNamed(request: Request, out: ReplyWriter): number {
     const {pubsub} = this.#engine
-    pubsub.source = this.#messageSource
+    pubsub.source = this.#notes.messageSource
     try {
       const verdict = this.run(request, out)
-      if (verdict !== PARKED) this.#messageSource = null
+      if (verdict !== PARKED) this.#notes.messageSource = null
       return verdict
     } finally {
       pubsub.source = null

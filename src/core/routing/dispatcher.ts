@@ -5,7 +5,7 @@
  *                                                                                            | Tunnel
  *   master       engine <- ForwardedSession <- connection <------------------------- Stream -+
  *
- * For the spread database a Scatter stands before one BatchSender for each bucket (spread/).
+ * In the spread database plain requests take lanes, and a Scatter gives the others a BatchSender for each bucket (spread/).
  *
  * This file connects these parts, and is their interface to the engine. The connections are the host's (host.ts).
  */
@@ -29,16 +29,20 @@ import {sameForEach} from './spread/split.ts'
 import {Stamps} from './outgoing/stamps.ts'
 import {SwitchPause} from './entry/switch-pause.ts'
 import {TunnelPool} from './tunnel-pool.ts'
+import {ProxyLane} from './master/proxy-lane.ts'
+import {SPREAD_TAG, isLive} from '../../base/spread.ts'
+import {notifiesOfWrites} from './waking.ts'
 import type {BatchRunner} from './master/batch-runner.ts'
 import type {Sender} from './outgoing/dispatch.ts'
 import type {BlockedRequest} from '../execution/waiting/blocking.ts'
 import type {Forwarding} from '../execution/database/forwarding.ts'
 import type {Listening} from './spread/listening.ts'
-import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {EventLoop} from '../../tunnel/event-loop.ts'
 import type {ClientConnection, ForwardingEngine, ForwardingHost} from './host.ts'
 import type {Carrier, Stream} from '../../tunnel/stream.ts'
 import type {Tunnel} from '../../tunnel/tunnel.ts'
+import type {LaneState} from '../../protocol/proxy-talk.ts'
 
 const RETRY_MS = 3
 const RETRIES_PER_MS = 200
@@ -60,6 +64,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly tunnels: TunnelPool
   readonly queues: QueuePool = new QueuePool(this)
   readonly listeners = new Set<Listening>()
+  readonly joinedReplies = new ReplyWriter()
   readonly #host: ForwardingHost
   readonly #idling = new Set<{closeIdle(): boolean}>()
   readonly #soon: Pick<Sender, 'send'>[] = []
@@ -105,6 +110,10 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     stream.reader = new ForwardedSession(this, this.#host, this.#unfinished, stream, {entryNode, address})
   }
 
+  acceptLane(stream: Stream, address: string, state: LaneState): void {
+    stream.reader = new ProxyLane(this, this.#host, this.#unfinished, stream, {address, state})
+  }
+
   /** The host calls it after each tick of the cluster. */
   tick(): void {
     const {cluster} = this.engine
@@ -122,6 +131,12 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   get getsNotices(): boolean {
     const {cluster, roles} = this.engine
     return !roles.isPassing && (cluster === null || cluster.map.level >= LEVEL_NOTICES)
+  }
+
+  get laneDatabase(): number | null {
+    const {databases} = this.engine
+    if (!this.getsNotices || !isLive(databases.spread) || notifiesOfWrites(this.engine)) return null
+    return databases.indexOf(SPREAD_TAG)
   }
 
   get missesMaster(): boolean {

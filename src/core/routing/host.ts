@@ -20,6 +20,16 @@ export interface ForwardingEngine extends CommandPort {
   uncountLast(): void
 }
 
+/** Keeps the replies of requests that ran on this node until the earlier requests on lanes are answered. */
+export interface ReplyKeeper {
+  /** A request has written its reply from `start` on. */
+  keepReply(out: ReplyWriter, start: number): void
+  /** Returns the pieces of a long reply that are to be sent now. */
+  keepPieces(pieces: readonly Buffer[]): readonly Buffer[]
+  /** The chunk of input has ended. */
+  seal(): void
+}
+
 /** Stands between a connection and the engine, where its requests may be for another node, or come from one. */
 export interface Router {
   /** As `Engine.execute`, but never ELSEWHERE. */
@@ -30,6 +40,7 @@ export interface Router {
   readonly isBlocked: boolean
   /** If the client closes the connection now, the requests that have not begun must not run. */
   readonly stopsAtClose: boolean
+  readonly lanes?: ReplyKeeper | null
   /** Calls `then` when none is owed any more. A request that waits for a key is called back, and gets none. */
   drain(then: () => void): void
   /** The client has closed its side. What a blocking command pops for it from now on is put back. */

@@ -141,9 +141,9 @@ export class Connection implements ClientConnection, Recipient {
   }
 
   /** By way of the buffer that sockets are read into, for which the decoder has a view at hand. */
-  receiveForwarded(bytes: Buffer, from: number, to: number): void {
+  receiveForwarded(bytes: Buffer, from: number, to: number): boolean {
     const {readBuffer} = this.#pool
-    this.receive(readBuffer, bytes.copy(readBuffer, 0, from, to))
+    return this.receive(readBuffer, bytes.copy(readBuffer, 0, from, to))
   }
 
   /** The connection runs no further request: the node has closed it, or its tunnel has. */
@@ -184,6 +184,7 @@ export class Connection implements ClientConnection, Recipient {
       if (!this.session.isAnswerMuted) this.#pool.engine.faults.writeReply(writer, write)
       this.session.isAnswerMuted = false
       this.#meterLate(writer.pos - this.#replyStart)
+      this.router?.lanes?.keepReply(writer, this.#replyStart)
       this.#output.writeMessages()
       this.#resume()
       this.#finish()
@@ -196,7 +197,9 @@ export class Connection implements ClientConnection, Recipient {
   completeWith(pieces: readonly Buffer[]): void {
     if (this.#isClosed || this.#isEnding) return
     this.#meterLate(pieces.reduce((sum, {length}) => sum + length, 0))
-    if (!this.session.isAnswerMuted) this.relayPieces(this.router?.frame?.(pieces) ?? pieces)
+    const {router} = this
+    if (!this.session.isAnswerMuted)
+      this.relayPieces(router?.lanes?.keepPieces(pieces) ?? router?.frame?.(pieces) ?? pieces)
     this.complete(() => undefined)
   }
 
@@ -510,7 +513,9 @@ export class Connection implements ClientConnection, Recipient {
     const start = turn.writer.pos
     const verdict =
       router === null ? engine.execute(session, request, turn.writer) : router.execute(request, turn.writer)
-    if (verdict !== PARKED && !router?.isWaiting) meterSizes(engine, session, request, turn.writer.pos - start)
+    const replyBytes = turn.writer.pos - start
+    if (replyBytes > 0 || (verdict !== PARKED && !router?.isWaiting)) meterSizes(engine, session, request, replyBytes)
+    if (verdict === DONE) router?.lanes?.keepReply(turn.writer, start)
     if (verdict === WAITING) this.#late = lateRequest(engine, session, request)
     if (this.#output.hasMessages && verdict !== WAITING) this.#output.writeMessages()
     return verdict
@@ -534,6 +539,7 @@ export class Connection implements ClientConnection, Recipient {
   #handOver(now: number): void {
     const {gate} = this.#pool.engine
     this.router?.beforeSeal?.()
+    this.router?.lanes?.seal()
     this.#queue(gate === null ? null : gate.seal(this.session, now))
   }
 
@@ -541,8 +547,8 @@ export class Connection implements ClientConnection, Recipient {
     const {turn} = this.#pool
     const start = this.#replyStart
     const isEmpty = turn.writer.pos === start
-    // Nothing needs no place behind what waits already.
-    if (isEmpty && this.#output.isDelaying) return this.#pool.turn.endSoon()
+    // An empty piece matters only for its barrier, which holds back the replies that are relayed later.
+    if (isEmpty && barrier === null && this.#output.isDelaying) return this.#pool.turn.endSoon()
     if (this.#output.isDelaying) {
       this.#isTooSlow(this.#output.owedBytes)
       this.#output.delay(start, barrier)

@@ -33,6 +33,7 @@ export async function dismissStandalone(server: ClientServer, isForced: () => bo
   engine.sentinel.tick()
   await waitWhile(() => forwarding.switchPause.isOn && server.dismissible.length > 0)
   ports.closeStandalone()
+  server.proxyTunnels.takesClients = false
   let areLoginsHanded = false
   engine.handedLogins.sendLast(() => (areLoginsHanded = true))
   await waitWhile(() => !areLoginsHanded)

@@ -4,13 +4,14 @@ import {ERR_PROTECTED} from '../../core/execution/acl/restrictions.ts'
 import {clientId} from '../../core/execution/session/client-id.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
 import {REDIRECT_MS, SHARED_READ_BYTES, TCP_KEEPALIVE_S} from '../../constants.ts'
+import {ProxyTunnels} from './proxy-tunnels.ts'
 import type {Socket} from 'node:net'
 import type {TLSSocket} from 'node:tls'
 import {LOOK_AHEAD_REQUESTS} from '../../core/execution/look-ahead.ts'
 import {Session} from '../../core/execution/session/session.ts'
 import {IdleTime} from './idle-time.ts'
 import {Rate} from '../runtime/rate.ts'
-import {SocketTransport, transportOf} from './transport.ts'
+import {SocketTransport, transportOf, type Transport} from './transport.ts'
 import {addressOf, certificateOf, isEncrypted} from '../tls/tls-acceptor.ts'
 import {certificateRefusal, identify} from '../security/client-certificate.ts'
 import {isKeptOut} from '../security/protection.ts'
@@ -52,6 +53,7 @@ export class ClientServer implements ConnectionPool {
   readonly connections = new Map<number, Connection>()
   readonly forwarded = new Map<number, Connection>()
   readonly forwarding: Dispatcher
+  readonly proxyTunnels: ProxyTunnels = new ProxyTunnels(this)
   bytesIn = 0
   bytesOut = 0
   droppedBytes = 0
@@ -174,6 +176,7 @@ export class ClientServer implements ConnectionPool {
       if (isNow) connection.destroy()
       else connection.end()
     }
+    this.proxyTunnels.close(isNow)
   }
 
   get keepAliveS(): number {
@@ -239,17 +242,9 @@ export class ClientServer implements ConnectionPool {
 
   accept(socket: Socket, {database, isOnlyTls = false, role, path}: Entrance): void {
     if (socket.destroyed) return
-    this.received++
-    if (this.connections.size >= this.maxClients) {
-      this.rejected++
-      this.#trouble.tooMany(this.maxClients)
-      return turnAway(socket, '-ERR max number of clients reached\r\n')
-    }
-    if (path === undefined && role !== 'sentinel' && isKeptOut(this.engine, socket.remoteAddress ?? '')) {
-      this.rejected++
-      this.#trouble.refused(addressOf(socket), 'protected mode is on, and the user default has no password')
-      return turnAway(socket, `-${ERR_PROTECTED}\r\n`)
-    }
+    const host = path === undefined && role !== 'sentinel' ? (socket.remoteAddress ?? '') : null
+    const refusal = this.refusalOf(host, addressOf(socket))
+    if (refusal !== null) return turnAway(socket, refusal)
     const local = path === undefined ? `${socket.localAddress ?? '?'}:${socket.localPort ?? 0}` : `${path}:0`
     const session = this.newSession(path === undefined ? addressOf(socket) : local, local, database)
     session.isOfTlsPort = isOnlyTls
@@ -259,11 +254,25 @@ export class ClientServer implements ConnectionPool {
     session.isLocal = path !== undefined
     if (isEncrypted(socket) && !this.#admitsCertificate(socket, session)) return
     const transport = transportOf(socket, this)
-    const connection = new Connection(this, session, transport)
-    if (database !== NO_DATABASE) connection.router = this.forwarding.forwarderOf(connection)
     if (this.#keepAliveS > 0) transport.socket.setKeepAlive(true, this.#keepAliveS * 1000)
+    transport.start(this.addClient(session, transport))
+  }
+
+  refusalOf(host: string | null, address: string): string | null {
+    this.received++
+    const isFull = this.connections.size >= this.maxClients
+    if (isFull) this.#trouble.tooMany(this.maxClients)
+    else if (host === null || !isKeptOut(this.engine, host)) return null
+    else this.#trouble.refused(address, 'protected mode is on, and the user default has no password')
+    this.rejected++
+    return isFull ? '-ERR max number of clients reached\r\n' : `-${ERR_PROTECTED}\r\n`
+  }
+
+  addClient(session: Session, transport: Transport): Connection {
+    const connection = new Connection(this, session, transport)
+    if (session.database !== NO_DATABASE) connection.router = this.forwarding.forwarderOf(connection)
     this.connections.set(session.id, connection)
-    transport.start(connection)
+    return connection
   }
 
   /** False: it was turned away. */

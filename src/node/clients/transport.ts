@@ -43,6 +43,8 @@ export function transportOf(socket: Socket, pool: TransportPool): SocketTranspor
 
 export abstract class SocketTransport extends Sender implements Transport {
   readonly socket: Socket
+  /** Set by `start`. It changes when the connection becomes a tunnel. */
+  receiver!: Receiver
 
   protected constructor(socket: Socket, pool: TransportPool) {
     super(socket, (bytes) => (pool.droppedBytes += bytes))
@@ -52,15 +54,24 @@ export abstract class SocketTransport extends Sender implements Transport {
 
   start(receiver: Receiver): void {
     const {socket} = this
-    socket.on('data', (bytes: Buffer) => void (receiver.receive(bytes, bytes.length) || socket.pause()))
+    this.receiver = receiver
+    socket.on('data', (bytes: Buffer) => void (this.receive(bytes, bytes.length) || socket.pause()))
     // 'close' comes only at the end of the turn. Until then a client that has reset its connection could be given a job.
     socket.on('error', () => {
       socket.destroy()
-      receiver.onClose()
+      this.receiver.onClose()
     })
-    socket.on('close', () => receiver.onClose())
-    socket.on('end', () => receiver.endWhenAnswered())
+    socket.on('close', () => this.receiver.onClose())
+    socket.on('end', () => this.ended())
     socket.resume()
+  }
+
+  protected receive(bytes: Buffer, length: number): boolean {
+    return this.receiver.receive(bytes, length)
+  }
+
+  protected ended(): void {
+    this.receiver.endWhenAnswered()
   }
 
   get isDestroyed(): boolean {
@@ -88,7 +99,7 @@ class TlsTransport extends SocketTransport {
   readonly #readBuffer: Buffer
   #isPaused = false
   /** TLS reports the client's end while reading is paused, when earlier requests still wait. The receiver hears of it after `resume`, as with TCP. */
-  #heldEnd: (() => void) | null = null
+  #holdsEnd = false
 
   public constructor(socket: Socket, pool: TransportPool) {
     super(socket, pool)
@@ -96,18 +107,22 @@ class TlsTransport extends SocketTransport {
   }
 
   override start(receiver: Receiver): void {
-    const receive = (bytes: Buffer, length: number): boolean => !(this.#isPaused = !receiver.receive(bytes, length))
-    const endWhenAnswered = (): void => {
-      if (this.#isPaused) this.#heldEnd = endWhenAnswered
-      else receiver.endWhenAnswered()
-    }
-    readInto(this.socket, this.#readBuffer, (length, bytes) => receive(bytes, length))
-    super.start({receive, endWhenAnswered, onClose: () => receiver.onClose()})
+    readInto(this.socket, this.#readBuffer, (length, bytes) => this.receive(bytes, length))
+    super.start(receiver)
+  }
+
+  protected override receive(bytes: Buffer, length: number): boolean {
+    return !(this.#isPaused = !super.receive(bytes, length))
+  }
+
+  protected override ended(): void {
+    if (this.#isPaused) this.#holdsEnd = true
+    else super.ended()
   }
 
   override resume(): void {
-    if (this.#heldEnd !== null) setImmediate(this.#heldEnd)
-    this.#heldEnd = null
+    if (this.#holdsEnd) setImmediate(() => this.ended())
+    this.#holdsEnd = false
     this.#isPaused = false
     super.resume()
   }
@@ -122,24 +137,20 @@ class TlsTransport extends SocketTransport {
  * a socket of our own. And most replies fit the kernel's buffer: a plain write(2) on the descriptor then costs half of what the stream does.
  */
 class PlainTransport extends SocketTransport {
-  readonly #reader: {receiver: Receiver | null}
   /** What the TLS acceptor has looked at. */
   #first: Buffer | null
   readonly #fd = handleOf(this.socket)?.fd ?? -1
 
   public constructor(accepted: Socket, pool: TransportPool) {
-    const reader = {receiver: null as Receiver | null}
     const first = accepted.readableLength > 0 ? (accepted.read() as Buffer) : null
-    const callback = (length: number, buffer: Uint8Array): boolean => reader.receiver!.receive(buffer as Buffer, length)
+    const callback = (length: number, buffer: Uint8Array): boolean => this.receiver.receive(buffer as Buffer, length)
     super(adopt(accepted, {buffer: pool.readBuffer, callback}), pool)
-    this.#reader = reader
     this.#first = first
   }
 
   override start(receiver: Receiver): void {
     const first = this.#first
     this.#first = null
-    this.#reader.receiver = receiver
     super.start(receiver)
     if (first !== null && !receiver.receive(first, first.length)) this.socket.pause()
   }

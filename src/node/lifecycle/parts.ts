@@ -67,7 +67,7 @@ export function makeShutdown(log: NodeLog, parts: Parts, onStop: () => string | 
     cancelSave: () => saver?.cancel(),
     keyCount: () => servedKeys(engine),
     closeClients: (isNow) => server.closeAll(isNow),
-    clientCount: () => server.dismissible.length,
+    clientCount: () => server.dismissible.length + server.proxyTunnels.endingCount,
     finish: async (isOver) => {
       dumper?.cancel()
       await dumper?.idle()

@@ -4,6 +4,7 @@
  * Hot path: `npm run bench -- proxy`. A name is found by its bytes, and only a subcommand becomes a string.
  */
 import {KIND_TABLE} from './kind-table.ts'
+import {WAKING_COMMANDS} from '../../protocol/spread-rules.ts'
 import type {Request} from '../../resp/request.ts'
 
 /**
@@ -41,11 +42,21 @@ export interface KnownCommand {
   readonly kind: Kind
   /** It can return any error, so its errors say nothing about the node. */
   readonly isScript: boolean
+  /** When its requests may take a lane (core/routing/plain.ts). */
+  readonly plain: 'always' | 'withOneKey' | 'never'
+  readonly mayWake: boolean
   /** Null: it has none. */
   subcommands: Map<string, KnownCommand> | null
 }
 
-export const UNKNOWN_COMMAND: KnownCommand = {name: '', kind: 'unrepeatable', isScript: false, subcommands: null}
+export const UNKNOWN_COMMAND: KnownCommand = {
+  name: '',
+  kind: 'unrepeatable',
+  isScript: false,
+  plain: 'never',
+  mayWake: false,
+  subcommands: null,
+}
 
 const NAME_BYTES_MAX = 32
 /** A power of two, several times the number of commands. */
@@ -59,6 +70,10 @@ export function commandOf({argc, buf, off, len}: Request): KnownCommand {
   const command = find(buf, off[0]!, len[0]!)
   if (command.subcommands === null || argc < 2 || len[1]! > NAME_BYTES_MAX) return command
   return command.subcommands.get(buf.toString('latin1', off[1], off[1]! + len[1]!).toLowerCase()) ?? command
+}
+
+export function isPlain({plain}: KnownCommand, {argc}: Request): boolean {
+  return plain === 'always' ? argc >= 2 : plain === 'withOneKey' && argc === 2
 }
 
 export function isBlocking(kind: Kind): boolean {
@@ -95,9 +110,14 @@ function hashOf(bytes: Buffer, from: number, length: number): number {
 
 function fillTable(): void {
   const commands = KIND_TABLE.flatMap((row) =>
-    row.names
-      .split(' ')
-      .map((name): KnownCommand => ({name, kind: row.kind, isScript: 'isScript' in row, subcommands: null})),
+    row.names.split(' ').map((name): KnownCommand => ({
+      name,
+      kind: row.kind,
+      isScript: 'isScript' in row,
+      plain: 'plain' in row ? row.plain : 'never',
+      mayWake: WAKING_COMMANDS.has(name),
+      subcommands: null,
+    })),
   )
   for (const command of commands.filter(({name}) => !name.includes('|'))) {
     const prefix = `${command.name}|`

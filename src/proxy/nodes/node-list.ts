@@ -3,7 +3,7 @@
  * is up, and the proxy's own probe gets answers from it (node-watch.ts).
  */
 import {formatAddress, type Address} from '../../base/address.ts'
-import {DATABASE_PATIENCE_MS} from '../../constants.ts'
+import {DATABASE_PATIENCE_MS, BUCKET_COUNT} from '../../constants.ts'
 import {DEFAULT_CLIENT_LIMITS, type ClientLimits} from '../../protocol/client-limits.ts'
 import {SILENT_PATIENCE_MS} from '../limits.ts'
 import {Handshakes} from './handshakes.ts'
@@ -15,6 +15,9 @@ export interface ListedNode {
   readonly address: Address
   readonly state: NodeState
   readonly databases: readonly number[]
+  /** These two are needed only for lanes. */
+  readonly id?: string
+  readonly buckets?: readonly number[]
 }
 
 export class Endpoint {
@@ -24,6 +27,8 @@ export class Endpoint {
   isGiven = false
   /** Nodes that the cluster lists under this address. The cores of a machine share one. */
   nodeCount = 0
+  /** Empty unless exactly one node is listed under this address. */
+  nodeId = ''
   state: NodeState = 'up'
   /** What its probe has found. `silent`: it hangs, or the network is cut. */
   health: 'unknown' | 'answers' | 'refuses' | 'silent' | 'clusterPort' = 'unknown'
@@ -32,6 +37,7 @@ export class Endpoint {
   /** The last reply to its probe. Null: the node is older than 0.9. */
   status: NodeStatus | null = null
   sessionCount = 0
+  laneCount = 0
 
   constructor(address: Address) {
     this.address = address
@@ -44,6 +50,11 @@ export class Endpoint {
 
   get missesMaster(): boolean {
     return this.status?.missesMaster === true
+  }
+
+  /** True if sessions should leave the node. */
+  get hasStranded(): boolean {
+    return this.isDead ? this.sessionCount + this.laneCount > 0 : this.missesMaster && this.sessionCount > 0
   }
 
   /** No reply will come from it soon. */
@@ -59,6 +70,9 @@ export class NodeList {
   /** By database: the last tag that a node has told. */
   readonly tags = new Map<number, number>()
   readonly handshakes = new Handshakes()
+  /** The spread database, if its plain requests may take lanes, and the master of each of its buckets. */
+  laneDatabase: number | null = null
+  readonly bucketMasters = new Array<Endpoint | null>(BUCKET_COUNT).fill(null)
   #masters = new Map<number, Endpoint>()
   #turn = 0
 
@@ -111,6 +125,7 @@ export class NodeList {
   update(listed: readonly ListedNode[]): void {
     const byEndpoint = Map.groupBy(listed, ({address}) => this.#endpointAt(address))
     this.#masters = new Map()
+    this.bucketMasters.fill(null)
     for (const endpoint of this.endpoints.values()) {
       const nodes = byEndpoint.get(endpoint) ?? []
       const has = (wanted: NodeState): boolean => nodes.some(({state}) => state === wanted)
@@ -119,6 +134,9 @@ export class NodeList {
       else if (!endpoint.isGiven && endpoint.state === 'up') endpoint.state = 'stopping'
       else if (endpoint.isGiven && endpoint.state === 'down') endpoint.state = 'up'
       endpoint.nodeCount = nodes.length
+      const only = nodes.length === 1 ? nodes[0] : undefined
+      endpoint.nodeId = only?.id ?? ''
+      for (const bucket of only?.buckets ?? []) this.bucketMasters[bucket] = endpoint
       for (const {databases} of nodes) for (const database of databases) this.#masters.set(database, endpoint)
     }
   }

@@ -5,6 +5,8 @@
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
 import {Probe, type ProbeOwner} from './probe.ts'
+import {NodeTunnel} from './node-tunnel.ts'
+import {parseBuckets} from '../../base/bucket-ranges.ts'
 import type {Access} from '../../client/connection/access.ts'
 import type {Hello} from '../../protocol/kvbatch.ts'
 import type {NodeHost} from '../host.ts'
@@ -16,6 +18,8 @@ const SELDOM_MS = 1_000
 const OFTEN_ASKED_MIN = 3
 /** If no node has confirmed the topology's index for so long, a lower one counts. The cluster may have been created again. */
 const TOPOLOGY_MS = 2_000
+/** A node logs each refused tunnel, so the proxy asks again only after this time. */
+const REFUSED_MS = 10_000
 
 export class NodeWatch implements ProbeOwner {
   readonly login: readonly string[] | null
@@ -23,6 +27,8 @@ export class NodeWatch implements ProbeOwner {
   blindBecause: string | null = null
   readonly #host: NodeHost
   readonly #probes = new Map<Endpoint, Probe>()
+  readonly #tunnels = new Map<Endpoint, NodeTunnel>()
+  #refusedAtMs = -Infinity
   readonly #warned = new Set<string>()
   #stamp = -1
   #confirmedAtMs = 0
@@ -52,11 +58,16 @@ export class NodeWatch implements ProbeOwner {
       if (endpoints.get(endpoint.name) === endpoint) continue
       probe.close()
       this.#probes.delete(endpoint)
+      this.#tunnels.get(endpoint)?.closed()
+    }
+    for (const [endpoint, tunnel] of this.#tunnels) {
+      tunnel.tick()
+      if (tunnel.isOver) this.#tunnels.delete(endpoint)
     }
     let answering = 0
     for (const endpoint of endpoints.values()) {
       if (!this.#probes.has(endpoint)) this.#probes.set(endpoint, new Probe(this.#host, this, endpoint))
-      const isOften = endpoint.sessionCount > 0 || answering < OFTEN_ASKED_MIN
+      const isOften = endpoint.sessionCount + endpoint.laneCount > 0 || answering < OFTEN_ASKED_MIN
       if (endpoint.health === 'answers') answering++
       this.#probes.get(endpoint)!.tick(isOften ? OFTEN_MS : SELDOM_MS)
     }
@@ -64,6 +75,29 @@ export class NodeWatch implements ProbeOwner {
 
   close(): void {
     for (const probe of this.#probes.values()) probe.close()
+    for (const tunnel of this.#tunnels.values()) tunnel.closed()
+  }
+
+  tunnelTo(endpoint: Endpoint): NodeTunnel | null {
+    const tunnel = this.#tunnels.get(endpoint)
+    return tunnel?.isUsable ? tunnel : null
+  }
+
+  /** A tunnel to an address that several nodes share would bring all clients to one of them. */
+  #openTunnel(endpoint: Endpoint): void {
+    const {clock, nodes} = this.#host
+    const isWanted = nodes.laneDatabase !== null && endpoint.nodeCount === 1 && endpoint.health === 'answers'
+    if (!isWanted || this.#tunnels.has(endpoint) || clock.nowMs - this.#refusedAtMs < REFUSED_MS) return
+    this.#tunnels.set(endpoint, new NodeTunnel(this.#host, endpoint, this.login, this.#tunnelRefused))
+  }
+
+  readonly #tunnelRefused = (error: string): void => {
+    if (!/^(NOAUTH|NOPERM)/.test(error)) return
+    this.#refusedAtMs = this.#host.clock.nowMs
+    this.#warnOnce(
+      {error},
+      "the proxy may not open tunnels, so requests to the spread database take an extra hop. Give the proxy's user +kvbatch|tunnel",
+    )
   }
 
   loginFailed(error: string): void {
@@ -76,13 +110,18 @@ export class NodeWatch implements ProbeOwner {
       if (!this.hasTopology) this.blindBecause = 'the node is older than 0.8, or the proxy has no login'
       return this.#warnOnce({}, 'a node is older than 0.8: a write in flight when it fails gets `outcome unknown`')
     }
+    this.#openTunnel(probe.endpoint)
     if (hello.stamp < this.#stamp && clock.nowMs - this.#confirmedAtMs < TOPOLOGY_MS) return
     nodes.hello = hello
-    if (hello.stamp === this.#stamp) this.#confirmedAtMs = clock.nowMs
-    else if (probe.mayList) probe.ask(['KVBATCH', 'NODES'], (reply) => this.#listed(probe, hello.stamp, reply))
+    const laneDatabase = probe.endpoint.status?.laneDatabase ?? null
+    if (hello.stamp === this.#stamp && laneDatabase === nodes.laneDatabase) this.#confirmedAtMs = clock.nowMs
+    else if (probe.mayList) {
+      const words = ['KVBATCH', 'NODES', ...(laneDatabase === null ? [] : ['BUCKETS'])]
+      probe.ask(words, (reply) => this.#listed(probe, hello.stamp, laneDatabase, reply))
+    }
   }
 
-  #listed(probe: Probe, stamp: number, reply: Reply): void {
+  #listed(probe: Probe, stamp: number, laneDatabase: number | null, reply: Reply): void {
     const {nodes, clock} = this.#host
     if (isError(reply)) return this.#notListed(probe, reply.text)
     if (!isList(reply) || (stamp < this.#stamp && clock.nowMs - this.#confirmedAtMs < TOPOLOGY_MS)) return
@@ -90,6 +129,8 @@ export class NodeWatch implements ProbeOwner {
     this.#confirmedAtMs = clock.nowMs
     this.blindBecause = null
     nodes.update(reply.filter(isList).map(listedNode))
+    nodes.laneDatabase = laneDatabase
+    for (const endpoint of nodes.endpoints.values()) this.#openTunnel(endpoint)
     this.tick()
   }
 
@@ -115,11 +156,13 @@ export class NodeWatch implements ProbeOwner {
   }
 }
 
-function listedNode([, host, port, state, databases = []]: readonly Reply[]): ListedNode {
+function listedNode([id, host, port, state, databases = [], buckets]: readonly Reply[]): ListedNode {
   const word = replyText(state)
   return {
     address: {host: replyText(host) ?? '', port: Number(port)},
     state: word === 'up' || word === 'down' ? word : 'stopping',
     databases: isList(databases) ? databases.map(Number) : [],
+    id: replyText(id) ?? '',
+    buckets: parseBuckets(replyText(buckets) ?? '') ?? [],
   }
 }

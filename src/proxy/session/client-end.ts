@@ -9,6 +9,7 @@ import type {Channel, SessionHost} from '../host.ts'
 
 export class ClientEnd {
   readonly isRemote: boolean
+  readonly address: string
   /** The client sends nothing more. */
   hasEnded = false
   /** The client reads nothing more. */
@@ -28,6 +29,7 @@ export class ClientEnd {
     this.#channel = channel
     this.#limit = limit
     this.#limiter = new OutputLimiter(() => host.clock.nowMs)
+    this.address = channel.address ?? ':0'
     this.isRemote = !channel.isLocal
     this.activeAtMs = host.clock.nowMs
   }
@@ -47,6 +49,12 @@ export class ClientEnd {
     const unread = this.#channel.backlogBytes
     if (unread > 0 && this.#limiter.isExceeded(this.#limit(), unread)) this.isTooSlow = true
     this.writeMore(bytes, from, to)
+  }
+
+  /** Sends a long reply without copying it. */
+  give(pieces: readonly Buffer[]): void {
+    this.write(pieces[0]!)
+    if (!this.isGone && !this.isTooSlow) for (const piece of pieces.slice(1)) this.#channel.give(piece)
   }
 
   /** Continues a long reply, which may be larger than the limit. */

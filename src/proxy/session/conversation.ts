@@ -73,6 +73,17 @@ export class Conversation {
     this.finish(isError)
   }
 
+  /** As `answer`, for a long reply whose bytes never change. */
+  answerInPieces(pieces: readonly Buffer[]): void {
+    if (!this.replyMode.mutes(this.queue.head!)) this.client.give(pieces)
+    this.finish(false)
+  }
+
+  #answerFollower(follower: QueuedRequest): void {
+    if (!this.replyMode.mutes(follower)) this.client.write(follower.ownReply!)
+    this.replyMode.answered(follower)
+  }
+
   /** The client has the whole reply to the oldest request. */
   finish(isError: boolean): void {
     const {queue, transaction} = this
@@ -80,6 +91,7 @@ export class Conversation {
     const {kind} = request
     this.flight.answered(request)
     this.replyMode.answered(request)
+    if (request.followers !== null) for (const follower of request.followers) this.#answerFollower(follower)
     if (transaction.isOpen) this.#noteInTransaction(request, isError)
     else if (kind === 'read' || kind === 'write') this.settings.caching = null
     else this.#note(request, isError)

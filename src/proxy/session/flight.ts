@@ -14,11 +14,13 @@ import {SentBatch, type AttemptFlags} from '../../client/routing/sent-batch.ts'
 import {hasEffect, isBlocking, type Kind} from '../commands/kinds.ts'
 import {FLIGHT_BYTES_MAX} from '../limits.ts'
 import {ABORT, ABORTED, NO_RECEIVERS, OUTCOME_UNKNOWN, PING, SPOILER, WATCH_FAILED, errorReply} from './replies.ts'
+import {SPREAD_TAG} from '../../base/spread.ts'
 import type {HandBack} from '../../protocol/kvbatch.ts'
 import type {Channel, SessionHost} from '../host.ts'
 import type {QueuedRequest, RequestQueue} from './request-queue.ts'
 import type {Settings} from './settings.ts'
 import type {Transaction} from './transaction.ts'
+import type {BatchName} from '../../tunnel/lane-header.ts'
 
 /** The connection that a flight takes. */
 export interface Route {
@@ -94,6 +96,19 @@ export class Flight {
     if (this.#isClosed) return
     if (this.mode === 'plain') this.#growPlain(route, takesBatches)
     else this.#growTransaction(route, takesBatches)
+  }
+
+  /** The first so many requests leave on lanes (lane-flight.ts). Returns their batch, or null if none of them writes. */
+  beginOnLanes(count: number, writeCount: number, stamp: number): BatchName | null {
+    this.release()
+    this.mode = 'batch'
+    if (writeCount === 0) return null
+    this.#batch.begin({count, writeCount, stamp, tag: SPREAD_TAG}, this.#host.clock.realMs)
+    return this.#batch.nextAttempt()
+  }
+
+  lostOnLanes(): void {
+    this.#batch.lost()
   }
 
   /** The request has left the queue, with a reply from the node or the proxy. */

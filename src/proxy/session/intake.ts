@@ -9,9 +9,10 @@ import {SHARED_READ_BYTES} from '../../constants.ts'
 import {putBackFor} from '../../protocol/put-back.ts'
 import {releaseRequest, type Request} from '../../resp/request.ts'
 import {BAD, COMPLETE, RequestDecoder} from '../../resp/request-decoder.ts'
-import {UNKNOWN_COMMAND, commandOf, isBlocking, type KnownCommand} from '../commands/kinds.ts'
+import {UNKNOWN_COMMAND, commandOf, isBlocking, isPlain, type KnownCommand} from '../commands/kinds.ts'
 import {OK, PING, SPOILER, errorReply} from './replies.ts'
 import {QueuedRequest, type RequestQueue} from './request-queue.ts'
+import {keyBucket} from '../../base/crc16.ts'
 import type {Counts} from '../host.ts'
 import type {ReplyMode} from './reply-mode.ts'
 
@@ -76,6 +77,7 @@ export class Intake {
     if (command.name === 'client|reply' && request.argc === 3) return this.#setReplyMode(command, request)
     if (command.kind === 'refused') return void this.#addOwn(SPOILER, refusalOf(command, request))
     const queued = this.#add(command, request, bytes, at)
+    if (isPlain(command, request)) queued.bucket = keyBucket(request.buf, request.off[1]!, request.len[1]!)
     if (command.kind !== 'read') this.#refine(queued, request)
   }
 
@@ -118,7 +120,7 @@ export class Intake {
 
   #setReplyMode(command: KnownCommand, request: Request): void {
     const mode = wordAt(request, 2).toLowerCase()
-    const {tail} = this.#queue
+    const tail = this.#queue.last
     if (mode !== 'on' && mode !== 'off' && mode !== 'skip') this.#addOwn(PING, errorReply('ERR syntax error'), command)
     else if (mode === 'on' || this.#isInMulti || tail?.nextMode)
       this.#addOwn(PING, mode === 'on' ? OK : NOTHING, command).nextMode = mode

@@ -11,6 +11,7 @@ import {Patience} from './patience.ts'
 import {betterNode} from './placement.ts'
 import {INVALIDATE_ALL, MINUS, NO_RECEIVERS, OUTCOME_UNKNOWN, errorReply, lineText, startsWith} from './replies.ts'
 import {Uplink, type LossCause, type UplinkOwner} from './uplink.ts'
+import {LaneFlight} from './lane-flight.ts'
 import type {HandBack} from '../../protocol/kvbatch.ts'
 import type {SessionHost} from '../host.ts'
 import type {Endpoint} from '../nodes/node-list.ts'
@@ -26,6 +27,7 @@ const IDLE_CONNECT_MS = 1_000
 
 export class NodeEnd implements UplinkOwner {
   readonly uplink: Uplink
+  readonly lanes: LaneFlight
   /** The client's cache must be told when tracking works again, whether or not the client sends anything. */
   owesInvalidation = false
   readonly #host: SessionHost
@@ -53,12 +55,14 @@ export class NodeEnd implements UplinkOwner {
     this.#pop = pop
     this.#connectsAtMs = host.clock.nowMs + IDLE_CONNECT_MS
     this.uplink = new Uplink(host, talk, this)
+    this.lanes = new LaneFlight(host, talk)
   }
 
   /** Sends what may be sent now. The queue must not be empty. True: it has answered requests instead. */
   send(): boolean {
     const {head, sentCount, unsent} = this.#queue
     const {flight} = this.#talk
+    if (this.lanes.isUnderWay) return this.lanes.deliver()
     if (sentCount > 0) {
       if (unsent !== null && !this.uplink.link!.isSpent) flight.send(this.uplink.link!, this.#takesBatches)
       return false
@@ -70,7 +74,9 @@ export class NodeEnd implements UplinkOwner {
       this.#talk.answer(isMessage ? NO_RECEIVERS : OUTCOME_UNKNOWN)
       return true
     }
-    if (isReady) flight.send(this.uplink.link!, this.#takesBatches)
+    if (!isReady || (this.#patience.failures === 0 && this.lanes.begin(this.uplink.link!))) return false
+    this.lanes.report(this.uplink.link!)
+    flight.send(this.uplink.link!, this.#takesBatches)
     return false
   }
 
@@ -134,6 +140,8 @@ export class NodeEnd implements UplinkOwner {
 
   tick(): void {
     this.uplink.tick()
+    this.lanes.tick()
+    if (this.uplink.link?.isShakingHands === false && this.#queue.sentCount === 0) this.lanes.report(this.uplink.link)
     if (this.#isUnheard()) this.uplink.leave()
     if (this.#patience.failures > 0 || this.#queuedAtMs !== null || this.#wantsNode) this.#talk.owner.wake()
   }

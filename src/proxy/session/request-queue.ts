@@ -38,6 +38,10 @@ export class QueuedRequest {
   named: {readonly name: string; attempts: number} | null = null
   /** Of a blocking pop: what undoes it. */
   putBack: PutBack | null = null
+  /** The bucket of a plain request's key; -1: the request takes no lane. */
+  bucket = -1
+  /** The requests right behind this one that lanes have answered already. Each has its `ownReply`. */
+  followers: QueuedRequest[] | null = null
   next: QueuedRequest | null = null
 
   constructor(command: KnownCommand, bytes: Buffer, from = 0, to = bytes.length) {
@@ -141,6 +145,22 @@ export class RequestQueue {
       this.#sentBytes -= request.length
     }
     return request
+  }
+
+  /** Makes the request behind `before` a follower of it, so that it is not sent again. Nothing may be in flight. */
+  answerEarly(before: QueuedRequest, reply: Buffer): void {
+    const request = before.next!
+    request.ownReply = reply
+    ;(before.followers ??= []).push(request, ...(request.followers ?? []))
+    before.next = request.next
+    if (this.tail === request) this.tail = before
+    this.#count--
+    this.#bytes -= request.length
+  }
+
+  /** The client's newest request without a reply. */
+  get last(): QueuedRequest | null {
+    return this.tail?.followers?.at(-1) ?? this.tail
   }
 
   /** Drops all requests but the first. At most that one may be in flight. */

@@ -4,12 +4,14 @@
  *   client -> Intake -> RequestQueue -> Flight -> Uplink -> node
  *   client <- ClientEnd <- Conversation <- NodeEnd <- ReplyReader <- node
  *
+ * Plain requests for the spread database go to their masters through a LaneFlight instead.
+ *
  * This file joins the parts, and ends the session when the client leaves or the proxy stops. Events only note what has happened. `advance` acts on that
  * afterwards, so the requests of one read travel together.
  *
  * Hot path: `npm run bench -- proxy`.
  */
-import {PRESUMED_BLOCKED_MS} from '../../constants.ts'
+import {PRESUMED_BLOCKED_MS, UNREAD_REPLY_BYTES_MAX} from '../../constants.ts'
 import {Backlog} from '../../resp/backlog.ts'
 import {STALL_MS, UNREAD_BYTES_MAX} from '../limits.ts'
 import {BlockedPop} from './blocked-pop.ts'
@@ -59,7 +61,7 @@ export class Session implements ChannelListener, Owner {
   /** The memory that counts toward `maxmemory-clients`. */
   get bufferedBytes(): number {
     const inputBytes = this.#backlog.bytes + this.#intake.heldBytes + this.#queue.bytes + this.#talk.transaction.bytes
-    return inputBytes + this.#client.unreadBytes
+    return inputBytes + this.#client.unreadBytes + this.#node.lanes.heldBytes
   }
 
   receive(bytes: Buffer, length: number): void {
@@ -116,6 +118,8 @@ export class Session implements ChannelListener, Owner {
     if (this.#pop.isHolding) return
     if (this.#client.isTooSlow) this.cutOff('output_limit', 'its unread replies exceed client-output-buffer-limit')
     while (!this.isOver && this.#step());
+    if (this.#node.lanes.isUnderWay && this.#node.lanes.heldBytes > UNREAD_REPLY_BYTES_MAX)
+      this.cutOff('output_limit', 'too many of its replies wait for an earlier one')
     if (this.isOver) return this.#closeWhenRead()
     this.#client.setPaused(this.#mustPause)
     uplink.link?.channel.setPaused(this.#leavesRestWithNode)
@@ -263,6 +267,7 @@ export class Session implements ChannelListener, Owner {
     this.#pop.close()
     this.#intake.stop()
     this.#node.uplink.close()
+    this.#node.lanes.close()
     this.#queue.clear()
     this.#backlog.clear()
     this.#talk.flight.release()

@@ -1,6 +1,7 @@
 /** What a client has set on its connection: login, protocol, database and the like. Only what has succeeded is kept, and the next connection is told the same. */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {encodeRequest} from '../../client/protocol/encoder.ts'
+import type {LaneState} from '../../protocol/proxy-talk.ts'
 
 /** Each PREFIX of tracking and each capability may add one. */
 const KEPT_MAX = 256
@@ -19,6 +20,8 @@ export class Settings {
   isIncomplete = false
   /** A node has let the client in without a login. */
   wasLetIn = false
+  /** Rises with each change. */
+  version = 0
   #login: Words | null = null
   /** A name that HELLO has given is repeated by HELLO, which needs no permission. */
   #helloName: string | null = null
@@ -37,6 +40,14 @@ export class Settings {
     return this.#others?.get('client|no-evict')?.[2]?.toUpperCase() === 'ON'
   }
 
+  /** `node`: the id of the client's own node. */
+  laneState(node: string): LaneState {
+    const {database, protocol, user} = this
+    const name = this.#others?.get('client|setname')?.[2] ?? this.#helloName ?? ''
+    const isNoTouch = this.#others?.get('client|no-touch')?.[2]?.toUpperCase() === 'ON'
+    return {node, database, protocol, name, isNoTouch, user, password: this.#login?.[2] ?? null}
+  }
+
   /** The login comes first. */
   requests(): Buffer[] {
     const name = this.#helloName === null ? [] : ['SETNAME', this.#helloName]
@@ -52,6 +63,7 @@ export class Settings {
 
   /** A node has accepted this request. `name`: of its command. */
   apply(name: string, words: Words): void {
+    this.version++
     if (name === 'auth') this.#login = words.length === 2 ? ['AUTH', DEFAULT_USER, words[1]!] : words
     else if (name === 'hello') this.#hello(words)
     else if (name === 'select') this.database = Number(words[1])
@@ -64,6 +76,7 @@ export class Settings {
 
   /** RESET. */
   clear(): void {
+    this.version++
     this.database = 0
     this.protocol = 2
     this.tracking = 'off'

@@ -75,7 +75,7 @@ export class Uplink implements ChannelListener {
     const {settings, client} = this.#talk
     this.#previous = this.link
     this.#isMove = this.link !== null
-    const channel = this.#host.connect(endpoint, this)
+    const channel = this.#host.tunnelTo(endpoint)?.connect(client.address, this) ?? this.#host.connect(endpoint, this)
     const link = (this.link = new Link(endpoint, channel, new ReplyReader(this.#owner), clock.nowMs))
     this.#host.nodes.handshakes.begin()
     if (policy.hasCertificate) this.#ask(RESET, (text, isError) => isError && this.#fail(text))

@@ -43,6 +43,15 @@ const SEEDS_MAX = 40
 const HUNT_MS = 300_000
 /** The checker of streams has to find it, not the comparison of copies. */
 const BY_STREAMS: Hunt = {kinds: ['stream'], seconds: 10, comparesCopies: false}
+const ON_LANES: Hunt = {
+  isStandalone: true,
+  isSpread: true,
+  isMixed: false,
+  kinds: ['counter'],
+  pace: 10,
+  seconds: 15,
+  finds: /counter:/,
+}
 
 /** Total: a plant that is not here does not pass. */
 const HUNTS: Readonly<Record<string, Hunt>> = {
@@ -87,6 +96,8 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'serve-gone': {kinds: ['queue'], seconds: 15, finds: /nobody has taken it/},
   'forward-twice': {isStandalone: true, isMixed: false, kinds: ['counter'], pace: 10, seconds: 15, finds: /counter:/},
   'forward-rereads': {isStandalone: true, isMixed: false, faults: ['loss'], pace: 10, seconds: 15, finds: /behind it/},
+  'lane-twice': {...ON_LANES, faults: ['loss']},
+  'lane-wrong-client': {...ON_LANES, faults: []},
   'first-part-only': {kinds: ['queue'], seconds: 5},
   'pop-unrecorded': {kinds: ['queue'], seconds: 15},
   'entry-unrecorded': {...BY_STREAMS, finds: /is lost/},

@@ -17,6 +17,7 @@ import {heavy} from './scenarios/heavy.scenario.ts'
 import {history} from './scenarios/history.scenario.ts'
 import {join} from './scenarios/join.scenario.ts'
 import {knownBugs} from './scenarios/known-bugs.scenario.ts'
+import {lanes} from './scenarios/lanes.scenario.ts'
 import {firewalls, leases} from './scenarios/leases.scenario.ts'
 import {leave} from './scenarios/leave.scenario.ts'
 import {memory} from './scenarios/memory.scenario.ts'
@@ -51,6 +52,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   'forwarded batches': batches,
   'batches of outside senders': outside,
   'the spread database': spread,
+  lanes,
   fences,
   'heavy buckets': heavy,
   'full memory': memory,
@@ -60,7 +62,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
 }
 
 /** `.ci/run` has time for a sample of these families. */
-const SAMPLED = [knownBugs, stops, memory, leases, batches, outside, spread, fences]
+const SAMPLED = [knownBugs, stops, memory, leases, batches, outside, spread, lanes, fences]
 const SAMPLE_ONE_IN = 6
 
 const wanted = process.env['SCENARIO']
@@ -146,6 +148,8 @@ describe('the scenarios themselves', () => {
     ['second-cluster', stops],
     ['forward-twice', batches.slice(0, 1)],
     ['forward-rereads', batches.slice(0, 1)],
+    ['lane-twice', lanes.slice(0, 1)],
+    ['lane-wrong-client', lanes.slice(1, 2)],
     ['receipt-outlives-copy', batches.slice(2, 3)],
     ['handover-evicts', memory.slice(0, 1)],
   ])('the injected bug %s is found by one of those that should', (plant, scenarios: readonly Scenario[]) => {

@@ -5,9 +5,10 @@ import {selfOf} from '../../execution/topology/view.ts'
 import {newcomer, type Member} from '../../cluster/map/member.ts'
 import {helpReply} from '../shared/help.ts'
 import {text} from '../shared/spec-builders.ts'
-import {attach, message, replay, statusOf} from './proxy-commands.ts'
+import {attach, replay, statusOf, strayNote, tunnel} from './proxy-commands.ts'
+import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
-import type {Context} from '../../execution/context.ts'
+import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
 
 function hello(c: Context, more = ''): void {
   const {engine, session, out} = c
@@ -23,6 +24,8 @@ function hello(c: Context, more = ''): void {
 function nodes(c: Context): void {
   const {engine, out} = c
   const {cluster, databases, roles} = engine
+  const hasBuckets = c.argc === 3 && c.is(2, 'BUCKETS')
+  if (c.argc > 2 && !hasBuckets) return c.fail(ERR_SYNTAX)
   // What it knows may be out of date.
   if (roles.isCutOff) return c.fail(ERR_NO_MASTER)
   const members = cluster?.map.members ?? [newcomer(selfOf(engine), 0)]
@@ -33,13 +36,15 @@ function nodes(c: Context): void {
   out.array(listed.length)
   for (const member of listed) {
     const indexes = served.get(member.index) ?? []
-    out.array(5)
+    out.array(hasBuckets ? 6 : 5)
     out.bulkString(member.id)
     out.bulkString(member.host)
     out.integer(member.standalonePort!)
     out.bulkString(stateOf(member))
     out.array(indexes.length)
     for (const index of indexes) out.integer(index)
+    if (hasBuckets)
+      out.bulkString(formatBuckets(bucketsWhere((one) => (cluster?.map.master[one] ?? 0) === member.index)))
   }
 }
 
@@ -79,10 +84,11 @@ export const BATCH_COMMAND: CommandSpec = {
     {
       ...SHARED,
       name: 'nodes',
-      arity: 2,
+      arity: -2,
       flags: ['noscript', 'stale', 'no_multi', 'skip_monitor', 'allow_busy'],
       complexity: 'O(N) where N is the number of nodes and databases',
       summary: 'Lists the standalone ports, and the databases that each node is master of.',
+      args: [{name: 'buckets', type: 'pure-token', token: 'BUCKETS', optional: true}],
       run: nodes,
     },
     {
@@ -115,7 +121,24 @@ export const BATCH_COMMAND: CommandSpec = {
       arity: 6,
       summary: 'Names the next request, so that its messages arrive once.',
       args: [text('name'), text('attempt'), text('publisher'), text('generation')],
-      run: message,
+      run: strayNote,
+    },
+    {
+      ...FOR_PROXY,
+      name: 'active',
+      arity: 3,
+      summary: "Tells a client's node that the client has run a command on a lane.",
+      args: [text('command')],
+      run: strayNote,
+    },
+    {
+      ...SHARED,
+      name: 'tunnel',
+      arity: 2,
+      // The node believes the addresses that come through a tunnel.
+      flags: ['admin', 'noscript', 'stale', 'no_multi', 'skip_slowlog', 'allow_busy'],
+      summary: 'Makes the connection carry many clients of kv proxy.',
+      run: tunnel,
     },
     {
       ...FOR_PROXY,

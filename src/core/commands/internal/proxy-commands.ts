@@ -15,7 +15,13 @@ export function statusOf({cluster, host, databases}: CommandPort): NodeStatus {
     hasNotices: databases.forwarding?.getsNotices ?? false,
     missesMaster: databases.forwarding?.missesMaster ?? false,
     limits: host.clientLimits ?? DEFAULT_CLIENT_LIMITS,
+    laneDatabase: databases.forwarding?.laneDatabase ?? null,
   }
+}
+
+export function tunnel(c: Context): void {
+  if (c.database !== null && c.engine.host.openTunnel?.(c.session)) c.out.ok()
+  else c.fail(ERR_ONLY_PROXY)
 }
 
 export function attach(c: Context): void {
@@ -53,7 +59,7 @@ export function replay(c: Context): void {
   host.push(session, (out) => out.raw(pubsub.cursorNotice))
 }
 
-/** After KVBATCH HELLO, the connection's batch receiver takes KVBATCH MESSAGE before it gets here. */
-export function message(c: Context): void {
+/** After KVBATCH HELLO, the connection's batch receiver takes KVBATCH MESSAGE and ACTIVE before they get here. */
+export function strayNote(c: Context): void {
   c.fail(ERR_ONLY_PROXY)
 }

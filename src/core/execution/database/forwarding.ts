@@ -14,6 +14,8 @@ export interface Forwarding {
   readonly sendsBatches: boolean
   /** False below feature level 9, and during a migration too. */
   readonly getsNotices: boolean
+  /** The index of the spread database, if its requests may take lanes now. */
+  readonly laneDatabase: number | null
   /** This node cannot reach a master that the leader still hears. */
   readonly missesMaster: boolean
   /** The session's client is a sender of its own, and may send batches from now on. */

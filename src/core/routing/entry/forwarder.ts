@@ -31,6 +31,8 @@ import {Scatter} from '../spread/scatter.ts'
 import {IS_EXCLUSIVE, type ExclusiveRequest, type Outgoing} from '../outgoing/attempts.ts'
 import {isUnrepeatable} from '../outgoing/unanswered.ts'
 import {ClientReplies, type PutBackDispatch} from './client-replies.ts'
+import {LaneSender, type LaneDispatch} from '../spread/lane-sender.ts'
+import {repeatSessionChanges, sessionChangesIn} from './session-changes.ts'
 import type {BlockedRequest} from '../../execution/waiting/blocking.ts'
 import type {QueuedCommand, Session} from '../../execution/session/session.ts'
 import type {ClientConnection, ForwardingEngine, Router} from '../host.ts'
@@ -40,10 +42,7 @@ import type {PassedAttempts} from '../sender/passed-attempts.ts'
 import type {SwitchPause} from './switch-pause.ts'
 import type {Request} from '../../../resp/request.ts'
 
-/** What these do in a transaction on another node is done to the session here, too. */
-const CHANGES_SESSION = /^(select|auth|hello|[ps]?(un)?subscribe|client\|(setname|setinfo|tracking|no-touch|no-evict))$/
-
-export interface ForwarderDispatch extends PutBackDispatch {
+export interface ForwarderDispatch extends PutBackDispatch, LaneDispatch {
   readonly switchPause: SwitchPause
   readonly queues: QueuePool
   readonly listeners: Set<Listening>
@@ -56,9 +55,10 @@ export class Forwarder implements Router, Addressee {
   readonly #engine: ForwardingEngine
   readonly #streams: SessionStreams
   readonly #listening: Listening
-  /** At most one of these two has unanswered requests. */
+  /** At most one of these three has unanswered requests. */
   readonly #sender: BatchSender
   #scatter: Scatter | null = null
+  lanes: LaneSender | null = null
   #passedPieces: PassedPieces | null = null
   readonly #order: MessageOrder
   readonly #replies: ClientReplies
@@ -81,6 +81,7 @@ export class Forwarder implements Router, Addressee {
   }
 
   get isWaiting(): boolean {
+    if (this.lanes !== null && this.lanes.isWaiting) return true
     return this.#sender.unanswered.count > 0 || (this.#scatter !== null && this.#scatter.count > 0)
   }
 
@@ -119,9 +120,9 @@ export class Forwarder implements Router, Addressee {
   execute(request: Request, out: ReplyWriter): number {
     const {switchPause} = this.#dispatch
     if (this.#replies.isClosing || (switchPause.isOn && switchPause.holds(this.#connection))) return PARKED
-    if (this.isWaiting) return this.#follow(request)
+    if (this.isWaiting) return this.#follow(request, out)
     const command = request.argc === 0 ? null : this.#engine.table.find(request)
-    if (command?.spec.group === 'pubsub' && this.#waitsForRelay(command)) return PARKED
+    if (command?.spec.group === 'pubsub' && this.#order.waitsForRelay(command)) return PARKED
     const mayPublish = command !== null && this.#order.mayPublish(command)
     if (mayPublish && this.#order.mustWait(command, request)) return PARKED
     const messages = mayPublish ? messageCount(this.#engine) : 0
@@ -133,7 +134,7 @@ export class Forwarder implements Router, Addressee {
     if (mayPublish && mayHavePublished(this.#engine, session, messages, verdict === WAITING))
       this.published(this.#engine.cluster!.selfIndex)
     if (watchesElsewhere && !session.watchesElsewhere) this.unwatch()
-    this.changed()
+    if (command === null || command.firstKey === 0) this.changed()
     return verdict
   }
 
@@ -145,18 +146,6 @@ export class Forwarder implements Router, Addressee {
 
   published(index: number): void {
     this.#order.published(index)
-  }
-
-  #waitsForMessages(command: Command, request: Request): boolean {
-    return this.#order.mayPublish(command) && this.#order.mustWait(command, request)
-  }
-
-  /** True if a message would now be lost between this node and another. The connection is then woken soon. */
-  #waitsForRelay({bits}: Command): boolean {
-    const {relay} = this.#engine
-    const mustWait = relay !== null && (relay.isStarting || (relay.isCongested && (bits & MAY_REPLICATE) !== 0))
-    if (mustWait) this.#dispatch.wakeSoon(this.#connection)
-    return mustWait
   }
 
   #begin(request: Request, isExcepted: boolean): number {
@@ -174,8 +163,12 @@ export class Forwarder implements Router, Addressee {
     if (kind === 'blocking') this.#replies.putBack = sender.passed === null ? putBackOf(lastCommand, request) : null
     else if (isUnrepeatable(lastCommand, request)) kind = 'unrepeatable'
     const bucket = this.#isSpread(session.database) ? spreadBucketOf(lastCommand, request) : NO_BUCKET
+    if (bucket >= 0 && sender.passed === null && !this.#replies.isMuted) {
+      this.lanes ??= new LaneSender(this.#dispatch, this.#streams, this)
+      if (this.lanes.begin(lastCommand, request, bucket)) return DONE
+    }
     if (this.#passedPieces !== null || bucket === MANY_BUCKETS || (bucket >= 0 && kind === 'other')) {
-      this.#beginScatter(session.database, isExcepted).add(lastCommand, request, bucket)
+      this.emptyScatter(session.database, isExcepted).add(lastCommand, request, bucket)
       return DONE
     }
     if (kind === 'unrepeatable') sender.unanswered.add(request)
@@ -190,7 +183,7 @@ export class Forwarder implements Router, Addressee {
     return databases.of(index).isSpread && !roles.isPassing
   }
 
-  #beginScatter(database: number, isExcepted: boolean): Scatter {
+  emptyScatter(database = this.session.database, isExcepted = false): Scatter {
     const scatter = this.#needScatter()
     this.#sender.older.receiptIn = null
     scatter.database = database
@@ -215,13 +208,13 @@ export class Forwarder implements Router, Addressee {
     const database = used < 0 ? session.database : used
     const bucket = this.#isSpread(database) ? transactionBucketOf(session) : NO_BUCKET
     if (this.#engine.roles.isPassing) notePassed(this.#engine, database, session, this.#engine.lastCommand, exec)
-    this.#sessionChanges = queue.filter(({command}) => CHANGES_SESSION.test(command.fullName))
+    this.#sessionChanges = sessionChangesIn(queue)
     endTransaction({session, effects})
     this.#engine.uncountLast()
     if (tracking !== null) tracking.isExcepted = false
     const sent = bucket === NO_BUCKET ? queue : withNewScripts(this.#engine, queue)
     if (bucket === MANY_BUCKETS) {
-      this.#beginScatter(database, isExcepted).addTransaction(sent)
+      this.emptyScatter(database, isExcepted).addTransaction(sent)
       return DONE
     }
     unanswered.addTransaction(sent.map(({request}) => request))
@@ -245,8 +238,12 @@ export class Forwarder implements Router, Addressee {
     return DONE
   }
 
-  #follow(request: Request): number {
+  #follow(request: Request, out: ReplyWriter): number {
     if (request.argc === 0) return DONE
+    if (this.lanes?.isWaiting) {
+      const verdict = this.lanes.follow(request, out)
+      return verdict === ELSEWHERE ? this.park() : verdict
+    }
     const command = this.#engine.table.find(request)
     this.#isParked =
       command === null ||
@@ -266,7 +263,7 @@ export class Forwarder implements Router, Addressee {
     const isAway = this.session.isPassingOn || isElsewhere(roles, databases.of(sender.database).bucket)
     if (sender.exclusive !== null || sender.unanswered.isFull || !isAway || this.#isSpread(sender.database))
       return false
-    if (sender.keyBucket !== NO_BUCKET || this.#waitsForMessages(command, request)) return false
+    if (sender.keyBucket !== NO_BUCKET || this.#order.holds(command, request)) return false
     this.#add(command, request)
     sender.plan()
     return true
@@ -280,7 +277,7 @@ export class Forwarder implements Router, Addressee {
     if (bucket === NO_BUCKET || !scatter.takesNow(command, request, bucket)) return false
     if (bucket === MANY_BUCKETS && requestRefusal(this.#engine.databases.spread, command, request, bucket) !== null)
       return false
-    if (this.#waitsForMessages(command, request)) return false
+    if (this.#order.holds(command, request)) return false
     scatter.add(command, request, bucket)
     return true
   }
@@ -342,13 +339,7 @@ export class Forwarder implements Router, Addressee {
 
   executed(): void {
     if (this.#sessionChanges.length === 0) return
-    const out = new ReplyWriter()
-    this.session.isReplaying = true
-    for (const {request} of this.#sessionChanges) {
-      this.#engine.execute(this.session, request, out)
-      this.#engine.uncountLast()
-    }
-    this.session.isReplaying = false
+    repeatSessionChanges(this.#engine, this.session, this.#sessionChanges)
     this.#streams.state = ''
     this.#listening.listen()
   }
@@ -390,5 +381,6 @@ export class Forwarder implements Router, Addressee {
     this.#streams.close()
     this.#sender.close()
     this.#scatter?.close()
+    this.lanes?.close()
   }
 }

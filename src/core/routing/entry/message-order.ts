@@ -74,6 +74,19 @@ export class MessageOrder {
     return others.length > 0
   }
 
+  /** As `mustWait`, for any request. */
+  holds(command: Command, request: Request): boolean {
+    return this.mayPublish(command) && this.mustWait(command, request)
+  }
+
+  /** True if a message would now be lost between this node and another. The connection is then woken soon. */
+  waitsForRelay({bits}: Command): boolean {
+    const {relay} = this.#dispatch.engine
+    const mustWait = relay !== null && (relay.isStarting || (relay.isCongested && (bits & MAY_REPLICATE) !== 0))
+    if (mustWait) this.#dispatch.wakeSoon(this.#connection)
+    return mustWait
+  }
+
   #delivered(): void {
     if (--this.#awaitedCount === 0) this.#connection.wake()
   }

@@ -15,10 +15,9 @@
  *
  * Hot path: `npm run bench -- standalone`.
  */
-import {DEFAULT_USER} from '../../../base/user-names.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {ReplyTooLargeError, type ReplyWriter} from '../../../resp/reply-writer.ts'
-import {isOutside, splitReplies} from '../../../record/receipt.ts'
+import {isOutside, splitReplies, receiptKeyOf} from '../../../record/receipt.ts'
 import {
   IS_BLOCKING,
   IS_TRANSACTION_CONTROL,
@@ -45,7 +44,7 @@ const RUNS = -1
 const NO_REPLIES: readonly string[] = []
 const ERR_TOO_MANY_SESSIONS = 'ERR max number of retry sessions reached'
 
-/** The connection that the batches come through. */
+/** The connection that the batches come through. A lane neither blocks nor tracks, so it lacks the last two methods. */
 export interface BatchSource {
   /** As `Engine.execute`. */
   run(request: Request, out: ReplyWriter): number
@@ -54,9 +53,9 @@ export interface BatchSource {
   /** Tells the sender that the requests from the current one on do not run in this batch. */
   split(out: ReplyWriter): void
   /** A later attempt has taken over, and the request waits no longer. */
-  superseded(): void
+  superseded?(): void
   /** The client must forget the keys that it has cached. */
-  invalidate(): void
+  invalidate?(): void
 }
 
 export class BatchRunner implements RunningBatch {
@@ -71,8 +70,10 @@ export class BatchRunner implements RunningBatch {
   readonly #unfinished: Map<string, BatchRunner>
   #header = new BatchHeader()
   readonly #log = new ReplyLog()
-  /** Of the retry session. */
+  /** The retry session's key, and its two parts. */
   #key = ''
+  #id = ''
+  #user = ''
   #retrySession: RetrySession | null = null
   /** What earlier attempts have done: the positions before `#recordedEnd`, and the replies from `#recordedFrom` on. */
   #recorded = NO_REPLIES
@@ -116,7 +117,9 @@ export class BatchRunner implements RunningBatch {
   begin(header: BatchHeader, user: string): void {
     this.#header = header
     this.bucket = header.bucket
-    this.#key = user === DEFAULT_USER ? header.session : header.session + Buffer.from(user).toString('latin1')
+    if (header.session !== this.#id || user !== this.#user) this.#key = receiptKeyOf(header.session, user)
+    this.#id = header.session
+    this.#user = user
     this.#refusal = null
     this.#retrySession = null
     this.#next = header.first
@@ -253,7 +256,7 @@ export class BatchRunner implements RunningBatch {
     if (this.#state === 'running') return false
     this.#engine.blocking.forget(this.#session)
     this.release()
-    this.#source.superseded()
+    this.#source.superseded?.()
     return true
   }
 
@@ -264,7 +267,7 @@ export class BatchRunner implements RunningBatch {
     this.#isLogged = true
     gate?.touch(this.bucket, true)
     // This node does not track the keys that the reply came from.
-    if (session.tracking !== null) this.#source.invalidate()
+    if (session.tracking !== null) this.#source.invalidate?.()
     if (!reply) return this.#refuse(out, ERR_OUTCOME_UNKNOWN)
     this.#endTransaction()
     out.raw(Buffer.from(reply, 'latin1'))

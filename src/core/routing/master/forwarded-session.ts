@@ -32,6 +32,8 @@ import {
   writeRequest,
 } from '../stream-protocol.ts'
 import {TUNNEL_SESSION_BYTES} from '../../../tunnel/limits.ts'
+import {LaneRunner} from './lane-runner.ts'
+import {CONTROL_LANE} from '../../../tunnel/lane-header.ts'
 import type {Session} from '../../execution/session/session.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {ClientConnection, ForwardingEngine, ForwardingHost, Router} from '../host.ts'
@@ -51,6 +53,9 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   readonly #dispatch: Dispatch
   readonly #header = new BatchHeader()
   readonly #batches: BatchRunner
+  readonly #unfinished: Map<string, BatchRunner>
+  /** Null until the stream is used as a lane. */
+  #lane: LaneRunner | null = null
   /** A user that is deleted keeps its receipts. */
   #user = DEFAULT_USER
   /** Its next request waits until the replies so far have left. */
@@ -75,6 +80,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     this.#session.entryIndex = engine.cluster?.map.member(entryNode)?.index ?? NO_NODE
     this.#session.isAuthenticated = true
     this.#dispatch = dispatch
+    this.#unfinished = unfinished
     this.#batches = new BatchRunner(engine, this.#session, this, unfinished)
     this.#connection = host.connect(this.#session, stream)
     this.#connection.router = this
@@ -83,9 +89,11 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   execute(request: Request, out: ReplyWriter): number {
     const session = this.#session
     if (session.closesAfterReply) return DONE
+    const isOnLane = this.#lane !== null && this.#lane.takesNext()
     if (request.len[0] === 0 && request.argc === 3) return this.#control(request, out)
     this.#isThrottled = this.#stream.unreadBytes > TUNNEL_SESSION_BYTES
     if (this.#isThrottled) return PARKED
+    if (isOnLane) return this.#lane!.execute(request, out)
     if (this.#isStarting) {
       this.#writeLast(out, NOTE_HANDED_BACK)
       return DONE
@@ -118,6 +126,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
 
   beforeSeal(): void {
     this.#batches.close()
+    this.#lane?.beforeSeal()
   }
 
   wakeSoon(): void {
@@ -178,6 +187,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
 
   /** The request that was WAITING is not done. */
   handBack(): void {
+    if (this.#lane?.isActive) return this.#lane.handBack()
     // Only a blocking request is sure to have nothing unanswered before it.
     if (this.#session.attempt !== null) this.#dropReceipts()
     this.#connection.complete((out) => this.#writeLast(out, NOTE_UNSERVED))
@@ -195,9 +205,14 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     if (received === undefined) this.#receipts.clear()
   }
 
-  #control({buf, off, len}: Request, out: ReplyWriter): number {
+  #control(request: Request, out: ReplyWriter): number {
+    const {buf, off, len} = request
     const kind = String.fromCharCode(buf[off[1]!]!)
-    if (kind === CONTROL_BATCH) {
+    if (kind === CONTROL_LANE) {
+      this.#batches.end()
+      this.#lane ??= new LaneRunner(this.#dispatch, this.#connection, this.#unfinished, 'node')
+      if (!this.#lane.begin(request, this.#user)) this.#stream.destroy()
+    } else if (kind === CONTROL_BATCH) {
       const header = this.#header
       this.#batches.end()
       if (header.read(buf, off[2]!, len[2]!)) this.#batches.begin(header, this.#user)

@@ -35,6 +35,6 @@ export interface Dispatch {
   watchIdle(streams: {closeIdle(): boolean}): void
   /** Have the connection's parked request tried again in a few ms. */
   wakeSoon(connection: {wake(): void}): void
-  /** Have `confirm` called within about 100 ms. A busy connection overwrites its receipt key sooner, at no cost. */
+  /** Have `confirm` called within about 100 ms. A busy connection has done that work by then, at no cost. */
   confirmSoon(attempts: {confirm(): void}): void
 }

@@ -65,7 +65,7 @@ export class MasterStream implements StreamReader, ReplySink {
   }
 
   get runMax(): number {
-    return this.isCarrying ? this.#counts[this.#next]! : 0
+    return this.isCarrying ? (this.#passengers[this.#next]!.runMax ?? this.#counts[this.#next]!) : 0
   }
 
   /** So many requests of this sender were sent. */

@@ -76,8 +76,8 @@ export class SessionStreams implements MasterStreamOwner, Origin {
     return master
   }
 
-  /** For a session that is told things unasked: the master at this tunnel's end knows it as it is now. */
-  listenOver(tunnel: Tunnel): MasterStream {
+  /** As `over`, and an idle stream tells its master the session's current state. */
+  toldOver(tunnel: Tunnel): MasterStream {
     const master = this.over(tunnel)
     if (!master.isCarrying) master.tell((this.state ||= stateOf(this.session)), true)
     return master

@@ -13,6 +13,7 @@
 import {RECEIPT_MS} from '../../../constants.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
+import {SPREAD_TAG} from '../../../base/spread.ts'
 import type {Attempts, Outgoing} from '../outgoing/attempts.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {MasterStream} from '../outgoing/master-stream.ts'
@@ -28,6 +29,18 @@ interface Loss {
   /** So many unanswered requests, from the front, were under way. */
   count: number
   readonly isTooBusy: boolean
+}
+
+/** A first attempt on a lane (spread/lane-sender.ts). */
+interface LaneAttempt {
+  /** Null: no request of its batch writes. */
+  readonly session: BorrowedSession | null
+  readonly stamp: number
+  readonly sentAt: number
+  /** The position of the bucket's first unanswered request. */
+  readonly first: number
+  readonly epoch: number
+  readonly tunnel: Carrier
 }
 
 export class BatchAttempts implements Attempts {
@@ -160,11 +173,30 @@ export class BatchAttempts implements Attempts {
     if (this.#loss !== null && (this.#loss.count -= count) <= 0) this.#loss = null
   }
 
-  lost(tunnel: Carrier): void {
-    const {unanswered, exclusive} = this.#outgoing
+  /** The unanswered requests were under way on a lane that is lost. The next attempt continues that batch. */
+  lostOnLane({session, stamp, sentAt, first, epoch, tunnel}: LaneAttempt): void {
+    const {unanswered, keyBucket} = this.#outgoing
+    this.#epoch = epoch
+    if (session !== null && unanswered.writeCount > 0) {
+      session.buckets++
+      this.#session = session
+      this.#tag = SPREAD_TAG
+      this.#bucket = keyBucket
+      this.#attempt = 1
+      this.#first = first
+      this.#end = first + unanswered.count
+      this.#writeEnd = first + unanswered.writeCount
+      this.#beganAt = sentAt
+      this.#dispatch.stamps.raise(keyBucket, stamp)
+    }
+    this.lost(tunnel, unanswered.count)
+  }
+
+  lost(tunnel: Carrier, sentCount = this.#outgoing.unanswered.sentCount): void {
+    const {exclusive} = this.#outgoing
     // Injected bug: as a new batch the requests find no receipt.
     if (this.#dispatch.engine.cluster?.map.injectedBugs.has('forward-twice')) return
-    const count = Math.max(unanswered.sentCount, this.#loss?.count ?? 0)
+    const count = Math.max(sentCount, this.#loss?.count ?? 0)
     const isTooBusy = this.#loss?.isTooBusy || this.#dispatch.wasTooBusy(tunnel)
     // A node without a lease may be reading failovers in its log that happened long before the request.
     if (exclusive?.kind !== 'blocking' && !this.#dispatch.engine.roles.isCutOff) this.#loss = {count, isTooBusy}

@@ -51,7 +51,7 @@ export interface Addressee extends Pick<ClientConnection, 'relay' | 'relayPieces
 
 export class BatchSender extends Outgoing<SessionStreams> implements Passenger, Sender {
   readonly older: OlderAttempts
-  readonly #batches: BatchAttempts
+  readonly batches: BatchAttempts
   /** Null: the requests are not those of another sender's batch. It changes only while none is unanswered. */
   passed: PassedAttempts | null = null
   /** The requests are not sent again. They get an error instead. */
@@ -71,7 +71,7 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     this.#dispatch = dispatch
     this.#addressee = addressee
     this.older = new OlderAttempts(dispatch, this)
-    this.#attempts = this.#batches = new BatchAttempts(dispatch, this)
+    this.#attempts = this.batches = new BatchAttempts(dispatch, this)
   }
 
   get awaitsPop(): boolean {
@@ -151,7 +151,7 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
   /** A request finishes in the protocol in which it was lost: the other one would not find its receipt. */
   #chooseProtocol(): Attempts {
     if (!this.#attempts.isRetrying)
-      this.#attempts = this.passed ?? (this.#dispatch.sendsBatches ? this.#batches : this.older)
+      this.#attempts = this.passed ?? (this.#dispatch.sendsBatches ? this.batches : this.older)
     return this.#attempts
   }
 
@@ -226,7 +226,7 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     this.unanswered.drop(count)
     this.#stuck = null
     this.passed?.answered(count)
-    this.#batches.answered(count)
+    this.batches.answered(count)
     this.older.answered(count, this.#attempts === this.older ? this.#carrying : null)
     this.exclusive = this.recalled = null
     if (this.unanswered.sentCount > 0) return
@@ -237,7 +237,7 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
   note(master: MasterStream, kind: number, body: Buffer): void {
     if (kind === NOTE_HANDED_BACK || kind === NOTE_UNSERVED) {
       if (kind === NOTE_UNSERVED) this.#attempts.unserved()
-      else (this.passed ?? this.#batches).handedBack(Number(body.toString()))
+      else (this.passed ?? this.batches).handedBack(Number(body.toString()))
       this.streams.leave(master, false)
     } else if (kind === NOTE_SPLIT) {
       this.#attempts.unserved()

@@ -23,7 +23,7 @@ export class Listening {
     const {session} = this.#streams
     if (!session.isMonitor && !session.tracking?.options.isBroadcast) return this.stop()
     const before = this.#heard
-    const heard = (this.#heard = this.#tunnels().map((tunnel) => this.#streams.listenOver(tunnel)))
+    const heard = (this.#heard = this.#tunnels().map((tunnel) => this.#streams.toldOver(tunnel)))
     const isSame = heard.length === before.length && heard.every((master, i) => master === before[i])
     // It may have missed changes.
     if (!isSame && this.#all.has(this)) this.#streams.invalidate(null)

@@ -19,7 +19,7 @@ import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../../../tunnel/lim
 import {Slot, type BucketQueue, type QueueOwner, type QueuePool} from './bucket-queue.ts'
 import {withNewScript} from './new-scripts.ts'
 import {splitRequest, splitTransaction, whole, type Piece, type Split} from './split.ts'
-import type {Addressee} from '../sender/batch-sender.ts'
+import type {Addressee, BatchSender} from '../sender/batch-sender.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {SessionStreams} from '../outgoing/session-streams.ts'
 import type {PassedPieces} from './passed-pieces.ts'
@@ -202,7 +202,16 @@ export class Scatter implements QueueOwner {
 
   /** A request that gets this error in its turn. `flush` must follow. */
   addRefused(error: string): void {
-    this.#open(0, null).replies.push([Buffer.from(`-${error}\r\n`)])
+    this.addAnswered([Buffer.from(`-${error}\r\n`)])
+  }
+
+  addAnswered(reply: readonly Buffer[]): void {
+    this.#open(0, null).replies.push(reply)
+  }
+
+  /** The bucket must have unanswered requests. */
+  senderOf(bucket: number): BatchSender {
+    return this.#queues.get(bucket)!.sender
   }
 
   #open(pieces: number, merge: Slot['merge']): Slot {

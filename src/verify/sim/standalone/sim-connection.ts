@@ -59,17 +59,21 @@ export class SimConnection implements ClientConnection {
     const {session, outlet} = this
     const out = new ReplyWriter(REPLY_BYTES)
     write?.(out)
+    if (write) this.router!.lanes?.keepReply(out, 0)
     this.#verdict = DONE
     while (this.#verdict === DONE && this.#requests.length > 0 && !session.closesAfterReply && !outlet.isDestroyed) {
+      const start = out.pos
       this.#verdict = this.router!.execute(this.#requests[0]!, out)
+      if (this.#verdict === DONE) this.router!.lanes?.keepReply(out, start)
       if (this.#verdict !== PARKED) this.#requests.shift()
     }
     this.router!.beforeSeal?.()
+    this.router!.lanes?.seal()
     this.#reply(out.take(), this.#owner.seal(session))
   }
 
   relay(bytes: Buffer, from: number, to: number): void {
-    this.#reply(bytes.subarray(from, to), null)
+    this.#reply(Buffer.from(bytes.subarray(from, to)), null)
   }
 
   relayPieces(pieces: readonly Buffer[]): void {

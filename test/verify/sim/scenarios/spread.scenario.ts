@@ -11,7 +11,7 @@ import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
 import type {Reply} from '../../../../src/verify/workload/types.ts'
 
-const SPREAD = {...OPTIONS, isSpread: true, buckets: 100}
+export const SPREAD = {...OPTIONS, isSpread: true, buckets: 100}
 
 /** The route's master has the keys `a` and `b`, in two buckets. Another node has `c`, and the entry node has `d`. */
 interface Cast {
@@ -73,7 +73,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
 }
 
-function* open(stage: Stage): Generator<Step, Cast, void> {
+export function* open(stage: Stage): Generator<Step, Cast, void> {
   const route = new Route(stage, 0)
   const {master, entry} = route
   const of = (isWanted: (node: number) => boolean): number[] =>
@@ -92,7 +92,7 @@ function* open(stage: Stage): Generator<Step, Cast, void> {
   return {route, client: route.client, named, bucketOf: (letter) => buckets[letter]}
 }
 
-function* check({route, named}: Cast, values: readonly Reply[]): Script {
+export function* check({route, named}: Cast, values: readonly Reply[]): Script {
   yield* route.connect(route.replica).call(named(['MGET a b c d'])[0]!, [...values])
 }
 

@@ -1,0 +1,153 @@
+/**
+ * Runs the requests of a lane (tunnel/lane-batch.ts) on a master. The requests for each bucket run as the first attempt
+ * of an ordinary batch, so later attempts find their receipts. A request that cannot run here is handed back, and so
+ * are the later ones for its bucket. The lane stays open.
+ *
+ * Hot path: `npm run bench -- spread`.
+ */
+import {keyBucket} from '../../../base/crc16.ts'
+import {SPREAD_TAG} from '../../../base/spread.ts'
+import {BatchHeader} from '../../../protocol/batch-header.ts'
+import {isOutside} from '../../../record/receipt.ts'
+import {HANDED_BACK, LaneHeader, isHandedBack} from '../../../tunnel/lane-header.ts'
+import {isSurelyPermitted} from '../../execution/admission/guard.ts'
+import {DONE, ELSEWHERE, PARKED} from '../../execution/context.ts'
+import {NO_BUCKET} from '../../execution/session/session.ts'
+import {isPlain} from '../plain.ts'
+import {notifiesOfWrites} from '../waking.ts'
+import {BatchRunner, type BatchSource} from './batch-runner.ts'
+import type {Request} from '../../../resp/request.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {ClientConnection} from '../host.ts'
+import type {Dispatch} from '../outgoing/dispatch.ts'
+
+export class LaneRunner implements BatchSource {
+  readonly #dispatch: Dispatch
+  readonly #connection: ClientConnection
+  readonly #runner: BatchRunner
+  /** An entry node has checked its client's permissions, and a proxy cannot. */
+  readonly #isOfProxy: boolean
+  readonly #lane = new LaneHeader()
+  readonly #header = new BatchHeader()
+  #user = ''
+  /** The index of the next request behind the header. */
+  #next = 0
+  #bucket = NO_BUCKET
+  #isBucketHandedBack = false
+
+  constructor(
+    dispatch: Dispatch,
+    connection: ClientConnection,
+    unfinished: Map<string, BatchRunner>,
+    sender: 'node' | 'proxy',
+  ) {
+    this.#dispatch = dispatch
+    this.#connection = connection
+    this.#runner = new BatchRunner(dispatch.engine, connection.session, this, unfinished)
+    this.#isOfProxy = sender === 'proxy'
+    this.#header.attempt = 1
+    this.#header.tag = SPREAD_TAG
+  }
+
+  /** True while the session's current request belongs to the lane. */
+  get isActive(): boolean {
+    return this.#lane.count > 0
+  }
+
+  /** Takes a control request. False: it is no valid header. */
+  begin({argc, buf, off, len}: Request, user: string): boolean {
+    const lane = this.#lane
+    if (argc !== 3 || !lane.read(buf, off[2]!, len[2]!)) return false
+    this.#header.session = lane.session
+    this.#header.batch = lane.batch
+    this.#header.database = this.#connection.session.database
+    this.#user = user
+    this.#next = 0
+    this.#bucket = NO_BUCKET
+    return lane.batch === 0 || isOutside(lane.session) === this.#isOfProxy
+  }
+
+  /** Call this before each request of the session. True: the request is for `execute`. */
+  takesNext(): boolean {
+    if (this.#next < this.#lane.count) return true
+    if (this.isActive) this.#runner.end()
+    this.#lane.count = 0
+    return false
+  }
+
+  /** As `Engine.execute`, but never ELSEWHERE. */
+  execute(request: Request, out: ReplyWriter): number {
+    let verdict = this.#tryToRun(request, out)
+    if (verdict === ELSEWHERE) {
+      this.split(out)
+      verdict = DONE
+    }
+    if (verdict !== PARKED) this.#next++
+    return verdict
+  }
+
+  #tryToRun(request: Request, out: ReplyWriter): number {
+    const {argc, buf, off, len} = request
+    if (argc < 2) return ELSEWHERE
+    const bucket = request.tag === SPREAD_TAG && request.bucket >= 0 ? request.bucket : keyBucket(buf, off[1]!, len[1]!)
+    const position = this.#lane.positions[this.#next]!
+    const writeEnd = this.#lane.writeEnds[this.#next]!
+    if (bucket !== this.#bucket) this.#enter(bucket, position, writeEnd)
+    if (this.#isBucketHandedBack || !this.#mayRun(request, writeEnd > 0)) return ELSEWHERE
+    if (writeEnd === 0) return this.run(request, out)
+    this.#runner.skipTo(position)
+    const start = out.pos
+    const verdict = this.#runner.execute(request, out)
+    // The runner hands back by itself if it has no room for the retry session.
+    if (out.pos > start && isHandedBack(out.buf, start)) this.#isBucketHandedBack = true
+    return verdict
+  }
+
+  #enter(bucket: number, position: number, writeEnd: number): void {
+    const header = this.#header
+    this.#runner.end()
+    this.#bucket = bucket
+    this.#isBucketHandedBack = false
+    if (writeEnd === 0) return
+    header.bucket = bucket
+    header.first = position
+    header.end = header.writeEnd = writeEnd
+    // A first attempt needs no earlier receipt, so it need not wait until this node has caught up with its stamp.
+    header.stamp = Math.min(this.#lane.stamp, this.#dispatch.engine.cluster?.appliedIndex ?? 0)
+    this.#runner.begin(header, this.#user)
+  }
+
+  /** False also for a request that would be refused: the client's own node does that, and logs it. */
+  #mayRun(request: Request, hasWrites: boolean): boolean {
+    const {engine} = this.#dispatch
+    const {session} = this.#connection
+    if (engine.isLoading || engine.pause.isRefusing || !engine.databases.of(session.database).isSpread) return false
+    // Only the client's own node keeps its notifications in order.
+    if (hasWrites && notifiesOfWrites(engine)) return false
+    if (!this.#isOfProxy) return true
+    const command = engine.table.find(request)
+    return command !== null && isPlain(command, request) && isSurelyPermitted(engine, session, command, request)
+  }
+
+  /** The job of the request that was WAITING was given up, and has done nothing. */
+  handBack(): void {
+    this.#connection.complete((out) => this.split(out))
+  }
+
+  beforeSeal(): void {
+    this.#runner.close()
+  }
+
+  run(request: Request, out: ReplyWriter): number {
+    return this.#dispatch.engine.execute(this.#connection.session, request, out)
+  }
+
+  wakeSoon(): void {
+    this.#dispatch.wakeSoon(this.#connection)
+  }
+
+  split(out: ReplyWriter): void {
+    this.#isBucketHandedBack = true
+    out.raw(HANDED_BACK)
+  }
+}

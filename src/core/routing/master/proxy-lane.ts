@@ -1,0 +1,89 @@
+/**
+ * The master's side of a lane of `kv proxy`. The lane logs in with its client's own password, and each request is checked
+ * here. If the login fails, all requests are handed back. The client's connection to its own node may still be logged in.
+ */
+import {TUNNEL_SESSION_BYTES} from '../../../tunnel/limits.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import {userOf} from '../../execution/admission/guard.ts'
+import {DONE, PARKED} from '../../execution/context.ts'
+import {LaneRunner} from './lane-runner.ts'
+import type {LaneState} from '../../../protocol/proxy-talk.ts'
+import type {Request} from '../../../resp/request.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {Stream, StreamReader} from '../../../tunnel/stream.ts'
+import type {ClientConnection, ForwardingHost, Router} from '../host.ts'
+import type {Dispatch} from '../outgoing/dispatch.ts'
+import type {BatchRunner} from './batch-runner.ts'
+
+export class ProxyLane implements Router, StreamReader {
+  readonly isWaiting = false
+  readonly isBlocked = false
+  readonly stopsAtClose = true
+  readonly #connection: ClientConnection
+  readonly #stream: Stream
+  readonly #runner: LaneRunner
+  readonly #user: string
+  /** The next request waits until the replies so far have left. */
+  #isThrottled = false
+
+  constructor(
+    dispatch: Dispatch,
+    host: ForwardingHost,
+    unfinished: Map<string, BatchRunner>,
+    stream: Stream,
+    {address, state}: {address: string; state: LaneState},
+  ) {
+    const {engine} = dispatch
+    const session = host.newSession(address, state.database)
+    session.entryNode = state.node || engine.nodeId
+    session.entryIndex = engine.cluster?.map.member(state.node)?.index ?? NO_NODE
+    session.proto = state.protocol
+    session.name = state.name
+    session.isNoTouch = state.isNoTouch
+    if (state.password !== null)
+      session.user = engine.users.authenticate(state.user, Buffer.from(state.password, 'latin1'))
+    session.isAuthenticated = state.password === null ? engine.users.isOpen : session.user !== null
+    this.#user = userOf(engine, session).name
+    this.#stream = stream
+    this.#connection = host.connect(session, stream)
+    this.#connection.router = this
+    this.#runner = new LaneRunner(dispatch, this.#connection, unfinished, 'proxy')
+  }
+
+  execute(request: Request, out: ReplyWriter): number {
+    if (!this.#runner.takesNext()) {
+      if (!this.#runner.begin(request, this.#user)) this.close()
+      return DONE
+    }
+    this.#isThrottled = this.#stream.unreadBytes > TUNNEL_SESSION_BYTES
+    return this.#isThrottled ? PARKED : this.#runner.execute(request, out)
+  }
+
+  beforeSeal(): void {
+    this.#runner.beforeSeal()
+  }
+
+  handBack(): void {
+    this.#runner.handBack()
+  }
+
+  drain(then: () => void): void {
+    then()
+  }
+
+  close(): void {
+    this.#stream.destroy()
+  }
+
+  data(bytes: Buffer, from: number, to: number): void {
+    this.#connection.receiveForwarded(bytes, from, to)
+  }
+
+  drained(): void {
+    if (this.#isThrottled) this.#connection.wake()
+  }
+
+  closed(): void {
+    this.#connection.onClose()
+  }
+}

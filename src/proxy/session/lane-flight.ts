@@ -1,0 +1,178 @@
+/**
+ * Sends a client's plain requests for the spread database straight to their masters (tunnel/lane-batch.ts). Nothing else
+ * of the client is in flight meanwhile. What a lane cannot answer goes through the client's own node:
+ *
+ *   handed back, or a lost read   only those requests, as a new flight
+ *   a lost write                  the whole rest of the batch, as its second attempt
+ *
+ * Hot path: `npm run bench -- route`.
+ */
+import {encodeRequest} from '../../client/protocol/encoder.ts'
+import {LANE_REQUEST_BYTES_MAX, Lane, LaneBatch, LaneRequest, type LaneOwner} from '../../tunnel/lane-batch.ts'
+import {ReplySplitter} from '../../tunnel/reply-splitter.ts'
+import type {LaneState} from '../../protocol/proxy-talk.ts'
+import type {StreamReader} from '../../tunnel/stream.ts'
+import type {SessionHost} from '../host.ts'
+import type {Endpoint} from '../nodes/node-list.ts'
+import type {Conversation} from './conversation.ts'
+import type {Link} from './link.ts'
+import type {QueuedRequest} from './request-queue.ts'
+
+/** Each failed batch in a row doubles the number of flights that avoid the lanes, up to this. */
+const DETOURS_MAX = 64
+/** An opening must fit one frame of a tunnel, also if JSON escapes each of its characters. */
+const TEXT_CHARS_MAX = 4096
+
+class ClientLane extends Lane implements StreamReader {
+  readonly #splitter = new ReplySplitter(this)
+
+  data(bytes: Buffer, from: number, to: number): void {
+    this.#splitter.receive(bytes, from, to)
+  }
+
+  closed(): void {
+    this.lose()
+  }
+}
+
+export class LaneFlight implements LaneOwner {
+  readonly positions = 'in the batch'
+  readonly #host: SessionHost
+  readonly #talk: Conversation
+  readonly #batch = new LaneBatch(this)
+  readonly #lanes = new Map<Endpoint, ClientLane>()
+  /** What the open lanes were told, and the version of the settings at that time. Null: it is too long to tell. */
+  #state: LaneState | null = null
+  #settingsVersion = -1
+  #detours = 0
+  #detoursLeft = 0
+  /** The last command on a lane that the client's own node has not heard of. */
+  #unreported = ''
+
+  constructor(host: SessionHost, talk: Conversation) {
+    this.#host = host
+    this.#talk = talk
+  }
+
+  get isUnderWay(): boolean {
+    return this.#batch.requests.length > 0
+  }
+
+  /** The length of the replies that wait for an earlier one. */
+  get heldBytes(): number {
+    return this.#batch.heldBytes
+  }
+
+  /** Sends the plain requests at the head of the queue. False: the head must go through `link`, which is ready. */
+  begin(link: Link): boolean {
+    const {queue, flight} = this.#talk
+    const {nodes} = this.#host
+    const batch = this.#batch
+    if (queue.head!.bucket < 0 || !this.#mayUseLanes(link)) return false
+    for (let one = queue.head; one !== null && this.#takes(one); one = one.next) {
+      batch.add(new LaneRequest(one.bytes, one.from, one.to, one.bucket, one.kind === 'write'))
+      this.#unreported = one.command.name
+    }
+    if (!this.isUnderWay) return false
+    batch.send(flight.beginOnLanes(batch.requests.length, batch.writeCount, nodes.hello!.stamp))
+    return true
+  }
+
+  #mayUseLanes(link: Link): boolean {
+    const {settings, transaction, subscriptions, flight} = this.#talk
+    if (settings.database !== this.#host.nodes.laneDatabase || !link.hasNotices || !link.takesBatches) return false
+    if (transaction.isOpen || subscriptions.isActive || settings.tracking !== 'off') return false
+    if (this.#detoursLeft-- > 0 || flight.isInDoubt) return false
+    this.#detoursLeft = 0
+    if (settings.version !== this.#settingsVersion) {
+      const state = settings.laneState(link.endpoint.nodeId)
+      this.#closeLanes()
+      this.#settingsVersion = settings.version
+      this.#state = `${state.name}${state.user}${state.password}`.length <= TEXT_CHARS_MAX ? state : null
+    }
+    return this.#state !== null && (settings.hasLogin || link.entry !== 'locked')
+  }
+
+  #takes({bucket, length, command}: QueuedRequest): boolean {
+    if (bucket < 0 || length > LANE_REQUEST_BYTES_MAX || !this.#batch.takes(bucket, command.mayWake)) return false
+    const master = this.#host.nodes.bucketMasters[bucket] ?? null
+    return master !== null && master.health === 'answers' && !master.isDead && this.#host.tunnelTo(master) !== null
+  }
+
+  laneTo(bucket: number): Lane {
+    const master = this.#host.nodes.bucketMasters[bucket]!
+    const known = this.#lanes.get(master)
+    if (known !== undefined && !known.stream.isDestroyed) return known
+    const stream = this.#host.tunnelTo(master)!.openStream({address: this.#talk.client.address, lane: this.#state!})
+    const lane = (stream.reader = new ClientLane(this.#batch, stream))
+    if (known === undefined) master.laneCount++
+    this.#lanes.set(master, lane)
+    return lane
+  }
+
+  progressed(): void {
+    this.#talk.owner.wake()
+  }
+
+  /** Gives the client the replies whose turn it is. True: the batch has ended. */
+  deliver(): boolean {
+    const talk = this.#talk
+    const batch = this.#batch
+    for (let one = batch.nextAnswered; one !== null; one = batch.nextAnswered) {
+      const {bytes, from, to, pieces} = one
+      batch.dropNext()
+      this.#host.counts.laneRequests++
+      if (pieces === null) talk.answer(bytes, from, to)
+      else talk.answerInPieces(pieces)
+    }
+    if (!batch.isSettled) return false
+    const rest = batch.end()
+    this.#detoursLeft = this.#detours = rest.length === 0 ? 0 : Math.min(2 * this.#detours || 1, DETOURS_MAX)
+    if (rest.length > 0) this.#leaveToNode(rest)
+    return true
+  }
+
+  #leaveToNode(rest: readonly LaneRequest[]): void {
+    const {flight, queue} = this.#talk
+    this.#host.counts.retries++
+    if (rest.some(({state, isWrite}) => state === 'lost' && isWrite)) return flight.lostOnLanes()
+    flight.release()
+    let unanswered = queue.head!
+    for (const one of rest.slice(1)) {
+      if (one.state === 'answered') queue.answerEarly(unanswered, Buffer.concat(one.reply))
+      else unanswered = unanswered.next!
+    }
+  }
+
+  /** Keeps CLIENT LIST and INFO on the client's own node up to date. Nothing may be in flight on `link`. */
+  report({channel, entry}: Link): void {
+    if (this.#unreported === '' || entry === null) return
+    const note = encodeRequest(['KVBATCH', 'ACTIVE', this.#unreported])
+    channel.write(note, 0, note.length)
+    this.#unreported = ''
+  }
+
+  /** Gives up the lanes to dead nodes. The first replies of a slow batch leave now too. */
+  tick(): void {
+    for (const [endpoint, {stream}] of this.#lanes)
+      if (stream.isDestroyed || (endpoint.isDead && this.#host.nodes.hasGood)) this.#closeLane(endpoint)
+    if (this.isUnderWay) this.progressed()
+  }
+
+  close(): void {
+    this.#closeLanes()
+    this.#batch.end()
+  }
+
+  #closeLanes(): void {
+    for (const endpoint of this.#lanes.keys()) this.#closeLane(endpoint)
+  }
+
+  #closeLane(endpoint: Endpoint): void {
+    const lane = this.#lanes.get(endpoint)!
+    this.#lanes.delete(endpoint)
+    endpoint.laneCount--
+    lane.stream.destroy()
+    lane.lose()
+  }
+}

@@ -1,0 +1,237 @@
+/**
+ * Sends one client's plain requests to the masters of the spread database, and collects their replies. Entry nodes and
+ * `kv proxy` share it. A *lane* is the client's stream to one master, and carries the requests for all its buckets under
+ * one header. The lanes of all clients share a tunnel, so a master gets one packet a turn.
+ *
+ * Lanes carry first attempts only. Their writes leave ordinary receipts, so the batch's owner repeats what is lost or
+ * handed back as it does with any other batch.
+ *
+ * Hot path: `npm run bench -- spread` and `npm run bench -- route`.
+ */
+import {BUCKET_COUNT} from '../constants.ts'
+import {ReplyWriter} from '../resp/reply-writer.ts'
+import {isHandedBack, writeLaneHeader, type BatchName} from './lane-header.ts'
+import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from './limits.ts'
+import type {Stream} from './stream.ts'
+
+/** A longer request takes the other route, which does not copy it. */
+export const LANE_REQUEST_BYTES_MAX = 64 * 1024
+const NOTHING = Buffer.alloc(0)
+const HEADER = new ReplyWriter()
+/** While a batch is being sent, by bucket: one more than the index of its last request so far. */
+const LAST = new Uint16Array(BUCKET_COUNT)
+
+export class LaneRequest {
+  /** `back`: the request has not run. `lost`: it may have. */
+  state: 'unsent' | 'running' | 'answered' | 'back' | 'lost' = 'unsent'
+  /** The request in RESP, and once it is answered, the reply. The bytes must not change. */
+  bytes: Buffer
+  from: number
+  to: number
+  /** A long reply is here instead. */
+  pieces: readonly Buffer[] | null = null
+  readonly bucket: number
+  readonly isWrite: boolean
+  position = 0
+  /** The position behind the batch's last write to the bucket. */
+  writeEnd = 0
+  nextInBucket: LaneRequest | null = null
+
+  constructor(bytes: Buffer, from: number, to: number, bucket: number, isWrite: boolean) {
+    this.bytes = bytes
+    this.from = from
+    this.to = to
+    this.bucket = bucket
+    this.isWrite = isWrite
+  }
+
+  get reply(): readonly Buffer[] {
+    return this.pieces ?? [this.bytes.subarray(this.from, this.to)]
+  }
+}
+
+export interface LaneOwner {
+  /** How the owner's later attempts count positions. */
+  readonly positions: 'in each bucket' | 'in the batch'
+  /** Null: the bucket's master is out of reach. */
+  laneTo(bucket: number): Lane | null
+  /** The batch is settled, or holds so many bytes that its first replies should leave. */
+  progressed(): void
+}
+
+export class LaneBatch {
+  requests: LaneRequest[] = []
+  /** The first so many requests end with the last one that may write. */
+  writeCount = 0
+  /** The length of the replies that the owner has not taken. */
+  heldBytes = 0
+  readonly #owner: LaneOwner
+  #takenCount = 0
+  #owedCount = 0
+  #requestBytes = 0
+  /** The bucket of all requests, or -1 if they have several. */
+  #onlyBucket = -1
+
+  constructor(owner: LaneOwner) {
+    this.#owner = owner
+  }
+
+  /** No master owes a reply any more. */
+  get isSettled(): boolean {
+    return this.#owedCount === 0
+  }
+
+  /** Buckets run in parallel, so a request that can wake another client joins only those of its own bucket. */
+  takes(bucket: number, mayWake: boolean): boolean {
+    const {length} = this.requests
+    if (length >= TUNNEL_SESSION_REQUESTS || this.#requestBytes + this.heldBytes >= TUNNEL_SESSION_BYTES) return false
+    return !mayWake || length === 0 || bucket === this.#onlyBucket
+  }
+
+  add(request: LaneRequest): void {
+    const count = this.requests.push(request)
+    this.#onlyBucket = count === 1 || request.bucket === this.#onlyBucket ? request.bucket : -1
+    this.#requestBytes += request.to - request.from
+    this.#owedCount++
+    if (request.isWrite) this.writeCount = count
+  }
+
+  /** Keeps a place among the replies for a request that the owner runs itself. */
+  addLocal(bucket: number): LaneRequest {
+    const request = new LaneRequest(NOTHING, 0, 0, bucket, false)
+    request.state = 'running'
+    this.add(request)
+    return request
+  }
+
+  /** `name` null: no request writes. */
+  send(name: BatchName | null): void {
+    const lanes: Lane[] = []
+    const {requests} = this
+    this.#linkBuckets()
+    for (const first of requests) {
+      if (first.state !== 'unsent') continue
+      const {writeEnd} = requests[LAST[first.bucket]! - 1]!
+      const lane = this.#owner.laneTo(first.bucket)
+      LAST[first.bucket] = 0
+      for (let one: LaneRequest | null = first; one !== null; one = one.nextInBucket) {
+        one.writeEnd = writeEnd
+        one.state = lane === null ? 'back' : 'running'
+        if (lane === null) this.#owedCount--
+        else if (lane.requests.push(one) === 1) lanes.push(lane)
+      }
+    }
+    for (const lane of lanes) lane.send(name)
+    if (this.isSettled) this.#owner.progressed()
+  }
+
+  #linkBuckets(): void {
+    const {requests} = this
+    const countsAll = this.#owner.positions === 'in the batch'
+    for (let i = 0; i < requests.length; i++) {
+      const one = requests[i]!
+      if (one.state !== 'unsent') continue
+      const before = LAST[one.bucket] === 0 ? null : requests[LAST[one.bucket]! - 1]!
+      LAST[one.bucket] = i + 1
+      if (before !== null) before.nextInBucket = one
+      one.position = countsAll ? i : before === null ? 0 : before.position + 1
+      one.writeEnd = one.isWrite ? one.position + 1 : (before?.writeEnd ?? 0)
+    }
+  }
+
+  answer(request: LaneRequest, bytes: Buffer, from: number, to: number): void {
+    request.bytes = bytes
+    request.from = from
+    request.to = to
+    this.heldBytes += to - from
+    this.settle(request, 'answered')
+  }
+
+  answerInPieces(request: LaneRequest, pieces: readonly Buffer[]): void {
+    request.pieces = pieces
+    this.answer(request, NOTHING, 0, lengthOf(pieces))
+  }
+
+  settle(request: LaneRequest, state: 'answered' | 'back' | 'lost'): void {
+    request.state = state
+    if (--this.#owedCount === 0 || this.heldBytes > TUNNEL_SESSION_BYTES) this.#owner.progressed()
+  }
+
+  /** The request whose reply is the client's next; null: that reply has not come. */
+  get nextAnswered(): LaneRequest | null {
+    const next = this.#takenCount < this.requests.length ? this.requests[this.#takenCount]! : null
+    return next?.state === 'answered' ? next : null
+  }
+
+  /** The owner has passed that reply on. */
+  dropNext(): void {
+    const request = this.requests[this.#takenCount++]!
+    this.heldBytes -= request.to - request.from
+    request.bytes = NOTHING
+    request.pieces = null
+  }
+
+  /** Empties the batch. Returns the requests whose replies the owner has not taken. */
+  end(): LaneRequest[] {
+    const rest = this.requests.slice(this.#takenCount)
+    this.requests = []
+    this.writeCount = this.heldBytes = this.#takenCount = this.#owedCount = this.#requestBytes = 0
+    return rest
+  }
+}
+
+/** The sender's end of a lane. */
+export class Lane {
+  /** A reply splitter gives it one reply at a time. */
+  readonly runMax = 1
+  readonly stream: Stream
+  /** The batch's requests on this lane, in the order in which they are sent and answered. */
+  requests: LaneRequest[] = []
+  readonly #batch: LaneBatch
+  #next = 0
+
+  constructor(batch: LaneBatch, stream: Stream) {
+    this.#batch = batch
+    this.stream = stream
+  }
+
+  send(name: BatchName | null): void {
+    HEADER.pos = 0
+    writeLaneHeader(HEADER, name, this.requests)
+    this.stream.send(HEADER.buf, 0, HEADER.pos)
+    for (const {bytes, from, to} of this.requests) this.stream.send(bytes, from, to)
+  }
+
+  replies(bytes: Buffer, from: number, to: number): void {
+    if (this.requests.length === 0) return
+    if (isHandedBack(bytes, from)) this.#batch.settle(this.#take(), 'back')
+    else this.#batch.answer(this.#take(), bytes, from, to)
+  }
+
+  longReply(pieces: readonly Buffer[]): void {
+    const length = lengthOf(pieces)
+    if (length <= LANE_REQUEST_BYTES_MAX) this.replies(Buffer.concat(pieces), 0, length)
+    else if (this.requests.length > 0) this.#batch.answerInPieces(this.#take(), pieces)
+  }
+
+  note(): void {
+    // A plain request causes no note that concerns its sender.
+  }
+
+  /** The stream has ended. */
+  lose(): void {
+    while (this.requests.length > 0) this.#batch.settle(this.#take(), 'lost')
+  }
+
+  #take(): LaneRequest {
+    const request = this.requests[this.#next++]!
+    if (this.#next < this.requests.length) return request
+    this.requests = []
+    this.#next = 0
+    return request
+  }
+}
+
+function lengthOf(pieces: readonly Buffer[]): number {
+  return pieces.reduce((sum, {length}) => sum + length, 0)
+}

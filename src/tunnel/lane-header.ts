@@ -1,0 +1,88 @@
+/**
+ * The header before the requests that one batch sends on a lane (lane-batch.ts). It is a control request: an empty
+ * name, CONTROL_LANE, and these bytes, little-endian:
+ *
+ *   off  size  field
+ *     0   12   session    as in protocol/batch-header.ts. All three are zero if no request writes
+ *    12    4   batch
+ *    16    8   stamp      a double
+ *    24        for each request: its position (u16), and the position behind the last write to its bucket (u16)
+ *
+ * The requests for one bucket follow each other. Each gets its reply, or HANDED_BACK if it has not run.
+ */
+import {latin1, writeLatin1} from '../base/latin1.ts'
+import {HAND_BACK_WORD} from '../protocol/kvbatch.ts'
+import {SESSION_ID_BYTES} from '../record/receipt.ts'
+import {TUNNEL_SESSION_REQUESTS} from './limits.ts'
+import type {ReplyWriter} from '../resp/reply-writer.ts'
+
+export const CONTROL_LANE = 'l'
+/** Lanes carry no scripts, so no command has a reply that begins like this. */
+export const HANDED_BACK = Buffer.from(`-${HAND_BACK_WORD}\r\n`)
+
+const START = Buffer.from(`*3\r\n$0\r\n\r\n$1\r\n${CONTROL_LANE}\r\n`)
+const BATCH_AT = 12
+const STAMP_AT = 16
+const PLACES_AT = 24
+const PLACE_BYTES = 4
+const BODY = Buffer.alloc(PLACES_AT + PLACE_BYTES * TUNNEL_SESSION_REQUESTS)
+const VIEW = new DataView(BODY.buffer, BODY.byteOffset)
+
+export interface BatchName {
+  readonly session: string
+  readonly batch: number
+  readonly stamp: number
+}
+
+interface Place {
+  readonly position: number
+  readonly writeEnd: number
+}
+
+/** `name` null: no request writes. */
+export function writeLaneHeader(out: ReplyWriter, name: BatchName | null, places: readonly Place[]): void {
+  if (name === null) for (let at = 0; at < PLACES_AT; at += 8) VIEW.setFloat64(at, 0)
+  else {
+    writeLatin1(BODY, 0, name.session)
+    VIEW.setUint32(BATCH_AT, name.batch, true)
+    VIEW.setFloat64(STAMP_AT, name.stamp, true)
+  }
+  let at = PLACES_AT
+  for (const {position, writeEnd} of places) {
+    VIEW.setInt32(at, position | (writeEnd << 16), true)
+    at += PLACE_BYTES
+  }
+  out.raw(START)
+  out.bulk(BODY, 0, at, VIEW)
+}
+
+export function isHandedBack(bytes: Buffer, from: number): boolean {
+  for (let i = 0; i <= HAND_BACK_WORD.length; i++) if (bytes[from + i] !== HANDED_BACK[i]) return false
+  return true
+}
+
+/** A header as the master reads it. Hot path: one object serves batch after batch. */
+export class LaneHeader implements BatchName {
+  session = ''
+  batch = 0
+  stamp = 0
+  count = 0
+  /** By request. */
+  readonly positions: number[] = []
+  readonly writeEnds: number[] = []
+
+  /** False: the bytes are not a header. */
+  read(bytes: Buffer, from: number, length: number): boolean {
+    const count = (length - PLACES_AT) / PLACE_BYTES
+    if (!Number.isInteger(count) || count < 1 || count > TUNNEL_SESSION_REQUESTS) return false
+    this.count = count
+    this.batch = bytes.readUInt32LE(from + BATCH_AT)
+    this.session = this.batch === 0 ? '' : latin1(bytes, from, SESSION_ID_BYTES)
+    this.stamp = this.batch === 0 ? 0 : bytes.readDoubleLE(from + STAMP_AT)
+    for (let i = 0, at = from + PLACES_AT; i < count; i++, at += PLACE_BYTES) {
+      this.positions[i] = bytes[at]! | (bytes[at + 1]! << 8)
+      this.writeEnds[i] = this.batch === 0 ? 0 : bytes[at + 2]! | (bytes[at + 3]! << 8)
+    }
+    return true
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * Lanes to three masters under the worst conditions: nothing runs twice, no reply or right reaches another user, and
+ * memory stays bounded.
+ *
+ * @module-tag release
+ */
+import {expect, onTestFinished, test} from 'vitest'
+import {DATABASE_PATIENCE_MS} from '../../src/constants.ts'
+import {rssBytes} from '../support/process-memory.ts'
+import {withConnection} from '../support/raw-connection.ts'
+import {sleep, waitFor} from '../support/wait.ts'
+import {CountingLoad, ProxyProcess, pipeline, startNodes} from './proxy-process.ts'
+import type {ProcessCluster} from '../e2e/support/processes.ts'
+
+const MB = 1024 * 1024
+const LONG = {timeout: 400_000}
+const ON_LANES = 'kv_proxy_lane_requests_total'
+
+async function start(): Promise<{cluster: ProcessCluster; proxy: ProxyProcess}> {
+  const cluster = await startNodes(3, {spread: 0})
+  onTestFinished(() => cluster.stop())
+  const proxy = await ProxyProcess.start(cluster.nodes.map(({standalonePort}) => standalonePort))
+  onTestFinished(() => proxy.stop())
+  const client = await proxy.client()
+  const reads = Array.from({length: 50}, (_, i) => `GET ${i}`)
+  await waitFor('lanes reach all masters', async () => {
+    const before = await proxy.metric(ON_LANES)
+    await pipeline(client, ...reads)
+    return (await proxy.metric(ON_LANES)) === before + reads.length
+  })
+  return {cluster, proxy}
+}
+
+test('1,000 users keep to their own keys, also when a master dies', LONG, async () => {
+  const {cluster, proxy} = await start()
+  const users = Array.from({length: 1_000}, (_, i) => i)
+  await pipeline(await proxy.client(), ...users.map((i) => `ACL SETUSER u${i} on >pw${i} ~u${i}:* +incrby +get`))
+  const clients = []
+  for (const i of users) clients.push(await proxy.client(`AUTH u${i} pw${i}`))
+  for (const round of [1, 2, 3]) {
+    const done = clients.map(async (client, i) => {
+      const requests = [...'abcd'].map((key) => `INCRBY u${i}:${key} ${i}`)
+      expect(await pipeline(client, ...requests)).toEqual(requests.map(() => String(round * i)))
+      if (round > 1) await expect(pipeline(client, `GET u${i + 1}:a`)).rejects.toThrow(/^NOPERM/)
+    })
+    await Promise.all([...done, round === 2 && Promise.race(done).then(() => cluster.nodes[1]!.kill())])
+  }
+  expect(await proxy.metric(ON_LANES)).toBeGreaterThan(4 * users.length)
+})
+
+test('small requests go on beside a reply of 100 MB from their bucket', LONG, async () => {
+  const {proxy} = await start()
+  const [large, small] = [await proxy.client(`SETRANGE {k}large ${100 * MB} x`), await proxy.client()]
+  let length = 0
+  const read = pipeline(large, 'GET {k}large').then(([value]) => (length = (value as string).length))
+  let count = 0
+  while (length === 0) expect(await pipeline(small, 'INCR {k}small')).toEqual([String(++count)])
+  expect(await read).toBe(100 * MB + 1)
+  expect(count).toBeGreaterThan(10)
+  expect(rssBytes(proxy.child.process.pid!)).toBeLessThan(400 * MB)
+})
+
+test('a password changes under load, and then the proxy is frozen while a master dies', LONG, async () => {
+  const {cluster, proxy} = await start()
+  const admin = await proxy.client('ACL SETUSER app on >old ~* +@all')
+  const app = await CountingLoad.start(proxy, 'app', ['AUTH app old'], ['AUTH app old'])
+  await pipeline(admin, 'ACL SETUSER app resetpass >new')
+  await app.progress()
+  await app.stop()
+  const load = await CountingLoad.start(proxy, 'load', [], [], ['AUTH app new'])
+  proxy.child.process.kill('SIGSTOP')
+  await cluster.nodes[0]!.kill()
+  await sleep(2 * DATABASE_PATIENCE_MS)
+  proxy.child.process.kill('SIGCONT')
+  await load.progress()
+  await load.stop()
+})
+
+test('100,000 short connections leave nothing behind', LONG, async () => {
+  const {cluster, proxy} = await start()
+  const count = async (key: number): Promise<void> => {
+    for (let i = 1; i <= 2_000; i++)
+      expect(await withConnection(proxy.port, (client) => pipeline(client, `INCR ${key}`))).toEqual([String(i)])
+  }
+  await Promise.all(Array.from({length: 50}, (_, key) => count(key)))
+  for (const {child} of [proxy, ...cluster.nodes]) expect(rssBytes(child!.process.pid!)).toBeLessThan(350 * MB)
+  const client = await proxy.client()
+  await waitFor(
+    'the nodes have forgotten them',
+    async () => (await client.call('CLIENT', 'LIST')).split('\n').length < 12,
+  )
+})

@@ -1,0 +1,152 @@
+/** The proxy's tunnel and lanes, to one node with a spread database. lanes-bad-input.test.ts has a cluster. */
+import {once} from 'node:events'
+import {createServer, type AddressInfo} from 'node:net'
+import {expect, onTestFinished, test} from 'vitest'
+import {SILENT_LOG} from '../../src/node/log.ts'
+import {startNode} from '../../src/node/node.ts'
+import {Proxy} from '../../src/proxy/proxy.ts'
+import {NODE_OPTIONS} from '../support/database-nodes.ts'
+import {encodeCommand, rawConnection, type RawConnection} from '../support/raw-connection.ts'
+import {waitFor} from '../support/wait.ts'
+import {pipeline} from './proxy-process.ts'
+import type {Channel, ChannelListener} from '../../src/proxy/host.ts'
+import type {Endpoint} from '../../src/proxy/nodes/node-list.ts'
+
+const POLICY = {onUnknownOutcome: null, onMessageGap: 'resubscribe', allowsOpen: false, maxClients: 100} as const
+
+class WatchedProxy extends Proxy {
+  static dials = 0
+  /** The next connection that brings these bytes breaks instead. */
+  cutsAt: string | null = null
+
+  override connect(endpoint: Endpoint, listener: ChannelListener): Channel {
+    WatchedProxy.dials++
+    return super.connect(endpoint, {
+      ended: (channel) => listener.ended(channel),
+      closed: (channel, error) => listener.closed(channel, error),
+      receive: (bytes, length, channel) => {
+        if (!this.cutsAt || !bytes.subarray(0, length).includes(this.cutsAt))
+          return listener.receive(bytes, length, channel)
+        this.cutsAt = null
+        listener.closed(channel, null)
+      },
+    })
+  }
+}
+
+async function connectTo(port: number, ...requests: string[]): Promise<RawConnection> {
+  const connection = await rawConnection(port)
+  onTestFinished(() => connection.close())
+  await pipeline(connection, ...requests)
+  return connection
+}
+
+interface Setup {
+  readonly proxy: WatchedProxy
+  readonly port: number
+  /** A client of the node itself. */
+  readonly admin: RawConnection
+  readonly warnings: string[]
+}
+
+async function start(rights = '+kvbatch|nodes +kvbatch|tunnel'): Promise<Setup> {
+  const node = await startNode({...NODE_OPTIONS, spread: 0})
+  onTestFinished(() => node.stop('end of test').then(() => undefined))
+  const users = [`ACL SETUSER proxy on >pw ${rights}`, 'ACL SETUSER app on >pw ~a* +@all']
+  const admin = await connectTo(node.standalone!.port, ...users)
+  const warnings: string[] = []
+  const log = {...SILENT_LOG, warn: (_: object, text: string) => void warnings.push(text)}
+  const proxy = new WatchedProxy({...POLICY, nodes: [node.standalone!], access: {user: 'proxy', password: 'pw'}}, log)
+  const server = createServer({allowHalfOpen: true}, (socket) => proxy.accept(socket))
+  onTestFinished(() => {
+    proxy.close()
+    server.close()
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const hasTunnel = (): boolean => [...proxy.nodes.endpoints.values()].some((one) => proxy.tunnelTo(one))
+  await waitFor('the tunnel is open or refused', () => hasTunnel() || warnings.length > 0)
+  return {proxy, port: (server.address() as AddressInfo).port, admin, warnings}
+}
+
+async function firstWords(client: RawConnection, requests: string, count: number): Promise<string> {
+  client.write(Buffer.concat(requests.split(';').map((one) => encodeCommand(one.split(' ')))))
+  return (await client.replies(count)).map((reply) => String(reply).split(/\s/)[0]).join(' ')
+}
+
+test('short-lived clients open no connection to the node', async () => {
+  const {proxy, port, admin} = await start()
+  const {dials} = WatchedProxy
+  for (let i = 0; i < 20; i++) (await connectTo(port, 'AUTH app pw', 'INCR a')).close()
+  expect([WatchedProxy.dials - dials, proxy.counts.laneRequests]).toEqual([0, 20])
+  await waitFor('the node has forgotten them', async () => !(await admin.call('CLIENT', 'LIST')).includes('user=app'))
+})
+
+test('a refused request keeps its place, and those around it run once', async () => {
+  const {proxy, port, admin} = await start()
+  const client = await connectTo(port, 'AUTH app pw')
+  const requests = 'INCR a;INCR b;INCR a;GET a2 x;CLIENT REPLY SKIP;INCR a;INCR a2;INCR a'
+  expect(await firstWords(client, requests, 6)).toBe(':1 -NOPERM :2 -ERR :1 :4')
+  expect(proxy.counts.laneRequests).toBe(1)
+  expect(await pipeline(admin, 'GET a', 'GET b')).toEqual(['4', null])
+  expect(await admin.call('ACL', 'LOG')).toMatch(/^\*1\r\n.*count\r\n:1\r\n/s)
+})
+
+test("a lane follows its client's login and protocol", async () => {
+  const {port, admin} = await start()
+  const client = await connectTo(port)
+  expect(await firstWords(client, 'GET b;HELLO 3;GET b;AUTH app pw;GET b', 5)).toBe('$-1 %8 _ +OK -NOPERM')
+  await pipeline(admin, 'ACL SETUSER default >secret')
+  expect(await firstWords(await connectTo(port), 'GET b;AUTH secret;GET b;RESET;GET b', 5)).toBe(
+    '-NOAUTH +OK $-1 +RESET -NOAUTH',
+  )
+})
+
+test('a client outlasts a change of its password, and loses a permission at once', async () => {
+  const {port, admin} = await start()
+  const [withLane, without] = [await connectTo(port, 'AUTH app pw', 'INCR a'), await connectTo(port, 'AUTH app pw')]
+  await pipeline(admin, 'ACL SETUSER app resetpass >other')
+  expect([await withLane.call('INCR', 'a'), await without.call('INCR', 'a')]).toEqual([':2\r\n', ':3\r\n'])
+  await pipeline(admin, 'ACL SETUSER app -incr')
+  expect(await withLane.call('INCR', 'a')).toMatch(/^-NOPERM/)
+})
+
+test.each(['PING', 'AUTH app pw'])(
+  'writes whose replies are lost with the tunnel run once, after %s',
+  async (login) => {
+    const {proxy, port, admin} = await start()
+    const client = await connectTo(port, login)
+    proxy.cutsAt = ':777'
+    const replies = await pipeline(client, 'GET a1', 'INCRBY a2 777', 'INCR a1', 'GET a2', 'INCR a2')
+    expect([proxy.cutsAt, ...replies]).toEqual([null, null, '777', '1', '777', '778'])
+    expect(await pipeline(admin, 'GET a1', 'GET a2')).toEqual(['1', '778'])
+  },
+)
+
+test('CLIENT LIST, MONITOR, the slow log and CLIENT KILL know the client of a lane', async () => {
+  const {proxy, port, admin} = await start()
+  const client = await connectTo(port, 'CLIENT SETNAME shop')
+  const address = /addr=(\S+)/.exec(await client.call('CLIENT', 'INFO'))![1]!
+  await pipeline(admin, 'CONFIG SET slowlog-log-slower-than 0')
+  const monitor = await connectTo(port, 'MONITOR')
+  await pipeline(client, 'INCR a')
+  expect(proxy.counts.laneRequests).toBe(1)
+  expect(String(await monitor.reply())).toContain(`[0 ${address}] "INCR" "a"`)
+  expect(JSON.stringify(await pipeline(admin, 'SLOWLOG GET 100'))).toContain(`["INCR","a"],"${address}","shop"`)
+  await waitFor('its last command shows', async () => /name=shop .* cmd=incr /.test(await admin.call('CLIENT', 'LIST')))
+  expect(await admin.call('CLIENT', 'KILL', 'ADDR', address)).toBe(':1\r\n')
+  expect(String(await client.untilClosed())).toBe('')
+})
+
+test('long replies of reads and writes keep their places', async () => {
+  const {port, admin} = await start()
+  const value = 'x'.repeat(3_000_000)
+  await pipeline(admin, ['SET', 'a', value])
+  const replies = await pipeline(await connectTo(port), 'INCR b', 'GET a', 'INCR c', 'GETDEL a', 'INCR b', 'GET a')
+  expect(replies.map((reply) => reply === value || reply)).toEqual(['1', true, '1', true, '2', null])
+})
+
+test('without the permission for tunnels the proxy says so, and serves its clients', async () => {
+  const {port, warnings} = await start('+@all -@dangerous')
+  expect(await pipeline(await connectTo(port), 'INCR a', 'INCR b')).toEqual(['1', '1'])
+  expect(warnings).toEqual([expect.stringContaining('+kvbatch|tunnel')])
+})
