@@ -26,7 +26,8 @@
  *      batches in tunnels, and the record RECEIPT, in savefiles of format 6 and logs of format 4; the command KVBATCH;
  *      the entry `spread`, and the field of that name in catalogs
  *   9  notes in tunnels for a request that has blocked or published; numbered messages; the call `hand-logins`;
- *      the call `database-sizes`; the marks of flushes, and DBFLUSH with arguments; KVSPREADPUT with records
+ *      the call `database-sizes`; the marks of flushes, and DBFLUSH with arguments; KVSPREADPUT with records;
+ *      lanes in tunnels
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
  * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.

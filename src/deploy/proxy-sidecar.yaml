@@ -18,7 +18,7 @@ spec:
           image: kv:0.9.0
           args: [proxy, --node, 'kv-standalone:6379', --admin-host, 0.0.0.0, --admin-port, '9121']
           env:
-            # The proxy's own login only lists the nodes. Better: KV_USER with a user that has only +kvbatch|nodes.
+            # The proxy's own login reads no keys. Better: KV_USER with a user that has only +kvbatch|nodes +kvbatch|tunnel.
             - name: KV_PASSWORD
               valueFrom: {secretKeyRef: {name: kv, key: password}}
           startupProbe:

@@ -181,6 +181,11 @@ export const PARTS: Readonly<Record<string, Part>> = {
     peer: 'Valkey',
     load: async () => (await import('./standalone/spread.ts')).runRoute,
   },
+  zones: {
+    about: 'latency through `kv proxy` to a spread database, with 20 ms between the nodes',
+    flags: ['before'],
+    load: async () => (await import('./standalone/zones.ts')).runZones,
+  },
   proxy: {
     about: 'CPU and memory of `kv proxy`, beside twemproxy',
     flags: ['quick', 'rounds', 'only', 'before'],

@@ -21,6 +21,7 @@ export interface ServerOptions {
   /** The cores that it may use, as taskset takes them. */
   readonly cores?: string
   readonly flags?: readonly string[]
+  readonly env?: Readonly<Record<string, string>>
 }
 
 const running = new Set<ChildProcess>()
@@ -86,7 +87,8 @@ export class Server {
     const outputPath = join(this.#folder.path, OUTPUT_FILE)
     const output = openSync(outputPath, 'w')
     const words = ['-c', this.#options.cores ?? SERVER_CORE, this.program.path, ...this.#args()]
-    const child = (this.#child = spawn('taskset', words, {stdio: ['ignore', output, output]}))
+    const env = {...process.env, ...this.#options.env}
+    const child = (this.#child = spawn('taskset', words, {env, stdio: ['ignore', output, output]}))
     closeSync(output)
     running.add(child)
     child.once('exit', () => running.delete(child))

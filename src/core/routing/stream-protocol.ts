@@ -4,6 +4,8 @@
  *
  *   to the master   a control request: its name is empty, then a kind and perhaps a text
  *   from it         a note: like a bulk string, but with `&`; its first byte is its kind
+ *
+ * tunnel/lane-header.ts has one more control request.
  */
 import type {Attempt} from '../execution/session/session.ts'
 import type {TrackingOptions} from '../execution/session/tracking-state.ts'

@@ -53,7 +53,7 @@ sentinel:
 proxy:
   enabled: false
   replicas: 2
-  # The proxy's own user, who needs only +kvbatch|nodes, and the key in the auth Secret that has its password.
+  # The proxy's own user, who needs only +kvbatch|nodes +kvbatch|tunnel, and the key in the auth Secret that has its password.
   user: default
   passwordKey: password
   # With tls.secretName: a Secret of the same kind and CA, with a certificate for the proxies' service. A node's key would let a proxy pass for a node.

@@ -207,4 +207,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The proxy {{ $labels.instance }} cannot list the nodes, or cannot repeat writes.'
-          description: Give it a user with +kvbatch|nodes, and finish any migration or upgrade.
+          description: Give it a user with +kvbatch|nodes +kvbatch|tunnel, and finish any migration or upgrade.

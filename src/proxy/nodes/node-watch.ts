@@ -140,7 +140,7 @@ export class NodeWatch implements ProbeOwner {
     this.blindBecause = error
     this.#warnOnce(
       {error},
-      'the proxy may not list the nodes, so it uses only the given addresses and leaves a hung node later. Start it with --user and --password-file of a user with +kvbatch|nodes',
+      'the proxy may not list the nodes, so it uses only the given addresses and leaves a hung node later. Start it with --user and --password-file of a user with +kvbatch|nodes +kvbatch|tunnel',
     )
   }
 

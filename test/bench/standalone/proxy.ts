@@ -20,8 +20,8 @@ const LOADS = [
   {pipeline: 16, requests: 1_000_000},
 ]
 
-export async function startProxy({name, path}: Program, nodePort: number, children: Child[]): Promise<Way> {
-  const child = startChild(path, ['proxy', '--node', `127.0.0.1:${nodePort}`, '--port', '0', '--json'])
+export async function startProxy({name, path}: Program, nodePort: number, children: Child[], env = {}): Promise<Way> {
+  const child = startChild(path, ['proxy', '--node', `127.0.0.1:${nodePort}`, '--port', '0', '--json'], {env})
   children.push(child)
   const port = await waitFor('the proxy', () => /"port":(\d+)/.exec(child.stdout())?.[1])
   return {name: `${name} proxy`, port: Number(port), pids: [child.pid]}

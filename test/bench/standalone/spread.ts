@@ -99,7 +99,7 @@ async function printJobs([valkey, ...others]: readonly Way[], rounds: number): P
   printTable('BullMQ, with one worker that takes 50 jobs at a time', ['', ...ways.map(({name}) => name)], [row])
 }
 
-function programsOf(before: string | undefined): Program[] {
+export function programsOf(before: string | undefined): Program[] {
   return [kvProgram(), ...(before ? [kvProgram(before, 'before')] : [])]
 }
 
