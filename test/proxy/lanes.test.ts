@@ -105,6 +105,7 @@ test('a client outlasts a change of its password, and loses a permission at once
   const {port, admin} = await start()
   const [withLane, without] = [await connectTo(port, 'AUTH app pw', 'INCR a'), await connectTo(port, 'AUTH app pw')]
   await pipeline(admin, 'ACL SETUSER app resetpass >other')
+  expect(await without.call('SET', 'a2', 'x'.repeat(20_000))).toBe('+OK\r\n')
   expect([await withLane.call('INCR', 'a'), await without.call('INCR', 'a')]).toEqual([':2\r\n', ':3\r\n'])
   await pipeline(admin, 'ACL SETUSER app -incr')
   expect(await withLane.call('INCR', 'a')).toMatch(/^-NOPERM/)
@@ -149,4 +150,16 @@ test('without the permission for tunnels the proxy says so, and serves its clien
   const {port, warnings} = await start('+@all -@dangerous')
   expect(await pipeline(await connectTo(port), 'INCR a', 'INCR b')).toEqual(['1', '1'])
   expect(warnings).toEqual([expect.stringContaining('+kvbatch|tunnel')])
+})
+
+test('an idle lane closes, and the next request opens another', async () => {
+  const {proxy, port} = await start()
+  const client = await connectTo(port, 'INCR a')
+  const [endpoint] = proxy.nodes.endpoints.values()
+  expect(endpoint!.laneCount).toBe(1)
+  await waitFor('the lane has closed', () => {
+    proxy.clock.nowMs += 200
+    return endpoint!.laneCount === 0
+  })
+  expect(await pipeline(client, 'INCR a')).toEqual(['2'])
 })

@@ -32,6 +32,7 @@ import {TunnelPool} from './tunnel-pool.ts'
 import {ProxyLane} from './master/proxy-lane.ts'
 import {SPREAD_TAG, isLive} from '../../base/spread.ts'
 import {notifiesOfWrites} from './waking.ts'
+import {STREAM_IDLE_MS} from '../../tunnel/limits.ts'
 import type {BatchRunner} from './master/batch-runner.ts'
 import type {Sender} from './outgoing/dispatch.ts'
 import type {BlockedRequest} from '../execution/waiting/blocking.ts'
@@ -47,8 +48,6 @@ import type {LaneState} from '../../protocol/proxy-talk.ts'
 const RETRY_MS = 3
 const RETRIES_PER_MS = 200
 const CONFIRM_MS = 100
-/** A session with several streams closes those that it has not used for between one and two times this. */
-const IDLE_MS = 10_000
 /** Senders that send in one turn: after a failover all want to, and heartbeats must get through. */
 const TURN_SENDERS = 500
 /** Of the commands that nodes ask each other, these leave no receipt. */
@@ -160,13 +159,13 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   }
 
   watchIdle(streams: {closeIdle(): boolean}): void {
-    if (this.#idling.size === 0) this.loop.after(IDLE_MS, this.#closeIdle)
+    if (this.#idling.size === 0) this.loop.after(STREAM_IDLE_MS, this.#closeIdle)
     this.#idling.add(streams)
   }
 
   readonly #closeIdle = (): void => {
     for (const streams of this.#idling) if (!streams.closeIdle()) this.#idling.delete(streams)
-    if (this.#idling.size > 0) this.loop.after(IDLE_MS, this.#closeIdle)
+    if (this.#idling.size > 0) this.loop.after(STREAM_IDLE_MS, this.#closeIdle)
   }
 
   wasTooBusy(tunnel: Carrier): boolean {

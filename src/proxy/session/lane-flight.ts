@@ -10,6 +10,7 @@
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {LANE_REQUEST_BYTES_MAX, Lane, LaneBatch, LaneRequest, type LaneOwner} from '../../tunnel/lane-batch.ts'
 import {ReplySplitter} from '../../tunnel/reply-splitter.ts'
+import {STREAM_IDLE_MS} from '../../tunnel/limits.ts'
 import type {LaneState} from '../../protocol/proxy-talk.ts'
 import type {StreamReader} from '../../tunnel/stream.ts'
 import type {SessionHost} from '../host.ts'
@@ -24,6 +25,8 @@ const DETOURS_MAX = 64
 const TEXT_CHARS_MAX = 4096
 
 class ClientLane extends Lane implements StreamReader {
+  /** When the lane last had a request, by the clock's `nowMs`. */
+  usedAtMs = 0
   readonly #splitter = new ReplySplitter(this)
 
   data(bytes: Buffer, from: number, to: number): void {
@@ -102,10 +105,15 @@ export class LaneFlight implements LaneOwner {
   laneTo(bucket: number): Lane {
     const master = this.#host.nodes.bucketMasters[bucket]!
     const known = this.#lanes.get(master)
-    if (known !== undefined && !known.stream.isDestroyed) return known
+    const lane = known === undefined || known.stream.isDestroyed ? this.#openLane(master) : known
+    lane.usedAtMs = this.#host.clock.nowMs
+    return lane
+  }
+
+  #openLane(master: Endpoint): ClientLane {
     const stream = this.#host.tunnelTo(master)!.openStream({address: this.#talk.client.address, lane: this.#state!})
     const lane = (stream.reader = new ClientLane(this.#batch, stream))
-    if (known === undefined) master.laneCount++
+    if (!this.#lanes.has(master)) master.laneCount++
     this.#lanes.set(master, lane)
     return lane
   }
@@ -152,10 +160,13 @@ export class LaneFlight implements LaneOwner {
     this.#unreported = ''
   }
 
-  /** Gives up the lanes to dead nodes. The first replies of a slow batch leave now too. */
+  /** Closes idle lanes and those to dead nodes. The first replies of a slow batch leave now too. */
   tick(): void {
-    for (const [endpoint, {stream}] of this.#lanes)
-      if (stream.isDestroyed || (endpoint.isDead && this.#host.nodes.hasGood)) this.#closeLane(endpoint)
+    const {clock, nodes} = this.#host
+    for (const [endpoint, {stream, requests, usedAtMs}] of this.#lanes) {
+      const isIdle = requests.length === 0 && clock.nowMs - usedAtMs > STREAM_IDLE_MS
+      if (isIdle || stream.isDestroyed || (endpoint.isDead && nodes.hasGood)) this.#closeLane(endpoint)
+    }
     if (this.isUnderWay) this.progressed()
   }
 

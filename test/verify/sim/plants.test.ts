@@ -28,6 +28,7 @@ interface Hunt {
   readonly isLong?: boolean
   /** Cluster clients if not given. */
   readonly isStandalone?: boolean
+  readonly isSpread?: boolean
   readonly isMixed?: boolean
   readonly comparesCopies?: boolean
   readonly log?: LogMode
@@ -96,7 +97,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'serve-gone': {kinds: ['queue'], seconds: 15, finds: /nobody has taken it/},
   'forward-twice': {isStandalone: true, isMixed: false, kinds: ['counter'], pace: 10, seconds: 15, finds: /counter:/},
   'forward-rereads': {isStandalone: true, isMixed: false, faults: ['loss'], pace: 10, seconds: 15, finds: /behind it/},
-  'lane-twice': {...ON_LANES, faults: ['loss']},
+  'lane-twice': {...ON_LANES, faults: ['loss'], start: 3},
   'lane-wrong-client': {...ON_LANES, faults: []},
   'first-part-only': {kinds: ['queue'], seconds: 5},
   'pop-unrecorded': {kinds: ['queue'], seconds: 15},

@@ -4,7 +4,6 @@
  */
 import {TUNNEL_SESSION_BYTES} from '../../../tunnel/limits.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
-import {userOf} from '../../execution/admission/guard.ts'
 import {DONE, PARKED} from '../../execution/context.ts'
 import {LaneRunner} from './lane-runner.ts'
 import type {LaneState} from '../../../protocol/proxy-talk.ts'
@@ -14,6 +13,8 @@ import type {Stream, StreamReader} from '../../../tunnel/stream.ts'
 import type {ClientConnection, ForwardingHost, Router} from '../host.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {BatchRunner} from './batch-runner.ts'
+import type {User} from '../../execution/acl/user.ts'
+import type {Users} from '../../execution/acl/users.ts'
 
 export class ProxyLane implements Router, StreamReader {
   readonly isWaiting = false
@@ -40,10 +41,9 @@ export class ProxyLane implements Router, StreamReader {
     session.proto = state.protocol
     session.name = state.name
     session.isNoTouch = state.isNoTouch
-    if (state.password !== null)
-      session.user = engine.users.authenticate(state.user, Buffer.from(state.password, 'latin1'))
-    session.isAuthenticated = state.password === null ? engine.users.isOpen : session.user !== null
-    this.#user = userOf(engine, session).name
+    session.user = loginOf(engine.users, state) ?? engine.users.nobody
+    session.isAuthenticated = true
+    this.#user = session.user.name
     this.#stream = stream
     this.#connection = host.connect(session, stream)
     this.#connection.router = this
@@ -86,4 +86,9 @@ export class ProxyLane implements Router, StreamReader {
   closed(): void {
     this.#connection.onClose()
   }
+}
+
+function loginOf(users: Users, {user, password}: LaneState): User | null {
+  if (password === null) return users.isOpen ? users.default : null
+  return users.authenticate(user, Buffer.from(password, 'latin1'))
 }
