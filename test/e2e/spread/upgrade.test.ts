@@ -26,7 +26,7 @@ async function countWithLibrary(kv: string, port: number, signal: AbortSignal): 
   const keys = Array.from({length: 20}, (_, i) => `library:${i}`)
   let rounds = 0
   while (!signal.aborted)
-    expect(await Promise.all(keys.map((key) => client.incr(key)))).toEqual(Array(keys.length).fill(++rounds))
+    expect(await Promise.all(keys.map((key) => client.increment(key)))).toEqual(Array(keys.length).fill(++rounds))
   return rounds
 }
 
