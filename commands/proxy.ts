@@ -25,7 +25,7 @@ export default class ProxyCommand extends BaseCommand {
     node or a database's master fails, it connects to another node and sends the requests again, and each write runs once.
 
     The proxy holds no data and no cluster secret. --user and --password-file are its own login, with which it only lists the
-    nodes. Ctrl-C or SIGTERM makes it finish the requests in flight and exit 0. With --json it prints the events started,
+    nodes and opens tunnels. Ctrl-C or SIGTERM makes it finish the requests in flight and exit 0. With --json it prints the events started,
     stopping and stopped to stdout, one on each line.
   `
   static override examples = [

@@ -62,7 +62,7 @@ services:
     stop_grace_period: 20s
     environment:
       KV_NODE: kv1:6379,kv2:6379,kv3:6379
-      # With its own login it only lists the nodes. It gets no cluster secret.
+      # The proxy's own login reads no keys. It gets no cluster secret.
       KV_PASSWORD: ${KV_PASSWORD:?write it to .env}
     healthcheck: *ready
     ports: ['127.0.0.1:6382:6379']

@@ -12,6 +12,7 @@ import {BUCKET_COUNT} from '../constants.ts'
 import {ReplyWriter} from '../resp/reply-writer.ts'
 import {isHandedBack, writeLaneHeader, type BatchName} from './lane-header.ts'
 import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from './limits.ts'
+import {bytesOf} from '../record/frame-rows.ts'
 import type {Stream} from './stream.ts'
 
 /** A longer request takes the other route, which does not copy it. */
@@ -33,9 +34,10 @@ export class LaneRequest {
   readonly bucket: number
   readonly isWrite: boolean
   position = 0
-  /** The position behind the batch's last write to the bucket. */
+  /** The position behind the batch's last write to the bucket, or zero if that comes before this request. */
   writeEnd = 0
   nextInBucket: LaneRequest | null = null
+  lane: Lane | null = null
 
   constructor(bytes: Buffer, from: number, to: number, bucket: number, isWrite: boolean) {
     this.bytes = bytes
@@ -66,6 +68,7 @@ export class LaneBatch {
   /** The length of the replies that the owner has not taken. */
   heldBytes = 0
   readonly #owner: LaneOwner
+  #lanes: Lane[] = []
   #takenCount = 0
   #owedCount = 0
   #requestBytes = 0
@@ -106,23 +109,28 @@ export class LaneBatch {
 
   /** `name` null: no request writes. */
   send(name: BatchName | null): void {
-    const lanes: Lane[] = []
     const {requests} = this
     this.#linkBuckets()
     for (const first of requests) {
       if (first.state !== 'unsent') continue
       const {writeEnd} = requests[LAST[first.bucket]! - 1]!
       const lane = this.#owner.laneTo(first.bucket)
-      LAST[first.bucket] = 0
-      for (let one: LaneRequest | null = first; one !== null; one = one.nextInBucket) {
-        one.writeEnd = writeEnd
-        one.state = lane === null ? 'back' : 'running'
-        if (lane === null) this.#owedCount--
-        else if (lane.requests.push(one) === 1) lanes.push(lane)
-      }
+      if (first.position >= writeEnd) this.#assign(first, lane, 0)
+      // One receipt covers these, so they travel together.
+      for (let one: LaneRequest | null = first; one !== null && one.position < writeEnd; one = one.nextInBucket)
+        this.#assign(one, lane, writeEnd)
     }
-    for (const lane of lanes) lane.send(name)
+    for (const {bucket} of requests) LAST[bucket] = 0
+    for (const lane of this.#lanes) lane.send(name)
     if (this.isSettled) this.#owner.progressed()
+  }
+
+  #assign(request: LaneRequest, lane: Lane | null, writeEnd: number): void {
+    request.writeEnd = writeEnd
+    request.lane = lane
+    request.state = lane === null ? 'back' : 'running'
+    if (lane === null) this.#owedCount--
+    else if (lane.requests.push(request) === 1) this.#lanes.push(lane)
   }
 
   #linkBuckets(): void {
@@ -149,7 +157,7 @@ export class LaneBatch {
 
   answerInPieces(request: LaneRequest, pieces: readonly Buffer[]): void {
     request.pieces = pieces
-    this.answer(request, NOTHING, 0, lengthOf(pieces))
+    this.answer(request, NOTHING, 0, bytesOf(pieces))
   }
 
   settle(request: LaneRequest, state: 'answered' | 'back' | 'lost'): void {
@@ -171,10 +179,23 @@ export class LaneBatch {
     request.pieces = null
   }
 
+  /**
+   * Call this after taking replies. While many wait for an earlier one, only that one's master may send more.
+   * `isClientBehind`: no master may, unless that could delay a write of the batch.
+   */
+  throttle(isClientBehind = false): void {
+    const pausesAll = isClientBehind && this.writeCount === 0 && !this.isSettled
+    const next = this.heldBytes > TUNNEL_SESSION_BYTES ? this.requests[this.#takenCount] : undefined
+    for (const lane of this.#lanes)
+      if (pausesAll || (next?.state === 'running' && next.lane?.stream !== lane.stream)) lane.stream.pause()
+      else lane.stream.resume()
+  }
+
   /** Empties the batch. Returns the requests whose replies the owner has not taken. */
   end(): LaneRequest[] {
     const rest = this.requests.slice(this.#takenCount)
     this.requests = []
+    this.#lanes = []
     this.writeCount = this.heldBytes = this.#takenCount = this.#owedCount = this.#requestBytes = 0
     return rest
   }
@@ -209,7 +230,7 @@ export class Lane {
   }
 
   longReply(pieces: readonly Buffer[]): void {
-    const length = lengthOf(pieces)
+    const length = bytesOf(pieces)
     if (length <= LANE_REQUEST_BYTES_MAX) this.replies(Buffer.concat(pieces), 0, length)
     else if (this.requests.length > 0) this.#batch.answerInPieces(this.#take(), pieces)
   }
@@ -230,8 +251,4 @@ export class Lane {
     this.#next = 0
     return request
   }
-}
-
-function lengthOf(pieces: readonly Buffer[]): number {
-  return pieces.reduce((sum, {length}) => sum + length, 0)
 }

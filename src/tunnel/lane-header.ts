@@ -8,7 +8,8 @@
  *    16    8   stamp      a double
  *    24        for each request: its position (u16), and the position behind the last write to its bucket (u16)
  *
- * The requests for one bucket follow each other. Each gets its reply, or HANDED_BACK if it has not run.
+ * A bucket's requests up to its last write follow each other. All others keep their order, and have zero as that second
+ * number. Each request gets its reply, or HANDED_BACK if it has not run.
  */
 import {latin1, writeLatin1} from '../base/latin1.ts'
 import {HAND_BACK_WORD} from '../protocol/kvbatch.ts'

@@ -1,5 +1,6 @@
 /** Splits the bytes of a stream into whole replies and notes, without decoding them. Hot path: `npm run bench -- standalone`. */
 import {ReplyScanner} from '../resp/reply-scanner.ts'
+import {bytesOf} from '../record/frame-rows.ts'
 
 /** A note of the master begins with `&`. */
 const NOTE = 38
@@ -22,6 +23,11 @@ export class ReplySplitter {
 
   constructor(sink: ReplySink) {
     this.#sink = sink
+  }
+
+  /** The length of the incomplete reply. */
+  get heldBytes(): number {
+    return bytesOf(this.#pieces)
   }
 
   /** The bytes must not change afterwards. */

@@ -24,7 +24,7 @@ const CLOSE = 3
 const RECALL = 4
 /** In place of a stream: bytes of data that were taken since the last one. Also the heartbeat. */
 const CREDIT = 5
-/** Only in a proxy's tunnel, whose streams stand for sockets: the reader stops or resumes, or the writer has ended. */
+/** From feature level 9 on: a stream's reader stops or resumes, or its writer has ended. */
 const SIGNALS = {pause: 6, resume: 7, end: 8} satisfies Record<Signal, number>
 
 const HEAD_BYTES = 8

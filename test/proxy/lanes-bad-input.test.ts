@@ -90,3 +90,18 @@ test('100,000 short connections leave nothing behind', LONG, async () => {
     async () => (await client.call('CLIENT', 'LIST')).split('\n').length < 12,
   )
 })
+
+test('the paused writes of a killed client do not run', LONG, async () => {
+  const {cluster, proxy} = await start()
+  const admin = await proxy.client('ACL SETUSER app on nopass ~* +@all')
+  for (const port of [proxy.port, cluster.nodes[0]!.standalonePort])
+    for (const key of 'abc')
+      await withConnection(port, async (client) => {
+        await pipeline(admin, 'CLIENT PAUSE 60000 WRITE')
+        client.write(`AUTH app x\r\nINCR ${key}\r\n`)
+        await client.reply()
+        await pipeline(admin, 'CLIENT KILL USER app')
+        expect(String(await client.untilClosed())).toBe('')
+        expect(await pipeline(admin, `GET ${key}`, 'CLIENT UNPAUSE', `GET ${key}`)).toEqual([null, 'OK', null])
+      })
+})

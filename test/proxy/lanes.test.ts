@@ -163,3 +163,11 @@ test('an idle lane closes, and the next request opens another', async () => {
   })
   expect(await pipeline(client, 'INCR a')).toEqual(['2'])
 })
+
+test("a new client gets the node's error at maxclients", async () => {
+  const {port, admin} = await start()
+  await pipeline(admin, 'CONFIG SET maxclients 2')
+  const client = await connectTo(port)
+  client.write(encodeCommand(['PING']))
+  expect(String(await client.untilClosed())).toBe('-ERR max number of clients reached\r\n')
+})

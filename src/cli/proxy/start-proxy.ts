@@ -11,6 +11,7 @@ import {Certificates} from '../../node/tls/certificates.ts'
 import {TlsAcceptor, certificateOf, isEncrypted} from '../../node/tls/tls-acceptor.ts'
 import {Proxy, type ProxyOptions} from '../../proxy/proxy.ts'
 import {turnAway} from '../../sockets/linger.ts'
+import {collectBuffers} from './collect-buffers.ts'
 import {proxyRoutes} from './proxy-admin.ts'
 import type {TlsSettings} from '../../node/options.ts'
 import type {ProxyLog} from '../../proxy/host.ts'
@@ -43,6 +44,7 @@ export async function startProxy(options: ProxyStart, log: ProxyLog): Promise<Ru
   const proxy = new Proxy({...options, maxClients: clientsAllowed(options, log)}, log)
   const acceptor = acceptorFor(proxy, certificates, options)
   const admin = options.admin && new AdminServer(proxyRoutes(proxy), certificates)
+  const collecting = collectBuffers()
   const servers: Server[] = []
   const serverFor = (take: (socket: Socket) => void): Server => {
     const server = createServer({allowHalfOpen: true, pauseOnConnect: certificates === null}, take)
@@ -55,6 +57,7 @@ export async function startProxy(options: ProxyStart, log: ProxyLog): Promise<Ru
   }
   const close = (): void => {
     stopAccepting()
+    clearInterval(collecting)
     proxy.close()
     admin?.stop()
     certificates?.stop()

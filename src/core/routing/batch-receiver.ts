@@ -90,6 +90,10 @@ export class BatchReceiver implements Router, BatchSource {
     return this.#forwarder?.lanes ?? null
   }
 
+  get heldBytes(): number {
+    return this.#forwarder?.heldBytes ?? 0
+  }
+
   get isBlocked(): boolean {
     return this.#forwarder?.isBlocked ?? false
   }

@@ -40,6 +40,8 @@ export interface Router {
   readonly isBlocked: boolean
   /** If the client closes the connection now, the requests that have not begun must not run. */
   readonly stopsAtClose: boolean
+  /** The length of the replies that wait for an earlier one. */
+  readonly heldBytes?: number
   readonly lanes?: ReplyKeeper | null
   /** Calls `then` when none is owed any more. A request that waits for a key is called back, and gets none. */
   drain(then: () => void): void

@@ -103,7 +103,8 @@ export class Connection implements ClientConnection, Recipient {
   /** What it keeps of its client's input, and of the output that the client has not read. */
   get bufferedBytes(): number {
     const parkedBytes = this.#parkedRequest?.buf.length ?? 0
-    return parkedBytes + this.#backlog.bytes + this.#decoder.heldBytes + this.#output.owedBytes
+    const outputBytes = this.#output.owedBytes + (this.router?.heldBytes ?? 0)
+    return parkedBytes + this.#backlog.bytes + this.#decoder.heldBytes + outputBytes
   }
 
   /** A request was taken, and is answered later. One that waits for a key has done nothing yet, and may do so for ever. */
@@ -364,8 +365,11 @@ export class Connection implements ClientConnection, Recipient {
 
   /** CLIENT KILL: ends it soon, whatever it asks until then. Not at once: another's replies may be half written in the turn's buffer. */
   kill(): void {
+    const {closeReason} = this.session
+    // To wait for a forwarded request that is paused would let it run when the pause ends.
+    const isPaused = this.#pool.engine.pause.isOfClient && this.router?.isWaiting && !this.router.isBlocked
     this.#dropWaiting()
-    setImmediate(() => this.end())
+    setImmediate(() => (isPaused && closeReason !== null ? this.cutOff(closeReason) : this.end()))
   }
 
   destroy(): void {

@@ -5,7 +5,11 @@
  * node instead: some clients write a whole pipeline before they read, and the node's notices would wait behind them.
  */
 import {OutputLimiter, type OutputLimit} from '../../protocol/client-limits.ts'
+import {UNREAD_BYTES_MAX} from '../limits.ts'
 import type {Channel, SessionHost} from '../host.ts'
+
+/** A session ticks four times a second. */
+const STALLED_TICKS_MAX = 4
 
 export class ClientEnd {
   readonly isRemote: boolean
@@ -23,6 +27,8 @@ export class ClientEnd {
   readonly #limit: () => OutputLimit
   readonly #limiter: OutputLimiter
   #unreadAtTick = 0
+  /** Ticks in a row at which the unread replies have not become fewer. */
+  #stalledTicks = 0
 
   constructor(host: SessionHost, channel: Channel, limit: () => OutputLimit) {
     this.#host = host
@@ -36,6 +42,11 @@ export class ClientEnd {
 
   get unreadBytes(): number {
     return this.isGone ? 0 : this.#channel.backlogBytes
+  }
+
+  /** True while the client has much to read, and does read. A client that has stopped may first want to write more. */
+  get isCatchingUp(): boolean {
+    return this.unreadBytes > UNREAD_BYTES_MAX && this.#stalledTicks < STALLED_TICKS_MAX
   }
 
   /** True if the client has taken all that was written. */
@@ -70,6 +81,7 @@ export class ClientEnd {
   tick(): void {
     const {unreadBytes} = this
     if (unreadBytes !== this.#unreadAtTick) this.activeAtMs = this.#host.clock.nowMs
+    this.#stalledTicks = unreadBytes > 0 && unreadBytes >= this.#unreadAtTick ? this.#stalledTicks + 1 : 0
     this.#unreadAtTick = unreadBytes
     this.isTooSlow ||= this.#limiter.isSoftExceeded(this.#limit(), unreadBytes)
   }

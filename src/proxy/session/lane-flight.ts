@@ -27,10 +27,10 @@ const TEXT_CHARS_MAX = 4096
 class ClientLane extends Lane implements StreamReader {
   /** When the lane last had a request, by the clock's `nowMs`. */
   usedAtMs = 0
-  readonly #splitter = new ReplySplitter(this)
+  readonly splitter = new ReplySplitter(this)
 
   data(bytes: Buffer, from: number, to: number): void {
-    this.#splitter.receive(bytes, from, to)
+    this.splitter.receive(bytes, from, to)
   }
 
   closed(): void {
@@ -64,6 +64,11 @@ export class LaneFlight implements LaneOwner {
   /** The length of the replies that wait for an earlier one. */
   get heldBytes(): number {
     return this.#batch.heldBytes
+  }
+
+  /** The same with the replies that are not complete yet. */
+  get bufferedBytes(): number {
+    return [...this.#lanes.values()].reduce((sum, {splitter}) => sum + splitter.heldBytes, this.heldBytes)
   }
 
   /** Sends the plain requests at the head of the queue. False: the head must go through `link`, which is ready. */
@@ -133,6 +138,7 @@ export class LaneFlight implements LaneOwner {
       if (pieces === null) talk.answer(bytes, from, to)
       else talk.answerInPieces(pieces)
     }
+    batch.throttle(talk.client.isCatchingUp)
     if (!batch.isSettled) return false
     const rest = batch.end()
     this.#detoursLeft = this.#detours = rest.length === 0 ? 0 : Math.min(2 * this.#detours || 1, DETOURS_MAX)

@@ -61,7 +61,7 @@ export class Session implements ChannelListener, Owner {
   /** The memory that counts toward `maxmemory-clients`. */
   get bufferedBytes(): number {
     const inputBytes = this.#backlog.bytes + this.#intake.heldBytes + this.#queue.bytes + this.#talk.transaction.bytes
-    return inputBytes + this.#client.unreadBytes + this.#node.lanes.heldBytes
+    return inputBytes + this.#client.unreadBytes + this.#node.lanes.bufferedBytes
   }
 
   receive(bytes: Buffer, length: number): void {

@@ -58,6 +58,8 @@ export class Uplink implements ChannelListener {
   #awaited: ((text: string, isError: boolean) => void)[] = []
   /** Replies that are due and of no use. */
   #skipCount = 0
+  /** How often a node at `maxclients` has turned the new client away; null once a node has taken it. */
+  #fullCount: number | null = 0
 
   constructor(host: SessionHost, talk: Conversation, owner: UplinkOwner) {
     this.#talk = talk
@@ -162,6 +164,7 @@ export class Uplink implements ChannelListener {
     link.isShakingHands = this.isPinned = this.#hadGoodbye = false
     if (this.#lastToken !== '') this.#talk.flight.generation++
     this.#lastToken = link.token
+    this.#fullCount = null
     this.#host.nodes.handshakes.end()
     if (this.#previous !== null) this.#host.counts.moves++
     this.#previous?.close()
@@ -271,6 +274,10 @@ export class Uplink implements ChannelListener {
   /** Another node may do better. */
   #fail(error: string): void {
     this.#host.log.debug({node: this.link!.endpoint.name, error}, 'a node has turned a connection away')
+    const tries = this.#fullCount !== null && error.startsWith('ERR max number of clients') ? ++this.#fullCount : 0
+    // Every second try goes to the master of the database.
+    if (tries >= 2 * this.#host.nodes.endpoints.size)
+      return this.#talk.owner.disconnect('refused', 'all nodes have reached maxclients', errorReply(error))
     this.leave()
   }
 }

@@ -103,7 +103,7 @@ const LIST = {
   },
   'client-address': {
     where: 'the proxy',
-    text: "`CLIENT LIST` and `CLIENT KILL` know a client by an address of the proxy, not by the client's own.",
+    text: "In `CLIENT LIST` and `CLIENT KILL`, `laddr` is a node's address. Without a tunnel, `addr` is the proxy's.",
   },
   'client-id': {
     where: 'the proxy, in restarts',

@@ -83,6 +83,11 @@ export class Pause {
     this.#update()
   }
 
+  /** CLIENT PAUSE is in effect. */
+  get isOfClient(): boolean {
+    return this.#until !== 0
+  }
+
   get isRefusing(): boolean {
     return this.#isRefusing
   }

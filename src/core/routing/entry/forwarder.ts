@@ -85,6 +85,10 @@ export class Forwarder implements Router, Addressee {
     return this.#sender.unanswered.count > 0 || (this.#scatter !== null && this.#scatter.count > 0)
   }
 
+  get heldBytes(): number {
+    return (this.lanes?.heldBytes ?? 0) + (this.#scatter?.heldBytes ?? 0)
+  }
+
   get isBlocked(): boolean {
     return this.#sender.exclusive?.kind === 'blocking'
   }

@@ -33,7 +33,9 @@ export class LaneRunner implements BatchSource {
   /** The index of the next request behind the header. */
   #next = 0
   #bucket = NO_BUCKET
-  #isBucketHandedBack = false
+  #writeEnd = 0
+  /** The buckets of which this batch has handed a request back. */
+  #handedBack: Set<number> | null = null
 
   constructor(
     dispatch: Dispatch,
@@ -64,6 +66,7 @@ export class LaneRunner implements BatchSource {
     this.#user = user
     this.#next = 0
     this.#bucket = NO_BUCKET
+    this.#handedBack = null
     return lane.batch === 0 || isOutside(lane.session) === this.#isOfProxy
   }
 
@@ -92,22 +95,23 @@ export class LaneRunner implements BatchSource {
     const bucket = request.tag === SPREAD_TAG && request.bucket >= 0 ? request.bucket : keyBucket(buf, off[1]!, len[1]!)
     const position = this.#lane.positions[this.#next]!
     const writeEnd = this.#lane.writeEnds[this.#next]!
-    if (bucket !== this.#bucket) this.#enter(bucket, position, writeEnd)
-    if (this.#isBucketHandedBack || !this.#mayRun(request, writeEnd > 0)) return ELSEWHERE
+    if (bucket !== this.#bucket || writeEnd !== this.#writeEnd) this.#enter(bucket, position, writeEnd)
+    if (this.#handedBack?.has(bucket) || !this.#mayRun(request, writeEnd > 0)) return ELSEWHERE
     if (writeEnd === 0) return this.run(request, out)
     this.#runner.skipTo(position)
     const start = out.pos
     const verdict = this.#runner.execute(request, out)
     // The runner hands back by itself if it has no room for the retry session.
-    if (out.pos > start && isHandedBack(out.buf, start)) this.#isBucketHandedBack = true
-    return verdict
+    if (out.pos === start || !isHandedBack(out.buf, start)) return verdict
+    out.rewind(start)
+    return ELSEWHERE
   }
 
   #enter(bucket: number, position: number, writeEnd: number): void {
     const header = this.#header
     this.#runner.end()
     this.#bucket = bucket
-    this.#isBucketHandedBack = false
+    this.#writeEnd = writeEnd
     if (writeEnd === 0) return
     header.bucket = bucket
     header.first = position
@@ -147,7 +151,8 @@ export class LaneRunner implements BatchSource {
   }
 
   split(out: ReplyWriter): void {
-    this.#isBucketHandedBack = true
+    this.#handedBack ??= new Set()
+    this.#handedBack.add(this.#bucket)
     out.raw(HANDED_BACK)
   }
 }

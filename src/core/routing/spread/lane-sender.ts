@@ -73,9 +73,9 @@ export class LaneSender implements LaneOwner {
   /** The request that runs in place, until `keepReply` has its reply. */
   #local: LaneRequest | null = null
   /** By the master's index in the map. */
-  #lanes: (MasterLane | undefined)[] = []
-  /** For each bucket of the batch, when that was sent: the bucket, its master's index and its epoch. */
-  #routes: number[] = []
+  #lanes: (MasterLane | null | undefined)[] = []
+  /** Pairs of a bucket of the batch and its epoch when the batch was sent. */
+  #epochs: number[] = []
   #retrySession: BorrowedSession | null = null
   #stamp = 0
   #sentAt = 0
@@ -88,6 +88,10 @@ export class LaneSender implements LaneOwner {
 
   get isWaiting(): boolean {
     return this.#batch.requests.length > 0
+  }
+
+  get heldBytes(): number {
+    return this.#batch.heldBytes
   }
 
   /** Begins a batch with a request that the engine has found to be for another node. False: it takes no lane. */
@@ -170,11 +174,11 @@ export class LaneSender implements LaneOwner {
   laneTo(bucket: number): Lane | null {
     const {map} = this.#dispatch.engine.cluster!
     const index = map.master[bucket]!
-    this.#routes.push(bucket, index, map.epoch[bucket]!)
+    this.#epochs.push(bucket, map.epoch[bucket]!)
     const known = this.#lanes[index]
     if (known !== undefined) return known
     const tunnel = this.#dispatch.getsNotices ? this.#dispatch.tunnelTo(bucket) : null
-    return tunnel && (this.#lanes[index] = new MasterLane(this.#batch, this.#streams.toldOver(tunnel)))
+    return (this.#lanes[index] = tunnel && new MasterLane(this.#batch, this.#streams.toldOver(tunnel)))
   }
 
   progressed(): void {
@@ -187,6 +191,7 @@ export class LaneSender implements LaneOwner {
   confirm(): void {
     if (!this.isWaiting) return
     this.#relayAnswered()
+    this.#batch.throttle()
     if (!this.#batch.isSettled) return this.#dispatch.confirmSoon(this)
     const rest = this.#batch.end()
     if (rest.length > 0) this.#handOver(rest)
@@ -229,11 +234,12 @@ export class LaneSender implements LaneOwner {
     }
     if (cluster!.map.injectedBugs.has('lane-twice')) return
     const attempt = {session: this.#retrySession, stamp: this.#stamp, sentAt: this.#sentAt}
-    for (let i = 0; i < this.#routes.length; i += 3) {
-      const [bucket, index, epoch] = this.#routes.slice(i, i + 3) as [number, number, number]
+    for (let i = 0; i < this.#epochs.length; i += 2) {
+      const [bucket, epoch] = [this.#epochs[i]!, this.#epochs[i + 1]!]
       const first = firsts.get(bucket)
       if (first?.state !== 'lost') continue
-      const {tunnel} = this.#lanes[index]!.stream
+      const {tunnel} = first.lane!.stream
+      firsts.delete(bucket)
       scatter.senderOf(bucket).batches.lostOnLane({...attempt, first: first.position, epoch, tunnel})
     }
   }
@@ -242,7 +248,7 @@ export class LaneSender implements LaneOwner {
     if (this.#retrySession !== null) this.#dispatch.retrySessions.giveBack(this.#retrySession)
     this.#retrySession = this.#local = null
     this.#lanes = []
-    this.#routes = []
+    this.#epochs = []
     this.#bytes.pos = 0
     if (this.#bytes.buf.length > KEEP_BYTES_MAX) this.#bytes = new ReplyWriter(INITIAL_BYTES)
   }

@@ -19,6 +19,7 @@ import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../../../tunnel/lim
 import {Slot, type BucketQueue, type QueueOwner, type QueuePool} from './bucket-queue.ts'
 import {withNewScript} from './new-scripts.ts'
 import {splitRequest, splitTransaction, whole, type Piece, type Split} from './split.ts'
+import {bytesOf} from '../../../record/frame-rows.ts'
 import type {Addressee, BatchSender} from '../sender/batch-sender.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {SessionStreams} from '../outgoing/session-streams.ts'
@@ -82,6 +83,11 @@ export class Scatter implements QueueOwner {
   /** Of the client's requests that have no reply yet. */
   get count(): number {
     return this.#slots.length - this.#next
+  }
+
+  /** The length of the replies that wait for an earlier one. */
+  get heldBytes(): number {
+    return bytesOf(this.#slots.slice(this.#next).flatMap(({replies}) => replies.flat()))
   }
 
   /** It stays so until all requests are answered. */
