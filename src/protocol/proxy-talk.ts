@@ -42,7 +42,7 @@ export interface NodeStatus {
   readonly laneDatabase?: number | null
 }
 
-/** What the master at the end of a lane must know of its client. Texts are in Latin-1. */
+/** The client's login and settings, which the proxy sends when it opens a lane. Texts are in Latin-1. */
 export interface LaneState {
   /** The id of the client's own node; empty if the proxy does not know it. */
   readonly node: string

@@ -203,7 +203,7 @@ export class LaneBatch {
 
 /** The sender's end of a lane. */
 export class Lane {
-  /** A reply splitter gives it one reply at a time. */
+  /** A reply splitter gives a lane one reply at a time. */
   readonly runMax = 1
   readonly stream: Stream
   /** The batch's requests on this lane, in the order in which they are sent and answered. */

@@ -38,8 +38,9 @@ export class Stream {
   readonly #outbox = new Outbox()
   #isEnding = false
   #owesHalfClose = false
-  /** This end has asked for a pause; the other end has. */
+  /** This end has asked the other to stop sending. */
   #isPaused = false
+  /** The other end has asked this one to stop sending. */
   #isHeld = false
 
   constructor(tunnel: Carrier, id: number) {

@@ -44,8 +44,9 @@ export class LaneFlight implements LaneOwner {
   readonly #talk: Conversation
   readonly #batch = new LaneBatch(this)
   readonly #lanes = new Map<Endpoint, ClientLane>()
-  /** What the open lanes were told, and the version of the settings at that time. Null: it is too long to tell. */
+  /** The login and settings of the open lanes. Null: they are too long for an opening, so the client takes no lane. */
   #state: LaneState | null = null
+  /** The version of the settings from which `#state` was made. */
   #settingsVersion = -1
   #detours = 0
   #detoursLeft = 0
@@ -66,7 +67,7 @@ export class LaneFlight implements LaneOwner {
     return this.#batch.heldBytes
   }
 
-  /** The same with the replies that are not complete yet. */
+  /** The length of the held replies and of those that are not complete yet. */
   get bufferedBytes(): number {
     return [...this.#lanes.values()].reduce((sum, {splitter}) => sum + splitter.heldBytes, this.heldBytes)
   }

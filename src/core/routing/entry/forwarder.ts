@@ -138,6 +138,7 @@ export class Forwarder implements Router, Addressee {
     if (mayPublish && mayHavePublished(this.#engine, session, messages, verdict === WAITING))
       this.published(this.#engine.cluster!.selfIndex)
     if (watchesElsewhere && !session.watchesElsewhere) this.unwatch()
+    // A command with keys does not change its session.
     if (command === null || command.firstKey === 0) this.changed()
     return verdict
   }
@@ -172,7 +173,7 @@ export class Forwarder implements Router, Addressee {
       if (this.lanes.begin(lastCommand, request, bucket)) return DONE
     }
     if (this.#passedPieces !== null || bucket === MANY_BUCKETS || (bucket >= 0 && kind === 'other')) {
-      this.emptyScatter(session.database, isExcepted).add(lastCommand, request, bucket)
+      this.beginScatter(session.database, isExcepted).add(lastCommand, request, bucket)
       return DONE
     }
     if (kind === 'unrepeatable') sender.unanswered.add(request)
@@ -187,7 +188,7 @@ export class Forwarder implements Router, Addressee {
     return databases.of(index).isSpread && !roles.isPassing
   }
 
-  emptyScatter(database = this.session.database, isExcepted = false): Scatter {
+  beginScatter(database = this.session.database, isExcepted = false): Scatter {
     const scatter = this.#needScatter()
     this.#sender.older.receiptIn = null
     scatter.database = database
@@ -218,7 +219,7 @@ export class Forwarder implements Router, Addressee {
     if (tracking !== null) tracking.isExcepted = false
     const sent = bucket === NO_BUCKET ? queue : withNewScripts(this.#engine, queue)
     if (bucket === MANY_BUCKETS) {
-      this.emptyScatter(database, isExcepted).addTransaction(sent)
+      this.beginScatter(database, isExcepted).addTransaction(sent)
       return DONE
     }
     unanswered.addTransaction(sent.map(({request}) => request))

@@ -36,7 +36,7 @@ export interface LaneDispatch extends Dispatch {
 }
 
 export interface LaneClient extends ScatterClient {
-  emptyScatter(): Scatter
+  beginScatter(): Scatter
 }
 
 /** A lane over the session's stream to a master, for one batch. */
@@ -202,6 +202,7 @@ export class LaneSender implements LaneOwner {
   #relayAnswered(): void {
     const batch = this.#batch
     const {joinedReplies: joined, engine} = this.#dispatch
+    // Injected bug: the previous client's reply stays in the buffer if it has the same length.
     const staleBytes = engine.cluster!.map.injectedBugs.has('lane-wrong-client') ? joined.pos : -1
     joined.clear()
     for (let one = batch.nextAnswered; one !== null; one = batch.nextAnswered) {
@@ -220,7 +221,7 @@ export class LaneSender implements LaneOwner {
 
   #handOver(rest: readonly LaneRequest[]): void {
     const {table, cluster} = this.#dispatch.engine
-    const scatter = this.#client.emptyScatter()
+    const scatter = this.#client.beginScatter()
     const decoder = new RequestDecoder()
     /** By bucket: its first request without a reply. If that was handed back, so were the later ones. */
     const firsts = new Map<number, LaneRequest>()

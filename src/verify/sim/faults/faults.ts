@@ -108,7 +108,7 @@ export class Faults {
     sim.network.heal()
     for (const node of sim.running()) {
       node.resume()
-      node.ownDisk?.mend()
+      node.ownDisk?.repair()
     }
     for (const node of this.#leaving) this.#stay(node)
     sim.disk.delay = 1

@@ -68,7 +68,7 @@ export function breakDisk(sim: SimCluster, node: SimNode, random: Prng): boolean
   disk.fail(random.below(3) / 2)
   sim.schedule.after(ms, () => {
     sim.trace(`the disk of ${node.id.slice(0, 4)} works`)
-    disk.mend()
+    disk.repair()
   })
   return true
 }

@@ -114,7 +114,7 @@ export class SimJournal {
 
   #retry(user: SimJournalUser): void {
     if (user !== this.#user || !this.isBroken) return
-    if (this.worksAtRetry) this.mend()
+    if (this.worksAtRetry) this.repair()
     else user.failed()
   }
 
@@ -153,7 +153,7 @@ export class SimJournal {
     this.#user?.failed()
   }
 
-  mend(): void {
+  repair(): void {
     this.#failsUnnoticed = false
     if (!this.isBroken) return
     this.#settle()

@@ -300,7 +300,7 @@ export const stops: readonly Scenario[] = [
       stage.lose(early, 'kill')()
       yield stage.wait(3_000)
       check(stage, !hasOneCopy(stage), 'it has lost its places')
-      stage.node(slow).ownDisk!.mend()
+      stage.node(slow).ownDisk!.repair()
       yield* stopped(stage, slow)
       yield stage.wait(3_000)
     },
@@ -355,7 +355,7 @@ export const stops: readonly Scenario[] = [
       stop(stage, 0, {mode: 'cluster', isForced: true})
       yield stage.must('it refuses', () => cluster.stop.phase === 'refused', 2 * STOP_MS)
       check(stage, cluster.stop.problem.includes('disk'), `the refusal says: ${cluster.stop.problem}`)
-      ownDisk!.mend()
+      ownDisk!.repair()
     },
   },
   ...[0, 1, 2].map((lost): Scenario => ({

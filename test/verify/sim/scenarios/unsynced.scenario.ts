@@ -117,7 +117,7 @@ function* lastOtherDiskGoes(stage: Stage, hasRoom: boolean): Script {
   const set = ask(stage, source, ['SET', keyOfBucket(bucket), 'new'])
   yield stage.must('the write is answered', () => set.reply !== null, LOG_LATE_MS)
   if (!set.reply!.startsWith(hasRoom ? '+OK' : '-MISCONF')) stage.sim.violated(`the write got ${set.reply}`)
-  ownDisk!.mend()
+  ownDisk!.repair()
 }
 
 export const unsynced: readonly Scenario[] = [
