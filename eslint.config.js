@@ -15,6 +15,7 @@ const PURE = [
   'src/tunnel/**',
   'src/settings/**',
   'src/rdb/**',
+  'src/json/**',
   'src/base/**',
   'src/lua/**',
 ]

@@ -53,6 +53,17 @@ export const REDIRECT_MS = 2_000
 export const KEY_BYTES_MAX = 16 * 1024 * 1024 - 1
 /** A string value or the value of a map's field. */
 export const VALUE_BYTES_MAX = BULK_BYTES_MAX
+/** The limits of a JSON document: its text, its nesting, an object's members and a member's name. */
+export const JSON_BYTES_MAX = 64 * 1024 * 1024
+export const JSON_DEPTH_MAX = 128
+export const JSON_MEMBERS_MAX = 1_000_000
+export const JSON_NAME_BYTES_MAX = 1024 * 1024
+/** The limits of a JSON command: a path's text, its matches, and the reply. */
+export const JSON_PATH_BYTES_MAX = 64 * 1024
+export const JSON_MATCHES_MAX = 1_000_000
+export const JSON_REPLY_BYTES_MAX = 256 * 1024 * 1024
+/** One layer of a Bloom filter, which is one string in Redis' files. */
+export const BLOOM_LAYER_BYTES_MAX = VALUE_BYTES_MAX
 /** Of a list that SORT stores: with many GETs a short request could ask for more than any node has. */
 export const SORT_STORED_ELEMENTS_MAX = 100_000_000
 export const SORT_STORED_BYTES_MAX = 1024 * 1024 * 1024

@@ -27,7 +27,7 @@
  *      the entry `spread`, and the field of that name in catalogs
  *   9  notes in tunnels for a request that has blocked or published; numbered messages; the call `hand-logins`;
  *      the call `database-sizes`; the marks of flushes, and DBFLUSH with arguments; KVSPREADPUT with records;
- *      lanes in tunnels
+ *      lanes in tunnels; JSON documents and Bloom filters, and their records
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
  * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.
@@ -49,6 +49,9 @@ export const LEVEL_RECEIPTS = 8
 export const LEVEL_NOTICES = 9
 /** From this level on, a snapshot can say that its bucket has lost receipts (record/receipt.ts). */
 export const LEVEL_RECEIPT_LOSSES = 9
+
+/** From this level on, a key can be a JSON document or a Bloom filter. */
+export const LEVEL_MODULE_TYPES = 9
 
 const LIFE_DIGITS = 16
 const LEVEL_DIGITS = 4

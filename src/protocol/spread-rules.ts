@@ -1,7 +1,10 @@
 /** What a spread database (base/spread.ts) does with requests for several buckets. Nodes enforce it, and `kv database check` and `kv migrate` foretell it. */
 
 /** They are split by bucket, and so are not atomic. */
-export const SPLIT_COMMANDS: ReadonlySet<string> = new Set(['mget', 'mset', 'del', 'unlink', 'exists', 'touch'])
+export const SPLIT_COMMANDS: ReadonlySet<string> = new Set([
+  ...['mget', 'mset', 'del', 'unlink', 'exists', 'touch'],
+  ...['json.mget', 'json.mset'],
+])
 /** They go over all buckets, which a transaction or script cannot. */
 export const WHOLE_DATABASE_COMMANDS: ReadonlySet<string> = new Set([
   'dbsize',

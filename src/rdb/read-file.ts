@@ -1,8 +1,8 @@
 /** Reads an RDB file from its magic to its checksum, in steps and in the memory of its largest string. What follows the checksum stays unread. */
 import {KEY_BYTES_MAX, SCRIPT_BYTES_MAX} from '../constants.ts'
 import * as rdb from './format.ts'
-import {formOf} from './read-value.ts'
-import {skipKeyMetadata, skipModuleData, skipValue} from './skip.ts'
+import {openValue} from './read-value.ts'
+import {skipKeyMetadata, skipModuleData} from './skip.ts'
 import {STEP_BYTES, type Reading, type ValueSink} from './value-sink.ts'
 import type {RdbInput} from './input.ts'
 import type {Span} from './span.ts'
@@ -81,9 +81,9 @@ export class RdbFileReader {
     const [input, head, sink] = [this.#input, this.#head, this.#sink]
     input.string(head.name, KEY_BYTES_MAX)
     this.key = head
-    const form = formOf(type, this.version)
-    if (form === undefined) {
-      head.type = skipValue(input, type, this.version)
+    const form = openValue(input, type, this.version)
+    if (typeof form === 'string') {
+      head.type = form
       sink.unsupported(head.type, head)
       this.key = null
       return null
@@ -118,8 +118,10 @@ export class RdbFileReader {
         return sink.aux(input.string(input.name).text(), input.string(input.value).copy())
       case rdb.OPCODE_FUNCTION:
         return sink.library(input.string(input.value, SCRIPT_BYTES_MAX).copy())
-      case rdb.OPCODE_MODULE_AUX:
-        return sink.unsupported(skipModuleData(input), null)
+      case rdb.OPCODE_MODULE_AUX: {
+        const what = skipModuleData(input)
+        return what === null ? undefined : sink.unsupported(what, null)
+      }
       case rdb.OPCODE_FREQUENCY:
         return void input.byte()
       case rdb.OPCODE_IDLE:

@@ -3,19 +3,15 @@ import {KEY_BYTES_MAX} from '../constants.ts'
 import * as rdb from './format.ts'
 import {PackedReader, type Packing} from './packed.ts'
 import {readStream} from './read-stream.ts'
-import {STEP_BYTES, STEP_ELEMENTS, type Reading, type ValueSink} from './value-sink.ts'
+import {STEP_BYTES, STEP_ELEMENTS, type Reading, type ValueSink, type ValueForm} from './value-sink.ts'
 import {Span} from './span.ts'
+import {openModuleValue} from './read-module.ts'
+import {skipValue} from './skip.ts'
 import type {RdbInput} from './input.ts'
 
 /** Reads one element of a value that is stored element by element, or of one that is packed. */
 type Plain = (input: RdbInput, sink: ValueSink) => void
 type Packed = (reader: PackedReader, sink: ValueSink) => void
-
-export interface ValueForm {
-  /** As TYPE says it. */
-  readonly type: string
-  readonly read: (input: RdbInput, sink: ValueSink, version: number) => Reading
-}
 
 const NODE_OF_ONE_ELEMENT = 1
 const NODE_PACKED = 2
@@ -183,7 +179,9 @@ const FORMS: Readonly<Record<number, ValueForm>> = {
   [rdb.TYPE_STREAM_5]: streamForm(5),
 }
 
-/** How a value with this type byte is read; undefined if kv has no such values. */
-export function formOf(type: number, version: number): ValueForm | undefined {
-  return version >= rdb.VERSION_VALKEY && type > rdb.TYPE_HASH_EXPIRING_22 ? undefined : FORMS[type]
+/** How the value after this type byte is read. If kv has no such values, it skips this one and returns its type in words. */
+export function openValue(input: RdbInput, type: number, version: number): ValueForm | string {
+  if (type === rdb.TYPE_MODULE) return openModuleValue(input)
+  const form = version >= rdb.VERSION_VALKEY && type > rdb.TYPE_HASH_EXPIRING_22 ? undefined : FORMS[type]
+  return form ?? skipValue(input, type, version)
 }

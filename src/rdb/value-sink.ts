@@ -1,5 +1,7 @@
 /** What a value consists of, whatever its encoding. A reader calls these in the value's order; spans are valid during the call only. */
 import type {Span} from './span.ts'
+import type {BloomHead} from './bloom-head.ts'
+import type {RdbInput} from './input.ts'
 
 /** An id of a stream: its ms in the upper 64 bits, its sequence number in the lower. */
 export type StreamId = bigint
@@ -49,8 +51,19 @@ export interface ValueSink {
   group(group: StreamGroup): void
   consumer(consumer: StreamConsumer): void
   pending(entry: PendingEntry): void
+  /** A JSON document's compact text. */
+  document(text: Buffer): Reading
+  /** A Bloom filter has the bits of each layer, and then its head. */
+  filterBits(layer: number, bits: Buffer): Reading
+  filterHead(head: BloomHead): void
   /** The value is read, but without something that it had. `what` is a sentence. */
   loss(what: string): void
+}
+
+export interface ValueForm {
+  /** As TYPE says it. */
+  readonly type: string
+  readonly read: (input: RdbInput, sink: ValueSink, version: number) => Reading
 }
 
 /** Reading in steps. Each yields the number of elements that it has read. */

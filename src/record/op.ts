@@ -76,6 +76,9 @@ export const OP_NAMES: readonly string[] = [
 ]
 
 /** Types of keys that consist of parts, by their number in a record. */
-export const PART_TYPES: readonly string[] = ['none', 'list', 'set', 'sorted-set', 'stream']
+export const PART_TYPES: readonly string[] = ['none', 'list', 'set', 'sorted-set', 'stream', 'json', 'bloom']
+/** The parts of these types are described in json/text/pieces.ts and core/storage/types/bloom/bloom-parts.ts. */
+export const PART_OF_JSON = 5
+export const PART_OF_BLOOM = 6
 /** The last of them that this version has: it knows the form of all their records, and refuses those of the others in words. */
-export const PART_TYPE_KNOWN = 4
+export const PART_TYPE_KNOWN = PART_OF_BLOOM

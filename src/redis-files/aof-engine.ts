@@ -20,6 +20,9 @@ import type {Findings} from './findings.ts'
 
 const WORK_BUDGET = 10_000
 const MINUS = 45
+const OPCODE_CANDIDATE_FUNCTION = 246
+const SKIPPED_FUNCTIONS =
+  'FUNCTION commands in the form of a release candidate of Redis 7.0 were skipped, as Redis and Valkey skip them.'
 
 class WaitingHost extends BareHost implements Host {
   answer: ((out: ReplyWriter) => void) | null = null
@@ -82,6 +85,7 @@ export class AofEngine {
     host.answer = null
     engine.keyspace.collect(WORK_BUDGET)
     if (out.pos > 0 && out.buf[0] !== MINUS) return
+    if (name === 'function' && failsEverywhere(argumentsOf(request))) return void findings.notes.add(SKIPPED_FUNCTIONS)
     const error = out.buf.toString('latin1', 1, Math.max(1, out.pos - 2)).replace(/, with args.*/s, '')
     const what = `the command ${name.toUpperCase()} (${error.slice(0, 120) || 'it waits'})`.replace(/[^ -~]/g, '?')
     findings.noteUnsupported(what, length === 0 ? null : {name: request.buf.subarray(from, from + length), db})
@@ -125,4 +129,11 @@ export class AofEngine {
   close(): void {
     this.#host.scriptThreads.close()
   }
+}
+
+/** For a FUNCTION command that has failed: true if it has a release candidate's form, or deletes such a library. */
+function failsEverywhere([, subcommand, first]: Buffer[]): boolean {
+  const word = subcommand?.toString('latin1', 0, 16).toLowerCase()
+  if (word === 'restore') return first?.[0] === OPCODE_CANDIDATE_FUNCTION
+  return word === 'delete' || (word === 'load' && first?.toString('latin1', 0, 16).toLowerCase() === 'lua')
 }

@@ -3,9 +3,12 @@ import {crc32} from 'node:zlib'
 import {hasHeader, registersOf} from '../core/commands/hyperloglog/format.ts'
 import {RdbInput} from '../rdb/input.ts'
 import {FOOT_BYTES} from '../rdb/payload.ts'
-import {formOf} from '../rdb/read-value.ts'
+import {openValue} from '../rdb/read-value.ts'
+import {Meter} from '../json/meter.ts'
+import {digestOfDocument} from '../json/text/digest.ts'
 import type {Span} from '../rdb/span.ts'
 import type * as rdb from '../rdb/value-sink.ts'
+import type {BloomHead} from '../rdb/bloom-head.ts'
 
 export interface Digest {
   readonly type: string
@@ -33,7 +36,8 @@ export class ValueDigest implements rdb.ValueSink {
   ofPayload(payload: Buffer): Digest {
     const version = payload.readUInt16LE(payload.length - FOOT_BYTES)
     const input = new RdbInput(payload.subarray(0, -FOOT_BYTES))
-    const form = formOf(input.byte(), version)!
+    const form = openValue(input, input.byte(), version)
+    if (typeof form === 'string') return this.take(form)
     for (const reading = form.read(input, this, version); !reading.next().done;);
     return this.take(form.type)
   }
@@ -87,6 +91,19 @@ export class ValueDigest implements rdb.ValueSink {
   pending({id, deliveries}: rdb.PendingEntry): void {
     this.#add(hashOf(this.#consumer, String(id)))
     this.#deliveries = (this.#deliveries + hashOf(this.#group, String(id), String(deliveries))) >>> 0
+  }
+
+  *document(text: Buffer): rdb.Reading {
+    this.#add(yield* digestOfDocument(text, new Meter()))
+  }
+
+  *filterBits(layer: number, bits: Buffer): rdb.Reading {
+    this.#add(hashOf(layer, bits))
+    yield 1
+  }
+
+  filterHead({options, layers}: BloomHead): void {
+    this.#add(hashOf(options, ...layers.map(({items, capacity, hashes}) => `${items} ${capacity} ${hashes}`)))
   }
 
   loss(): void {}

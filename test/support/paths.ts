@@ -19,3 +19,6 @@ export function nodeBinary(): string {
   const pinned = `${REPO_ROOT}/node_modules/.bin/node`
   return existsSync(pinned) ? pinned : process.execPath
 }
+
+/** Public test data that stays outside the project. Its tests are skipped where this folder is missing. */
+export const OUTSIDE_DATA = process.env['KV_TESTS_DATA'] ?? join(REPO_ROOT, '../shared')

@@ -141,7 +141,11 @@ export function noteDifferences(values: FileValues, options: NodeOptions): void 
   const [logFile, daemonize, module] = ['logfile', 'daemonize', 'loadmodule'].map((name) => values.last(name))
   if (logFile?.args[0]) values.note(logFile, 'kv logs to stderr, not to this file.')
   if (daemonize?.args[0]?.toLowerCase() === 'yes') values.note(daemonize, 'kv stays in the foreground.')
-  if (module) values.note(module, "kv loads no modules, so the module's commands do not exist.")
+  if (module)
+    values.note(
+      module,
+      "kv loads no modules. It has JSON and Bloom filters built in, and lacks other modules' commands.",
+    )
   if (!values.last('bind', 'host') && !isExposed(options) && !closesTcp(values))
     values.notes.push(`The file has no bind, so kv listens only on ${options.host}. For all addresses, write: bind *`)
 }

@@ -16,12 +16,14 @@ export function replayExit(report: ReplayReport): 0 | 7 | 8 {
 /** Lines about what is good. */
 export function replayLines(report: ReplayReport): string[] {
   const {written, expired, verified, summary, target, isDryRun} = report
-  const {strings, maps, lists, sets, sortedSets, streams, fields} = written
+  const {strings, maps, lists, sets, sortedSets, streams, documents, filters, fields} = written
   const more: readonly (readonly [count: number, noun: string])[] = [
     [lists, 'list'],
     [sets, 'set'],
     [sortedSets, 'sorted set'],
     [streams, 'stream'],
+    [documents, 'JSON document'],
+    [filters, 'Bloom filter'],
   ]
   const others = more.map(([count, noun]) => (count > 0 ? `, ${counted(count, noun)}` : '')).join('')
   const kinds = `${counted(strings, 'string')}, ${formatCount(maps)} ${maps === 1 ? 'hash' : 'hashes'} with ${counted(fields, 'field')}${others}`

@@ -1,5 +1,5 @@
 /** Lists every command of the server. Each family has its own file. */
-import {ABSENT_COMMANDS} from './server/absent.ts'
+import {MODULE_COMMANDS} from './server/module.ts'
 import {SYNC_COMMANDS} from './server/sync.ts'
 import {ACL_COMMAND} from './server/acl/acl-commands.ts'
 import {BIT_COMMANDS} from './bitmap/bit-commands.ts'
@@ -27,6 +27,8 @@ import {BACKUP_COMMANDS} from './internal/backup-command.ts'
 import {BATCH_COMMAND} from './internal/batch-command.ts'
 import {RESTORE_COMMANDS} from './internal/restore/restore-commands.ts'
 import {FOLLOW_COMMANDS} from './internal/follow/follow-commands.ts'
+import {JSON_COMMANDS} from './json/json-commands.ts'
+import {BLOOM_COMMANDS} from './bloom/bloom-commands.ts'
 import type {CommandSpec} from '../execution/command/command.ts'
 
 export const ALL_COMMANDS: readonly CommandSpec[] = [
@@ -42,6 +44,8 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...STREAM_COMMANDS,
   ...HYPERLOGLOG_COMMANDS,
   ...GEO_COMMANDS,
+  ...JSON_COMMANDS,
+  ...BLOOM_COMMANDS,
   ...SORT_COMMANDS,
   ...TRANSACTION_COMMANDS,
   ...SCRIPT_COMMANDS,
@@ -50,7 +54,7 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...PUBSUB_COMMANDS,
   ...SERVER_COMMANDS,
   ACL_COMMAND,
-  ...ABSENT_COMMANDS,
+  ...MODULE_COMMANDS,
   ...SYNC_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...DATALOG_COMMANDS,

@@ -1,4 +1,4 @@
-/** Decodes a record of a list, set, sorted set or stream into named fields, for `kv log tail`. Its part and value are in a format that only the type knows. */
+/** Decodes a record of a type with parts into named fields, for `kv log tail`. Its part and value are in a format that only the type knows. */
 import {viewOf} from '../../base/bytes.ts'
 import {PART_OF_LIST, readLabel} from '../../core/storage/types/list/list-labels.ts'
 import {PART_TYPE as PART_OF_SORTED_SET, scoreIn} from '../../core/storage/types/sorted-set/member-record.ts'
@@ -7,7 +7,10 @@ import {formatId, readId, readWideId} from '../../core/storage/types/stream/id.t
 import * as names from '../../core/storage/types/stream/part-name.ts'
 import {CONSUMER_BYTES, GROUP_BYTES, PART_OF_STREAM, isPart} from '../../core/storage/types/stream/part-value.ts'
 import {Change, type RecordCursor} from '../../record/codec.ts'
-import {OP_PART_CUT, OP_PART_DELETE, OP_PART_SET, PART_TYPES} from '../../record/op.ts'
+import {OP_PART_CUT, OP_PART_DELETE, OP_PART_SET, PART_TYPES, PART_OF_BLOOM, PART_OF_JSON} from '../../record/op.ts'
+import {HEAD_BYTES} from '../../json/text/pieces.ts'
+import {decodeHead, readCount, totalOf} from '../../rdb/bloom-head.ts'
+import {HEAD_ID, ID_BYTES, ITEM_BYTES_AT, LAYER_SHIFT, isItem} from '../../core/storage/types/bloom/bloom-parts.ts'
 
 /** Bytes are the user's, and valid as long as the record is; texts are plain words of ours. */
 export type Fact = string | number | Buffer | readonly Buffer[]
@@ -28,7 +31,8 @@ export function partFacts(record: RecordCursor): Facts {
 }
 
 function nameFacts(type: number, part: Buffer): Facts {
-  if (type === PART_OF_LIST) return {label: readLabel(part, 0, part.length)}
+  if (type === PART_OF_BLOOM) return {}
+  if (type === PART_OF_LIST || type === PART_OF_JSON) return {label: readLabel(part, 0, part.length)}
   if (type !== PART_OF_STREAM) return {member: part}
   if (!names.isPartName(part, 0, part.length) || part[0] === names.HEAD) return {}
   if (part[0] === names.ENTRY) return {id: formatId(readId(part, names.ENTRY_ID_AT))}
@@ -49,10 +53,24 @@ function cutFacts(type: number, first: Buffer, end: Buffer): Facts {
 
 function valueFacts(change: Change, part: Buffer, value: Buffer): Facts {
   if (change.type === PART_OF_LIST) return {value}
+  if (change.type === PART_OF_JSON) return {value: value.subarray(HEAD_BYTES)}
+  if (change.type === PART_OF_BLOOM) return filterFacts(change, part, value)
   if (change.type === PART_OF_STREAM) return isPart(change) ? streamFacts(part, value) : {value}
   if (change.type !== PART_OF_SORTED_SET) return {}
   const score = scoreIn(change)
   return {score: Number.isFinite(score) ? score : score > 0 ? 'inf' : '-inf'}
+}
+
+/** A filter keeps no items, so the record of an add shows only its counts. */
+function filterFacts(change: Change, part: Buffer, value: Buffer): Facts {
+  if (isItem(change))
+    return {layer: part.readUInt16LE(), items: readCount(viewOf(value), 0), bytes: value.length - ITEM_BYTES_AT}
+  const id = part.length === ID_BYTES ? part.readInt32LE() : HEAD_ID
+  if (id !== HEAD_ID) return {layer: id >> LAYER_SHIFT, page: id % 2 ** LAYER_SHIFT, bytes: value.length}
+  const head = decodeHead(value)
+  return head === null
+    ? {}
+    : {layers: head.layers.length, capacity: totalOf(head, 'capacity'), items: totalOf(head, 'items')}
 }
 
 function streamFacts(part: Buffer, value: Buffer): Facts {

@@ -17,6 +17,7 @@ import {slotHasMoved} from './follower/snapshot-load.ts'
 import {printable, type Source, type Topology} from './source.ts'
 import {allowsPsync, bucketsOfShards, hasOpenSlots, surveyMaster, type MasterFacts} from './survey.ts'
 import {usersOf} from './users.ts'
+import {MODULES} from '../../base/modules.ts'
 import type {Target} from './target.ts'
 
 /** kv takes at least this share of what Redis does for the same keys. The follower measures the snapshot before it loads it. */
@@ -122,10 +123,13 @@ async function sourceFindings(source: Source, {topology, masters, hasPsync, modu
   if (minReplicas === null)
     findings.push(warning('no-config', 'It forbids CONFIG, so a cutover cannot fence it and needs --no-fence.'))
   if (hasPsync && Number(minReplicas) > 0) findings.push(warning('min-replicas', COUNTS_AS_REPLICA))
-  // Valkey's scripting is a module.
-  const foreign = modules.filter((name) => name !== 'lua')
+  // Valkey's scripting is a module, and its JSON module has another name than Redis'.
+  const builtIn = ['lua', 'json', ...MODULES.map(({name}) => name)]
+  const foreign = modules.filter((name) => !builtIn.includes(name))
   if (foreign.length > 0)
-    findings.push(warning('modules', `kv has no modules, and stops at a key or command of one: ${foreign.join(', ')}.`))
+    findings.push(
+      warning('modules', `kv lacks these modules, and stops at a key or command of one: ${foreign.join(', ')}.`),
+    )
   return findings
 }
 

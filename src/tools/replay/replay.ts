@@ -156,6 +156,8 @@ class Run {
         sortedSets: 0,
         sets: 0,
         streams: 0,
+        documents: 0,
+        filters: 0,
         fields: 0,
         bytes: 0,
         expiring: 0,

@@ -23,6 +23,8 @@ export interface ReplayReport {
     sortedSets: number
     sets: number
     streams: number
+    documents: number
+    filters: number
     fields: number
     bytes: number
     expiring: number

@@ -16,6 +16,7 @@ import {isClientName} from './connection-name.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {databaseArgument} from '../database/transfer.ts'
 import {NO_DATABASE} from '../../execution/command/database-indexes.ts'
+import {writeModules} from '../shared/module-list.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import {answersBusy} from '../../execution/cluster-wide/busy-ping.ts'
 import type {Context} from '../../execution/context.ts'
@@ -145,7 +146,8 @@ function replyHello(c: Context): void {
     out.bulkString(roleName(c))
   }
   out.bulkString('modules')
-  out.array(0)
+  if (session.isOfSentinelPort) out.array(0)
+  else writeModules(out)
   out.bulkString('kv_version')
   out.bulkString(KV_VERSION)
   if (zone === undefined) return

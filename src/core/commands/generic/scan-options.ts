@@ -2,6 +2,7 @@
 import {matchesGlobAt} from '../../../base/glob.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {ownCursor} from '../database/cursor.ts'
+import {BLOOM_TYPE_NAME, JSON_TYPE_NAME} from '../../../base/modules.ts'
 import type {Context} from '../../execution/context.ts'
 
 const STAR = 42
@@ -14,7 +15,7 @@ export interface ScanOptions {
   /** Null: everything matches. */
   pattern: Buffer | null
   count: number
-  /** Lower case; null: any type. */
+  /** As TYPE spells it; null: any type. */
   type: string | null
   /** False with NOVALUES of HSCAN and NOSCORES of ZSCAN. */
   hasValues: boolean
@@ -56,7 +57,8 @@ export function scanOptions(c: Context, first: number): ScanOptions | null {
     } else if (c.is(i, 'MATCH') && hasNext) {
       options.pattern = patternOf(c, ++i)
     } else if (c.is(i, 'TYPE') && hasNext && /^(|cluster|db)scan$/.test(name)) {
-      options.type = c.text(++i).toLowerCase()
+      const type = c.text(++i).toLowerCase()
+      options.type = [JSON_TYPE_NAME, BLOOM_TYPE_NAME].find((known) => known.toLowerCase() === type) ?? type
     } else if (c.is(i, 'SLOT') && hasNext && name === 'clusterscan') {
       // That command reads it itself.
       i++

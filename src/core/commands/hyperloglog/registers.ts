@@ -3,7 +3,7 @@
  *
  * The hash is MurmurHash64A. The estimator is the improved raw one of Ertl, "New cardinality estimation algorithms for HyperLogLog sketches".
  */
-import {viewOf} from '../../../base/bytes.ts'
+import {murmur64} from '../shared/murmur.ts'
 
 const INDEX_BITS = 14
 export const REGISTERS = 1 << INDEX_BITS
@@ -13,30 +13,15 @@ export const REGISTER_MAX = (1 << REGISTER_BITS) - 1
 const RANK_BITS = 64 - INDEX_BITS
 
 const SEED = 0xadc83b19n
-const MULTIPLIER = 0xc6a4a7935bd1e995n
 const ALPHA = 0.5 / Math.LN2
 
-function murmur(bytes: Buffer, from: number, length: number): bigint {
-  const view = viewOf(bytes)
-  const end = from + length
-  let hash = BigInt.asUintN(64, SEED ^ (BigInt(length) * MULTIPLIER))
-  let at = from
-  for (; at + 8 <= end; at += 8) {
-    const word = BigInt.asUintN(64, view.getBigUint64(at, true) * MULTIPLIER)
-    hash = BigInt.asUintN(64, (hash ^ ((word ^ (word >> 47n)) * MULTIPLIER)) * MULTIPLIER)
-  }
-  if (at < end) {
-    let tail = 0n
-    for (let i = end - 1; i >= at; i--) tail = BigInt.asUintN(64, (tail << 8n) | BigInt(bytes[i]!))
-    hash = BigInt.asUintN(64, (hash ^ tail) * MULTIPLIER)
-  }
-  hash = BigInt.asUintN(64, (hash ^ (hash >> 47n)) * MULTIPLIER)
-  return BigInt.asUintN(64, hash ^ (hash >> 47n))
-}
+const state = new DataView(new ArrayBuffer(8))
 
 /** The register that an element belongs to, and the least that it holds once the element is added. */
 export function observe(bytes: Buffer, from: number, length: number): {index: number; rank: number} {
-  const hash = murmur(bytes, from, length)
+  state.setBigUint64(0, SEED, true)
+  murmur64(bytes, from, length, state)
+  const hash = state.getBigUint64(0, true)
   let rank = 1
   for (let rest = Number(hash >> BigInt(INDEX_BITS)); rank <= RANK_BITS && (rest & 1) === 0; rest /= 2) rank++
   return {index: Number(BigInt.asUintN(INDEX_BITS, hash)), rank}

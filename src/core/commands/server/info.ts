@@ -9,6 +9,7 @@ import {keyspace} from './info-keyspace.ts'
 import {memory, unacknowledgedBytes} from './info-memory.ts'
 import {clusterCommandstats, commandstats, errorstats, latencystats, stats} from './info-stats.ts'
 import {mayWait} from '../../execution/cluster-wide/whole-cluster.ts'
+import {MODULES} from '../../../base/modules.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../../execution/context.ts'
 import type {HostFacts} from '../../execution/host.ts'
@@ -154,7 +155,7 @@ const SECTIONS: readonly Section[] = [
   ['replication', 'Replication', replication, true],
   ['datalog', 'Datalog', datalogFields, true],
   ['cpu', 'CPU', (_, facts) => cpu(facts()), true],
-  ['modules', 'Modules', () => [], true],
+  ['modules', 'Modules', modules, true],
   ['commandstats', 'Commandstats', commandstats, false],
   ['errorstats', 'Errorstats', errorstats, true],
   ['latencystats', 'Latencystats', latencystats, false],
@@ -209,4 +210,11 @@ function asksOtherNodes(
   const insists = isNamed && c.session.hasUsedDatabase
   if (insists) c.session.hasUsedDatabase = false
   return databaseSizes.refresh(() => done(databaseSizes.fields()), insists)
+}
+
+function modules(): Field[] {
+  return MODULES.map(({name, version}) => [
+    'module',
+    `name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[]`,
+  ])
 }

@@ -65,7 +65,7 @@ export function admit(c: Context, found: Command): boolean {
   if (engine.eviction.isOver && !findsRoom(c, isQueued)) return false
   // Whether a database takes the writes of a transaction is for its master to say, at EXEC.
   const isWrite = (bits & IS_WRITE) !== 0 && !(isQueued && session.database !== NO_DATABASE)
-  const refusal = isWrite ? (levelRefusal(engine, command.level) ?? writeRefusal(engine, c.bucket)) : null
+  const refusal = levelRefusal(engine, command.level) ?? (isWrite ? writeRefusal(engine, c.bucket) : null)
   if (refusal !== null) return refuse(c, refusal)
   if (session.subscriptions !== null && session.proto === 2 && (bits & IS_FOR_SUBSCRIBERS) === 0) {
     return refuseOrAbort(c, onlyForSubscribers(command))

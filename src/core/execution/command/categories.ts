@@ -5,6 +5,7 @@ import type {Command, CommandGroup} from './command.ts'
 export const CATEGORIES = [
   ...['keyspace', 'read', 'write', 'set', 'sortedset', 'list', 'hash', 'string', 'bitmap', 'hyperloglog', 'geo'],
   ...['stream', 'pubsub', 'admin', 'fast', 'slow', 'blocking', 'dangerous', 'connection', 'transaction', 'scripting'],
+  ...['json', 'bloom'],
 ]
 
 /** Other groups are named as their category, or have none. */

@@ -43,6 +43,8 @@ export type CommandGroup =
   | 'bitmap'
   | 'hyperloglog'
   | 'geo'
+  | 'json'
+  | 'bloom'
   | 'generic'
   | 'transactions'
   | 'scripting'

@@ -21,7 +21,7 @@ export function lackFor(name: string): string | undefined {
 
 /** The same for subcommands: of these commands only a few are here. */
 export function lackOf(command: string): string | undefined {
-  return command === 'module' ? 'modules' : undefined
+  return command === 'module' ? 'loadable modules' : undefined
 }
 
 const SUBCOMMANDS =

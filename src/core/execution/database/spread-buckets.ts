@@ -28,8 +28,10 @@ export function spreadBucketOf(command: Command, request: Request): number {
   if (request.tag !== SPREAD_TAG) request.bucket = -1
   const bucket = bucketOfKeys(command, request)
   if (bucket === NO_BUCKET) return (bits & RUNS_SCRIPT) === 0 ? NO_BUCKET : KEYLESS_BUCKET
-  // Its handler refuses it.
-  return bucket === MANY_BUCKETS && fullName === 'mset' && argc % 2 === 0 ? firstKeyBucket(command, request) : bucket
+  // The handler refuses an MSET or JSON.MSET whose last key lacks its value.
+  return bucket === MANY_BUCKETS && isSplit(command) && (argc - 1) % command.keyStep !== 0
+    ? firstKeyBucket(command, request)
+    : bucket
 }
 
 export function firstKeyBucket(command: Command, request: Request): number {

@@ -21,6 +21,18 @@ export class LongReply {
     this.out.proto = proto
   }
 
+  /** The length of the reply so far. */
+  get bytes(): number {
+    return this.#bytes + this.out.pos
+  }
+
+  /** Forgets the reply so far. */
+  clear(): void {
+    this.#pieces = []
+    this.#bytes = 0
+    this.out.rewind(0)
+  }
+
   /** Called between elements: sets a full piece aside. */
   flush(): void {
     if (this.out.pos >= PIECE_BYTES) this.#cut()

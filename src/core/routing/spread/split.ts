@@ -33,7 +33,9 @@ export function splitRequest(command: Command, request: Request, masters?: Array
   const {argc, buf, off, len} = request
   const {fullName, keyStep} = command
   const isWrite = mayWrite(command)
-  const keyCount = (argc - 1) / keyStep
+  /** Every piece gets the arguments from here on: the path of JSON.MGET. */
+  const keysEnd = command.lastKeyOf(request) + 1
+  const keyCount = (keysEnd - 1) / keyStep
   const places = new Map<number, number>()
   /** By piece: its bucket, its first key and its last. */
   const [buckets, firsts, lasts]: [number[], number[], number[]] = [[], [], []]
@@ -52,18 +54,20 @@ export function splitRequest(command: Command, request: Request, masters?: Array
   }
   const piece = (index: number): Piece => {
     const own = nameOf(request)
-    for (let key = firsts[index]!; key >= 0; key = nexts[key]!) {
-      for (let i = 1 + key * keyStep; i <= (key + 1) * keyStep; i++) {
+    const take = (from: number, end: number): void => {
+      for (let i = from; i < end; i++) {
         own.off[own.argc] = off[i]!
         own.len[own.argc++] = len[i]!
       }
     }
+    for (let key = firsts[index]!; key >= 0; key = nexts[key]!) take(1 + key * keyStep, 1 + (key + 1) * keyStep)
+    take(keysEnd, argc)
     return {bucket: buckets[index]!, requests: [own], isWrite}
   }
   const merge = (replies: readonly Buffer[]): readonly Buffer[] => {
     const error = errorOf(replies, isWrite)
-    if (error !== null || fullName === 'mset') return [error ?? replies[0]!]
-    return fullName === 'mget' ? valuesInOrder(replies, order) : [sumOf(replies)]
+    if (error !== null || fullName.endsWith('mset')) return [error ?? replies[0]!]
+    return fullName.endsWith('mget') ? valuesInOrder(replies, order) : [sumOf(replies)]
   }
   return {count: buckets.length, piece, isTransaction: false, merge}
 }

@@ -23,11 +23,13 @@ export const EVENT_EXPIRED = 256
 export const EVENT_EVICTED = 512
 export const EVENT_STREAM = 1024
 export const EVENT_MISS = 2048
+/** The events of JSON documents and Bloom filters. */
+export const EVENT_MODULE = 8192
 export const EVENT_NEW = 16_384
 const BY_KEY = 1
 const BY_EVENT = 2
 
-/** Letters of the setting, in the order in which Redis gives them back. Lists and their kin never happen here. */
+/** Letters of the setting, in the order in which Redis gives them back. */
 const CLASSES: readonly (readonly [letter: string, bit: number])[] = [
   ['g', EVENT_GENERIC],
   ['$', EVENT_STRING],
@@ -38,7 +40,7 @@ const CLASSES: readonly (readonly [letter: string, bit: number])[] = [
   ['x', EVENT_EXPIRED],
   ['e', EVENT_EVICTED],
   ['t', EVENT_STREAM],
-  ['d', 8192],
+  ['d', EVENT_MODULE],
   ['n', EVENT_NEW],
 ]
 const OTHERS: readonly (readonly [letter: string, bit: number])[] = [

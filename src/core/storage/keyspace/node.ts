@@ -28,6 +28,7 @@ export const TYPE_LIST = 2
 export const TYPE_SET = 3
 export const TYPE_SORTED_SET = 4
 export const TYPE_STREAM = 5
+export const TYPE_JSON = 6
 /** No key, but a part of a large value: a node of its own. */
 export const TYPE_PART = 7
 const TYPE_SHIFT = 1
@@ -37,6 +38,8 @@ const FLAGS_OF_PART = TYPE_PART << TYPE_SHIFT
 export const FLAG_LARGE = 16
 /** A string that APPEND or SETRANGE wrote: `OBJECT ENCODING` says raw. */
 export const FLAG_RAW = 64
+/** No code is left for a Bloom filter. Its node has TYPE_JSON and FLAG_RAW, which only `fullTypeOf` tells apart. */
+export const TYPE_BLOOM = TYPE_JSON | (FLAG_RAW >> TYPE_SHIFT)
 /** Always set in a live node, so that its flags are never 0. */
 export const FLAG_LIVE = 128
 /** What goes along when a node is rebuilt. The bit that is missing is the expiry wheel's (expiry-wheel.ts), which sets it when it links the node. */
@@ -183,6 +186,12 @@ export function setFlags(memory: Memory, pointer: number, flags: number): void {
 /** One of TYPE_*. */
 export function typeOf(memory: Memory, pointer: number): number {
   return (word(memory, pointer, WORD_FLAGS) & FLAGS_OF_TYPE) >> TYPE_SHIFT
+}
+
+/** As `typeOf`, but TYPE_BLOOM for a Bloom filter. */
+export function fullTypeOf(memory: Memory, pointer: number): number {
+  const code = (word(memory, pointer, WORD_FLAGS) & (FLAGS_OF_TYPE | FLAG_RAW)) >> TYPE_SHIFT
+  return code === TYPE_BLOOM ? code : code & (FLAGS_OF_TYPE >> TYPE_SHIFT)
 }
 
 export function flagsOfType(type: number): number {

@@ -46,7 +46,7 @@ export interface Compared {
 
 export interface ForeignType {
   /** What the report of a replay counts it as. */
-  readonly countedAs: 'strings' | 'maps' | 'lists' | 'sets' | 'sortedSets' | 'streams'
+  readonly countedAs: 'strings' | 'maps' | 'lists' | 'sets' | 'sortedSets' | 'streams' | 'documents' | 'filters'
   /** Makes the key, which is not expired, with its expiry. `isFresh`: nothing of it can be there. */
   write(own: OwnKey, server: ForeignServer, isFresh: boolean): Dialogue<Written>
   /** Compares the value with what the server has now, the key's expiry aside. What expires meanwhile is no difference, nor what had expired at `since`. */

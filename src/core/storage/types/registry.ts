@@ -16,7 +16,7 @@ import {
   OP_SET_RANGE,
   PARTS_OF_HASH,
 } from '../../../record/op.ts'
-import {TYPE_LIST, TYPE_HASH, TYPE_STRING, isLarge, typeOf} from '../keyspace/node.ts'
+import {TYPE_LIST, TYPE_HASH, TYPE_STRING, isLarge, fullTypeOf} from '../keyspace/node.ts'
 import {ListStore} from './list/list-store.ts'
 import {ListType} from './list/list-type.ts'
 import {HashStore} from './hash/hash-store.ts'
@@ -29,6 +29,9 @@ import {StreamStore} from './stream/stream-store.ts'
 import {StreamType} from './stream/stream-type.ts'
 import {StringStore} from './string/string-store.ts'
 import {scanParts} from './scan-parts.ts'
+import {BloomStore} from './bloom/bloom-store.ts'
+import {BloomType} from './bloom/bloom-type.ts'
+import {JsonType} from './json/json-type.ts'
 import type {KeyType, PartVisitor} from './type.ts'
 import type {KeyStore} from '../keyspace/key-store.ts'
 
@@ -42,32 +45,39 @@ export class Types {
   readonly sortedSets: SortedSetStore
   readonly sets: SetStore
   readonly streams: StreamStore
+  readonly documents: JsonType
+  readonly filters: BloomStore
   readonly #keyspace: KeyStore
   readonly #parts = new PartsReader()
-  /** By code. */
-  readonly #all: readonly KeyType[]
+  /** By code, and by their number in a record of parts (PART_TYPES). */
+  readonly #all: KeyType[] = []
+  readonly #ofPart: readonly KeyType[]
 
   constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
     this.strings = new StringStore(keyspace)
     this.hashes = new HashStore(keyspace)
-    this.lists = new ListStore(keyspace)
+    this.lists = new ListStore(keyspace, TYPE_LIST)
     this.sortedSets = new SortedSetStore(keyspace)
     this.sets = new SetStore(keyspace)
     this.streams = new StreamStore(keyspace)
-    this.#all = [
-      this.strings,
+    this.documents = new JsonType(keyspace)
+    this.filters = new BloomStore(keyspace)
+    this.#ofPart = [
       new HashType(keyspace, this.hashes, this.hashes),
       new ListType(keyspace, this.lists),
       new SetType(keyspace, this.sets, this.sets),
       new SortedSetType(keyspace, this.sortedSets, this.sortedSets.large),
       new StreamType(keyspace, this.streams),
+      this.documents,
+      new BloomType(keyspace, this.filters, this.filters),
     ]
+    for (const type of [this.strings, ...this.#ofPart]) this.#all[type.code] = type
   }
 
   /** The type of a key's value. */
   of(node: number): KeyType {
-    return this.#all[typeOf(this.#keyspace.memory, node)]!
+    return this.#all[fullTypeOf(this.#keyspace.memory, node)]!
   }
 
   /** It has so many parts that what is done to all of them is a job. */
@@ -77,13 +87,8 @@ export class Types {
 
   /** The type that a record makes a value of, or a part of one; null if it does neither. */
   madeBy(op: number, type: number): KeyType | null {
-    if (op === OP_PART_SET) return this.#ofPart(type)
+    if (op === OP_PART_SET) return this.#ofPart[type]!
     return op === OP_SET ? this.#all[TYPE_STRING]! : op === OP_MAP_SET ? this.#all[TYPE_HASH]! : null
-  }
-
-  /** `type`: as records number types (PART_TYPES): in the order of their codes, which begin with a list's. */
-  #ofPart(type: number): KeyType {
-    return this.#all[type + TYPE_LIST - 1]!
   }
 
   /** The parts of a value, of a large one some, about `count` from the cursor on (0 at first); returns the next cursor, 0 = the end. */
@@ -98,7 +103,7 @@ export class Types {
     if (op === OP_MAP_SET) return this.hashes.apply(change)
     if (op === OP_SET_RANGE) return this.strings.applyRange(change)
     if (op === OP_PARTS) return this.#applyParts(change)
-    if (op >= OP_PART_SET) return this.#ofPart(change.type).apply(change)
+    if (op >= OP_PART_SET) return this.#ofPart[change.type]!.apply(change)
     if (op === OP_DELETE || op === OP_EXPIRE_AT || op === OP_PERSIST || op === OP_CLEAR) {
       return this.#keyspace.apply(change)
     }

@@ -239,9 +239,9 @@ export class StreamReplay {
     this.#ofDatabase(this.#db, end, args[1])?.add(args)
   }
 
-  /** For MSET, DEL and UNLINK in the spread database. */
+  /** For MSET, JSON.MSET, DEL and UNLINK in the spread database. */
   #split(name: string, [word, ...rest]: Buffer[], end: number): void {
-    const step = name === 'mset' ? 2 : 1
+    const step = name === 'mset' ? 2 : name === 'json.mset' ? 3 : 1
     for (let i = 0; i < rest.length; i += step) this.#add([word!, ...rest.slice(i, i + step)], end)
   }
 

@@ -2,8 +2,7 @@
 import {RdbError} from '../../../../rdb/format.ts'
 import {RdbInput} from '../../../../rdb/input.ts'
 import {FOOT_BYTES, checkFoot} from '../../../../rdb/payload.ts'
-import {formOf} from '../../../../rdb/read-value.ts'
-import {skipValue} from '../../../../rdb/skip.ts'
+import {openValue} from '../../../../rdb/read-value.ts'
 import {RecordCursor, readFrame, type Change} from '../../../../record/codec.ts'
 import {isPayloadFoot, isRecordsPayload, payloadCrc, payloadFramesEnd} from '../../../../record/payload.ts'
 import {ChangeSink} from '../../../storage/types/rdb/change-sink.ts'
@@ -50,9 +49,8 @@ class RdbPayload implements Payload {
   *read(change: Change, visit: PartVisitor): Steps<string | null> {
     const input = new RdbInput(this.#bytes.subarray(0, -FOOT_BYTES))
     try {
-      const type = input.byte()
-      const form = formOf(type, this.#version)
-      if (form === undefined) return `${ERR_FORMAT}: kv has no ${skipValue(input, type, this.#version)}`
+      const form = openValue(input, input.byte(), this.#version)
+      if (typeof form === 'string') return `${ERR_FORMAT}: kv has no ${form}`
       yield* form.read(input, new ChangeSink(change, visit), this.#version)
       return null
     } catch (error) {

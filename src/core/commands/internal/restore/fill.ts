@@ -68,7 +68,7 @@ function load(c: Context, {isCache}: Restore): void {
   const {buf, off, len, argc} = c.request
   const pieces = Array.from({length: argc - 4}, (_, i) => buf.subarray(off[4 + i], off[4 + i]! + len[4 + i]!))
   const records = pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)
-  const problem = recordsProblem(records, c.bucket, Infinity)
+  const problem = recordsProblem(c, records, Infinity)
   if (problem !== null) return c.fail(`ERR bad records: ${problem}`)
   const mayExceed =
     isCache && eviction.excessBytes <= CACHE_EXCESS * eviction.maxBytes && !c.keyspace.memory.isNearlyFull

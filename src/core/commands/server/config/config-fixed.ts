@@ -61,7 +61,7 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
     {'replica-serve-stale-data': 'yes', 'slave-serve-stale-data': 'yes'},
   ],
   ['nodes know each other by their secret (kv node start --secret-file)', {masterauth: '', masteruser: ''}],
-  ['there are no modules', {'enable-module-command': 'no'}],
+  ['kv loads no modules', {'enable-module-command': 'no'}],
   ['sharded channels of a bucket are served while the bucket is', {'cluster-allow-pubsubshard-when-down': 'no'}],
   ['there are no settings that only some may change', {'enable-protected-configs': 'no'}],
   [

@@ -1,6 +1,6 @@
 /** Changes blocks in place, in a list's own node or in the nodes of its table, and reallocates them when they grow or shrink. */
 import {Block, BLOCK_HEAD_BYTES, STEP, elementBytes, writeBlockHead, writeElement} from './list-block.ts'
-import {TYPE_LIST, valueLength, valueOffset, writeBytes} from '../../keyspace/node.ts'
+import {valueLength, valueOffset, writeBytes} from '../../keyspace/node.ts'
 import {PackedBlocks} from '../packed-blocks.ts'
 import type {Change} from '../../../../record/codec.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
@@ -10,8 +10,8 @@ const BLOCK_BYTES_MIN = 512
 export class BlockWriter extends PackedBlocks {
   readonly #first = new Block()
 
-  constructor(keyspace: KeyStore) {
-    super(keyspace, TYPE_LIST, BLOCK_BYTES_MIN)
+  constructor(keyspace: KeyStore, type: number) {
+    super(keyspace, type, BLOCK_BYTES_MIN)
   }
 
   /**

@@ -17,14 +17,13 @@ import {
   FLAG_LARGE,
   NO_EXPIRY,
   TABLE_POINTER_BYTES,
-  TYPE_LIST,
   flagsOfType,
   isLarge,
   pageBytes,
   setExpireAt,
   setTable,
   tableOf,
-  typeOf,
+  fullTypeOf,
   valueLength,
   valueOffset,
   writeBytes,
@@ -44,6 +43,7 @@ export class ListStore {
   /** Up to which size OBJECT ENCODING calls a list a listpack, as Redis would. How kv keeps the list depends on neither setting. */
   listpackSize = -2
   compressDepth = '0'
+  readonly #type: number
   readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #writer: BlockWriter
@@ -57,10 +57,12 @@ export class ListStore {
   readonly #from = new Block()
   readonly #to = new Block()
 
-  constructor(keyspace: KeyStore) {
+  /** `type`: TYPE_* of the keys. The pieces of a JSON document are a list too. */
+  constructor(keyspace: KeyStore, type: number) {
+    this.#type = type
     this.#keyspace = keyspace
     this.#memory = keyspace.memory
-    this.#writer = new BlockWriter(keyspace)
+    this.#writer = new BlockWriter(keyspace, type)
     this.cursor = new ListCursor(keyspace.memory, this)
   }
 
@@ -114,7 +116,7 @@ export class ListStore {
   apply(change: Change): number {
     const {op, bucket} = change
     let {node} = change
-    if (node !== 0 && typeOf(this.#memory, node) !== TYPE_LIST) {
+    if (node !== 0 && fullTypeOf(this.#memory, node) !== this.#type) {
       // The master wrote an element, so the key is a list there: what is here is left from a lost record.
       if (op !== OP_PART_SET) return node
       this.#keyspace.remove(bucket, node)
@@ -196,7 +198,7 @@ export class ListStore {
   #makePacked(change: Change, label: number): number {
     const {value, valueOff, valueLen} = change
     const bytes = BLOCK_HEAD_BYTES + elementBytes(valueLen, false)
-    const node = this.#keyspace.makeNode(change, flagsOfType(TYPE_LIST), bytes)
+    const node = this.#keyspace.makeNode(change, flagsOfType(this.#type), bytes)
     writeBlockHead(this.#memory, node, label, 1, false)
     const at = valueOffset(this.#memory, node) + BLOCK_HEAD_BYTES
     writeElement(this.#memory, node, at, label, false, value, valueOff, valueLen)
@@ -210,7 +212,7 @@ export class ListStore {
   }
 
   #makeLarge(change: Change, at: number): number {
-    const flags = flagsOfType(TYPE_LIST) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
+    const flags = flagsOfType(this.#type) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
     const list = this.#keyspace.makeNode(change, flags, TABLE_POINTER_BYTES)
     if (at !== NO_EXPIRY) setExpireAt(this.#memory, list, at)
     this.#makeTable(list)
@@ -231,7 +233,7 @@ export class ListStore {
   #enlarge(bucket: number, node: number): number {
     const memory = this.#memory
     const from = this.#from
-    const fresh = this.#keyspace.remakeNode(node, flagsOfType(TYPE_LIST) | FLAG_LARGE, TABLE_POINTER_BYTES)
+    const fresh = this.#keyspace.remakeNode(node, flagsOfType(this.#type) | FLAG_LARGE, TABLE_POINTER_BYTES)
     const table = this.#makeTable(fresh)
     from.open(memory, node)
     const index = this.#indexOf(table)
@@ -365,7 +367,7 @@ export class ListStore {
     const block = index.node(0)
     const bytes = valueLength(memory, block)
     if (bytes > PACKED_BYTES_MAX / 2) return node
-    const fresh = this.#keyspace.remakeNode(node, flagsOfType(TYPE_LIST), bytes)
+    const fresh = this.#keyspace.remakeNode(node, flagsOfType(this.#type), bytes)
     writeBytes(memory, fresh, valueOffset(memory, fresh), pageBytes(memory, block), valueOffset(memory, block), bytes)
     this.#keyspace.enterNode(bucket, node, fresh)
     return fresh

@@ -1,161 +1,25 @@
-/** The `KeyType` of lists. The elements are the parts, and are visited in order. The storage is in list-store.ts. */
-import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
-import {hashBytes} from '../../keyspace/hash.ts'
-import {NO_EXPIRY, TYPE_LIST, isLarge, tableOf} from '../../keyspace/node.ts'
-import {OP_PART_CUT, OP_PART_SET} from '../../../../record/op.ts'
-import {LABEL_BYTES, PART_OF_LIST, readLabel, writeLabel} from './list-labels.ts'
+/** The `KeyType` of lists. The storage is in list-store.ts. */
+import {TYPE_LIST} from '../../keyspace/node.ts'
+import {LabelledType} from './labelled-type.ts'
 import {ForeignList} from './list-foreign.ts'
-import {ListCursor} from './list-cursor.ts'
+import {PART_OF_LIST} from './list-labels.ts'
 import {fitsListpack} from './listpack-size.ts'
-import type {Change} from '../../../../record/codec.ts'
-import type {KeyType, PartVisitor, PartsOfType} from '../type.ts'
-import type {ListStore} from './list-store.ts'
-import type {ExpiryEffects} from '../expiry-effects.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
+import type {KeyType} from '../type.ts'
+import type {ListStore} from './list-store.ts'
 
-/** Any number will do; not 0, which stands for no key. */
-const DIGEST_START = 7
-/** Elements that one step of a scan gives. */
-const SCAN_STEP = 16
-
-export class ListType implements KeyType, PartsOfType {
+export class ListType extends LabelledType implements KeyType {
   readonly code = TYPE_LIST
   readonly name = 'list'
-  readonly parts = this
-  readonly scansByName = true
   readonly foreign: ForeignList
-  readonly #keyspace: KeyStore
-  readonly #store: ListStore
-  readonly #cursor: ListCursor
-  readonly #label = Buffer.alloc(LABEL_BYTES)
 
   constructor(keyspace: KeyStore, store: ListStore) {
-    this.#keyspace = keyspace
-    this.#store = store
-    this.#cursor = new ListCursor(keyspace.memory, store)
+    super(keyspace, store, PART_OF_LIST)
     this.foreign = new ForeignList(keyspace, store)
   }
 
-  apply(change: Change): number {
-    return this.#store.apply(change)
-  }
-
-  each(node: number, part: Change, visit: PartVisitor): void {
-    // Whoever is called may go over another list.
-    const cursor = new ListCursor(this.#keyspace.memory, this.#store)
-    cursor.seek(node, 0)
-    do {
-      this.#fill(part, cursor)
-      visit(part)
-    } while (cursor.forward())
-  }
-
-  read(node: number, part: Change): boolean {
-    const label = readLabel(part.part, part.partOff, part.partLen)
-    if (!this.#cursor.seekLabel(node, label) || this.#cursor.at.label !== label) return false
-    const {bytes, valueOff, valueLen} = this.#cursor.at
-    part.op = OP_PART_SET
-    part.type = PART_OF_LIST
-    part.setValue(bytes, valueOff, valueLen)
-    part.at = NO_EXPIRY
-    return true
-  }
-
-  #fill(part: Change, {at}: ListCursor): void {
-    writeLabel(this.#label, at.label)
-    part.op = OP_PART_SET
-    part.type = PART_OF_LIST
-    part.setPart(this.#label, 0, LABEL_BYTES)
-    part.setValue(at.bytes, at.valueOff, at.valueLen)
-    part.at = NO_EXPIRY
-  }
-
   encoding(node: number): string {
-    this.#cursor.seek(node, 0)
-    return fitsListpack(this.#cursor, this.#store.listpackSize) ? 'listpack' : 'quicklist'
-  }
-
-  memoryBytes(node: number, samples: number): number {
-    const {memory, dict} = this.#keyspace
-    const own = memory.capacity(node)
-    if (!isLarge(memory, node)) return own
-    const table = tableOf(memory, node)
-    const index = this.#store.index(node)
-    const looked = Math.min(index.length, Math.max(1, samples))
-    let bytes = 0
-    for (let i = 0; i < looked; i++) bytes += memory.capacity(index.node(i))
-    const ofBlocks = Math.round((bytes / looked) * index.length)
-    return own + DESCRIPTOR_BYTES + dict.tableBytes(table) + index.bytes + ofBlocks
-  }
-
-  /** Of the elements in their order; labels do not matter. */
-  digest(node: number, seed: number): number {
-    const cursor = this.#cursor
-    let sum = DIGEST_START
-    cursor.seek(node, 0)
-    do sum = hashBytes(cursor.at.bytes, cursor.at.valueOff, cursor.at.valueLen, (seed ^ sum) | 0)
-    while (cursor.forward())
-    return sum
-  }
-
-  count(node: number): number {
-    return this.#store.count(node)
-  }
-
-  /** Elements have no expiry. */
-  expiring(): number {
-    return 0
-  }
-
-  expire(_effects: ExpiryEffects, _bucket: number, node: number): number {
-    return node
-  }
-
-  expireAll(effects: ExpiryEffects, bucket: number, node: number): void {
-    effects.expire(bucket, node)
-  }
-
-  /** The cursor is a label, so that blocks may be split and joined between calls. */
-  scan(node: number, cursor: number, part: Change, visit: PartVisitor): number {
-    if (this.#store.count(node) === 0) return 0
-    const at = new ListCursor(this.#keyspace.memory, this.#store)
-    if (!at.seekLabel(node, cursor)) return 0
-    for (let i = 0; i < SCAN_STEP; i++) {
-      this.#fill(part, at)
-      visit(part)
-      if (!at.forward()) return 0
-    }
-    return at.at.label
-  }
-
-  affected(cut: Change, part: Change, visit: PartVisitor): void {
-    if (cut.op !== OP_PART_CUT) return
-    const cursor = this.#cursor
-    const end = cut.valueLen === 0 ? Infinity : readLabel(cut.value, cut.valueOff, cut.valueLen)
-    let isThere = cursor.seekLabel(cut.node, cut.partLen === 0 ? 0 : readLabel(cut.part, cut.partOff, cut.partLen))
-    for (; isThere && cursor.at.label < end; isThere = cursor.forward()) {
-      this.#fill(part, cursor)
-      visit(part)
-    }
-  }
-
-  make(change: Change): number {
-    return this.#store.make(change)
-  }
-
-  add(node: number, part: Change): void {
-    this.#store.add(node, part)
-  }
-
-  release(node: number): void {
-    this.#store.release(node)
-  }
-
-  moved(node: number): void {
-    this.#store.moved(node)
-  }
-
-  partMoved(node: number, block: number): void {
-    this.#store.blockMoved(node, block)
+    this.cursor.seek(node, 0)
+    return fitsListpack(this.cursor, this.store.listpackSize) ? 'listpack' : 'quicklist'
   }
 }

@@ -11,6 +11,11 @@ import {fieldsValue} from '../stream/fields.ts'
 import {recordedHead} from '../stream/head.ts'
 import {NUMBERS_OF_HASH, PartName, firstNumber} from '../stream/part-name.ts'
 import {PART_OF_STREAM, consumerValue, groupValue, pendingValue} from '../stream/part-value.ts'
+import {SCANNED_BYTES} from '../../../../json/meter.ts'
+import {LABEL_GAP, PIECE_BYTES, PieceCutter} from '../../../../json/text/pieces.ts'
+import {encodeHead, type BloomHead} from '../../../../rdb/bloom-head.ts'
+import {BLOOM_PAGE_BYTES, HEAD_ID, aimAtPage, pageId} from '../bloom/bloom-parts.ts'
+import {aimAtPiece} from '../json/json-type.ts'
 import type {Span} from '../../../../rdb/span.ts'
 import type * as rdb from '../../../../rdb/value-sink.ts'
 import type {PartVisitor} from '../type.ts'
@@ -88,6 +93,26 @@ export class ChangeSink implements rdb.ValueSink {
   field(name: Span, {buf, off, len}: Span, expireAt: number): void {
     this.#change.setPart(name.buf, name.off, name.len)
     this.#give(OP_MAP_SET, buf, off, len, expireAt)
+  }
+
+  *document(text: Buffer): rdb.Reading {
+    const cutter = new PieceCutter(text, PIECE_BYTES)
+    for (let label = 0, piece = cutter.next(); piece !== null; label += LABEL_GAP, piece = cutter.next()) {
+      this.#visit(aimAtPiece(this.#change, label, piece))
+      yield 1 + piece.length / SCANNED_BYTES
+    }
+  }
+
+  *filterBits(layer: number, bits: Buffer): rdb.Reading {
+    for (let from = 0; from < bits.length; from += BLOOM_PAGE_BYTES) {
+      const to = Math.min(bits.length, from + BLOOM_PAGE_BYTES)
+      this.#visit(aimAtPage(this.#change, pageId(layer, from), bits, from, to))
+      yield 1 + (to - from) / SCANNED_BYTES
+    }
+  }
+
+  filterHead(head: BloomHead): void {
+    this.#visit(aimAtPage(this.#change, HEAD_ID, encodeHead(head)))
   }
 
   #giveOfStream({bytes, length}: PartName, value: Buffer): void {

@@ -1,5 +1,6 @@
 /**
- * Writes a value as RDB, in steps. It uses only the plain types that Redis 7.0 and every later Redis and Valkey read, except for a hash whose fields expire.
+ * Writes a value as RDB, in steps. It uses only the plain types that Redis 7.0 and every later Redis and Valkey read, except for a hash whose fields expire
+ * and the types of modules.
  *
  * The value must not change meanwhile, since counts are written before what they count. Its node may move between steps.
  */
@@ -8,6 +9,7 @@ import * as rdb from '../../../../rdb/format.ts'
 import {STEP_BYTES, STEP_ELEMENTS, type Reading} from '../../../../rdb/value-sink.ts'
 import * as node from '../../keyspace/node.ts'
 import {writeStream} from './write-stream.ts'
+import {writeModuleValue} from './write-module.ts'
 import type {RdbOutput} from '../../../../rdb/output.ts'
 import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {PartVisitor} from '../type.ts'
@@ -22,6 +24,8 @@ const RDB_TYPES: Readonly<Record<number, number>> = {
   [node.TYPE_SET]: rdb.TYPE_SET,
   [node.TYPE_SORTED_SET]: rdb.TYPE_ZSET,
   [node.TYPE_STREAM]: rdb.TYPE_STREAM_2,
+  [node.TYPE_JSON]: rdb.TYPE_MODULE,
+  [node.TYPE_BLOOM]: rdb.TYPE_MODULE,
 }
 
 export interface WriteOptions {
@@ -71,6 +75,7 @@ export class ValueWriter {
   /** What follows the type byte and, in a file, the key. */
   *write(out: RdbOutput): Reading {
     if (this.type === rdb.TYPE_STRING) return yield* this.#writeString(out)
+    if (this.type === rdb.TYPE_MODULE) return yield* writeModuleValue(this.#keyspace.types, this.#find, out)
     if (this.type === rdb.TYPE_STREAM_2) return yield* writeStream(this.#keyspace, this.#find, out)
     if (this.type === rdb.TYPE_HASH_EXPIRING) out.int64(this.#earliestForRedis)
     out.length(this.count)

@@ -1,6 +1,7 @@
-/** MODULE, for a server without modules. Dashboards call it when they connect. Subcommands that would load a module are refused with the reason. */
+/** MODULE. It lists the modules that kv has built in. Subcommands that would load one are refused with the reason. */
 import {helpReply} from '../shared/help.ts'
 import {withSubcommands} from '../../execution/handlers.ts'
+import {writeModules} from '../shared/module-list.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 
 const HELP: CommandSpec = {
@@ -18,7 +19,7 @@ const MODULE_SPEC: CommandSpec = {
   flags: [],
   group: 'server',
   since: '4.0.0',
-  summary: 'Modules, of which kv has none.',
+  summary: 'Modules. kv has some built in, and loads none.',
   subcommands: [
     {
       name: 'list',
@@ -26,12 +27,12 @@ const MODULE_SPEC: CommandSpec = {
       flags: ['admin', 'noscript'],
       group: 'server',
       since: '4.0.0',
-      summary: 'Returns an empty list.',
+      summary: 'Lists the modules of Redis whose commands kv has.',
     },
     HELP,
   ],
 }
 
-export const ABSENT_COMMANDS: readonly CommandSpec[] = [
-  withSubcommands(MODULE_SPEC, {list: (c) => c.out.array(0), help: (c) => helpReply(c, MODULE_SPEC)}),
+export const MODULE_COMMANDS: readonly CommandSpec[] = [
+  withSubcommands(MODULE_SPEC, {list: (c) => writeModules(c.out), help: (c) => helpReply(c, MODULE_SPEC)}),
 ]

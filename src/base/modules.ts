@@ -1,0 +1,15 @@
+/** The modules of Redis Stack whose commands kv has built in. Libraries look for these names and versions. */
+
+export const MODULES: readonly {readonly name: string; readonly version: number}[] = [
+  {name: 'ReJSON', version: 20819},
+  {name: 'bf', version: 20820},
+]
+
+/** The names of their types, in TYPE and in Redis' files. */
+export const JSON_TYPE_NAME = 'ReJSON-RL'
+export const BLOOM_TYPE_NAME = 'MBbloom--'
+
+/** The name of a type for people, from its name in TYPE. */
+export function shownType(name: string): string {
+  return name === JSON_TYPE_NAME ? 'json' : name === BLOOM_TYPE_NAME ? 'bloom' : name
+}

@@ -1,0 +1,50 @@
+/** Writes a JSON document or a Bloom filter as its module of Redis does (rdb/read-module.ts), in steps. */
+import {BLOOM_TYPE_NAME, JSON_TYPE_NAME} from '../../../../base/modules.ts'
+import {HEAD_BYTES} from '../../../../json/text/pieces.ts'
+import {totalOf} from '../../../../rdb/bloom-head.ts'
+import {ITEMS_END, beginString, moduleId, writeDouble, writeUnsigned} from '../../../../rdb/module-items.ts'
+import {BLOOM_VERSION, JSON_AS_TEXT} from '../../../../rdb/read-module.ts'
+import {STEP_BYTES, type Reading} from '../../../../rdb/value-sink.ts'
+import type {RdbOutput} from '../../../../rdb/output.ts'
+import type {Types} from '../registry.ts'
+
+const JSON_ID = moduleId(JSON_TYPE_NAME, JSON_AS_TEXT)
+const BLOOM_ID = moduleId(BLOOM_TYPE_NAME, BLOOM_VERSION)
+const BYTES_PER_COST = 1024
+
+/** `find` gives the key's node. */
+export function* writeModuleValue(types: Types, find: () => number, out: RdbOutput): Reading {
+  yield* (types.of(find()) === types.documents ? writeDocument : writeFilter)(types, find, out)
+  out.byte(ITEMS_END)
+}
+
+function* writeDocument({documents}: Types, find: () => number, out: RdbOutput): Reading {
+  const index = documents.indexOf(find())
+  out.length(JSON_ID)
+  beginString(out, index.bytes)
+  for (const [piece, label] of index.labels.entries()) {
+    const {bytes, valueOff, valueLen} = documents.piece(find(), label)
+    out.raw(bytes, valueOff + HEAD_BYTES, index.lengthOf(piece))
+    yield 1 + valueLen / BYTES_PER_COST
+  }
+}
+
+function* writeFilter({filters}: Types, find: () => number, out: RdbOutput): Reading {
+  const head = filters.head(find()) ?? {options: 0, expansion: 0, layers: []}
+  out.length(BLOOM_ID)
+  writeUnsigned(out, totalOf(head, 'items'), head.layers.length, head.options, head.expansion)
+  for (const [i, layer] of head.layers.entries()) {
+    writeUnsigned(out, layer.capacity)
+    writeDouble(out, layer.error)
+    writeUnsigned(out, layer.hashes)
+    writeDouble(out, layer.bitsPerItem)
+    writeUnsigned(out, layer.bits, layer.log2)
+    beginString(out, layer.bytes)
+    for (let at = 0; at < layer.bytes; at += STEP_BYTES) {
+      const chunk = filters.chunk(find(), i, at, Math.min(layer.bytes, at + STEP_BYTES))
+      out.raw(chunk)
+      yield 1 + chunk.length / BYTES_PER_COST
+    }
+    writeUnsigned(out, layer.items)
+  }
+}

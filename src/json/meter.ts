@@ -1,0 +1,37 @@
+/** Counts the work of one command, so that its generators know when to yield. A unit is about a microsecond. */
+
+/** Work in steps, each of which yields its cost. */
+export type Work<Result = void> = Generator<number, Result, void>
+
+/** Bytes that one unit of work looks at one by one, and that it copies. */
+export const SCANNED_BYTES = 256
+export const COPIED_BYTES = 1024
+
+export class Meter {
+  total = 0
+  #yielded = 0
+  readonly #stepCost: number
+
+  constructor(stepCost = 50) {
+    this.#stepCost = stepCost
+  }
+
+  /** Adds the cost. True if the caller should now `yield meter.take()`. */
+  spend(cost: number): boolean {
+    return (this.total += cost) - this.#yielded >= this.#stepCost
+  }
+
+  take(): number {
+    const cost = this.total - this.#yielded
+    this.#yielded = this.total
+    return cost
+  }
+}
+
+/** Runs all steps at once, for callers that serve no other client meanwhile. */
+export function finish<Result>(work: Work<Result>): Result {
+  for (;;) {
+    const step = work.next()
+    if (step.done === true) return step.value
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * The regular expressions of filters. RE2 has about the syntax that Redis takes, and never backtracks: a match costs at
+ * most the pattern's size times the string's length. A match cannot yield, so that product has a limit.
+ */
+import {RE2JS, RE2JSException} from 're2js'
+import {JsonLimitError} from '../tokens.ts'
+import type {Meter} from '../meter.ts'
+
+const PATTERN_BYTES_MAX = 1024
+const MATCH_STEPS_MAX = 2_000_000
+const STEPS_PER_COST = 64
+const COMPILE_COST = 50
+const KEPT_MAX = 16
+
+/** The patterns of one command. */
+export class Patterns {
+  readonly #compiled = new Map<string, RE2JS | null>()
+
+  /** As in Redis, an invalid pattern matches nothing. */
+  matches(pattern: Buffer, string: Buffer, meter: Meter): boolean {
+    if (pattern.length > PATTERN_BYTES_MAX)
+      throw new JsonLimitError(`ERR a regular expression may have at most ${PATTERN_BYTES_MAX} bytes`)
+    const compiled = this.#compile(pattern.toString(), meter)
+    if (compiled === null) return false
+    const steps = compiled.programSize() * string.length
+    if (steps > MATCH_STEPS_MAX)
+      throw new JsonLimitError(`ERR the regular expression would take too long on a string of ${string.length} bytes`)
+    meter.spend(1 + steps / STEPS_PER_COST)
+    return compiled.matcher(string.toString()).find()
+  }
+
+  #compile(source: string, meter: Meter): RE2JS | null {
+    let compiled = this.#compiled.get(source)
+    if (compiled !== undefined) return compiled
+    try {
+      compiled = RE2JS.compile(source)
+    } catch (error) {
+      if (!(error instanceof RE2JSException)) throw error
+      compiled = null
+    }
+    meter.spend(COMPILE_COST + source.length + (compiled?.programSize() ?? 0))
+    if (this.#compiled.size === KEPT_MAX) this.#compiled.clear()
+    this.#compiled.set(source, compiled)
+    return compiled
+  }
+}
