@@ -45,7 +45,9 @@ export function runSeed(seed: number, options: Partial<SimulationOptions> & {sec
   const drawn = {seed, ...shape, isMixed, kinds: SEED_KINDS, turnMs: turnMsOf(seed), ...(log && {log})}
   const chosen = {...drawn, ...(options.isLong && LONG), ...options}
   const {isStandalone = !chosen.isMixed && (seed % 11) % 2 === 0} = options
-  const kinds = isStandalone && !options.kinds ? [...chosen.kinds, 'swap' as const] : chosen.kinds
+  const kinds: Kind[] = [...chosen.kinds]
+  if (isStandalone && !options.kinds) kinds.push('swap')
+  if (!options.kinds && !options.injectedBugs && options.level === undefined) kinds.push('json')
   const isOpen = options.isStandalone === undefined && options.level === undefined
   const {isSpread = isOpen && isStandalone && seed % 13 < 6} = options
   // A run that names its faults or a bug is about those alone.

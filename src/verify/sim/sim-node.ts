@@ -68,6 +68,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     this.engine = new Engine({nodeId: id, seed: random.next32(), now: this.#o.wallMs()}, this)
     if (options.isLong) {
       this.engine.firstStepBudget = 4
+      this.engine.keyspace.types.documents.pieceBytes = 100
       this.engine.scripting.runner.firstRunMs = 0
     }
     const self: MemberInfo = {

@@ -70,6 +70,7 @@ const KEYS: Readonly<Record<Exclude<Kind, 'register'>, number>> = {
   stream: 3,
   cas: 3,
   transfer: 2,
+  json: 2,
 }
 /** The node's clock counts whole ms, and deletes what is due with the next look at it. */
 const TTL_SLACK_MS = 2

@@ -14,11 +14,12 @@
  *   stream     XADD, XTRIM, XRANGE, XREAD; XREADGROUP, XACK, XPENDING, XCLAIM, XAUTOCLAIM   stream
  *   cas        as swap, by a script                                             register
  *   transfer   as pair, by a script                                             pair
+ *   json       JSON.SET, MERGE, DEL, GET: each member is a cell; NUMINCRBY of one   cell, counter
  */
 
 /** In the order in which the simulator's seeds draw them; new ones stand behind. */
 export const KINDS = ['register', 'field', 'cell', 'counter', 'pair'] as const
-export const ALL_KINDS = [...KINDS, 'ledger', 'swap', 'queue', 'score', 'stream', 'cas', 'transfer'] as const
+export const ALL_KINDS = [...KINDS, 'ledger', 'swap', 'queue', 'score', 'stream', 'cas', 'transfer', 'json'] as const
 export type Kind = (typeof ALL_KINDS)[number]
 
 export interface WorkKey {
@@ -31,7 +32,7 @@ export interface WorkKey {
 }
 
 /** Servers of earlier versions lack what these need, and refuse it. */
-export const LATER_KINDS: ReadonlySet<Kind> = new Set(['queue', 'score', 'stream', 'cas', 'transfer'])
+export const LATER_KINDS: ReadonlySet<Kind> = new Set(['queue', 'score', 'stream', 'cas', 'transfer', 'json'])
 
 /** Of these most operations put in or take out, and few only read. */
 export const HANDED_ON: ReadonlySet<Kind> = new Set(['queue', 'stream'])
@@ -40,7 +41,7 @@ export const FIELDS = ['a', 'b', 'c']
 
 /** Of `keys` in all, those of each kind: most are in the ledger, since it is what looks for loss; the others are few enough to meet on. */
 const SHARES: Readonly<Record<Kind, number>> = {
-  ledger: 0.39,
+  ledger: 0.37,
   register: 0.25,
   field: 0.1,
   cell: 0.05,
@@ -52,6 +53,7 @@ const SHARES: Readonly<Record<Kind, number>> = {
   stream: 0.02,
   cas: 0.02,
   transfer: 0.02,
+  json: 0.02,
 }
 
 /** How many keys each of these kinds gets of so many; at least one. */

@@ -2,6 +2,7 @@
 import {ClockWatch} from '../../base/clock-watch.ts'
 import {FIELDS} from './kinds.ts'
 import {Queues} from './queues.ts'
+import {Documents} from './documents.ts'
 import {Scores} from './scores.ts'
 import {isOk, Sender} from './sender.ts'
 import {Streams} from './streams.ts'
@@ -43,6 +44,7 @@ export class Operations {
   readonly #sender: Sender
   readonly #queues: Queues
   readonly #scores: Scores
+  readonly #documents: Documents
   readonly #streams: Streams
   readonly #clockWatch: ClockWatch
   #wasSetBack = false
@@ -67,6 +69,7 @@ export class Operations {
     this.#sender = new Sender(recorder, onEnd)
     this.#queues = new Queues(random, this.#sender, values)
     this.#scores = new Scores(random, this.#sender)
+    this.#documents = new Documents(random, this.#sender)
     this.#streams = new Streams(random, this.#sender, values)
     this.#clockWatch = new ClockWatch(clock.now, clock.wallMs, shape.ttlSlackMs())
   }
@@ -111,6 +114,8 @@ export class Operations {
         return this.#queues.read(actor, key, then)
       case 'score':
         return this.#scores.read(actor, key, then)
+      case 'json':
+        return this.#documents.read(actor, key, then)
       case 'stream':
         return this.#streams.read(actor, key, then)
     }
@@ -135,20 +140,8 @@ export class Operations {
       }
       case 'cell':
         return this.#writeCell(actor, key, name, then)
-      case 'counter': {
-        const long = this.#drawLong()
-        return this.#sender.run(
-          actor,
-          kind,
-          key,
-          [long ? slowIncrement(key, long.loops) : ['INCR', key]],
-          then,
-          (span, [result]) => {
-            const value = typeof result === 'number' ? result : null
-            this.#sender.take({rule: 'counter', key, kind: 'increment', value}, span)
-          },
-        )
-      }
+      case 'counter':
+        return this.#increment(actor, key, then)
       case 'pair':
         return this.#writePair(actor, key, then)
       case 'transfer':
@@ -169,9 +162,26 @@ export class Operations {
         return this.#queues.work(actor, key, then)
       case 'score':
         return this.#scores.write(actor, key, name, then)
+      case 'json':
+        return this.#documents.write(actor, key, name, then)
       case 'stream':
         return this.#streams.work(actor, key, then)
     }
+  }
+
+  #increment(actor: Actor, key: string, then: Then): void {
+    const long = this.#drawLong()
+    this.#sender.run(
+      actor,
+      'counter',
+      key,
+      [long ? slowIncrement(key, long.loops) : ['INCR', key]],
+      then,
+      (span, [result]) => {
+        const value = typeof result === 'number' ? result : null
+        this.#sender.take({rule: 'counter', key, kind: 'increment', value}, span)
+      },
+    )
   }
 
   #writePair(actor: Actor, key: string, then: Then): void {

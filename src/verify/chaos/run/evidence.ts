@@ -2,6 +2,7 @@
 import {Connection} from '../../../client/connection/connection.ts'
 import {isError, isList, replyText, type Reply} from '../../../client/protocol/reply.ts'
 import {storedKey, type Ports} from '../../workload/databases.ts'
+import {JSON_TYPE_NAME} from '../../../base/modules.ts'
 import type {Finding} from '../../checker/history.ts'
 import type {Driver, FaultRecord, Place} from '../driver.ts'
 
@@ -66,6 +67,7 @@ function readerOf(type: string | undefined, key: string): readonly string[] {
   if (type === 'hash') return ['HGETALL', key]
   if (type === 'list') return ['LRANGE', key, '0', '-1']
   if (type === 'stream') return ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0']
+  if (type === JSON_TYPE_NAME) return ['JSON.GET', key]
   if (type === 'set') return ['SMEMBERS', key]
   return type === 'zset' ? ['ZRANGE', key, '0', '-1', 'WITHSCORES'] : ['GET', key]
 }
