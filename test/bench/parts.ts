@@ -48,6 +48,11 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: TABLE_FLAGS,
     load: async () => (await import('./collections.ts')).runCollections,
   },
+  json: {
+    about: "JSON documents and Bloom filters beside kv's own strings, and appends inside a large document",
+    flags: ['rounds', 'only', 'kv'],
+    load: async () => (await import('./json.ts')).runJson,
+  },
   fsync: {
     about: 'CPU and latency of a write with --fsync always',
     flags: TABLE_FLAGS,

@@ -103,7 +103,7 @@ export async function startReplicated(start: typeof Server.start, program: Progr
 }
 
 /** CPU µs of these servers for each request of one round. A rewrite of the journal that began in the round belongs to it. */
-async function sample(servers: readonly Server[], setup: Setup, one: Case, requests: number): Promise<number> {
+export async function sample(servers: readonly Server[], setup: Setup, one: Case, requests: number): Promise<number> {
   const usedUs = (): number => sum(servers.map(({pid}) => cpuUs(pid)))
   const beforeUs = usedUs()
   redisBenchmark(servers[0]!.port, requests, setup.pipeline, one.range ?? KEYS, one.command, setup.clients)
