@@ -28,7 +28,8 @@ export default class LogTail extends BaseCommand {
 
     Changes to lists, sets, sorted sets and streams appear as part-set, part-delete and part-cut, with the type and
     what changed. A list element has a label that determines its order. Groups and consumers have a number next to
-    their name.
+    their name. A change to a JSON document shows the pieces of its text that were written. A Bloom filter keeps no
+    items, so its changes show only counts.
 
     With -f the command prints the last ten lines (see --lines and --since) and then follows the log. It takes no lock,
     so it works on a running log.

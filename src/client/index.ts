@@ -12,6 +12,8 @@
  * error is a `ClientError` with a stable `code` and an `outcome`: `none` (it did not run), `done` (it ran) or `maybe` (unknown).
  */
 export {connect, KvClient, type PopOptions, type SendOptions, type SetAndGetOptions} from './kv-client.ts'
+export {KvBloom, type BloomOptions} from './types/kv-bloom.ts'
+export {KvJson, type JsonPatch, type JsonPath, type JsonReadOptions, type JsonSetOptions} from './types/kv-json.ts'
 export {KvList} from './types/kv-list.ts'
 export {KvMap} from './types/kv-map.ts'
 export {KvScript, type ScriptCallOptions, type ScriptOptions} from './types/kv-script.ts'

@@ -3,6 +3,8 @@ import {typedCommand} from './commands/command.ts'
 import * as commands from './commands/commands.ts'
 import {ClientError} from './errors.ts'
 import {asKeys, bucketOf, type Key} from './routing/key-bucket.ts'
+import {KvBloom} from './types/kv-bloom.ts'
+import {KvJson} from './types/kv-json.ts'
 import {KvList} from './types/kv-list.ts'
 import {KvMap} from './types/kv-map.ts'
 import {KvScript, type ScriptOptions} from './types/kv-script.ts'
@@ -208,6 +210,16 @@ export class KvClient implements AsyncDisposable {
   /** The sorted set under this key. Nothing is sent by this. */
   sortedSet(key: Key): KvSortedSet {
     return new KvSortedSet(this.#router, key)
+  }
+
+  /** The JSON document under this key. Nothing is sent by this. */
+  json<T = unknown>(key: Key): KvJson<T> {
+    return new KvJson<T>(this.#router, key)
+  }
+
+  /** The Bloom filter under this key. Nothing is sent by this. */
+  bloom(key: Key): KvBloom {
+    return new KvBloom(this.#router, key)
   }
 
   /** The stream under this key. Nothing is sent by this. */

@@ -20,6 +20,7 @@ import {toInteger, toList, unexpected} from './protocol/plain-reply.ts'
 import {replyText, type Reply} from './protocol/reply.ts'
 import {followCursor} from './types/value-scan.ts'
 import {CLIENT_SCAN_COUNT} from './limits.ts'
+import {BLOOM_TYPE_NAME, JSON_TYPE_NAME} from '../base/modules.ts'
 import type {Connection} from './connection/connection.ts'
 import type {Argument} from './protocol/encoder.ts'
 import type {CallOptions} from './options.ts'
@@ -38,7 +39,16 @@ export interface ScanOptions extends CallOptions {
 }
 
 /** What SCAN calls them. */
-const TYPES = {string: 'string', map: 'hash', list: 'list', set: 'set', sortedSet: 'zset', stream: 'stream'} as const
+const TYPES = {
+  string: 'string',
+  map: 'hash',
+  list: 'list',
+  set: 'set',
+  sortedSet: 'zset',
+  stream: 'stream',
+  json: JSON_TYPE_NAME,
+  bloom: BLOOM_TYPE_NAME,
+} as const
 
 interface Page {
   readonly cursor: bigint

@@ -5,6 +5,7 @@
 import {isNamed} from './hints.ts'
 import {nextArgument, openTokens} from './syntax.ts'
 import {piecesOf, quoteWord, type Piece} from '../cli/input/command-line.ts'
+import {BLOOM_TYPE_NAME, JSON_TYPE_NAME} from '../base/modules.ts'
 import type {AdminCommand, Catalogue, Found} from './catalogue.ts'
 import type {CommandDocs} from './command-docs.ts'
 
@@ -33,6 +34,8 @@ const TYPES: Readonly<Record<string, string>> = {
   set: 'set',
   'sorted-set': 'zset',
   stream: 'stream',
+  json: JSON_TYPE_NAME,
+  bloom: BLOOM_TYPE_NAME,
 }
 
 /** Words that could stand in place of the last one, and that one as it was typed. */

@@ -6,6 +6,7 @@ import type {ChalkInstance} from 'chalk'
 import {doubleText, formatReply, isScored} from '../cli/output/format-reply.ts'
 import {renderTable, type Column} from '../cli/output/table.ts'
 import {counted, formatCount} from '../tools/text/units.ts'
+import {showJson} from './show-json.ts'
 import {streamTables, type StreamTable} from './stream-tables.ts'
 import {quoteBytes} from '../resp/quote.ts'
 import {isError, isList, isTagged, replyPairs, type Reply} from '../client/protocol/reply.ts'
@@ -36,6 +37,7 @@ export function showReply(reply: Reply, {style, columns}: Screen, words: readonl
   const rows = tableRows(shown)
   const titles = isTagged(shown) ? FIELDS : SCORES
   const text =
+    showJson(words, shown, style) ??
     showStream(words, shown, {style, columns}) ??
     (rows ? showTable(titles, rows, style, columns) : formatReply(shown, quoteBytes))
   return cut.notes.length === 0 ? text : `${text}\n${style.dim(cut.notes.join('\n'))}`

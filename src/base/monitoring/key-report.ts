@@ -34,7 +34,7 @@ export interface NamedKey {
 export interface LargeKey extends NamedKey {
   readonly type: string
   readonly bytes: number
-  /** Fields, elements or members; null for a string. */
+  /** Fields, elements, members or items; null for a string or a JSON document. */
   readonly elements: number | null
   readonly hasTtl: boolean
 }

@@ -49,7 +49,7 @@ export function toInteger(reply: Reply): number {
 
 /** 1 and 0 as yes and no. */
 export function toBoolean(reply: Reply): boolean {
-  return toInteger(reply) > 0
+  return typeof reply === 'boolean' ? reply : toInteger(reply) > 0
 }
 
 /** OK is true; null, which means that a condition did not hold, is false. */

@@ -1,4 +1,4 @@
-/** The base of the handles for lists, sets, sorted sets and streams: a key, which may or may not exist. */
+/** The base of the handles for values other than strings and hashes: a key, which may or may not exist. */
 import * as commands from '../commands/commands.ts'
 import type {Key} from '../routing/key-bucket.ts'
 import type {CallOptions} from '../options.ts'

@@ -9,8 +9,8 @@ const NAME = /[\w`~+#%$^/:\u0080-\uffff-]+/y
 const INTEGER = /-?(?:0|[1-9]\d*)/y
 const STEP = /[1-9]\d*/y
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[-+]?\d+)?/iy
-const STRING = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/sy
-const ESCAPE = /\\(?:u[\da-fA-F]{4}|["'\\/bfnrt])/g
+const STRING = /(["'])(?:(?!\1)[^\\]|\\(?:\1|[\\/bfnrt]|u[\da-fA-F]{4}))*\1/y
+const ESCAPE = /\\(?:u.{4}|.)/g
 const WORD = /true|false|null/y
 const OPERATOR = /[=!<>]=|=~|[<>]/y
 
@@ -118,9 +118,10 @@ class PathParser {
     return {kind: 'constant', value: word === 'null' ? null : word === 'true'}
   }
 
-  /** An escape that JSON lacks keeps its backslash, as a regular expression needs it. */
   #string(): string | null {
     const quoted = this.#match(STRING)
+    if (quoted === null && /["']/.test(this.#source.charAt(this.#at)))
+      this.#fail('a closed string, in which each backslash is written twice')
     if (quoted === null) return null
     const string = quoted
       .slice(1, -1)

@@ -4,7 +4,7 @@
  *
  * The compact form has no white space and one spelling for each string and number. So equal scalars have equal bytes.
  *
- * Hot path: `npm run bench -- --only JSON`.
+ * Hot path: `npm run bench -- json`.
  */
 import {checkBytes, checkDepth, checkMembers, checkName} from '../limits.ts'
 import {CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, OPEN_ARRAY, OPEN_OBJECT, QUOTE} from '../tokens.ts'

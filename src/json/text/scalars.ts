@@ -1,7 +1,7 @@
 /**
  * The parser's lower half: it reads strings, numbers and words, and writes each in its one compact spelling.
  *
- * Hot path: `npm run bench -- --only JSON`.
+ * Hot path: `npm run bench -- json`.
  */
 import {viewOf} from '../../base/bytes.ts'
 import {ByteSink} from '../byte-sink.ts'

@@ -2,7 +2,7 @@
  * Finds the bits of an item in a filter. An item has two hashes of 64 bits, a and b. Its i-th bit in a layer is
  * a + i * b, cut to 64 bits, modulo the layer's bits. Filters from RedisBloom answer rightly only with exactly this.
  *
- * Hot path: `npm run bench -- --only BF`. It reads the head in place, and allocates nothing.
+ * Hot path: `npm run bench -- json`. It reads the head in place, and allocates nothing.
  */
 import {
   BITS_AT,

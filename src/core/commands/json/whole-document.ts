@@ -2,7 +2,7 @@
  * JSON.GET and JSON.SET of a whole document of one piece, without a job or an allocation. Each returns false, and has
  * done nothing, if the request is of any other kind.
  *
- * Hot path: `npm run bench -- --only JSON`.
+ * Hot path: `npm run bench -- json`.
  */
 import {JsonParser, roomForStep} from '../../../json/text/parser.ts'
 import {HEAD_BYTES, PIECE_BYTES} from '../../../json/text/pieces.ts'

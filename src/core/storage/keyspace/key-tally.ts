@@ -7,8 +7,11 @@ import {
   type LargeKey,
 } from '../../../base/monitoring/key-report.ts'
 import {KeyNames, type DatabaseOfTag} from './key-names.ts'
-import {expireAt, isLarge, keyLength, keyOffset, NO_EXPIRY, pageBytes} from './node.ts'
+import {expireAt, isLarge, keyLength, keyOffset, NO_EXPIRY, pageBytes, TYPE_BLOOM, TYPE_JSON} from './node.ts'
+import {shownType} from '../../../base/modules.ts'
+import {totalOf} from '../../../rdb/bloom-head.ts'
 import type {Keyspace} from './keyspace.ts'
+import type {Types} from '../types/registry.ts'
 
 /** Keys with further prefixes are summed up together. */
 export const PREFIXES_MAX = 1_000
@@ -73,15 +76,15 @@ export class KeyTally {
     const bytes = type.memoryBytes(node, SAMPLES)
     const hasTtl = expireAt(memory, node) !== NO_EXPIRY
     count(this.#sumOfPrefix(names.db, names.prefix), bytes + this.#indexBytes, hasTtl)
-    count(sumIn(this.#types, type.name), bytes + this.#indexBytes, hasTtl)
+    count(sumIn(this.#types, shownType(type.name)), bytes + this.#indexBytes, hasTtl)
     const largest = this.#largest
     if (largest.length === this.#top && bytes <= largest.at(-1)!.bytes) return
     const key = {
       db: names.db,
       key: names.name,
-      type: type.name,
+      type: shownType(type.name),
       bytes,
-      elements: type.parts?.count(node) ?? null,
+      elements: elementsOf(types, node),
       hasTtl,
     }
     largest.splice(largest.findLastIndex((other) => other.bytes >= bytes) + 1, 0, key)
@@ -107,4 +110,12 @@ function count(sum: KeySum, bytes: number, hasTtl: boolean): void {
   if (hasTtl) return
   sum.keysWithoutTtl++
   sum.bytesWithoutTtl += bytes
+}
+
+/** The parts of a document or a filter mean nothing to a user. */
+function elementsOf(types: Types, node: number): number | null {
+  const {code, parts} = types.of(node)
+  if (code !== TYPE_BLOOM) return code === TYPE_JSON ? null : (parts?.count(node) ?? null)
+  const head = types.filters.head(node)
+  return head && totalOf(head, 'items')
 }

@@ -2,7 +2,7 @@
  * The nodes in the tables of Bloom filters: their heads and pages. Each bit of an item is in another page, so the pages
  * that were found lately are remembered.
  *
- * Hot path: `npm run bench -- --only BF`.
+ * Hot path: `npm run bench -- json`.
  */
 import {KIND_NODES} from '../../keyspace/memory.ts'
 import {
