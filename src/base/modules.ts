@@ -1,8 +1,9 @@
 /** The modules of Redis Stack whose commands kv has built in. Libraries look for these names and versions. */
 
-export const MODULES: readonly {readonly name: string; readonly version: number}[] = [
-  {name: 'ReJSON', version: 20819},
-  {name: 'bf', version: 20820},
+/** `group` is that of the module's commands. */
+export const MODULES: readonly {readonly name: string; readonly version: number; readonly group: string}[] = [
+  {name: 'ReJSON', version: 20819, group: 'json'},
+  {name: 'bf', version: 20820, group: 'bloom'},
 ]
 
 /** The names of their types, in TYPE and in Redis' files. */

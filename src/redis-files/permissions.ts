@@ -3,6 +3,7 @@ import {allowsCommand} from '../core/execution/acl/selector.ts'
 import {UserRules} from '../core/execution/acl/user-rules.ts'
 import {ALL_COMMANDS} from '../core/commands/all.ts'
 import {CommandTable} from '../core/execution/command/command-table.ts'
+import {MODULES} from '../base/modules.ts'
 import type {SelectorRules} from '../core/execution/acl/selector-rules.ts'
 import type {StoredUser} from '../record/catalog.ts'
 
@@ -50,5 +51,7 @@ export function mayRun({selectors}: UserRules, name: string): boolean {
 
 /** The commands of kv that every Redis and Valkey of this major version has. kv's own, and those that only one of the two has, are younger than 7.0. */
 export function commandsOf(major: number): string[] {
-  return ALL_COMMANDS.filter(({since}) => Number.parseFloat(since) <= Math.min(major, 7)).map(({name}) => name)
+  // The `since` of a module's command is a version of that module.
+  const ofServer = ALL_COMMANDS.filter(({group}) => !MODULES.some((module) => module.group === group))
+  return ofServer.filter(({since}) => Number.parseFloat(since) <= Math.min(major, 7)).map(({name}) => name)
 }

@@ -10,6 +10,7 @@ import {RdbError} from '../../src/rdb/format.ts'
 import {TestEngine, type Plain} from '../core/support.ts'
 import {rounds} from '../support/scale.ts'
 import {RECORDED, bytesOf, fileOf, littleEndian, payloadOf, readInto, recorded, text, type Piece} from './support.ts'
+import {moduleId} from '../../src/rdb/module-items.ts'
 
 const LONG = 'long'.repeat(20)
 
@@ -104,10 +105,10 @@ test('keys and fields are right wherever the window ends, and a value may be lar
 })
 
 describe('what kv cannot hold is skipped and named', () => {
-  const MODULE = [0x81, Buffer.from('45e25238df912c03', 'hex')]
+  const MODULE = [0x81, Buffer.from(moduleId('TSDB-TYPE', 3).toString(16), 'hex')]
   test.each([
-    ['module type ReJSON-RL: "k"', [7, text('k'), MODULE, 2, 7, 5, text('{}'), 4, Buffer.alloc(8), 0]],
-    ['data of the module ReJSON-RL', [247, MODULE, 2, 2, 0]],
+    ['module type TSDB-TYPE: "k"', [7, text('k'), MODULE, 2, 7, 5, text('{}'), 4, Buffer.alloc(8), 0]],
+    ['data of the module TSDB-TYPE', [247, MODULE, 2, 1, 2, 0, 0, 247, MODULE, 2, 2, 2, 1, 0]],
     ['array: "\\x1b[2J" in database 2', [254, 2, 28, text('\x1b[2J'), 2, 0, 0, 3, text('a'), 1, 1, Buffer.alloc(8)]],
     ['databases above 1023: "k" in database 1024', [254, 0x44, 0, 0, text('k'), text('v')]],
   ] as [string, Piece][])('%s', (line, pieces) => {

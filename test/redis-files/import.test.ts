@@ -161,10 +161,7 @@ describe('nothing is written', () => {
     [/line ends were changed/, '*1\n$4\nPING\n'],
     [/truncated or damaged gzip/, gzipSync(good).subarray(0, -20)],
     [/damaged at byte 27: no command begins there.*redis-check-aof/, bytesOf(commands('SET a 1'), Buffer.alloc(9))],
-    [
-      /the command JSON.SET \(ERR unknown command.*\): "doc".*--skip-unsupported/,
-      commands('SET a 1', 'JSON.SET doc $ 1'),
-    ],
+    [/the command TS.ADD \(ERR unknown command.*\): "doc".*--skip-unsupported/, commands('SET a 1', 'TS.ADD doc 1 1')],
     [/It has array: "arr".*--skip-unsupported/, array],
     [/database 20, and the cluster has only 16.*--databases 21/, fileOf('REDIS0009', 254, 20, strings(1))],
     [/the library "#!js name=a"/, fileOf('REDIS0010', strings(1), 245, text('#!js name=a\n'))],

@@ -10,7 +10,7 @@ import {Patterns} from './patterns.ts'
 import type {Work} from '../meter.ts'
 import type {Operator, Scalar, Segment, Term, Test} from './path.ts'
 
-const COST_ALLOWED = 1_000_000
+const COST_ALLOWED = 200_000
 const COST_ALLOWED_PER_BYTE = 0.5
 
 /** The value of a term: a scalar, a container, or undefined if its path does not match exactly one value. */

@@ -8,6 +8,7 @@
  *   LON LAT        a position that depends on #
  *   a | b          two requests
  *   a·b            one argument that contains a space
+ *   $.a‹#›         an argument that contains square brackets
  */
 export type Words = readonly string[]
 
@@ -50,7 +51,7 @@ function request(text: string, n: number, first: number, count: number): Words {
   for (const part of text.split(BRACKETS)) {
     const isRepeated = part.startsWith('[')
     const own = wordsOf(isRepeated ? part.slice(1, -1) : part).map((word) =>
-      String(sizes[word] ?? word.replaceAll('·', ' ')),
+      String(sizes[word] ?? word.replaceAll('·', ' ').replaceAll('‹', '[').replaceAll('›', ']')),
     )
     for (let i = first; i < first + (isRepeated ? count : 1); i++)
       for (const word of own) words.push(numbered(word, i, n))

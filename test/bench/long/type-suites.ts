@@ -168,7 +168,32 @@ const CONSUMERS: Suite = {
   ],
 }
 
+/** Valkey has neither of the next two types, so their cases are judged by their own growth. */
+const DOCUMENT: Suite = {
+  name: 'a JSON array of n / 4 objects',
+  divisor: 4,
+  data: ['json.set k $ ‹0›', 'json.arrappend k $ [{"n":#,"s":"v","b":true}]'],
+  each: [
+    ...['json.get k $‹#›', 'json.type k $‹#›', 'json.objlen k $‹#›', 'json.objkeys k $‹#›', 'json.strlen k $‹#›.s'],
+    ...['json.set k $‹#›.n 1', 'json.numincrby k $‹#›.n 1', 'json.toggle k $‹#›.b', 'json.strappend k $‹#›.s "v"'],
+    ...['json.arrlen k $', 'json.arrappend k $ #', 'json.arrinsert k $ # 1', 'json.arrpop k $ #', 'json.forget k $‹#›'],
+  ],
+  once: [
+    ...['json.get k', 'json.get k $..n', 'json.resp k', 'json.arrindex k $ 1', 'json.debug memory k', 'dump k'],
+    ...['json.nummultby k $..n 2', 'json.merge k $.* {"s":null}', 'json.clear k $.*', 'json.del k $..s'],
+    ...['json.arrtrim k $ 1 HALF', 'restore new 0 DUMP', 'json.mset [k# $ 1] | json.mget [k#] $'],
+  ],
+}
+
+const FILTER: Suite = {
+  name: 'a Bloom filter of n items',
+  data: ['bf.reserve k 0.01 N', 'bf.madd k [m#]'],
+  each: ['bf.exists k m#', 'bf.add k new#', 'bf.card k', 'bf.info k', 'bf.reserve k# 0.01 N', 'bf.loadchunk k 2 x'],
+  once: ['bf.mexists k [m#]', 'bf.scandump k 1', 'dump k', 'bf.madd k [new#]', 'bf.insert new capacity N items [m#]'],
+}
+
 export const TYPE_SUITES: readonly Suite[] = [
+  ...[DOCUMENT, FILTER],
   ...[STRING, HASH, EXPIRING_HASH, LIST, EQUAL_LIST, SET, SORTED_SET, GEO, HYPERLOGLOG, STREAM, GROUPS, CONSUMERS],
   {name: 'two strings of n / 2,000 numbers', data: ['append a #', 'append b @'], once: ['lcs a b'], divisor: 2000},
 ]

@@ -7,6 +7,7 @@ import {COMMAND_SPEC} from './server-container-specs.ts'
 import {categoriesOf} from '../../execution/command/categories.ts'
 import {DESTINATION_FLAGS, flagsOfKey} from '../../execution/command/key-flags.ts'
 import {requestFrom} from '../../../resp/request.ts'
+import {MODULES} from '../../../base/modules.ts'
 import type {ArgumentSpec, Command, CommandSpec, KeySpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
@@ -226,7 +227,8 @@ function listFilter(c: Context): ((command: Command) => boolean) | null {
     return (command) => categoriesOf(command).includes(category)
   }
   if (c.is(3, 'PATTERN')) return ({fullName}) => matchesGlob(wanted, Buffer.from(fullName), true)
-  return c.is(3, 'MODULE') ? () => false : null
+  const group = MODULES.find(({name}) => name === c.text(4))?.group
+  return c.is(3, 'MODULE') ? ({spec}) => spec.group === group : null
 }
 
 /** Indices, in this request, of the keys of the command that begins at argument 2; null if the error is written. */

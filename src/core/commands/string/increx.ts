@@ -1,6 +1,6 @@
 /** INCREX: adds to a key's number within bounds, and sets its expiry. It does a rate limiter's work in one step. */
 import {INT64_MAX, INT64_MIN, parseInt64} from '../../../base/numbers.ts'
-import {addLongDoubles} from '../../../base/long-double.ts'
+import {addLongDoubles} from '../shared/long-double.ts'
 import {isKeyTooLong} from '../shared/arguments.ts'
 import {ERR_NOT_FLOAT, ERR_NOT_INTEGER, ERR_SYNTAX, ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {expireTime, expiryUnit} from '../generic/expire-time.ts'

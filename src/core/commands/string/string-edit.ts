@@ -2,7 +2,7 @@
 import {NO_EXPIRY, expireAt, pageBytes, valueLength, valueOffset} from '../../storage/keyspace/node.ts'
 import {ERR_NOT_FLOAT, ERR_NOT_INTEGER, ERR_SYNTAX, ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {INT64_MAX, INT64_MIN, parseInt64, parseSafeInteger, writeInteger} from '../../../base/numbers.ts'
-import {addLongDoubles} from '../../../base/long-double.ts'
+import {addLongDoubles} from '../shared/long-double.ts'
 import {EVENT_STRING} from '../../storage/changes/events.ts'
 import {longestCommonSubsequence} from './lcs.ts'
 import {startSteps} from '../../execution/running/generator-job.ts'

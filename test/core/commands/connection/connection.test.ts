@@ -23,7 +23,14 @@ describe('HELLO', () => {
     const client = new Stage().connect()
     expect(client.call('HELLO')).toEqual([
       ...['server', 'redis', 'version', '7.4.0', 'proto', 2, 'id', 1, 'mode', 'cluster', 'role', 'master'],
-      ...['modules', [], 'kv_version', '0.9.0'],
+      ...[
+        'modules',
+        [
+          ['name', 'ReJSON', 'ver', 20819, 'path', '', 'args', []],
+          ['name', 'bf', 'ver', 20820, 'path', '', 'args', []],
+        ],
+      ],
+      ...['kv_version', '0.9.0'],
     ])
     expect(client.raw('GET', 'none')).toBe('$-1\r\n')
   })

@@ -14,7 +14,7 @@ const FLAGS = new Set(
 const CATEGORIES = new Set(
   (
     '@keyspace @read @write @set @sortedset @list @hash @string @bitmap @hyperloglog @geo @stream @pubsub @admin @fast @slow ' +
-    '@blocking @dangerous @connection @transaction @scripting'
+    '@blocking @dangerous @connection @transaction @scripting @json @bloom'
   ).split(' '),
 )
 
@@ -36,7 +36,7 @@ describe('COMMAND', () => {
       expect(parts).toHaveLength(10)
       const [name, arity, flags, first, last, step, categories, tips, keySpecs, subcommands] = parts
       if (expectedName !== undefined) expect(name).toBe(expectedName)
-      expect(name).toMatch(/^[a-z_-]+(\|[a-z_-]+)?$/)
+      expect(name).toMatch(/^[a-z._-]+(\|[a-z_-]+)?$/)
       expect(Number.isInteger(arity) && arity !== 0, name).toBe(true)
       for (const flag of flags) expect(FLAGS, name).toContain(flag)
       for (const category of categories) expect(CATEGORIES, name).toContain(category)
@@ -112,6 +112,7 @@ describe('COMMAND', () => {
       'unwatch',
     ])
     expect(one.call('COMMAND', 'LIST', 'FILTERBY', 'MODULE', 'x')).toEqual([])
+    expect(one.call('COMMAND', 'LIST', 'FILTERBY', 'MODULE', 'bf')).toHaveLength(10)
     expect(one.call('COMMAND', 'LIST', 'FILTERBY', 'FOO', 'x')).toBe('-ERR syntax error')
   })
 })
@@ -129,7 +130,7 @@ describe('COMMAND DOCS', () => {
 
   it('has the shape that redis-cli and the others read', () => {
     const groups = new Set(
-      'string hash list set sorted-set stream bitmap hyperloglog geo generic transactions connection server cluster pubsub scripting'.split(
+      'string hash list set sorted-set stream bitmap hyperloglog geo generic transactions connection server cluster pubsub scripting json bloom'.split(
         ' ',
       ),
     )

@@ -95,9 +95,12 @@ describe('DEBUG', () => {
 })
 
 describe('MODULE', () => {
-  it('says that there are none, and why there cannot be any', () => {
+  it('lists those that are built in, and loads no other', () => {
     const client = new Stage().connect()
-    expect(client.call('MODULE', 'LIST')).toEqual([])
-    expect(client.call('MODULE', 'LOAD', 'x')).toContain('kv has no modules')
+    expect(client.call('MODULE', 'LIST')).toEqual([
+      ['name', 'ReJSON', 'ver', 20819, 'path', '', 'args', []],
+      ['name', 'bf', 'ver', 20820, 'path', '', 'args', []],
+    ])
+    expect(client.call('MODULE', 'LOAD', 'x')).toContain('kv has no loadable modules')
   })
 })
