@@ -21,6 +21,7 @@ import {readContent, send} from './content.ts'
 import {TYPE_READS, TYPES_FIXTURE} from './types.ts'
 import {USER_LINES, USERS_FIXTURE} from './users.ts'
 import {LATEST, RELEASES} from './releases.ts'
+import {DOCUMENT_READS, DOCUMENTS_FIXTURE} from './documents.ts'
 import {PARTS_FIXTURE, PARTS_READS} from './parts.ts'
 import {RECEIPTS_FIXTURE, RECEIPTS_READS} from './receipts.ts'
 import {BACKUP_FIXTURE} from './backup.ts'
@@ -51,6 +52,13 @@ test.each(['log', 'kv.save'])('every type that 0.5 stored is opened whole: %s', 
   unpack(TYPES_FIXTURE, path)
   node = await startKv({load: [join(path, name)], allowsOpen: true})
   expect(await send(node.port, TYPE_READS)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
+})
+
+test.each(['log', 'kv.save'])('JSON documents and Bloom filters are opened whole: %s', async (name) => {
+  const {path} = tempDir('released')
+  unpack(DOCUMENTS_FIXTURE, path)
+  node = await startKv({load: [join(path, name)]})
+  expect(await send(node.port, DOCUMENT_READS)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
 })
 
 test.each(['log', 'kv.save'])('records of many parts are opened whole: %s', async (name) => {

@@ -11,7 +11,7 @@ import {send} from './content.ts'
 
 export const TYPES_FIXTURE = join(import.meta.dirname, 'types.json.zst')
 
-const requestsOf = (text: string): string[][] => text.split(';').map((line) => line.trim().split(' '))
+export const requestsOf = (text: string): string[][] => text.split(';').map((line) => line.trim().split(' '))
 
 export const TYPE_WRITES = requestsOf(`
   RPUSH list a b c d e f; LINSERT list BEFORE d x; LPOP list; LTRIM list 0 3; LPUSH list y;
@@ -28,15 +28,18 @@ export const TYPE_READS = requestsOf(`
   DBSIZE; LRANGE list 0 -1; SMEMBERS set; ZRANGE scores 0 -1 WITHSCORES; XRANGE stream - +; XINFO GROUPS stream;
   XPENDING stream group; GET bits; PFCOUNT visitors; GEOHASH places zurich; FCALL price 0; FUNCTION LIST WITHCODE`)
 
-if (import.meta.main) {
+/** Packs the log and the savefile of a node after the writes, with its replies to the reads. */
+export async function recordFixture(fixture: string, writes: string[][], reads: string[][]): Promise<void> {
   const work = mkdtempSync(join(tmpdir(), 'kv-release-'))
   const [live, kept] = [join(work, 'live'), join(work, 'kept')]
   const node = await startKv({dataDir: live, saveFile: join(live, 'kv.save'), fsync: 'always'})
-  await send(node.port, [...TYPE_WRITES, ...CODE, ['SAVE']])
+  await send(node.port, [...writes, ['SAVE']])
   for (const name of ['log', 'kv.save'])
     cpSync(join(live, name), join(kept, name), {recursive: true, filter: (path) => !path.includes('lock')})
-  writeFileSync(join(kept, 'content.json'), JSON.stringify(await send(node.port, TYPE_READS)))
+  writeFileSync(join(kept, 'content.json'), JSON.stringify(await send(node.port, reads)))
   await node.stop()
-  pack(kept, TYPES_FIXTURE)
+  pack(kept, fixture)
   rmSync(work, {recursive: true})
 }
+
+if (import.meta.main) await recordFixture(TYPES_FIXTURE, [...TYPE_WRITES, ...CODE], TYPE_READS)
