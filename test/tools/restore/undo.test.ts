@@ -1,7 +1,7 @@
 /**
  * `kv restore --undo`, `--before-event` and `--replace` on two nodes and a data log. Database 0 is spread.
  *
- * @module-tag ci
+ * @module-tag release
  */
 import {cpSync, readdirSync, rmSync} from 'node:fs'
 import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'
@@ -112,7 +112,7 @@ afterAll(() => (link.close(), cluster.stop()))
 describe.each([0, 1])('database %i', (database) => {
   const inIt = (text: string): Promise<string> => say(`SELECT ${database}; ${text}`)
 
-  test('comes back as it was, and a second run writes nothing', async () => {
+  test('comes back as it was, and a second run writes nothing', {tags: ['ci']}, async () => {
     const before = await storedKeys(ports)
     const event = await flushed(() => inIt('FLUSHDB'))
     expect(await undo(event)).toMatchObject({keys: 11, kept: 0, databases: [database]})
@@ -121,14 +121,18 @@ describe.each([0, 1])('database %i', (database) => {
     expect(await undo(event)).toMatchObject({keys: 0})
   })
 
-  test('keeps what was written or deleted since, and wakes a blocked worker', async () => {
-    const event = await flushed(() => inIt('FLUSHDB; SET a new; SET b new; DEL b; HSET hash h 3'))
-    const job = inIt('BLPOP jobs 0')
-    const announce = async (): Promise<void> => void (await inIt('SET c late; RPUSH long late'))
-    expect(await undo(event, {announce})).toMatchObject({keys: 8, kept: 2})
-    expect(await inIt('MGET a b c; HLEN hash; LLEN long')).toBe('*3 new $-1 late :1 :1')
-    expect(await job).toBe('*2 jobs j')
-  })
+  test(
+    'keeps what was written or deleted since, and wakes a blocked worker',
+    {tags: database === 0 ? ['ci'] : []},
+    async () => {
+      const event = await flushed(() => inIt('FLUSHDB; SET a new; SET b new; DEL b; HSET hash h 3'))
+      const job = inIt('BLPOP jobs 0')
+      const announce = async (): Promise<void> => void (await inIt('SET c late; RPUSH long late'))
+      expect(await undo(event, {announce})).toMatchObject({keys: 8, kept: 2})
+      expect(await inIt('MGET a b c; HLEN hash; LLEN long')).toBe('*3 new $-1 late :1 :1')
+      expect(await job).toBe('*2 jobs j')
+    },
+  )
 
   test('is restored beside itself as it was before the first of two flushes', async () => {
     const event = await flushed(() => inIt('FLUSHDB; SET a new; SET z 1; FLUSHDB'), 2)
@@ -161,7 +165,7 @@ test('keys follow their database through SWAPDB', async () => {
   expect(await say('SELECT 4; DBSIZE')).toBe(':11')
 })
 
-test('a wrong event, a wrong file and a lack of room are refused, and nothing is written', async () => {
+test('a wrong event, a wrong file and a lack of room are refused, and nothing is written', {tags: ['ci']}, async () => {
   const {path} = await backUp(ports[0]!)
   const event = await flushed(() => say('FLUSHDB'))
   expect(await failureOf(undo(1))).toMatch(/^E_USAGE Event 1 is not a flush/)
