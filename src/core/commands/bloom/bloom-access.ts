@@ -26,13 +26,19 @@ export function openFilter(c: Context, node: number): boolean {
   return false
 }
 
-/** Creates the filter, or gives it another layer. Returns the error if it does neither. */
-export function storeHead(c: Context, head: BloomHead): string | null {
+/** The error if the filter cannot get this head; else null. */
+export function headRefusal(c: Context, head: BloomHead): string | null {
   const failure = c.node === 0 ? 'could not create filter' : 'could not expand filter'
   const problem = headProblem(head)
   if (problem !== null) return `ERR ${failure}: ${problem}`
   const [bytes, room] = [totalOf(head, 'bytes'), roomFor(c)]
-  if (bytes > room) return `OOM ${failure}: it needs ${bytes} bytes, and 'maxmemory' leaves ${room}`
+  return bytes > room ? `OOM ${failure}: it needs ${bytes} bytes, and 'maxmemory' leaves ${room}` : null
+}
+
+/** Creates the filter, or gives it another layer. Returns the error if it does neither. */
+export function storeHead(c: Context, head: BloomHead): string | null {
+  const refusal = headRefusal(c, head)
+  if (refusal !== null) return refusal
   c.node = c.effects.apply(aimAtPage(c.changeOf(1, c.node, OP_PART_SET), HEAD_ID, encodeHead(head)))
   probe.open(c)
   return null

@@ -1,10 +1,13 @@
 /** The commands that create a Bloom filter and add to it. */
-import {mayGrow, newHead, withNextLayer} from '../../../rdb/bloom-head.ts'
+import {mayGrow, newHead, withNextLayer, type BloomHead} from '../../../rdb/bloom-head.ts'
 import {OP_PART_SET} from '../../../record/op.ts'
 import {EVENT_MODULE} from '../../storage/changes/events.ts'
-import {ERR_NOT_FOUND, openFilter, probe, storeHead} from './bloom-access.ts'
+import {ERR_NOT_FOUND, openFilter, probe, storeHead, headRefusal} from './bloom-access.ts'
 import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
+import {runItems, type ItemResult} from './many-items.ts'
 
+/** An add counts as at least this many bits, because its items may also add many layers. */
+const BITS_PER_ITEM_MIN = 20
 const EXPANSION_MAX = 32_768
 const DECIMAL = /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i
 
@@ -16,6 +19,7 @@ interface Options {
 }
 
 const DEFAULTS: Readonly<Options> = {capacity: 100, error: 0.01, expansion: 2, isFixed: false}
+const DEFAULT_HEAD = headOf(DEFAULTS)
 
 export function reserve(c: Context): void {
   if (c.argc > 7) return c.wrongArity()
@@ -30,7 +34,7 @@ export function reserve(c: Context): void {
   const problem = problemOf(options) ?? (expands && options.isFixed ? 'Nonscaling filters cannot expand' : null)
   if (problem !== null) return c.fail(problem)
   if (!openFilter(c, c.lookup(1))) return
-  const error = c.node === 0 ? create(c, options) : 'ERR item exists'
+  const error = c.node === 0 ? storeHead(c, headOf(options)) : 'ERR item exists'
   if (error !== null) return c.fail(error)
   c.notify(EVENT_MODULE, 'bf.reserve')
   c.out.ok()
@@ -50,8 +54,8 @@ function problemOf({capacity, error, expansion}: Options): string | null {
     : `ERR bad expansion: it must be from 0 to ${EXPANSION_MAX}`
 }
 
-function create(c: Context, {capacity, error, expansion, isFixed}: Options): string | null {
-  return storeHead(c, newHead(capacity, error, expansion, isFixed || expansion === 0))
+function headOf({capacity, error, expansion, isFixed}: Options): BloomHead {
+  return newHead(capacity, error, expansion, isFixed || expansion === 0)
 }
 
 export function add(c: Context): void {
@@ -59,7 +63,7 @@ export function add(c: Context): void {
   // Most adds are one record, which needs no group.
   const isGroup = c.node === 0 || probe.isFull
   if (isGroup) c.effects.beginGroup()
-  const result = (c.node === 0 ? create(c, DEFAULTS) : null) ?? addItem(c, 2)
+  const result = addItem(c, 2, DEFAULT_HEAD)
   if (isGroup) c.effects.endGroup()
   if (typeof result === 'string') return c.fail(result)
   if (result) c.notify(EVENT_MODULE, 'bf.add')
@@ -67,18 +71,19 @@ export function add(c: Context): void {
 }
 
 /** True if the item is new, false if the filter has it, or else the error. */
-function addItem(c: Context, i: number): boolean | string {
+function addItem(c: Context, i: number, ofNewFilter: BloomHead): ItemResult {
+  if (c.node === 0) return storeHead(c, ofNewFilter) ?? addItem(c, i, ofNewFilter)
   if (probe.has(c, i, true)) return false
   if (!probe.isFull) {
     c.effects.apply(probe.aimAtItem(c.changeOf(1, c.node, OP_PART_SET)))
     return true
   }
   const head = c.types.filters.head(c.node)!
-  return mayGrow(head) ? (storeHead(c, withNextLayer(head)) ?? addItem(c, i)) : 'ERR non scaling filter is full'
+  return mayGrow(head) ? (storeHead(c, withNextLayer(head)) ?? addItem(c, i, head)) : 'ERR non scaling filter is full'
 }
 
 export function madd(c: Context): void {
-  addItems(c, 2, DEFAULTS)
+  addItems(c, 2, DEFAULT_HEAD)
 }
 
 export function insert(c: Context): void {
@@ -96,23 +101,19 @@ export function insert(c: Context): void {
   if (i + 1 >= c.argc) return c.wrongArity()
   const problem = problemOf(options)
   if (problem !== null) return c.fail(problem)
-  addItems(c, i + 1, creates ? options : null)
+  addItems(c, i + 1, creates ? headOf(options) : null)
 }
 
-/** Adds the arguments from `first` on. As in Redis, the reply ends with the first error. */
-function addItems(c: Context, first: number, ofNewFilter: Options | null): void {
+/** Adds the arguments from `first` on. Without a head a missing filter is an error. */
+function addItems(c: Context, first: number, head: BloomHead | null): void {
   if (!openFilter(c, c.lookup(1))) return
-  const results: (boolean | string)[] = []
-  c.effects.beginParts(c.bucket)
-  const error = c.node !== 0 ? null : ofNewFilter === null ? ERR_NOT_FOUND : create(c, ofNewFilter)
-  for (let i = first; i < c.argc && error === null && typeof results.at(-1) !== 'string'; i++)
-    results.push(addItem(c, i))
-  c.effects.endParts()
+  const error = c.node !== 0 ? null : head === null ? ERR_NOT_FOUND : headRefusal(c, head)
   if (error !== null) return c.fail(error)
-  if (results.includes(true)) c.notify(EVENT_MODULE, 'bf.add')
-  c.out.array(results.length)
-  for (const result of results) {
-    if (typeof result === 'string') c.out.error(result)
-    else c.out.boolean(result)
-  }
+  const bitsPerItem = c.node === 0 ? head!.layers[0]!.hashes : probe.bitsPerItem
+  runItems(c, {
+    first,
+    adds: true,
+    bitsPerItem: Math.max(bitsPerItem, BITS_PER_ITEM_MIN),
+    each: (own, i) => addItem(own, i, head!),
+  })
 }

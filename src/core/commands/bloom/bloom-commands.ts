@@ -5,6 +5,7 @@ import {ERR_NOT_FOUND, isFilter, openFilter, probe} from './bloom-access.ts'
 import {add, insert, madd, reserve} from './bloom-add.ts'
 import {loadchunk, scandump} from './bloom-chunks.ts'
 import {BLOOM_SPECS} from './bloom-specs.ts'
+import {runItems} from './many-items.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
@@ -30,14 +31,17 @@ function openToProbe(c: Context): boolean {
   return openFilter(c, isFilter(c, node) ? node : 0)
 }
 
+function hasItem(c: Context, i: number): boolean {
+  return c.node !== 0 && probe.has(c, i, false)
+}
+
 function exists(c: Context): void {
-  if (openToProbe(c)) c.out.boolean(c.node !== 0 && probe.has(c, 2, false))
+  if (openToProbe(c)) c.out.boolean(hasItem(c, 2))
 }
 
 function mexists(c: Context): void {
   if (!openToProbe(c)) return
-  c.out.array(c.argc - 2)
-  for (let i = 2; i < c.argc; i++) c.out.boolean(c.node !== 0 && probe.has(c, i, false))
+  runItems(c, {first: 2, adds: false, bitsPerItem: c.node === 0 ? 0 : probe.bitsPerItem, each: hasItem})
 }
 
 function card(c: Context): void {

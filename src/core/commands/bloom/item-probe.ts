@@ -33,6 +33,10 @@ const part = Buffer.allocUnsafeSlow(OFFSETS_AT + OFFSET_BYTES * HASHES_MAX)
 const partView = new DataView(part.buffer)
 const value = Buffer.allocUnsafeSlow(ITEM_BYTES_AT + HASHES_MAX)
 const valueView = new DataView(value.buffer)
+/** A hash table from the offsets in `part` to their places there, and each place's slot. */
+const SLOT_MASK = 2047
+const places = new Uint16Array(SLOT_MASK + 1)
+const slots = new Uint16Array(HASHES_MAX)
 
 export class ItemProbe {
   #table = 0
@@ -94,11 +98,21 @@ export class ItemProbe {
 
   /** Two bits of one item may be in the same byte. */
   #change(offset: number, byte: number): void {
-    let i = 0
-    while (i < this.#changed && partView.getInt32(OFFSETS_AT + OFFSET_BYTES * i, true) !== offset) i++
-    if (i < this.#changed) return void (value[ITEM_BYTES_AT + i]! |= byte)
+    let slot = offset & SLOT_MASK
+    let i = places[slot]!
+    // A slot is free unless its place is in use and names that slot, so the table needs no clearing.
+    for (; i < this.#changed && slots[i] === slot; i = places[(slot = (slot + 1) & SLOT_MASK)]!)
+      if (partView.getInt32(OFFSETS_AT + OFFSET_BYTES * i, true) === offset)
+        return void (value[ITEM_BYTES_AT + i]! |= byte)
+    i = places[slot] = this.#changed
+    slots[i] = slot
     partView.setInt32(OFFSETS_AT + OFFSET_BYTES * this.#changed++, offset, true)
     value[ITEM_BYTES_AT + i] = byte
+  }
+
+  /** About how many bits an item takes: all of those in one layer, and two in each of the others. */
+  get bitsPerItem(): number {
+    return this.#view.getInt32(this.#layersAt + LAYER_BYTES * this.#lastLayer + HASHES_AT, true) + 2 * this.#lastLayer
   }
 
   get isFull(): boolean {
