@@ -21,6 +21,11 @@ export class Meter {
     return (this.total += cost) - this.#yielded >= this.#stepCost
   }
 
+  /** Adds a cost to the next yield, but not to `total`. */
+  yieldSooner(cost: number): void {
+    this.#yielded -= cost
+  }
+
   take(): number {
     const cost = this.total - this.#yielded
     this.#yielded = this.total

@@ -4,6 +4,7 @@ import {INT64_MIN} from '../base/numbers.ts'
 export type JsonNumber = bigint | number
 
 const UINT64_MAX = 2n ** 64n - 1n
+const SAFE_DIGITS = 15
 const INTEGER = /^(0|-?[1-9]\d{0,19})$/
 
 export function fits64Bits(value: bigint): boolean {
@@ -12,6 +13,7 @@ export function fits64Bits(value: bigint): boolean {
 
 export function parseNumber(text: string): JsonNumber {
   if (!INTEGER.test(text)) return Number(text)
+  if (text.length <= SAFE_DIGITS) return BigInt(Number(text))
   const integer = BigInt(text)
   return fits64Bits(integer) ? integer : Number(text)
 }

@@ -8,7 +8,9 @@ import type {Meter} from '../meter.ts'
 
 const PATTERN_BYTES_MAX = 1024
 const MATCH_STEPS_MAX = 2_000_000
+/** A match seldom takes more than a small share of its possible steps. Only that share counts against a path's limit. */
 const STEPS_PER_COST = 64
+const USUAL_STEPS_PER_COST = 2000
 const COMPILE_COST = 50
 const KEPT_MAX = 16
 
@@ -25,8 +27,9 @@ export class Patterns {
     const steps = compiled.programSize() * string.length
     if (steps > MATCH_STEPS_MAX)
       throw new JsonLimitError(`ERR the regular expression would take too long on a string of ${string.length} bytes`)
-    meter.spend(1 + steps / STEPS_PER_COST)
-    return compiled.matcher(string.toString()).find()
+    meter.spend(1 + steps / USUAL_STEPS_PER_COST)
+    meter.yieldSooner(steps / STEPS_PER_COST)
+    return compiled.test(string.toString())
   }
 
   #compile(source: string, meter: Meter): RE2JS | null {

@@ -1,6 +1,6 @@
 /**
  * Finds the values that a path matches, in steps. Descents and filters can multiply the work, so both the matches and
- * the work have a limit. The limit of work allows several passes over the whole document.
+ * the work have a limit. The limit of work is for all paths of a command, and grows with its documents.
  */
 import {JSON_MATCHES_MAX} from '../../constants.ts'
 import {VISIT_COST, type JsonNode, type JsonText} from '../text/json-text.ts'
@@ -12,14 +12,29 @@ import type {Operator, Scalar, Segment, Term, Test} from './path.ts'
 
 const COST_ALLOWED = 200_000
 const COST_ALLOWED_PER_BYTE = 0.5
+const COST_ALLOWED_PER_PATH = 100
 
 /** The value of a term: a scalar, a container, or undefined if its path does not match exactly one value. */
 type Operand = Scalar | JsonNode | undefined
 type Selector = Exclude<Segment, {kind: 'descent'}>
 
-/** Throws a JsonError. */
-export function select(text: JsonText, segments: readonly Segment[]): Work<JsonNode[]> {
-  return new Selection(text).from(text.root, segments)
+/** Selects for one command. */
+export class PathFinder {
+  readonly #patterns = new Patterns()
+  #costLeft = COST_ALLOWED
+
+  /** Call it once for each document, or value that is added to one. */
+  allow(bytes: number): void {
+    this.#costLeft += COST_ALLOWED_PER_BYTE * bytes
+  }
+
+  /** Throws a JsonError. */
+  *select(text: JsonText, segments: readonly Segment[]): Work<JsonNode[]> {
+    const costMax = text.meter.total + this.#costLeft + COST_ALLOWED_PER_PATH
+    const nodes = yield* new Selection(text, costMax, this.#patterns).from(text.root, segments)
+    this.#costLeft = costMax - text.meter.total
+    return nodes
+  }
 }
 
 /** A negative index counts from the end. An index outside the array becomes 0 or the length. */
@@ -30,11 +45,14 @@ export function placeOf(index: number, length: number): number {
 class Selection {
   readonly #text: JsonText
   readonly #costMax: number
-  #patterns: Patterns | null = null
+  readonly #patterns: Patterns
+  /** The match of each term that begins at the root, which is the same for every tested value. */
+  #ofRoot: Map<Term, JsonNode | undefined> | null = null
 
-  constructor(text: JsonText) {
+  constructor(text: JsonText, costMax: number, patterns: Patterns) {
     this.#text = text
-    this.#costMax = text.meter.total + COST_ALLOWED + COST_ALLOWED_PER_BYTE * text.index.bytes
+    this.#costMax = costMax
+    this.#patterns = patterns
   }
 
   *from(start: JsonNode, segments: readonly Segment[]): Work<JsonNode[]> {
@@ -56,7 +74,7 @@ class Selection {
   #visit(): boolean {
     const {meter} = this.#text
     if (meter.total > this.#costMax)
-      throw new JsonLimitError("ERR the JSON path takes too long: use fewer '..' and filters")
+      throw new JsonLimitError('ERR the JSON path takes too long: use fewer paths, descents (..) or tests')
     return meter.spend(VISIT_COST)
   }
 
@@ -142,9 +160,13 @@ class Selection {
     return !isAny
   }
 
-  *#nodeOf(current: JsonNode, {kind, segments}: Exclude<Term, {kind: 'constant'}>): Work<JsonNode | undefined> {
-    const nodes = yield* this.from(kind === '@' ? current : this.#text.root, segments)
-    return nodes.length === 1 ? nodes[0] : undefined
+  *#nodeOf(current: JsonNode, term: Exclude<Term, {kind: 'constant'}>): Work<JsonNode | undefined> {
+    const known = term.kind === '$' ? (this.#ofRoot ??= new Map<Term, JsonNode | undefined>()) : null
+    if (known?.has(term)) return known.get(term)
+    const nodes = yield* this.from(known ? this.#text.root : current, term.segments)
+    const node = nodes.length === 1 ? nodes[0] : undefined
+    known?.set(term, node)
+    return node
   }
 
   *#operand(current: JsonNode, term: Term): Work<Operand> {
@@ -159,11 +181,7 @@ class Selection {
   *#compare(left: Operand, operator: Operator, right: Operand): Work<boolean> {
     const text = this.#text
     if (operator === '=~')
-      return (
-        Buffer.isBuffer(left) &&
-        Buffer.isBuffer(right) &&
-        (this.#patterns ??= new Patterns()).matches(right, left, text.meter)
-      )
+      return Buffer.isBuffer(left) && Buffer.isBuffer(right) && this.#patterns.matches(right, left, text.meter)
     const order = orderOf(left, right)
     if (operator === '<') return order < 0
     if (operator === '<=') return order <= 0

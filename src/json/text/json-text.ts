@@ -10,6 +10,7 @@ import {COPIED_BYTES, SCANNED_BYTES, type Meter, type Work} from '../meter.ts'
 import {BACKSLASH, COMMA, DEPTH_CHANGE, JsonError, OPEN_ARRAY, OPEN_OBJECT, QUOTE} from '../tokens.ts'
 import {OFFSET_BITS, OFFSET_MASK, PieceIndex} from './piece-index.ts'
 import {HEAD_BYTES, IN_STRING_AT, LABEL_GAP, PIECE_BYTES, PieceCutter} from './pieces.ts'
+import {latin1} from '../../base/latin1.ts'
 
 export type Kind = 'object' | 'array' | 'string' | 'number' | 'boolean' | 'null'
 
@@ -149,7 +150,8 @@ export class JsonText {
     let text = ''
     for (let at = from; at < to; at = startOf(pieceOf(at) + 1)) {
       const end = this.#openUntil(at, to)
-      text += this.#bytes.toString('latin1', this.#from + (at & OFFSET_MASK), end)
+      const begin = this.#from + (at & OFFSET_MASK)
+      text += latin1(this.#bytes, begin, end - begin)
     }
     return text
   }

@@ -7,7 +7,7 @@ import {areEqual} from '../../../json/text/values.ts'
 import {JsonError} from '../../../json/tokens.ts'
 import {ERR_NO_PATH, USUAL_RULES, editEach, expected, notA, readEach} from './each-match.ts'
 import {sendValues} from './text-reply.ts'
-import {JsonText, type JsonNode} from '../../../json/text/json-text.ts'
+import {JsonText, VISIT_COST, type JsonNode} from '../../../json/text/json-text.ts'
 import type {Compact} from '../../../json/text/compact.ts'
 import type {Steps} from '../../execution/running/generator-job.ts'
 import type {JsonCall} from './json-call.ts'
@@ -35,13 +35,18 @@ function* sendIndex(
 ): Steps {
   const length = text.childCount(array)
   const {root} = wanted
+  // A short scalar needs no steps, and most elements differ from it in their first bytes.
+  const scalar = wanted.index.count === 1 && !wanted.hasChildren(root) ? yield* wanted.read(root.start, root.end) : null
   let place = nearestPlace(from, length)
   for (
     let element = text.child(array, place);
     element !== null && place < placeOf(to, length);
     element = text.sibling(element), place++
-  )
-    if (yield* areEqual(text, element, wanted, root)) return out.integer(place)
+  ) {
+    const mayBeEqual = scalar === null || text.startsWith(element.start, scalar)
+    if (mayBeEqual && (yield* areEqual(text, element, wanted, root))) return out.integer(place)
+    if (text.meter.spend(VISIT_COST)) yield text.meter.take()
+  }
   out.integer(-1)
 }
 

@@ -6,7 +6,7 @@ import {hasModuleTypes, isKeyTooLong} from '../shared/arguments.ts'
 import {JSON_REPLY_BYTES_MAX} from '../../../constants.ts'
 import {Meter} from '../../../json/meter.ts'
 import {parsePath} from '../../../json/path/parse-path.ts'
-import {select} from '../../../json/path/select.ts'
+import {PathFinder} from '../../../json/path/select.ts'
 import {JsonError, JsonLimitError} from '../../../json/tokens.ts'
 import {OWN_REQUEST_BYTES} from '../../../resp/request.ts'
 import {ERR_WRONG_TYPE, ERR_NOT_INTEGER, type Context} from '../../execution/context.ts'
@@ -54,6 +54,7 @@ export class JsonCall {
   readonly meter: Meter
   readonly #keys: readonly (LockedKey | null)[]
   readonly #event: string
+  readonly #finder = new PathFinder()
   /** By their keys' names, because JSON.MSET may name a key twice. */
   readonly #documents = new Map<string, OpenDocument>()
   /** The document that the body has opened last. It reads no other. */
@@ -81,7 +82,7 @@ export class JsonCall {
         this.#current?.findAgain()
       }
       // An earlier document of JSON.MSET may have expired meanwhile.
-if (this.#documents.size > 1) for (const document of this.#documents.values()) document.findAgain()
+      if (this.#documents.size > 1) for (const document of this.#documents.values()) document.findAgain()
     } catch (error) {
       if (!(error instanceof JsonError)) throw error
       this.job.long.clear()
@@ -109,6 +110,7 @@ if (this.#documents.size > 1) for (const document of this.#documents.values()) d
     const key = this.#keys[n]!
     const name = this.#keys.length === 1 ? '' : key.change.key.toString('latin1')
     const document = this.#documents.get(name) ?? new OpenDocument(key, this.meter)
+    if (!this.#documents.has(name)) this.#finder.allow(document.draft.text.index.bytes)
     this.#documents.set(name, document)
     document.findAgain()
     return (this.#current = document)
@@ -126,6 +128,7 @@ if (this.#documents.size > 1) for (const document of this.#documents.values()) d
   }
 
   value(i: number): Steps<Compact> {
+    this.#finder.allow(this.args[i]!.length)
     return compact(this.args[i]!, this.meter)
   }
 
@@ -144,7 +147,7 @@ if (this.#documents.size > 1) for (const document of this.#documents.values()) d
   *matches({segments}: Pick<Path, 'segments'>, n = 0): Steps<Matches> {
     if (!this.exists(n)) throw new JsonError(ERR_NO_KEY)
     const {text} = this.#current!.draft
-    return {text, nodes: yield* select(text, segments)}
+    return {text, nodes: yield* this.#finder.select(text, segments)}
   }
 
   /** Plans edits of the document that was opened last. */

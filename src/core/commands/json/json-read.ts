@@ -41,6 +41,7 @@ export function* get(call: JsonCall): Steps {
     if (pathCount > 1) reply.addText(`${separator}${JSON.stringify(name)}:`)
     yield* reply.addValues(text, nodes, isLegacy)
     separator = ','
+    if (meter.spend(1)) yield meter.take()
   }
   if (pathCount > 1) reply.addText('}')
   reply.send()
