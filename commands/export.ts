@@ -13,6 +13,8 @@ import {byDatabase, keysAndLibraries, listed} from '../src/cli/transfer/summary.
 import {BUCKET_COUNT} from '../src/constants.ts'
 import {requireNoFile} from '../src/datalog/rebuild/export-rdb.ts'
 
+const NEEDS_MODULES =
+  'The file has JSON documents or Bloom filters. Only a server with their modules, such as Redis Stack, can load it.'
 const READERS = {redis: 'Redis 7.4 or later', valkey: 'Valkey 9 or later', drop: 'Redis 7.0 or later, and Valkey'}
 /** Those that Redis has unless it is told otherwise. */
 const USUAL_DATABASES = 16
@@ -83,7 +85,8 @@ export default class Export extends BaseCommand {
     const [asOf, databases] = [new Date(result.asOf).toISOString(), byDatabase(result.databases)]
     this.print(`${args.file}: ${keysAndLibraries(keys, libraries)} as of ${asOf}, ${formatBytes(bytes)}.`)
     if (keys > 0) this.print(`  ${listed(databases)}`)
-    this.print(`${READERS[flags['field-expiry'] ?? 'drop']} can load it.`)
+    if (result.moduleKeys === 0) this.print(`${READERS[flags['field-expiry'] ?? 'drop']} can load it.`)
+    else remarks.push(NEEDS_MODULES)
     remarks.push(...remarksOn(result))
     for (const line of remarks) this.note(line)
     const elapsedMs = Math.round(performance.now() - beganMs)

@@ -143,3 +143,14 @@ test.each<[string, Reply, string]>([
 ])('streams are shown by their shape: %s (%#)', (line, reply, text) => {
   expect(showReply(reply, {style: new Chalk({level: 0}), columns: 80}, line.split(' '))).toBe(text)
 })
+
+test('a document is indented and coloured, and keeps its digits', () => {
+  const document = Buffer.from('{"id":9007199254740993,"tags":["a:\u009b",{}]}')
+  const show = (level: 0 | 1, reply: Reply, name: string): string =>
+    showReply(reply, {style: new Chalk({level}), columns: 40}, [name, 'k'])
+  expect(show(0, document, 'json.get')).toBe(
+    '{\n  "id": 9007199254740993,\n  "tags": [\n    "a:\\u009b",\n    {}\n  ]\n}',
+  )
+  expect(show(1, document, 'JSON.GET')).toContain('\x1b[36m"id"\x1b[39m: \x1b[33m9007199254740993')
+  expect(show(0, [Buffer.from('[1]'), null], 'JSON.MGET')).toBe('1) [\n     1\n   ]\n2) (nil)')
+})

@@ -102,16 +102,21 @@ function checked(path: string): string {
 }
 
 function textOf(value: unknown): string {
-  const {rawJSON} = JSON as unknown as {rawJSON: (text: string) => unknown}
   const hint = 'Give an object, array, string, number, boolean or null.'
   let text: string | undefined
   try {
-    text = JSON.stringify(value, (_name, part: unknown) => (typeof part === 'bigint' ? rawJSON(`${part}`) : part))
+    text = JSON.stringify(value, exactNumbers)
   } catch (error) {
     throw usage(`The value cannot be written as JSON: ${(error as Error).message.split('\n')[0]}.`, hint)
   }
   if (!text) throw usage(`JSON has no ${typeof value}.`, hint)
   return text
+}
+
+/** `JSON.stringify` alone refuses a bigint, and turns NaN into a null, which deletes a member in a patch. */
+function exactNumbers(_name: string, value: unknown): unknown {
+  if (typeof value === 'number' && !Number.isFinite(value)) throw new RangeError(`it has the number ${value}`)
+  return typeof value === 'bigint' ? (JSON as unknown as {rawJSON(text: string): unknown}).rawJSON(`${value}`) : value
 }
 
 function valueOf(reply: Reply, options?: JsonReadOptions): unknown {

@@ -47,6 +47,8 @@ export interface Exported {
   untagged: number
   /** Hashes whose fields have lost their expiries. */
   droppedExpiries: number
+  /** JSON documents and Bloom filters, which only a server with their modules loads. */
+  moduleKeys: number
   readonly libraries: number
   /** As the file begins: REDIS0010. */
   readonly format: string
@@ -127,7 +129,7 @@ class Export {
     if (!options.isOfCluster) requireSettled(this.#layout)
     const format = rdb.magicOf(this.#dialect === null ? rdb.VERSION_PORTABLE : rdb.versionOfDialect(this.#dialect))
     const libraries = content.catalog?.libraries.length ?? 0
-    this.#result = {keys: 0, bytes: 0, databases: [], untagged: 0, droppedExpiries: 0, libraries, format}
+    this.#result = {keys: 0, bytes: 0, databases: [], untagged: 0, droppedExpiries: 0, moduleKeys: 0, libraries, format}
   }
 
   async run(): Promise<Exported> {
@@ -178,6 +180,7 @@ class Export {
     out.byte(writer.type)
     out.string(name)
     result.keys++
+    if (writer.type === rdb.TYPE_MODULE) result.moduleKeys++
     result.databases[db] = (result.databases[db] ?? 0) + 1
   }
 

@@ -46,6 +46,8 @@ export interface Measures {
   /** Of the databases that have keys. */
   readonly tags: ReadonlySet<number>
   readonly expired: number
+  /** The types of the keys, as TYPE names them. */
+  readonly types: ReadonlySet<string>
 }
 
 export class RestoreContent {
@@ -66,11 +68,12 @@ export class RestoreContent {
     const [keys, bytes] = [new Float64Array(BUCKET_COUNT), new Float64Array(BUCKET_COUNT)]
     const digests = new Array<string>(BUCKET_COUNT).fill(EMPTY_DIGEST)
     const tags = new Set<number>()
+    const types = new Set<string>()
     let expired = 0
     for (const buckets of this.#groups(this.buckets)) {
       const loaded = await this.#load(buckets)
       expired += loaded.expired
-      const estimates = buckets.map((bucket) => this.#estimate(bucket))
+      const estimates = buckets.map((bucket) => this.#estimate(bucket, types))
       // The allocator knows the exact sum, with indexes and expiry times. The estimates only divide it.
       const scale = loaded.bytes / (estimates.reduce((sum, one) => sum + one) || 1)
       for (const [i, bucket] of buckets.entries()) {
@@ -83,7 +86,7 @@ export class RestoreContent {
       keyspace.tags.keys.forEach((count, tag) => void (count > 0 && tags.add(tag)))
       onProgress((buckets.at(-1)! + 1) / BUCKET_COUNT)
     }
-    return {keys, bytes, digests, tags, expired}
+    return {keys, bytes, digests, tags, expired, types}
   }
 
   /** The frames of these buckets, in the order in which each bucket must get them. `keys`: how many begin there. Errors: E_TEMP_FILE, E_INTERRUPTED. */
@@ -165,11 +168,15 @@ export class RestoreContent {
     }
   }
 
-  #estimate(bucket: number): number {
+  /** Estimates the bucket's memory, and adds its keys' types to `types`. */
+  #estimate(bucket: number, types: Set<string>): number {
     const {keyspace} = this.#store.effects
     if (keyspace.bucketCount(bucket) === 0) return 0
     let bytes = keyspace.dict.tableBytes(keyspace.table(bucket))
-    for (const {node, type} of this.#store.keys(bucket)) bytes += type.memoryBytes(node, SIZE_SAMPLES)
+    for (const {node, type} of this.#store.keys(bucket)) {
+      bytes += type.memoryBytes(node, SIZE_SAMPLES)
+      types.add(type.name)
+    }
     return bytes
   }
 }

@@ -19,11 +19,13 @@ import {restoreInWords, type Restore, type RestoreOutlook} from '../../protocol/
 import {shortRanges} from '../text/ranges.ts'
 import {counted} from '../text/units.ts'
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
-import {requireDatabases, syncLogs} from '../cluster/target-room.ts'
+import {requireDatabases, syncLogs, requireLevel} from '../cluster/target-room.ts'
 import {catalogOf, checkCatalog, databaseRemarks} from './restore-catalog.ts'
 import {evictsAtLimit, lackOfRoom, placeLargeBuckets, tooSmall, untilAtRest} from './restore-room.ts'
 import {withRestoreSource, type RestoreSource, type SourceChoice} from './restore-source.ts'
 import {RestoreTarget, type TargetOptions} from './restore-target.ts'
+import {LEVEL_MODULE_TYPES} from '../../base/feature-level.ts'
+import {isModuleType} from '../../base/modules.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 
 /** After so many bytes the replies are read, so that nodes work while the next requests are made. */
@@ -146,6 +148,7 @@ class Run {
     const {into, isWriting: isResumed} = this.#restore
     const outlook = into ? null : await checkCatalog(target, source, options.allowsOpen)
     const measures = await this.#content.measure((share) => options.onProgress('read', share, 1))
+    if ([...measures.types].some(isModuleType)) requireLevel(target.state, LEVEL_MODULE_TYPES)
     const remarks = [...source.remarks, ...(into ? [] : await databaseRemarks(target, options.link, source, measures))]
     if (!isResumed) remarks.push(...(await this.#makeRoom(measures.bytes)))
     const [keys, memoryBytes] = [sum(measures.keys), sum(measures.bytes)]

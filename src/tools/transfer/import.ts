@@ -8,6 +8,8 @@ import {counted} from '../text/units.ts'
 import {KeySender} from './key-sender.ts'
 import {KeySizes} from './key-sizes.ts'
 import {requireDatabases, requireLevel, requireRoom} from '../cluster/target-room.ts'
+import {LEVEL_MODULE_TYPES} from '../../base/feature-level.ts'
+import {isModuleType} from '../../base/modules.ts'
 import type {Findings} from '../../redis-files/findings.ts'
 import type {KeyOptions} from '../../redis-files/key-reader.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
@@ -56,6 +58,7 @@ export async function importFiles(options: ImportOptions): Promise<ImportResult>
     const sizes = new KeySizes()
     const checked = await check(files, naming, sizes, options)
     const findings = checked.map((one) => one.findings)
+    if (findings.some(({types}) => Object.keys(types).some(isModuleType))) requireLevel(state, LEVEL_MODULE_TYPES)
     await requireDatabases(state, link, Math.max(...findings.map(({databases}) => databases.length)))
     await requireRoom(state, link, sizes.bytes)
     const kept = options.isDryRun ? {kept: 0, keptLibraries: 0, evicted: 0} : await write(checked, naming, options)

@@ -10,6 +10,7 @@ import {bothBuckets, bucketOfKeys} from './key-buckets.ts'
 import {reachOf} from '../command/database-indexes.ts'
 import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand, type Session} from '../session/session.ts'
 import {cursorBucket} from './spread-cursor.ts'
+import {triplesProblem} from './json-syntax.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Databases} from './databases.ts'
 
@@ -109,7 +110,8 @@ export function requestRefusal(
   request: Request,
   bucket: number,
 ): string | null {
-  return (
-    keysRefusal(spread, command, request) ?? (bucket === MANY_BUCKETS && !isSplit(command) ? rules.ERR_CROSSES : null)
-  )
+  const refusal = keysRefusal(spread, command, request)
+  if (refusal !== null || bucket !== MANY_BUCKETS) return refusal
+  if (!isSplit(command)) return rules.ERR_CROSSES
+  return command.fullName === 'json.mset' ? triplesProblem(request) : null
 }

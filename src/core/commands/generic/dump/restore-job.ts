@@ -8,7 +8,7 @@ import {startSteps, type Steps} from '../../../execution/running/generator-job.t
 import {LockedKey} from '../../../execution/running/locked-key.ts'
 import {storeLarge} from '../../shared/long-change.ts'
 import {payloadOf, type Payload} from './payloads.ts'
-import {BLOOM_TYPE_NAME, JSON_TYPE_NAME} from '../../../../base/modules.ts'
+import {isModuleType} from '../../../../base/modules.ts'
 import {LEVEL_MODULE_TYPES} from '../../../../base/feature-level.ts'
 import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {KeyType} from '../../../storage/types/type.ts'
@@ -94,7 +94,7 @@ class Restoration {
     const error = yield* this.#charge(reading, CHECK_COST)
     if (error !== null || this.#type === null || !isOneValue) return error ?? this.#payload.errorIfMalformed
     const {name} = this.#type
-    if (name === JSON_TYPE_NAME || name === BLOOM_TYPE_NAME) return levelRefusal(this.#engine, LEVEL_MODULE_TYPES)
+    if (isModuleType(name)) return levelRefusal(this.#engine, LEVEL_MODULE_TYPES)
     return name === 'string' || name === 'hash' ? null : levelRefusal(this.#engine, LEVEL_ALL_TYPES)
   }
 

@@ -17,6 +17,8 @@ export class ForeignBloom implements ForeignType {
   *write({key, node, expireAt}: OwnKey): Dialogue<Written> {
     const head = this.#store.head(node)
     const written = {isWritten: head !== null, bytes: key.length, fields: 0, expiredFields: 0, leftOut: []}
+    // A server without Bloom filters refuses this read, and so keeps its key.
+    yield ['BF.EXISTS', key, '']
     yield ['DEL', key]
     if (head === null) return written
     let cursor = 1

@@ -19,7 +19,11 @@ export class ForeignJson implements ForeignType {
 
   *write({key, node, expireAt}: OwnKey, _server: ForeignServer, isFresh: boolean): Dialogue<Written> {
     const text = this.#textOf(node)
-    if (!isFresh) yield ['DEL', key]
+    if (!isFresh) {
+      // A server without JSON refuses this read, and so keeps its key.
+      yield ['JSON.MGET', key, '$[0:0]']
+      yield ['DEL', key]
+    }
     yield ['JSON.SET', key, '$', text]
     if (expireAt !== NO_EXPIRY) yield ['PEXPIREAT', key, expireAt]
     return {isWritten: true, bytes: key.length + text.length, fields: 0, expiredFields: 0, leftOut: []}

@@ -74,7 +74,9 @@ export abstract class LabelledType implements PartsOfType {
     const index = this.store.index(node)
     const looked = Math.min(index.length, Math.max(1, samples))
     let bytes = 0
-    for (let i = 0; i < looked; i++) bytes += memory.capacity(index.node(i))
+    // The samples are spread out, because the first block may be twice as large as the others.
+    for (let i = 0; i < looked; i++)
+      bytes += memory.capacity(index.node(Math.floor(((i + 0.5) * index.length) / looked)))
     const ofBlocks = Math.round((bytes / looked) * index.length)
     return own + DESCRIPTOR_BYTES + dict.tableBytes(table) + index.bytes + ofBlocks
   }
