@@ -17,6 +17,8 @@ export class Edits {
   readonly text: JsonText
   readonly #edits: Edit[] = []
   #addedBytes = 0
+  /** Most paths give their matches in order. That spares the sort, which cannot yield. */
+  #isOrdered = true
 
   constructor(text: JsonText) {
     this.text = text
@@ -29,6 +31,7 @@ export class Edits {
   /** The text after the range must keep its depth, and stay inside or outside a string. */
   splice(from: number, to: number, ...texts: Buffer[]): void {
     for (const {length} of texts) checkBytes((this.#addedBytes += length))
+    this.#isOrdered &&= from >= (this.#edits.at(-1)?.to ?? 0)
     this.#edits.push({from, to, texts})
   }
 
@@ -74,7 +77,8 @@ export class Edits {
   }
 
   /** In the order of the text, and without those that lie in the range of another. */
-  ordered(): Edit[] {
+  ordered(): readonly Edit[] {
+    if (this.#isOrdered) return this.#edits
     let end = 0
     return this.#edits
       .sort((a, b) => a.from - b.from || a.to - b.to)
@@ -87,13 +91,21 @@ export class Edits {
 }
 
 /** The nodes in the order of the text, each once. */
-export function inOrder(nodes: readonly JsonNode[]): JsonNode[] {
+export function inOrder(nodes: readonly JsonNode[]): readonly JsonNode[] {
+  if (areApart(nodes)) return nodes
   return nodes.toSorted((a, b) => a.start - b.start).filter(({start}, i, all) => i === 0 || start !== all[i - 1]!.start)
 }
 
 /** As `inOrder`, without the nodes that lie in another. */
-export function outermost(nodes: readonly JsonNode[]): JsonNode[] {
+export function outermost(nodes: readonly JsonNode[]): readonly JsonNode[] {
+  if (areApart(nodes)) return nodes
   const kept: JsonNode[] = []
   for (const node of inOrder(nodes)) if (node.start >= (kept.at(-1)?.end ?? 0)) kept.push(node)
   return kept
+}
+
+/** True if each node ends before the next begins. */
+function areApart(nodes: readonly JsonNode[]): boolean {
+  for (let i = 1; i < nodes.length; i++) if (nodes[i]!.start < nodes[i - 1]!.end) return false
+  return true
 }

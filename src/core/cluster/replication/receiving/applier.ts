@@ -10,9 +10,10 @@ import {assert} from '../../../../base/assert.ts'
 import {LINK_BUFFER_BYTES_MAX, LOG_ENTRY_BYTES_MAX} from '../../../../constants.ts'
 import {frameEnd} from '../../../../record/batch.ts'
 import {Change, FRAME_HEAD_BYTES, NO_EXPIRY, RecordCursor, RecordWriter} from '../../../../record/codec.ts'
-import {OP_CLEAR, OP_RECEIPT, OP_SET} from '../../../../record/op.ts'
+import {OP_CLEAR, OP_RECEIPT, OP_SET, PART_OF_BLOOM} from '../../../../record/op.ts'
 import {Replay} from '../../../storage/changes/replay.ts'
 import {BYTES_PER_COST, LongString} from '../../../storage/types/string/long-string.ts'
+import {OFFSET_BYTES} from '../../../storage/types/bloom/bloom-parts.ts'
 import type {Effects} from '../../../storage/changes/effects.ts'
 import type {LargeMessage} from './staging.ts'
 
@@ -116,7 +117,9 @@ export class Applier {
     queue.bytes -= cursor.recordEnd - cursor.recordOff
     if (cursor.op !== OP_SET || cursor.valueLen <= keyspace.longValueBytes) {
       this.#apply(cursor)
-      return cursor.changes + cursor.valueLen / BYTES_PER_COST
+      // Each offset in a filter's added item leads to another page.
+      const pages = cursor.type === PART_OF_BLOOM ? cursor.fieldLen / OFFSET_BYTES : 0
+      return cursor.changes + pages + cursor.valueLen / BYTES_PER_COST
     }
     const change = new Change()
     change.read(cursor)
