@@ -16,8 +16,12 @@ import {runSeed, seededRandom, type Random} from '../../support/random.ts'
 import {startRedis} from '../../support/redis.ts'
 import {parseReply} from '../../support/resp-split.ts'
 import {rounds} from '../../support/scale.ts'
+import {MODULES} from '../../../src/base/modules.ts'
 import type {Command} from '../../../src/core/execution/command/command.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
+
+/** The compared server has no modules. */
+const SHARED_CATEGORIES = CATEGORIES.filter((name) => !MODULES.some(({group}) => group === name))
 
 const USERS = rounds(100, 400)
 const REQUESTS = 300
@@ -71,7 +75,9 @@ async function both(): Promise<{ports: readonly number[]; admins: RawConnection[
 function selectorRules(random: Random, commands: readonly Command[]): string[] {
   const sign = (): string => (random.chance(0.6) ? '+' : '-')
   const kinds: readonly (() => string)[] = [
-    ...Array<() => string>(4).fill(() => `${sign()}@${random.pick([...CATEGORIES, 'all', 'read', 'write', 'fast'])}`),
+    ...Array<() => string>(4).fill(
+      () => `${sign()}@${random.pick([...SHARED_CATEGORIES, 'all', 'read', 'write', 'fast'])}`,
+    ),
     ...Array<() => string>(2).fill(() => sign() + random.pick(commands).fullName),
     ...Array<() => string>(4).fill(() => random.pick(['~', '~', '%R~', '%W~', '%rw~']) + random.pick(PATTERNS)),
     () => `&${random.pick(PATTERNS)}`,
@@ -143,12 +149,12 @@ test('every command is in the categories that it has there', async () => {
     admins.map((one) =>
       send(
         one,
-        CATEGORIES.map((name) => ['ACL', 'CAT', name]),
+        SHARED_CATEGORIES.map((name) => ['ACL', 'CAT', name]),
       ),
     ),
   )
   const common = (lists: Plain[]): unknown =>
-    lists.map((list, i) => [CATEGORIES[i], (list as string[]).filter((name) => names.has(name)).sort()])
+    lists.map((list, i) => [SHARED_CATEGORIES[i], (list as string[]).filter((name) => names.has(name)).sort()])
   expect(common(ours!)).toEqual(common(theirs!))
 })
 
