@@ -1,4 +1,6 @@
-/** Checks the limits of a document. The parser and every change use them, so that each stored document can be restored. */
+/**
+ * Checks the limits of a document. The parser and every change use them, so that each stored document can be restored.
+ */
 import {JSON_BYTES_MAX, JSON_DEPTH_MAX, JSON_MEMBERS_MAX, JSON_NAME_BYTES_MAX} from '../constants.ts'
 import {JsonLimitError} from './tokens.ts'
 

@@ -3,7 +3,8 @@
  * row of layers, and gets a larger, stricter one when the last is full. All numbers are little-endian.
  *
  *   head:   items u64 | layers u32 | options u32 | expansion u32 | layer ...
- *   layer:  bytes u64 | bits u64 | items u64 | error f64 | bits an item f64 | hashes u32 | capacity u64 | log2 of bits u8
+ *   layer:  bytes u64 | bits u64 | items u64 | error f64 | bits an item f64 | hashes u32 | capacity u64 |
+ *           log2 of bits u8
  */
 import {BLOOM_LAYER_BYTES_MAX} from '../constants.ts'
 

@@ -8,7 +8,9 @@ import type {Meter} from '../meter.ts'
 
 const PATTERN_BYTES_MAX = 1024
 const MATCH_STEPS_MAX = 2_000_000
-/** A match seldom takes more than a small share of its possible steps. Only that share counts against a path's limit. */
+/**
+ * A match seldom takes more than a small share of its possible steps. Only that share counts against a path's limit.
+ */
 const STEPS_PER_COST = 64
 const USUAL_STEPS_PER_COST = 2000
 const COMPILE_COST = 50

@@ -201,7 +201,9 @@ export class JsonText {
     }
   }
 
-  /** From a position at this depth, finds the `wanted`-th comma at that depth, or else the container's closing bracket. */
+  /**
+   * From a position at this depth, finds the `wanted`-th comma at that depth, or else the container's closing bracket.
+   */
   #skip(from: number, level: number, wanted: number): number {
     let commas = 0
     for (let position = from; ; commas += this.index.passedCommas) {

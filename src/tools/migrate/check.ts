@@ -123,8 +123,8 @@ async function sourceFindings(source: Source, {topology, masters, hasPsync, modu
   if (minReplicas === null)
     findings.push(warning('no-config', 'It forbids CONFIG, so a cutover cannot fence it and needs --no-fence.'))
   if (hasPsync && Number(minReplicas) > 0) findings.push(warning('min-replicas', COUNTS_AS_REPLICA))
-  // Valkey's scripting is a module, and its JSON module has another name than Redis'.
-  const builtIn = ['lua', 'json', ...MODULES.map(({name}) => name)]
+  // Valkey's scripting is a module. Its `bf` is not that of Redis, and hashes differently.
+  const builtIn = product.startsWith('Valkey') ? ['lua', 'json'] : MODULES.map(({name}) => name)
   const foreign = modules.filter((name) => !builtIn.includes(name))
   if (foreign.length > 0)
     findings.push(

@@ -1,4 +1,7 @@
-/** Requests with the replies that Redis 8.8 gave with the modules of Redis Stack 7.4. Each case starts on an empty server. */
+/**
+ * Requests with the replies that Redis 8.8 gave with the modules of Redis Stack 7.4. Each case starts on an empty
+ * server.
+ */
 import {readFileSync} from 'node:fs'
 import {gunzipSync} from 'node:zlib'
 
@@ -10,6 +13,9 @@ export interface Answer {
 }
 
 export function casesOf(name: string): Answer[][] {
-  const lines = gunzipSync(readFileSync(new URL(`${name}.jsonl.gz`, import.meta.url))).toString().trim().split('\n')
+  const lines = gunzipSync(readFileSync(new URL(`${name}.jsonl.gz`, import.meta.url)))
+    .toString()
+    .trim()
+    .split('\n')
   return lines.map((line) => JSON.parse(line) as Answer[])
 }

@@ -1,4 +1,6 @@
-/** Helpers that the commands of Bloom filters share. After a command opens its filter, `c.node` is the filter's node. */
+/**
+ * Helpers that the commands of Bloom filters share. After a command opens its filter, `c.node` is the filter's node.
+ */
 import {encodeHead, headProblem, totalOf, type BloomHead} from '../../../rdb/bloom-head.ts'
 import {OP_PART_SET} from '../../../record/op.ts'
 import {ERR_WRONG_TYPE, type Context} from '../../execution/context.ts'

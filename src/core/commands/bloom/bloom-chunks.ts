@@ -1,6 +1,6 @@
 /**
- * BF.SCANDUMP and BF.LOADCHUNK. The first chunk is the head, with the cursor 1. Each further chunk is part of one layer,
- * and its cursor is 1 plus the bytes of all layers up to its end.
+ * BF.SCANDUMP and BF.LOADCHUNK. The first chunk is the head, with the cursor 1. Each further chunk is part of one
+ * layer, and its cursor is 1 plus the bytes of all layers up to its end.
  */
 import {decodeHead, encodeHead, type BloomHead} from '../../../rdb/bloom-head.ts'
 import {OP_PART_SET} from '../../../record/op.ts'

@@ -1,4 +1,6 @@
-/** Checks a JSON.MSET before it is split. Otherwise one bucket would refuse a bad text after the others have changed. */
+/**
+ * Checks a JSON.MSET before it is split. Otherwise one bucket would refuse a bad text after the others have changed.
+ */
 import {checkBytes} from '../../../json/limits.ts'
 import {finish, Meter} from '../../../json/meter.ts'
 import {parsePath} from '../../../json/path/parse-path.ts'

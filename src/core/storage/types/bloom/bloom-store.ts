@@ -1,6 +1,6 @@
 /**
- * Stores Bloom filters: a head and pages of bits in a table (bloom-parts.ts). A page gets its memory with its first bit,
- * so a new filter or layer of any size is one short record.
+ * Stores Bloom filters: a head and pages of bits in a table (bloom-parts.ts). A page gets its memory with its first
+ * bit, so a new filter or layer of any size is one short record.
  *
  * A filter always has a head. That is empty until a snapshot or an import has brought the real one.
  */

@@ -1,4 +1,6 @@
-/** The part of a `KeyType` that lists and JSON documents share. The parts are the elements of a `ListStore`, in order. */
+/**
+ * The part of a `KeyType` that lists and JSON documents share. The parts are the elements of a `ListStore`, in order.
+ */
 import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
 import {hashBytes} from '../../keyspace/hash.ts'
 import {NO_EXPIRY, isLarge, tableOf} from '../../keyspace/node.ts'
@@ -81,7 +83,7 @@ export abstract class LabelledType implements PartsOfType {
     return own + DESCRIPTOR_BYTES + dict.tableBytes(table) + index.bytes + ofBlocks
   }
 
-  /** Of the elements in their order; labels do not matter. */
+  /** The digest covers the elements in their order; labels do not matter. */
   digest(node: number, seed: number): number {
     const cursor = this.cursor
     let sum = DIGEST_START
