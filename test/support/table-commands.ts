@@ -10,6 +10,7 @@ const TEXTS: readonly (readonly [name: RegExp, words: readonly string[]])[] = [
   [/min|max|stop/, ['0', '9', '-inf', '+inf', '-', '+']],
   [/operation/, ['AND', 'OR', 'XOR', 'NOT']],
   [/encoding/, ['u8', 'i5']],
+  [/^path$/, ['$', '$.*', '$..*']],
   [/./, ['a', 'b', '1']],
 ]
 
@@ -33,6 +34,12 @@ export const FILLERS: readonly ((key: string) => string[][])[] = [
     ['XREADGROUP', 'GROUP', 'g', 'a', 'COUNT', '1', 'STREAMS', key, '>'],
   ],
 ]
+
+/** These are apart from FILLERS, because the servers that kv is compared with lack their types. */
+export const MODULE_FILLERS: Readonly<Record<string, typeof FILLERS>> = {
+  json: [(key) => [['JSON.SET', key, '$', '[1,"a",true,[1,2]]']]],
+  bloom: [() => [], (key) => [['BF.ADD', key, 'x']]],
+}
 
 export interface Documented {
   readonly fullName: string

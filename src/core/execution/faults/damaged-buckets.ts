@@ -8,6 +8,7 @@
 import {levelNeeded} from '../../cluster/map/entry.ts'
 import {hasOtherAlive} from '../../cluster/map/member-loss.ts'
 import {dropRecords} from './drop-records.ts'
+import {ROLE_HANDING, type Roles} from '../../cluster/replication/roles.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
 import type {Host} from '../host.ts'
@@ -26,6 +27,8 @@ export interface DamagedNode {
   readonly cluster: {
     readonly map: ClusterMap
     readonly selfIndex: number
+    readonly now: number
+    readonly roles: Roles
     readonly sets: {isClean(bucket: number, ticket: number): boolean}
     readonly master: {readonly proposals: Proposals}
     readonly replica: {forget(bucket: number): void}
@@ -95,8 +98,10 @@ export class DamagedBuckets {
       return host.exit('a fault has left data half changed, and no other node can take it over')
     if (!canHandOver) return
     for (const bucket of this.#buckets) {
-      if (cluster!.sets.isClean(bucket, effects.ticketOf[bucket]!))
-        cluster!.master.proposals.want('damaged', bucket, cluster!.selfIndex)
+      if (!cluster!.sets.isClean(bucket, effects.ticketOf[bucket]!)) continue
+      // As in a move, the new master may learn of the entry first, and serves at once (R7).
+      if (cluster!.roles.isServing(bucket)) cluster!.roles.set(bucket, ROLE_HANDING, cluster!.now)
+      cluster!.master.proposals.want('damaged', bucket, cluster!.selfIndex)
     }
   }
 }

@@ -11,7 +11,7 @@ import {Session} from '../../../../src/core/execution/session/session.ts'
 import {runScenario} from '../../../../src/verify/sim/scenario.ts'
 import {seededRandom} from '../../../support/random.ts'
 import {encodeCommand} from '../../../support/raw-connection.ts'
-import {FILLERS, randomRequest} from '../../../support/table-commands.ts'
+import {FILLERS, MODULE_FILLERS, randomRequest} from '../../../support/table-commands.ts'
 import {TestEngine} from '../../support.ts'
 import {inject, type Moment} from './inject.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'
@@ -21,6 +21,12 @@ const COMMANDS = new TestEngine().engine.table.all.filter(({run}) => run !== nul
 const TRIES = 3_000
 /** These change keys only on the standalone port, or with the help of another program. */
 const UNREACHED = /^(move|swapdb|migrate|db\w+|kv\w+)$/
+/** Random arguments never suit these commands. */
+const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
+  'json.strappend': ['$.*', '"b"'],
+  'bf.reserve': ['0.1', '10'],
+  'bf.loadchunk': ['2', 'x'],
+}
 const TWO_WRITES = "redis.call('SET', KEYS[1], 1) redis.call('SET', KEYS[1], 2)"
 
 interface Case {
@@ -37,10 +43,11 @@ function changingCase(command: Command, keys: readonly string[]): Case | null {
   test.run('SET', keys[0]!, 'v')
   const payload = test.run('DUMP', keys[0]!) as string
   for (let i = 0; i < TRIES; i++) {
-    const filler = random.pick(FILLERS)
+    const filler = random.pick(MODULE_FILLERS[command.spec.group] ?? FILLERS)
     const before = [['DEL', ...keys], ...filler(keys[0]!), ...(random.chance(0.5) ? filler(keys[1]!) : [])]
-    const special = name === 'pfdebug' ? [name, 'TODENSE', keys[0]!] : [name, keys[0]!, '0', payload]
-    const request = /^(restore|pfdebug)/.test(name) ? special : randomRequest(random, command, keys)
+    const special = name.startsWith('restore') ? ['0', payload] : ARGUMENTS[name]
+    const usual = special ? [name, keys[0]!, ...special] : randomRequest(random, command, keys)
+    const request = name === 'pfdebug' ? [name, 'TODENSE', keys[0]!] : usual
     for (const words of before) test.run(...words)
     const {changes} = test.engine.effects
     const client = test.connect()
