@@ -35,7 +35,7 @@ async function restartsAll(...flags: string[]): Promise<void> {
   expect(await run('cluster', 'check')).toMatchObject({exit: 0})
 }
 
-test('it halts at a node that stays away, continues, and fails no request', {tags: ['ci'], timeout: 400_000}, () =>
+test('it halts at a node that stays away, continues, and fails no request', {tags: ['release'], timeout: 400_000}, () =>
   restartsAll(),
 )
 test('it does the same where each node must leave for its restart', {tags: ['release'], timeout: 600_000}, () =>

@@ -10,7 +10,7 @@ const LONG = {tags: ['release'], timeout: 600_000}
 // This ends all nodes at once, so only the node that is asked makes a difference.
 testEveryOrder('kv cluster stop', ['012', '102', '201'])
 
-test('after Ctrl-C, the first two nodes say that they wait for the third', {...LONG, tags: ['ci']}, async () => {
+test('after Ctrl-C, the first two nodes say that they wait for the third', LONG, async () => {
   const {lines} = await threeLines()
   const [first, second, third] = lines as [Line, Line, Line]
   const identity = await greet(lines)

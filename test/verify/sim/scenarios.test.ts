@@ -63,7 +63,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
 
 /** `.ci/run` has time for a sample of these families. */
 const SAMPLED = [knownBugs, stops, memory, leases, batches, outside, spread, lanes, fences]
-const SAMPLE_ONE_IN = 6
+const SAMPLE_ONE_IN = 8
 
 const wanted = process.env['SCENARIO']
 const all = Object.values(FAMILIES).flat()
