@@ -51,8 +51,9 @@ export function bucketOfUnit(unit: number): number {
   return unit < SPREAD_TAG ? tagBucket(unit) : unit - SPREAD_TAG
 }
 
+/** A JSON object also begins with a brace, but a quote follows. */
 function withoutTag(word: string): string {
-  return word.replace(/^\{(.*?)\}/, '($1)')
+  return word.replace(/^\{(?!")(.*?)\}/, '($1)')
 }
 
 /** The buckets of the databases, and with a spread one those of these keys too. */

@@ -13,6 +13,7 @@ function fault(kind: FaultKind, place = 'n1', beganMs = 1_000): FaultRecord {
 test('keys that are used together have one database, and no hash tag', () => {
   expect(withoutTags(['MGET', '{pair:1}a', '{pair:1}b'])).toEqual(['MGET', '(pair:1)a', '(pair:1)b'])
   expect(storedKey('{pair:1}a', {isStandalone: true})).toBe(`{${databaseOf('pair:1')}}(pair:1)a`)
+  expect(withoutTags(['JSON.SET', '{j}', '$', '{"n":0}'])).toEqual(['JSON.SET', '(j)', '$', '{"n":0}'])
   expect(withoutTags(transfer('pair:1', 5))[1]).toContain("'(' .. KEYS[1] .. ')'")
 })
 
