@@ -16,6 +16,7 @@ const PURE = [
   'src/settings/**',
   'src/rdb/**',
   'src/json/**',
+  'src/search/**',
   'src/base/**',
   'src/lua/**',
 ]

@@ -62,6 +62,23 @@ export const JSON_NAME_BYTES_MAX = 1024 * 1024
 export const JSON_PATH_BYTES_MAX = 64 * 1024
 export const JSON_MATCHES_MAX = 1_000_000
 export const JSON_REPLY_BYTES_MAX = 256 * 1024 * 1024
+/**
+ * The limits of search indexes: their number in a cluster, an index's fields, a vector, and a document's indexed
+ * values.
+ */
+export const SEARCH_INDEXES_MAX = 1_000
+export const SEARCH_FIELDS_MAX = 1_024
+export const SEARCH_DIMENSIONS_MAX = 32_768
+export const SEARCH_DOCUMENT_BYTES_MAX = 8 * 1024 * 1024
+/** The limits of an FT command: all its arguments, the text and nesting of a query, LIMIT, and a master's result. */
+export const SEARCH_REQUEST_BYTES_MAX = 4 * 1024 * 1024
+export const SEARCH_QUERY_BYTES_MAX = 256 * 1024
+export const SEARCH_DEPTH_MAX = 128
+export const SEARCH_ROWS_MAX = 1_000_000
+export const SEARCH_RESULT_BYTES_MAX = 128 * 1024 * 1024
+/** The open cursors on a node: their number for one index, and the memory of all. */
+export const SEARCH_CURSORS_MAX = 128
+export const SEARCH_CURSOR_BYTES_MAX = 256 * 1024 * 1024
 /** One layer of a Bloom filter, which is one string in Redis' files. */
 export const BLOOM_LAYER_BYTES_MAX = VALUE_BYTES_MAX
 /** Of a list that SORT stores: with many GETs a short request could ask for more than any node has. */
@@ -242,6 +259,8 @@ export const CATALOG_EVAL_SCRIPTS_MAX = 500
 export const CATALOG_SCRIPT_BYTES_MAX = 8 * 1024 * 1024
 /** All libraries of functions; one more is refused. */
 export const CATALOG_LIBRARY_BYTES_MAX = 4 * 1024 * 1024
+/** The definitions of all search indexes. */
+export const CATALOG_INDEX_BYTES_MAX = 1024 * 1024
 /** All users with their rules, as they are stored. */
 export const USERS_BYTES_MAX = 1024 * 1024
 assert(SCRIPT_CHANGES_BYTES_MAX < LOG_ENTRY_BYTES_MAX, 'the records of a script fit an entry of the log')

@@ -56,7 +56,10 @@ export class JsonText {
 
   /** Reads a compact text that is in no keyspace. */
   static *of(compact: Buffer, meter: Meter): Work<JsonText> {
-    const pieces = yield* new PieceCutter(compact, PIECE_BYTES).all(meter)
+    return JsonText.ofPieces(yield* new PieceCutter(compact, PIECE_BYTES).all(meter), meter)
+  }
+
+  static ofPieces(pieces: readonly Buffer[], meter: Meter): JsonText {
     return new JsonText(PieceIndex.of(pieces), (label) => ({bytes: pieces[label / LABEL_GAP]!, valueOff: 0}), meter)
   }
 

@@ -7,10 +7,10 @@ import {GEO_SPECS} from './geo-specs.ts'
 import {readPosition, readUnit, replyDistance, replyPosition} from './geo-text.ts'
 import {geohashText, positionOf, scoreOf} from './geohash.ts'
 import {search} from './search.ts'
-import {distance} from './shapes.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Position} from './geohash.ts'
+import {distance} from '../../../base/geo/distance.ts'
+import type {Position} from '../../../base/geo/distance.ts'
 
 function geoadd(c: Context): void {
   let [mayAdd, mayMove, countsMoved] = [true, true, false]

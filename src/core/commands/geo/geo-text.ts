@@ -4,7 +4,7 @@ import {scoreArgument} from '../sorted-set/score.ts'
 import {LATITUDE_MAX, LONGITUDE_MAX} from './geohash.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Position} from './geohash.ts'
+import type {Position} from '../../../base/geo/distance.ts'
 
 const UNITS: readonly (readonly [word: string, metres: number])[] = [
   ['M', 1],

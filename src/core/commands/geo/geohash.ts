@@ -2,12 +2,7 @@
  * A position is the score of a member of a sorted set: the numbers of its column and row in a grid of 2^26 by 2^26 cells, their bits interleaved.
  * So each cell of a coarser grid is one range of scores. The grid is that of Redis, which ends where the Mercator projection does.
  */
-
-/** Degrees. */
-export interface Position {
-  readonly longitude: number
-  readonly latitude: number
-}
+import type {Position} from '../../../base/geo/distance.ts'
 
 export const LONGITUDE_MAX = 180
 export const LATITUDE_MAX = 85.05112878

@@ -7,8 +7,8 @@ import {readPosition, readUnit} from './geo-text.ts'
 import {positionOf} from './geohash.ts'
 import {box, circle, polygon} from './shapes.ts'
 import type {Context} from '../../execution/context.ts'
-import type {Position} from './geohash.ts'
 import type {Shape} from './shapes.ts'
+import type {Position} from '../../../base/geo/distance.ts'
 
 /** How a command is called. */
 export interface SearchForm {

@@ -10,13 +10,13 @@ import {cover} from './cover.ts'
 import {replyDistance, replyPosition} from './geo-text.ts'
 import {positionOf} from './geohash.ts'
 import {readSearch} from './search-options.ts'
-import {distance} from './shapes.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Steps} from '../../execution/running/generator-job.ts'
 import type {SortedSetStore} from '../../storage/types/sorted-set/sorted-set-store.ts'
 import type {SearchForm, SearchOptions} from './search-options.ts'
 import type {Shape} from './shapes.ts'
+import {distance} from '../../../base/geo/distance.ts'
 
 /** Of the members that are tested between two looks at the budget. */
 const PORTION_COST = 64

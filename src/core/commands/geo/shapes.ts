@@ -1,9 +1,7 @@
-/** Distances on the earth, taken as a sphere, and the areas in which members are searched. Lengths are metres. */
-import type {Position} from './geohash.ts'
+/** The areas in which members are searched. Lengths are metres. */
+import {EARTH_RADIUS_M, RADIANS, distance, northSouthDistance} from '../../../base/geo/distance.ts'
+import type {Position} from '../../../base/geo/distance.ts'
 
-/** The one that Redis takes. */
-const EARTH_RADIUS_M = 6372797.560856
-const RADIANS = Math.PI / 180
 /** So many edges of a polygon cost as much to test as a node to find. */
 const EDGES_PER_COST = 50
 
@@ -24,19 +22,6 @@ export interface Shape {
   /** Of one call of `contains`, for the budget of a job. */
   readonly cost: number
   contains(position: Position): boolean
-}
-
-function northSouthDistance(a: Position, b: Position): number {
-  return EARTH_RADIUS_M * Math.abs(b.latitude * RADIANS - a.latitude * RADIANS)
-}
-
-/** By the haversine formula. */
-export function distance(a: Position, b: Position): number {
-  const across = Math.sin((b.longitude * RADIANS - a.longitude * RADIANS) / 2)
-  if (across === 0) return northSouthDistance(a, b)
-  const along = Math.sin((b.latitude * RADIANS - a.latitude * RADIANS) / 2)
-  const haversine = along * along + Math.cos(a.latitude * RADIANS) * Math.cos(b.latitude * RADIANS) * across * across
-  return 2 * EARTH_RADIUS_M * Math.asin(Math.min(1, Math.sqrt(haversine)))
 }
 
 export function circle(centre: Position, radius: number): Shape {

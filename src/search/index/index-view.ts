@@ -1,0 +1,97 @@
+/** An index as it was when a query began. Writers go on while the query runs in steps, and it sees none of them. */
+import {rowsOf, type Bitmap} from './bitmap.ts'
+import type {Meter} from '../../json/meter.ts'
+import type {Content} from '../document/content.ts'
+import type {Value} from '../value.ts'
+import type {SearchIndex} from './search-index.ts'
+import type {IndexSegment} from './segment.ts'
+
+/** The keys as they were at that moment. */
+export interface DocumentSource {
+  /** 1 for each bucket that the query covers. */
+  readonly mask: Uint8Array
+  /** Unix ms. */
+  readonly now: number
+  content(key: string): Content
+  /** The query has hidden this key, because its time has come. */
+  expired(key: string): void
+}
+
+export interface SegmentView {
+  readonly segment: IndexSegment
+  readonly live: Bitmap
+}
+
+/** A document that a query has found. */
+export class Hit {
+  readonly segment: IndexSegment
+  readonly row: number
+  score = 0
+  /** From the vector of the KNN clause. */
+  distance = 0
+  sortValue: Value = null
+  #key: string | null = null
+
+  constructor(segment: IndexSegment, row: number) {
+    this.segment = segment
+    this.row = row
+  }
+
+  get key(): string {
+    return (this.#key ??= this.segment.keys.get(this.row))
+  }
+
+  /** Keys break ties, because the numbers of documents differ between copies. */
+  compareKeys(other: Hit): number {
+    return this.segment.keys.compare(this.row, other.key)
+  }
+}
+
+export class IndexView {
+  readonly index: SearchIndex
+  readonly source: DocumentSource
+  readonly meter: Meter
+  readonly segments: SegmentView[] = []
+  readonly documentCount: number
+  readonly wordCount: number
+  /** By field: see `VectorStore.formerOwners`. */
+  readonly formerOwners: readonly (Map<number, number> | null)[]
+
+  /** `close` must follow. */
+  constructor(index: SearchIndex, source: DocumentSource, meter: Meter) {
+    this.index = index
+    this.source = source
+    this.meter = meter
+    this.documentCount = index.documentCount
+    this.wordCount = index.wordCount
+    index.viewCount++
+    for (const segment of index.segments) {
+      if (segment === null) continue
+      segment.isShared = true
+      this.segments.push({segment, live: segment.live})
+    }
+    this.formerOwners = index.vectors.map((store) => store && new Map<number, number>())
+    index.vectors.forEach((store, field) => store?.formerOwners.add(this.formerOwners[field]!))
+  }
+
+  /** False for a replica's document, and for one that has expired. */
+  isVisible(segment: IndexSegment, row: number): boolean {
+    const {source} = this
+    if (source.mask[segment.buckets.values[row]!] === 0) return false
+    if (segment.expiries.values[row]! > source.now) return true
+    source.expired(segment.keys.get(row))
+    return false
+  }
+
+  visibleRows(segment: IndexSegment, bitmap: Bitmap): number[] {
+    const rows = rowsOf(bitmap)
+    this.meter.spend(1 + rows.length / 50)
+    return rows.filter((row) => this.isVisible(segment, row))
+  }
+
+  close(): void {
+    const {index} = this
+    index.vectors.forEach((store, field) => store?.formerOwners.delete(this.formerOwners[field]!))
+    if (--index.viewCount === 0) for (const {segment} of this.segments) segment.isShared = false
+  }
+}

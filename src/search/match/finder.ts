@@ -1,0 +1,106 @@
+/** Runs a parsed query on a view, and reads the values of the documents that it finds. */
+import {COPIED_BYTES, type Work} from '../../json/meter.ts'
+import {loadAll, loadValue} from '../document/content.ts'
+import {Hit, type IndexView} from '../index/index-view.ts'
+import {sizeOfValue, type Value} from '../value.ts'
+import {Matcher} from './matcher.ts'
+import {Nearest} from './nearest.ts'
+import {Probe} from './probe.ts'
+import {Scoring} from './scoring.ts'
+import type {Knn, NearQuery, ParsedQuery, VectorClause} from '../query/query.ts'
+import type {Field, Locator} from '../schema/schema.ts'
+import type {Formula} from './scorers.ts'
+
+const HIT_COST = 0.08
+const LOAD_COST = 1.5
+
+export class Finder {
+  /** Hits with a lower score will not be returned, so theirs need not be exact. */
+  scoreFloor = 0
+  readonly #view: IndexView
+  readonly #query: ParsedQuery
+  readonly #scoring: Scoring | null
+  readonly #probes = new Map<VectorClause, Probe>()
+
+  /** Without a formula every score is 0. */
+  constructor(view: IndexView, query: ParsedQuery, formula: Formula | null) {
+    this.#view = view
+    this.#query = query
+    this.#scoring = formula && new Scoring(view, formula)
+  }
+
+  /** Visits the hits, and returns their number. */
+  *each(visit: ((hit: Hit) => void) | null): Work<number> {
+    const view = this.#view
+    const {meter} = view
+    const {filter, knn} = this.#query
+    const nearest = knn && new Nearest(view, knn)
+    let total = 0
+    for (const {segment, live} of view.segments) {
+      const matcher = new Matcher(segment, meter, this.#probeOf)
+      const bitmap = yield* matcher.match(filter, live)
+      if (bitmap !== null) nearest?.allow(segment, bitmap)
+      const rows = bitmap === null || nearest ? [] : view.visibleRows(segment, bitmap)
+      total += rows.length
+      if (rows.length === 0 || visit === null) continue
+      const scores = this.#scoring && (yield* this.#scoring.scores(filter, matcher, rows, this.scoreFloor))
+      for (let place = 0; place < rows.length; place++) {
+        const hit = new Hit(segment, rows[place]!)
+        if (scores) hit.score = scores[place]!
+        visit(hit)
+        if (meter.spend(HIT_COST)) yield meter.take()
+      }
+    }
+    return nearest ? yield* this.#eachNearest(yield* nearest.find(), visit) : total
+  }
+
+  *#eachNearest(hits: readonly Hit[], visit: ((hit: Hit) => void) | null): Work<number> {
+    const {meter} = this.#view
+    for (const [segment, some] of this.#scoring ? Map.groupBy(hits, (hit) => hit.segment) : []) {
+      const rows = some.sort((a, b) => a.row - b.row).map(({row}) => row)
+      const scores = yield* this.#scoring!.scores(
+        this.#query.filter,
+        new Matcher(segment, meter, this.#probeOf),
+        rows,
+        0,
+      )
+      some.forEach((hit, place) => (hit.score = scores[place]!))
+    }
+    for (const hit of hits) {
+      visit?.(hit)
+      if (meter.spend(HIT_COST)) yield meter.take()
+    }
+    return hits.length
+  }
+
+  readonly #probeOf = (clause: VectorClause): Probe => {
+    if (!this.#probes.has(clause)) this.#probes.set(clause, new Probe(this.#view, clause))
+    return this.#probes.get(clause)!
+  }
+
+  /** Null for a document outside the clause's range, which another part of the query has matched. */
+  distance(hit: Hit, clause: Knn | NearQuery): number | null {
+    if ('k' in clause) return hit.distance
+    const distance = this.#probeOf(clause).distanceOf(hit)
+    return distance <= clause.radius ? distance : null
+  }
+
+  /** The value from the index if it has one, which for a sortable text may be in lower case. */
+  sortValue(hit: Hit, field: Field): Value {
+    const value = hit.segment.sortValue(field, hit.row)
+    return value === undefined ? this.load(hit, field, false) : value
+  }
+
+  load(hit: Hit, locator: Locator, wantsAll: boolean): Value {
+    return this.#counted(loadValue(this.#view.source.content(hit.key), locator, wantsAll))
+  }
+
+  loadAll(hit: Hit, wantsAll: boolean): string[] {
+    return this.#counted(loadAll(this.#view.source.content(hit.key), wantsAll))
+  }
+
+  #counted<Loaded extends Value>(value: Loaded): Loaded {
+    this.#view.meter.spend(LOAD_COST + sizeOfValue(value) / COPIED_BYTES)
+    return value
+  }
+}

@@ -1,0 +1,176 @@
+/**
+ * FT.SEARCH. A master sends its best rows with their contents, because in a second round a document might no longer
+ * match.
+ */
+import {parseDirection} from '../aggregate/reducers.ts'
+import {ResultSize, rowOrder, type Row} from '../aggregate/stages.ts'
+import {Arguments, SearchError, excerpt} from '../arguments.ts'
+import {Finder} from '../match/finder.ts'
+import {
+  LACKING_QUERY_OPTIONS,
+  QueryRequest,
+  parseLimit,
+  parseNamedFields,
+  type Loader,
+  type NamedField,
+} from '../match/query-request.ts'
+import {circleOf, rangeOf} from '../query/field-clauses.ts'
+import {isRanked, type ParsedQuery, type Query} from '../query/query.ts'
+import {Top, firstOf} from '../top.ts'
+import {compareValues, sizeOfValue, type Value} from '../value.ts'
+import {fieldsPart, withDocument, writeResults, type ResultPart} from './results-reply.ts'
+import {rowsOfParts, totalOf, writeValue, type Part, type Task} from './task.ts'
+import type {Meter, Work} from '../../json/meter.ts'
+import type {ReplyWriter} from '../../resp/reply-writer.ts'
+import type {Hit, IndexView} from '../index/index-view.ts'
+import type {Schema} from '../schema/schema.ts'
+
+/** The slots of a row after the hidden ones (aggregate/stages.ts). */
+const [KEY, SORT_VALUE, SCORE, FIELDS] = [1, 2, 3, 4]
+
+const ID_PART: ResultPart = ['id', (out, row) => writeValue(out, row[KEY]!)]
+const SCORE_PART: ResultPart = ['score', (out, row) => out.double(row[SCORE] as number)]
+const FIELDS_PART = fieldsPart((row) => row[FIELDS] as Value[])
+
+export class SearchTask implements Task {
+  readonly #request: QueryRequest
+  readonly #meter: Meter
+  readonly #query: ParsedQuery
+  #limit = {offset: 0, count: 10}
+  #sort: {readonly name: string; readonly direction: number} | null = null
+  /** Null: the whole document. */
+  #returned: readonly NamedField[] | null = null
+  #hasContent = true
+  #hasScores = false
+  #hasSortKeys = false
+
+  /** `words` begin with the query. Throws a SearchError. */
+  constructor(schema: Schema, words: readonly string[], meter: Meter) {
+    const args = new Arguments(words, 'FT.SEARCH')
+    this.#meter = meter
+    this.#request = new QueryRequest(schema, args.text())
+    while (!args.isDone) if (!this.#request.takeOption(args)) this.#takeOption(args)
+    this.#query = this.#request.parse()
+    this.#hasContent &&= this.#returned?.length !== 0
+    const name = this.#sort?.name
+    if (name !== undefined && !schema.byName.has(name) && !this.#request.distances.has(name))
+      throw new SearchError(`Property \`${excerpt(name)}\` not loaded nor in schema`)
+  }
+
+  #takeOption(args: Arguments): void {
+    const {schema, filters} = this.#request
+    const valid = (filter: Query | null): Query => {
+      if (filter === null) throw args.bad('Could not convert argument to expected type')
+      return filter
+    }
+    if (args.take('LIMIT')) this.#limit = parseLimit(args)
+    else if (args.take('SORTBY')) this.#sort = {name: args.text().replace(/^@/, ''), direction: parseDirection(args)}
+    else if (args.take('RETURN')) this.#returned = parseNamedFields(args)
+    else if (args.take('NOCONTENT')) this.#hasContent = false
+    else if (args.take('WITHSCORES')) this.#hasScores = true
+    else if (args.take('WITHSORTKEYS')) this.#hasSortKeys = true
+    else if (args.take('FILTER')) filters.push(valid(rangeOf(schema.byName.get(args.text()), args.text(), args.text())))
+    else if (args.take('GEOFILTER')) filters.push(valid(circleOf(schema.byName.get(args.text()), args.list(4))))
+    else throw args.unknown(LACKING_QUERY_OPTIONS)
+  }
+
+  get timeoutMs(): number | null {
+    return this.#request.timeoutMs
+  }
+
+  /** The first k of a KNN query are known only when all parts are there, so another order must wait until then. */
+  get #sortsLater(): boolean {
+    const {knn} = this.#query
+    return knn !== null && this.#sort !== null && (this.#sort.name !== knn.alias || this.#sort.direction < 0)
+  }
+
+  *collect(view: IndexView): Work<Part> {
+    const {offset, count} = this.#limit
+    const {filter, knn} = this.#query
+    const direction = this.#sort?.direction ?? 1
+    const isByScore = this.#sort === null && knn === null && (this.#hasScores || isRanked(filter))
+    const finder = new Finder(view, this.#query, isByScore || this.#hasScores ? this.#request.formula : null)
+    const sortValueOf = this.#sortLoader(isByScore)
+    const top = new Top<Hit>(
+      this.#sortsLater ? Infinity : offset + count,
+      (a, b) =>
+        compareValues(a.sortValue, b.sortValue, direction) || a.distance - b.distance || direction * a.compareKeys(b),
+    )
+    const size = new ResultSize()
+    const visit = (hit: Hit): void => {
+      hit.sortValue = sortValueOf(finder, hit)
+      const dropped = top.offer(hit)
+      if (dropped === hit) return
+      size.add(sizeOfValue(hit.sortValue) - (dropped ? sizeOfValue(dropped.sortValue) : 0))
+      if (isByScore) finder.scoreFloor = top.last?.score ?? 0
+    }
+    const total = yield* finder.each(count === 0 ? null : visit)
+    const fieldsOf = this.#hasContent ? this.#fieldsLoader() : () => null
+    const rows: Row[] = []
+    for (const hit of yield* top.sorted(this.#meter)) {
+      rows.push([hit.distance, hit.key, hit.sortValue, hit.score, fieldsOf(finder, hit)])
+      size.add(sizeOfValue(rows.at(-1)!))
+      if (this.#meter.spend(0.3)) yield this.#meter.take()
+    }
+    return {total, rows}
+  }
+
+  #sortLoader(isByScore: boolean): Loader {
+    if (this.#sort === null) return (_, {score}) => (isByScore ? -score : 0)
+    const field = this.#request.schema.byName.get(this.#sort.name)
+    return field ? (finder, hit) => finder.sortValue(hit, field) : this.#request.loaderOf(this.#sort.name)
+  }
+
+  /** As in Redis, distances and the field of SORTBY come first. */
+  #fieldsLoader(): Loader {
+    const request = this.#request
+    const first = [...request.distances.keys(), ...(this.#sort ? [this.#sort.name] : [])]
+    const wanted = new Map(
+      this.#returned?.map(({source, alias}) => [alias ?? source, source]) ?? first.map((name) => [name, name]),
+    )
+    const loaders = [...new Set([...first.filter((name) => wanted.has(name)), ...wanted.keys()])].map((name) => {
+      const source = wanted.get(name)!
+      return {name, load: request.loaderOf(source), isDistance: request.distances.has(source)}
+    })
+    return (finder, hit) => {
+      const pairs: Value[] = []
+      const size = new ResultSize()
+      for (const {name, load, isDistance} of loaders) {
+        const value = load(finder, hit)
+        size.add(sizeOfValue(value))
+        // A document's own number keeps all its digits.
+        if (value !== null) pairs.push(name, typeof value === 'number' && !isDistance ? String(value) : value)
+      }
+      return this.#returned ? pairs : withDocument(pairs, finder.loadAll(hit, request.wantsAll))
+    }
+  }
+
+  *answer(parts: readonly Part[], out: ReplyWriter): Work {
+    const meter = this.#meter
+    const {offset, count} = this.#limit
+    const k = this.#query.knn?.k ?? Infinity
+    let rows = rowsOfParts(parts)
+    if (parts.length > 1) {
+      if (rows.length > k) rows = yield* firstOf(rows, k, rowOrder([]), meter)
+      rows = yield* firstOf(
+        rows,
+        offset + count,
+        rowOrder([{slot: SORT_VALUE, direction: this.#sort?.direction ?? 1}]),
+        meter,
+      )
+    }
+    const shown = [ID_PART]
+    if (this.#hasScores) shown.push(SCORE_PART)
+    if (this.#hasSortKeys) shown.push(['sortkey', (to, row) => writeValue(to, this.#sortKey(row[SORT_VALUE]!))])
+    if (this.#hasContent) shown.push(FIELDS_PART)
+    yield* writeResults(out, Math.min(k, totalOf(parts)), rows.slice(offset, offset + count), shown, meter)
+  }
+
+  /** Redis marks a number with `#`, unless loading a whole hash has made it text again. */
+  #sortKey(value: Value): Value {
+    if (this.#sort === null || value === null) return null
+    const isText =
+      this.#hasContent && !this.#returned && this.#request.schema.byName.get(this.#sort.name)?.path === null
+    return `${typeof value === 'number' && !isText ? '#' : '$'}${String(value)}`
+  }
+}

@@ -1,0 +1,120 @@
+/** Vectors as clients send them: little-endian numbers of one of six types. */
+import {latin1, writeLatin1} from '../../base/latin1.ts'
+import {SEARCH_DIMENSIONS_MAX} from '../../constants.ts'
+import {ELEMENT_BYTES, type VectorOptions} from '../schema/schema.ts'
+
+/** The kernel squares numbers in 32-bit floats. */
+const MAGNITUDE_MAX = 1e15
+/** No compact JSON number is longer, with its comma. */
+const NUMBER_CHARS_MAX = 32
+
+const bytes = Buffer.allocUnsafeSlow(8 * SEARCH_DIMENSIONS_MAX)
+const HALVES = new Uint16Array(bytes.buffer)
+const VIEWS = {
+  FLOAT32: new Float32Array(bytes.buffer),
+  FLOAT64: new Float64Array(bytes.buffer),
+  INT8: new Int8Array(bytes.buffer),
+  UINT8: new Uint8Array(bytes.buffer),
+}
+/** The bits of the fraction in each 16-bit type. */
+const FRACTION_BITS = {FLOAT16: 10, BFLOAT16: 7}
+const unpacked = new Float64Array(SEARCH_DIMENSIONS_MAX)
+
+/** The vector's numbers are at the start of the result, until the next call. */
+export function unpackVector({type, dimensions}: VectorOptions, vector: string): Float64Array {
+  writeLatin1(bytes, 0, vector)
+  if (type !== 'FLOAT16' && type !== 'BFLOAT16') unpacked.set(VIEWS[type].subarray(0, dimensions))
+  else {
+    const table = halfTable(type)
+    for (let i = 0; i < dimensions; i++) unpacked[i] = table[HALVES[i]!]!
+  }
+  return unpacked
+}
+
+/** The bytes for a JSON array. Null if it is no vector of this size and type. */
+export function packVector({type, dimensions}: VectorOptions, json: string): string | null {
+  if (json.length > (dimensions + 1) * NUMBER_CHARS_MAX) return null
+  const numbers = parseArray(json)
+  if (numbers.length !== dimensions) return null
+  for (let i = 0; i < dimensions; i++) {
+    const number = numbers[i]
+    if (typeof number !== 'number') return null
+    if (type === 'FLOAT16' || type === 'BFLOAT16') HALVES[i] = nearestHalf(halfTable(type), number)
+    else VIEWS[type][i] = number
+    if ((type === 'INT8' || type === 'UINT8') && VIEWS[type][i] !== number) return null
+  }
+  return latin1(bytes, 0, dimensions * ELEMENT_BYTES[type])
+}
+
+/** A replica in the middle of a snapshot may hold text that is no JSON. */
+function parseArray(json: string): unknown[] {
+  try {
+    return JSON.parse(json) as unknown[]
+  } catch {
+    return []
+  }
+}
+
+/** Why these bytes are no vector of the field, or null. */
+export function vectorProblem(options: VectorOptions, vector: string): string | null {
+  const size = options.dimensions * ELEMENT_BYTES[options.type]
+  if (vector.length !== size) return `blob size (${vector.length}) does not match index's expected size (${size}).`
+  const numbers = unpackVector(options, vector)
+  for (let i = 0; i < options.dimensions; i++)
+    if (!(Math.abs(numbers[i]!) <= MAGNITUDE_MAX))
+      return `element ${i} is ${numbers[i]!}, and must be a number from -1e15 to 1e15.`
+  return null
+}
+
+/** The distance as Redis defines it, at the precision of the field's type. L2 is the square. */
+export function exactDistance(options: VectorOptions, query: Float64Array, vector: string): number {
+  const numbers = unpackVector(options, vector)
+  const distance =
+    options.metric === 'L2' ? squaredDistance(query, numbers) : 1 - product(query, numbers, options.metric === 'COSINE')
+  return options.type === 'FLOAT64' ? distance : Math.fround(distance)
+}
+
+function squaredDistance(a: Float64Array, b: Float64Array): number {
+  let sum = 0
+  for (let i = 0; i < a.length; i++) sum += (a[i]! - b[i]!) * (a[i]! - b[i]!)
+  return sum
+}
+
+/** The cosine of a zero vector counts as 0. */
+function product(a: Float64Array, b: Float64Array, isCosine: boolean): number {
+  let ab = 0
+  let aa = 0
+  let bb = 0
+  for (let i = 0; i < a.length; i++) {
+    ab += a[i]! * b[i]!
+    aa += a[i]! * a[i]!
+    bb += b[i]! * b[i]!
+  }
+  return isCosine && aa * bb > 0 ? Math.min(1, ab / Math.sqrt(aa * bb)) : ab
+}
+
+const halfTables: {FLOAT16?: Float32Array; BFLOAT16?: Float32Array} = {}
+
+/** The number for each pattern of 16 bits. */
+function halfTable(type: keyof typeof FRACTION_BITS): Float32Array {
+  const one = 1 << FRACTION_BITS[type]
+  const top = 0x7fff >> FRACTION_BITS[type]
+  return (halfTables[type] ??= new Float32Array(0x10000).map((_, bits) => {
+    const exponent = (bits & 0x7fff) >> FRACTION_BITS[type]
+    const fraction = (bits % one) / one
+    if (exponent === top && fraction > 0) return Number.NaN
+    const size =
+      exponent === top ? Infinity : (Math.min(exponent, 1) + fraction) * 2 ** (Math.max(exponent, 1) - (top >> 1))
+    return bits < 0x8000 ? size : -size
+  }))
+}
+
+/** A tie goes to the even pattern, and a number past the largest one becomes infinity. */
+function nearestHalf(table: Float32Array, number: number): number {
+  const size = Math.abs(number)
+  let bits = 0
+  for (let step = 0x4000; step > 0; step >>= 1) if (table[bits + step]! <= size) bits += step
+  const [below, above] = [size - table[bits]!, table[bits + 1]! - size]
+  if (above < below || (above === below && bits % 2 === 1) || (above === Infinity && below > 0)) bits++
+  return number < 0 ? bits | 0x8000 : bits
+}
