@@ -24,7 +24,7 @@ const ORDERS = {
     'stats/ waiting/',
     'backup/ database/ faults/',
     'look-ahead.ts pubsub/ tracking/',
-    'sentinel/',
+    'search/ sentinel/',
     'ports.ts',
     'script/ sizes/ topology/',
     'context.ts',

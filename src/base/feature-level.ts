@@ -27,7 +27,9 @@
  *      the entry `spread`, and the field of that name in catalogs
  *   9  notes in tunnels for a request that has blocked or published; numbered messages; the call `hand-logins`;
  *      the call `database-sizes`; the marks of flushes, and DBFLUSH with arguments; KVSPREADPUT with records;
- *      lanes in tunnels; JSON documents and Bloom filters, and their records
+ *      lanes in tunnels; JSON documents and Bloom filters, and their records;
+ *      the entry `indexes`, and the field of that name in catalogs; DBSEARCH; the calls `use-cursor` and
+ *      `index-readiness`
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
  * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.
@@ -52,6 +54,8 @@ export const LEVEL_RECEIPT_LOSSES = 9
 
 /** From this level on, a key can be a JSON document or a Bloom filter. */
 export const LEVEL_MODULE_TYPES = 9
+/** From this level on, the catalog can have search indexes. */
+export const LEVEL_SEARCH = 9
 
 const LIFE_DIGITS = 16
 const LEVEL_DIGITS = 4

@@ -4,6 +4,7 @@
 export const MODULES: readonly {readonly name: string; readonly version: number; readonly group: string}[] = [
   {name: 'ReJSON', version: 20819, group: 'json'},
   {name: 'bf', version: 20820, group: 'bloom'},
+  {name: 'search', version: 21032, group: 'search'},
 ]
 
 /** The names of their types, in TYPE and in Redis' files. */

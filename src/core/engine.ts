@@ -15,6 +15,7 @@ import {Context, DONE, PARKED, WAITING} from './execution/context.ts'
 import {
   IS_ADMIN,
   IS_READ_ONLY,
+  IS_SEARCH,
   IS_SKIP_MONITOR,
   IS_WRITE,
   RUNS_SCRIPT,
@@ -86,6 +87,7 @@ import type {Request} from '../resp/request.ts'
 import type {RelayContext} from './cluster/engine-port.ts'
 import type {ClusterMap} from './cluster/map/cluster-map.ts'
 import type {MemberInfo} from './cluster/map/member.ts'
+import {Search} from './execution/search/search.ts'
 
 const FIRST_STEP_BUDGET = 1000
 /** Old receipt keys are looked for about every five seconds. */
@@ -118,6 +120,7 @@ export class Engine {
   readonly eviction: Eviction
   readonly expiry: Expiry
   readonly defrag: Defrag
+  readonly search: Search
   readonly parking: Parking
   /** Requests that wait for keys. */
   readonly blocking: Blocking
@@ -200,6 +203,7 @@ export class Engine {
     this.eviction = new Eviction(this.effects, this.random.fork(), this.roles, this.pause, spare)
     this.expiry = new Expiry(this.effects, this.roles, this.pause)
     this.defrag = new Defrag(this.keyspace)
+    this.search = new Search(this)
     this.#context = new Context(this, this.effects)
     this.setTime(options.now)
   }
@@ -283,6 +287,7 @@ export class Engine {
     }
     session.activeAt = context.now
     if (session.replyMode !== REPLY_ON) this.#muteReply(context, start)
+    this.keyspace.watcher?.catchUp()
     if (this.blocking.isReady) this.#serveBlocked(session)
     return context.verdict
   }
@@ -388,6 +393,7 @@ export class Engine {
     this.keyspace.receipts.tick(unixMs)
     this.faults.damaged.tick()
     this.defrag.tick()
+    this.search.tick()
     this.waits.look('tick')
     this.calls.tick()
     this.handedLogins.tick()
@@ -431,6 +437,7 @@ export class Engine {
     return (
       this.keyspace.hasGarbage ||
       this.parking.hasWork ||
+      this.search.indexes.hasWork ||
       (this.defrag.isBusy && !this.cluster?.master.copier.isBusy) ||
       this.expiry.isBehind ||
       this.tracking.isOver
@@ -449,6 +456,7 @@ export class Engine {
     const isResting = this.#scripting?.work() ?? false
     left -= left * SHARE - this.expiry.work(this.now, left * SHARE)
     left -= left * SHARE - this.keyspace.collect(left * SHARE)
+    left -= left * SHARE - this.search.indexes.work(left * SHARE)
     const room = this.eviction.work(left)
     const isEvicting = room >= 0 && this.eviction.isOver
     if (room >= 0) left = room
@@ -556,8 +564,8 @@ export class Engine {
 
   /** The reply speaks of the command's keys, or of all buckets. */
   #touch(gate: Gate, context: Context, command: Command): void {
-    // The commands of a script have said it.
-    if ((command.bits & RUNS_SCRIPT) !== 0) return
+    // The commands of a script have touched their own buckets, and so has a search.
+    if ((command.bits & (RUNS_SCRIPT | IS_SEARCH)) !== 0) return
     const isWrite = (command.bits & IS_WRITE) !== 0
     if (command.firstKey !== 0 && context.bucket >= 0) gate.touch(context.bucket, isWrite, command, context.request)
     else if (context.bucket >= 0 && context.session.database !== NO_DATABASE) gate.touch(context.bucket, isWrite)

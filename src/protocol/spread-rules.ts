@@ -14,6 +14,7 @@ export const WHOLE_DATABASE_COMMANDS: ReadonlySet<string> = new Set([
   'flushdb',
   'flushall',
   'swapdb',
+  ...['ft.search', 'ft.aggregate', 'ft.info', 'ft.tagvals'],
 ])
 /**
  * These can wake a blocked client, because they add to a list, sorted set or stream, or can send a message. Each takes

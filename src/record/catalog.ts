@@ -6,6 +6,7 @@ import {FSYNC_MODES, type FsyncMode} from '../base/fsync-mode.ts'
 import {databaseOfTag, isSpread, type Spread} from '../base/spread.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../constants.ts'
 import {LOG_NOTE} from './log-entry.ts'
+import {isIndexList, type StoredIndex} from './stored-index.ts'
 
 export interface StoredScript {
   readonly source: string
@@ -43,6 +44,8 @@ export interface CatalogContent {
   readonly spread?: Spread
   /** From feature level 6 on. */
   readonly users?: readonly StoredUser[]
+  /** From feature level 9 on. */
+  readonly indexes?: readonly StoredIndex[]
 }
 
 /** What a cluster has agreed on about its own behaviour. Flags and files of single nodes are not part of it. */
@@ -111,10 +114,11 @@ export function isPermutation(value: unknown): boolean {
 export function isCatalogContent(value: unknown): value is CatalogContent {
   return isListOf(
     [value],
-    ({scripts, libraries, databaseTags = [], users = [], spread}) =>
+    ({scripts, libraries, databaseTags = [], users = [], indexes = [], spread}) =>
       (spread === undefined || isSpread(spread)) &&
       isPermutation(databaseTags) &&
       isUserList(users) &&
+      isIndexList(indexes) &&
       isScriptList(scripts) &&
       isLibraryList(libraries),
   )
@@ -143,9 +147,11 @@ export function databasesInUse(catalog: RecordedCatalog | undefined, tags: Itera
 }
 
 export function encodeCatalog(catalog: RecordedCatalog): Buffer {
-  const {libraries, scripts, databaseTags = [], spread, users, needsPassword, version, config} = catalog
+  const {libraries, scripts, databaseTags = [], spread, users, indexes, needsPassword, version, config} = catalog
   const tags = databaseTags.length > 0 && {databaseTags}
-  return Buffer.from(JSON.stringify({libraries, scripts, ...tags, spread, users, needsPassword, version, config}))
+  return Buffer.from(
+    JSON.stringify({libraries, scripts, ...tags, spread, users, indexes, needsPassword, version, config}),
+  )
 }
 
 /** Null: the bytes are none. */

@@ -129,7 +129,18 @@ export class Cluster {
     this.disk = journal ? new OwnDisk(engine, journal, this.replica, this.sets) : null
     const {roles, replica, sets, gate} = this
     const {id: selfId, incarnation} = self
-    this.master = new Master({...shared, effects, parking, roles, replica, sets, gate, selfId, incarnation})
+    this.master = new Master({
+      ...shared,
+      effects,
+      parking,
+      roles,
+      replica,
+      sets,
+      gate,
+      search: engine.search,
+      selfId,
+      incarnation,
+    })
     const room = {memory: effects.keyspace.memory, eviction: engine.eviction}
     this.bucketRoles = new BucketRoles({...shared, ...room, roles, replica, master: this.master})
     this.memory = new ClusterMemory(this, engine)

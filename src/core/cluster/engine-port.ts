@@ -1,7 +1,7 @@
 /** What the cluster layer needs of the layers above it. The engine implements it. */
 import type {Effects} from '../storage/changes/effects.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
-import type {MemberInfo} from './map/member.ts'
+import type {Member, MemberInfo} from './map/member.ts'
 import type {Links} from './peer/links.ts'
 import type {Link} from './peer/link.ts'
 import type {PeerCalls} from './peer/calls.ts'
@@ -44,6 +44,8 @@ export interface ClusterEngine {
   readonly pause: {forDisk(isFull: boolean): void}
   /** The two flags are injected bugs. */
   readonly blocking: {lookAgain(): void; givesTwice: boolean; servesGone: boolean}
+  /** The two flags are injected bugs. */
+  readonly search: {mayHandOver(peer: Member): boolean; isUngated: boolean; asksOnce: boolean}
   readonly roles: Roles
   readonly calls: PeerCalls
   readonly events: Events

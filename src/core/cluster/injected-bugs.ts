@@ -23,6 +23,7 @@ import type {Gate} from './replication/gate.ts'
 import type {ReplicaSets} from './replication/replica-sets.ts'
 import type {BucketRoles} from './bucket-roles.ts'
 import type {ClusterEngine} from './engine-port.ts'
+import {UndoLog} from '../storage/changes/undo-log.ts'
 
 /** The parts of `Cluster` that bugs are injected into. */
 interface BuggyCluster {
@@ -87,6 +88,9 @@ export const INJECTED_BUGS: Readonly<Record<string, string>> = {
   'forward-rereads': 'a forwarded read runs again although a write behind it has run, and sees that write',
   'lane-twice': 'a write whose lane was lost is sent again as if it were new',
   'lane-wrong-client': 'a client gets the reply that a lane brought for the client before it',
+  'search-ungated': 'a search answers before the changes that it has seen are acknowledged',
+  'search-asks-once': 'a search leaves out the buckets that have moved since it asked their master',
+  'index-misses-undo': 'a search index keeps the changes of a script that was undone',
   'receipt-outlives-copy': 'a deposed master keeps its receipts, and confirms a write that no replica got',
   'entry-unrecorded': 'an entry that is added to a stream does not reach the copies',
   'group-unrecorded': 'copies do not learn how far a consumer group has read',
@@ -105,6 +109,7 @@ export const INJECTED_BUGS: Readonly<Record<string, string>> = {
 export function injectBugs(names: ReadonlySet<string>, cluster: BuggyCluster, engine: ClusterEngine): void {
   injectQueueBugs(names, engine)
   if (names.has('first-part-only')) applyFirstPartOnly(engine.effects.keyspace.types)
+  injectSearchBugs(names, engine)
   engine.parking.showsHolds = names.has('half-transaction')
   engine.effects.undoesNothing = names.has('script-twice')
   engine.effects.keyspace.receipts.dropsNothing = names.has('receipt-outlives-copy')
@@ -174,6 +179,25 @@ function isOfGroup({op, type, part, partOff}: Change, wanted: number, kind: numb
 /** A group's value begins with how many entries it has read: the change that makes the group is recorded. */
 function hasRead({value, valueOff}: Change): boolean {
   return value.readBigInt64BE(valueOff) > 0n
+}
+
+function injectSearchBugs(names: ReadonlySet<string>, {search, effects}: ClusterEngine): void {
+  search.isUngated = names.has('search-ungated')
+  search.asksOnce = names.has('search-asks-once')
+  if (!names.has('index-misses-undo')) return
+  const {keyspace} = effects
+  const useUndo = effects.useUndo.bind(effects)
+  effects.useUndo = (undo) => {
+    useUndo(undo)
+    if (undo === null) return
+    undo.rollBack = (budget) => {
+      const {watcher} = keyspace
+      keyspace.watcher = null
+      const left = UndoLog.prototype.rollBack.call(undo, budget)
+      keyspace.watcher = watcher
+      return left
+    }
+  }
 }
 
 /** Bugs of lists and streams, and of clients that wait for them. */

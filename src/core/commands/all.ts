@@ -30,6 +30,7 @@ import {FOLLOW_COMMANDS} from './internal/follow/follow-commands.ts'
 import {JSON_COMMANDS} from './json/json-commands.ts'
 import {BLOOM_COMMANDS} from './bloom/bloom-commands.ts'
 import type {CommandSpec} from '../execution/command/command.ts'
+import {SEARCH_COMMANDS} from './search/search-commands.ts'
 
 export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...KEY_COMMANDS,
@@ -46,6 +47,7 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...GEO_COMMANDS,
   ...JSON_COMMANDS,
   ...BLOOM_COMMANDS,
+  ...SEARCH_COMMANDS,
   ...SORT_COMMANDS,
   ...TRANSACTION_COMMANDS,
   ...SCRIPT_COMMANDS,

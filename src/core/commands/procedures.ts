@@ -12,8 +12,11 @@ import {STATS_PROCEDURES} from './server/info-stats.ts'
 import {SET_EXPORT_PASSWORD} from './server/sync.ts'
 import {nodeContext, type NodeProcedure} from '../execution/cluster-wide/whole-cluster.ts'
 import type {CommandPort} from '../execution/context.ts'
+import {ASK_INDEX_READINESS} from '../execution/search/search.ts'
+import {USE_CURSOR} from './search/cursor-command.ts'
 
 const ALL: readonly NodeProcedure<never, unknown>[] = [
+  ASK_INDEX_READINESS,
   ...BUSY_PROCEDURES,
   ...CLIENT_PROCEDURES,
   ...CONFIG_PROCEDURES,
@@ -25,6 +28,7 @@ const ALL: readonly NodeProcedure<never, unknown>[] = [
   SET_EXPORT_PASSWORD,
   ...STATS_PROCEDURES,
   ...TRACKING_PROCEDURES,
+  USE_CURSOR,
 ]
 const BY_NAME = new Map(ALL.map((one) => [one.name, one]))
 

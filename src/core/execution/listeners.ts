@@ -7,9 +7,9 @@ import type {JobListener} from './waiting/parking.ts'
 
 export function jobListener(engine: CommandPort): JobListener {
   return {
-    answering({bucket, isReadOnly}) {
+    answering({bucket, isReadOnly, isSearch}) {
       if (bucket >= 0) engine.gate?.touch(bucket, !isReadOnly)
-      else engine.gate?.touchAll(!isReadOnly)
+      else if (!isSearch) engine.gate?.touchAll(!isReadOnly)
     },
     replied: (bucket, bytes) => engine.stats.buckets.countReply(bucket, bytes),
     released: () => engine.blocking.lookAgain(),
@@ -24,9 +24,13 @@ export function jobListener(engine: CommandPort): JobListener {
 export function roleListener(engine: CommandPort): RoleListener {
   return {
     changedOwner: (bucket) => engine.stats.buckets.reset(bucket),
-    startedServing: (bucket) => engine.keyspace.setServed(bucket, true),
+    startedServing(bucket) {
+      engine.keyspace.setServed(bucket, true)
+      engine.search.roleChanged(bucket, true)
+    },
     stoppedServing(bucket) {
       engine.keyspace.setServed(bucket, false)
+      engine.search.roleChanged(bucket, false)
       engine.effects.watches.bucketLeft(bucket)
     },
     becameForeign(bucket) {

@@ -29,6 +29,7 @@ import type {Tracking} from './tracking/tracking.ts'
 import type {SentinelWatch} from './sentinel/watch.ts'
 import type {Backups} from './backup/backups.ts'
 import type {PeerRelay} from './pubsub/relay.ts'
+import type {Search} from './search/search.ts'
 
 /** Data, for jobs and whoever else goes over them. */
 export interface DataPort {
@@ -108,6 +109,7 @@ export interface ServerPort {
   readonly eviction: Eviction
   readonly expiry: Expiry
   readonly defrag: Defrag
+  readonly search: Search
   readonly pause: Pause
   readonly pubsub: PubSub
   readonly relay: PeerRelay | null

@@ -44,6 +44,7 @@ import type {ClientConnection, ForwardingEngine, ForwardingHost} from './host.ts
 import type {Carrier, Stream} from '../../tunnel/stream.ts'
 import type {Tunnel} from '../../tunnel/tunnel.ts'
 import type {LaneState} from '../../protocol/proxy-talk.ts'
+import {askOnce} from './outgoing/ask-once.ts'
 
 const RETRY_MS = 3
 const RETRIES_PER_MS = 200
@@ -260,6 +261,13 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     else if (!ASKS_NO_WRITE.has(name)) sender.unanswered.markWrite()
     sender.plan()
     return sender
+  }
+
+  askMaster(bucket: number, words: readonly string[], done: (reply: Buffer | null) => void): () => void {
+    const tunnel = this.engine.roles.isPassing ? null : this.tunnelTo(bucket)
+    if (tunnel !== null) return askOnce(tunnel, words, done)
+    done(null)
+    return () => undefined
   }
 
   writeToEach(

@@ -324,8 +324,9 @@ export class ClusterDriver implements ClusterHost {
     const {facts} = this.#stored
     const wasAlone = none.isElsewhere && keptAddresses(facts).length === 0 && namesOthers(join, facts)
     if (wasAlone) await this.#untilAdmitted(RETURN_TIMEOUT_MS)
-    const {users, libraries} = this.cluster.map.catalog
-    if (!wasAlone || this.#engine.keyspace.keyCount + users.length + libraries.length > 0) throw noneToJoin(none)
+    const {users, libraries, indexes} = this.cluster.map.catalog
+    if (!wasAlone || this.#engine.keyspace.keyCount + users.length + libraries.length + indexes.length > 0)
+      throw noneToJoin(none)
     this.#log.info({}, 'this data dir has an empty cluster of one node, which gives way to the cluster in --join')
     await this.meet(...join)
   }

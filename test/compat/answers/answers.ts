@@ -12,8 +12,8 @@ export interface Answer {
   readonly resp3: string
 }
 
-export function casesOf(name: string): Answer[][] {
-  const lines = gunzipSync(readFileSync(new URL(`${name}.jsonl.gz`, import.meta.url)))
+export function casesOf(name: string, folder: string | URL = import.meta.url): Answer[][] {
+  const lines = gunzipSync(readFileSync(new URL(`${name}.jsonl.gz`, folder)))
     .toString()
     .trim()
     .split('\n')

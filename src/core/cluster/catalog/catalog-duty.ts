@@ -84,7 +84,7 @@ export class CatalogDuty {
     const log = journal?.isOn && !journal.isBroken ? journal : recorder
     if (!log) return void (this.#logged = null)
     const map = this.#c.map()
-    const {libraries, databaseTags, spread, users, version} = map.catalog
+    const {libraries, databaseTags, spread, users, indexes, version} = map.catalog
     const needsPassword = map.level >= PASSWORD_LEVEL ? map.wantsPassword : undefined
     const last = this.#logged
     if (last?.version === version && last.needsPassword === needsPassword && last.config?.fsync === map.syncMode) return
@@ -95,6 +95,7 @@ export class CatalogDuty {
       scripts: [],
       ...(spread && {spread}),
       ...access,
+      ...(indexes.length > 0 && {indexes}),
       version,
       config: recordedConfig(map),
     }

@@ -1,7 +1,8 @@
 /**
- * The cluster's scripts, functions, users, settings and database configuration. The catalog is part of the cluster map, so every node has it, including a new
- * or restarted one. A proposal may arrive late or twice, so each entry names the state that it follows. Entries do not change the map's revision, because
- * clients need not learn of them.
+ * The cluster's scripts, functions, users, indexes, settings and database configuration. The catalog is part of the
+ * cluster map, so every node has it, including a new or restarted one. A proposal may arrive late or twice, so each
+ * entry names the state that it follows. Entries do not change the map's revision, because clients need not learn of
+ * them.
  */
 import {sha1} from '../../../base/sha1.ts'
 import {
@@ -16,6 +17,7 @@ import {isMigration, type Migration} from '../../../protocol/migration.ts'
 import {isRestore, type Restore} from '../../../protocol/restore.ts'
 import type {Spread} from '../../../base/spread.ts'
 import type {CatalogContent, StoredLibrary, StoredScript, StoredUser} from '../../../record/catalog.ts'
+import type {StoredIndex} from '../../../record/stored-index.ts'
 
 /** By these a proposer knows that a change was its own, also when a snapshot has brought it. */
 const TOKENS_MAX = 256
@@ -29,7 +31,8 @@ export interface StoredSetting {
 }
 
 /** What a restore adds to the catalog when it finishes. */
-export interface RestoredCatalog extends Required<Omit<CatalogContent, 'spread'>>, Pick<CatalogContent, 'spread'> {
+export interface RestoredCatalog
+  extends Required<Omit<CatalogContent, 'spread' | 'indexes'>>, Pick<CatalogContent, 'spread' | 'indexes'> {
   readonly settings: readonly StoredSetting[]
   /** 0: the cluster keeps its own. */
   readonly databaseEvents: number
@@ -62,6 +65,14 @@ export type CatalogEntry =
       readonly token: string
       readonly removed: readonly string[]
       readonly added: readonly StoredUser[]
+    }
+  | {
+      readonly type: 'indexes'
+      readonly version: number
+      readonly token: string
+      /** By their ids. */
+      readonly removed: readonly string[]
+      readonly added: readonly StoredIndex[]
     }
   | {
       readonly type: 'settings'
@@ -154,6 +165,7 @@ export class Catalog {
   libraries: readonly StoredLibrary[]
   /** The same. */
   users: readonly StoredUser[]
+  indexes: readonly StoredIndex[]
   /** The same; the oldest first. They are not part of the content, so savefiles do not have them. */
   settings: readonly StoredSetting[]
   /** As in CatalogContent; another array after each change. */
@@ -177,6 +189,7 @@ export class Catalog {
     const {scripts = [], libraries = [], flushes = 0, version = 0, tokens = []} = snapshot
     this.pins = new Map(snapshot.pins)
     this.users = snapshot.users ?? []
+    this.indexes = snapshot.indexes ?? []
     this.settings = snapshot.settings ?? []
     this.migration = snapshot.migration ?? null
     this.restore = snapshot.restore ?? null
@@ -192,10 +205,17 @@ export class Catalog {
 
   /** Null: there is nothing in it. */
   get content(): CatalogContent | null {
-    const {scripts, libraries, databaseTags, users, spread} = this
-    if (scripts.size + libraries.length + databaseTags.length + users.length === 0 && spread === null) return null
+    const {scripts, libraries, databaseTags, users, indexes, spread} = this
+    if (scripts.size + libraries.length + databaseTags.length + users.length + indexes.length === 0 && spread === null)
+      return null
     const some = {...(databaseTags.length > 0 && {databaseTags}), ...(users.length > 0 && {users})}
-    return {scripts: [...scripts.values()], libraries, ...some, ...(spread && {spread})}
+    return {
+      scripts: [...scripts.values()],
+      libraries,
+      ...some,
+      ...(indexes.length > 0 && {indexes}),
+      ...(spread && {spread}),
+    }
   }
 
   /** Undefined: it was never used. */
@@ -227,6 +247,8 @@ export class Catalog {
       else if (entry.type === 'database-events') this.databaseEvents = entry.bits
       else if (entry.type === 'spread') this.spread = entry.spread
       else if (entry.type === 'users') this.users = exchanged(this.users, entry)
+      else if (entry.type === 'indexes')
+        this.indexes = [...this.indexes.filter(({id}) => !entry.removed.includes(id)), ...entry.added]
       else if (entry.type === 'settings') this.settings = exchanged(this.settings, entry)
       else if (entry.type === 'restoration') this.#restore(entry)
       else if (entry.type === 'migration') {
@@ -252,6 +274,7 @@ export class Catalog {
     for (const script of added.scripts) this.#add(script)
     this.libraries = [...this.libraries, ...added.libraries]
     this.users = [...this.users, ...added.users]
+    this.indexes = [...this.indexes, ...(added.indexes ?? [])]
     this.settings = exchanged(this.settings, {removed: settings.map(({name}) => name), added: settings})
     this.databaseTags = added.databaseTags
     this.spread = added.spread ?? null

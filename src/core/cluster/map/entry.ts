@@ -5,7 +5,7 @@
  * All nodes must accept the same entries, including nodes of older versions. So the check of a type that they know may never become stricter, and what they do
  * not know is listed in `SINCE`.
  */
-import {LEVEL_FIRST, LEVEL_MAX} from '../../../base/feature-level.ts'
+import {LEVEL_FIRST, LEVEL_MAX, LEVEL_SEARCH} from '../../../base/feature-level.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../../base/fsync-mode.ts'
 import {MEMBERS_MAX, REPLICAS_MAX, DATABASES_MAX} from '../../../constants.ts'
 import {LEVEL_SHORT_LEASE, isLeaseMs, type LeaseTerms} from './lease-terms.ts'
@@ -26,6 +26,7 @@ import {isEventList, type ReportsEntry} from './history.ts'
 import {isMigration} from '../../../protocol/migration.ts'
 import {LEVEL_RESTORE, isRestore} from '../../../protocol/restore.ts'
 import type {MemberInfo} from './member.ts'
+import {isIndexList} from '../../../record/stored-index.ts'
 
 /** Buckets and the epoch that the proposer knows of them: if it is another by now, the proposal is void for them. */
 export interface EpochBuckets {
@@ -294,6 +295,7 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
     restore: (value) => value === null || isRestore(value),
     added: (value) => value === undefined || isRestoredCatalog(value),
   },
+  indexes: {version: isCounter, token: isIncarnation, removed: isTextList, added: isIndexList},
   libraries: {
     version: isCounter,
     token: isIncarnation,
@@ -332,6 +334,7 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   lease: LEVEL_SHORT_LEASE,
   restoration: LEVEL_RESTORE,
   spread: LEVEL_SPREAD,
+  indexes: LEVEL_SEARCH,
 }
 
 /** From this feature level on `recovered` says who has less. */
@@ -344,7 +347,7 @@ export function levelNeeded(type: MapEntry['type']): number {
 }
 
 export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
-  return /^(scripts|scripts-flushed|libraries|users|settings|migration|restoration|spread|swap-databases|database-events|pin|unpin)$/.test(
+  return /^(scripts|scripts-flushed|libraries|indexes|users|settings|migration|restoration|spread|swap-databases|database-events|pin|unpin)$/.test(
     entry.type,
   )
 }

@@ -84,7 +84,7 @@ export class BucketSizes {
   }
 
   #count(walk: Walk, node: number): void {
-    const bytes = this.#effects.keyspace.types.of(node).memoryBytes(node, SAMPLES_DEFAULT)
+    const bytes = this.#effects.keyspace.bytesWithIndexes(node, SAMPLES_DEFAULT)
     this.looks++
     walk.left--
     if (bytes < LARGE_KEY_BYTES) {

@@ -160,7 +160,7 @@ export class Eviction {
       const victim = candidates.victim(rule)
       if (victim === 0) break
       if (rankOf(keyspace, rule.order, victim) < rank) continue
-      freed += keyspace.types.of(victim).memoryBytes(victim, SIZE_SAMPLES)
+      freed += keyspace.bytesWithIndexes(victim, SIZE_SAMPLES)
       this.#effects.evict(keyspace.bucketOf(victim), victim)
     }
     return freed

@@ -115,6 +115,16 @@ export class Gate {
     this.#touchedCount = count + 1
   }
 
+  /** The reply depends on this node being the master of all buckets that it serves. */
+  touchLease(): void {
+    this.#note(ALL)
+  }
+
+  /** True if no reply would wait for a change of this bucket. */
+  isAcknowledged(bucket: number): boolean {
+    return this.#sets.isClean(bucket, this.#effects.ticketOf[bucket]!)
+  }
+
   /** The command read or changed all buckets, or all of this range. */
   touchAll(isWrite: boolean, first = 0, last = BUCKET_COUNT - 1): void {
     this.#note(ALL)

@@ -70,6 +70,7 @@ export interface MasterContext {
   readonly sets: ReplicaSets
   readonly gate: Gate
   readonly stalls: Stalls
+  readonly search: {mayHandOver(peer: Member): boolean}
   readonly selfId: string
   readonly incarnation: string
   map(): ClusterMap
@@ -528,6 +529,8 @@ export class Master {
       // A hold, or the sending of a large group, may take far longer than a handoff may.
       if (!canBegin || parking.holderOf(bucket) || sets.isSending(bucket)) continue
       if (this.#isKeptBack(now) || !this.#c.linkOf(to)?.isConnected) continue
+      // A master that stops cannot wait for the target's search indexes.
+      if (!map.members[this.#c.selfIndex()]?.stop && !this.#c.search.mayHandOver(map.members[to]!)) continue
       this.#handing.set(bucket, {to, since: now})
       if (!this.servesAfterHandoff) roles.set(bucket, ROLE_HANDING, now)
     }

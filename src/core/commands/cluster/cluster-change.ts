@@ -170,6 +170,8 @@ export function meet(c: Context): void {
   if (keyCount > 0) return c.fail(`ERR this node has ${keys}: only an empty one can join another cluster`)
   if (c.engine.scripting.catalog.libraries.length > 0)
     return c.fail('ERR this node has functions: only an empty one can join another cluster')
+  if (c.engine.search.indexes.all.length > 0)
+    return c.fail('ERR this node has search indexes: only an empty one can join another cluster')
   if (c.engine.users.stored.length > 0)
     return c.fail('ERR this node has users: only an empty one can join another cluster')
   const reply = c.defer()

@@ -5,7 +5,7 @@
 import {tagOf} from '../../../base/database-tag.ts'
 import {SAMPLES_DEFAULT} from '../../storage/types/type.ts'
 import {park} from '../../execution/admission/admission.ts'
-import {newFlush, reportFlush} from '../shared/flush-events.ts'
+import {newFlush, reportFlush, type Flush} from '../shared/flush-events.ts'
 import {flushSpread, flushSpreadBucket} from './spread/flush.ts'
 import {deferToMasters} from './spread/whole.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
@@ -14,6 +14,7 @@ import {isFlushId} from '../../../record/flush-mark.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
 import type {Database} from '../../execution/database/databases.ts'
+import {indexDropper} from '../search/index-catalog.ts'
 
 /** So many bytes of a value cost about as much to record as a key to delete. */
 const BYTES_PER_KEY = 64
@@ -26,8 +27,14 @@ export function flushOne(c: Context, database: Database, flush = newFlush(c)): v
     if (answer !== null) flushSpread(c, flush, c.session.database, (reply) => answer((out) => out.raw(reply)))
     return
   }
-  reportFlush(c, flush, [database])
-  flushDatabases(c, [database])
+  flushHere(c, flush, [database])
+}
+
+function flushHere(c: Context, flush: Flush, databases: readonly Database[]): void {
+  reportFlush(c, flush, databases)
+  flushDatabases(c, databases)
+  // A script may still be undone, and its indexes could not be brought back.
+  if (!c.isOfScript) indexDropper(c, ({keys}) => databases.some(({tag}) => tag === keys.owner))()
   c.out.ok()
 }
 
@@ -53,9 +60,7 @@ export function flushAll(c: Context): void {
   if (databases.spread === null && all.every(({bucket}) => roles.isServing(bucket))) {
     const held = all.find(({bucket}) => !parking.isFree(bucket))
     if (held) return void park(c, held.bucket)
-    reportFlush(c, flush, all)
-    flushDatabases(c, all)
-    return c.out.ok()
+    return flushHere(c, flush, all)
   }
   if (databases.forwarding === null) return c.fail(ERR_NO_MASTER)
   const answer = c.defer()

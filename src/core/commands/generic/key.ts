@@ -18,6 +18,7 @@ import {newFlush, reportFlushOfNode} from '../shared/flush-events.ts'
 import {servedKeys} from '../../execution/sizes/served-keys.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
+import {indexDropper} from '../search/index-catalog.ts'
 
 function del(c: Context): void {
   let deleted = 0
@@ -89,6 +90,7 @@ function flush(c: Context): void {
   const request = newFlush(c)
   reportFlushOfNode(c, request)
   c.effects.clearAll((bucket) => c.engine.roles.isServing(bucket), request.flushId)
+  indexDropper(c, ({keys}) => keys.onlyBucket < 0 || c.engine.roles.isServing(keys.onlyBucket))()
   c.out.ok()
 }
 

@@ -15,6 +15,7 @@ import type {Context} from '../../execution/context.ts'
 import type {HostFacts} from '../../execution/host.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
 import type {LateReply} from '../../execution/waiting/waits.ts'
+import {searchFields} from '../search/info-search.ts'
 
 /** `facts` collects the process's statistics only once for all sections. */
 type Fields = (c: Context, facts: () => HostFacts) => readonly Field[]
@@ -156,6 +157,7 @@ const SECTIONS: readonly Section[] = [
   ['datalog', 'Datalog', datalogFields, true],
   ['cpu', 'CPU', (_, facts) => cpu(facts()), true],
   ['modules', 'Modules', modules, true],
+  ['search', 'Search', searchFields, false],
   ['commandstats', 'Commandstats', commandstats, false],
   ['errorstats', 'Errorstats', errorstats, true],
   ['latencystats', 'Latencystats', latencystats, false],

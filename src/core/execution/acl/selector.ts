@@ -45,6 +45,12 @@ class Pattern {
     this.#prefixLength = /^[^*?[\\]*\*$/.test(text) ? text.length - 1 : -1
   }
 
+  /** A pattern that matches the prefix and ends with a star matches whatever follows. */
+  covers(prefix: string): boolean {
+    const endsOpen = /^(?:[^\\[]|\\[^]|\[[^\]\\]+\])*\*$/.test(this.#bytes.toString('latin1'))
+    return endsOpen && this.matches(Buffer.from(prefix, 'latin1'), 0, prefix.length)
+  }
+
   matches(buf: Buffer, from: number, length: number): boolean {
     const bytes = this.#bytes
     const count = this.#prefixLength
@@ -143,10 +149,12 @@ export class Selector {
     return (this.#looks[id]! & FORBIDDEN) === 0
   }
 
-  /** NO_DATABASE is the cluster port, which reaches all databases. */
-  hasAllKeysOf(database: number, use: 'read' | 'write'): boolean {
+  /** True for all keys that begin with the prefix. NO_DATABASE is the cluster port, which reaches all databases. */
+  hasAllKeysOf(database: number, use: 'read' | 'write', prefix = ''): boolean {
     const {keys, databases} = this.rules
-    const isAllowed = keys === null || ((keys.get('*') ?? 0) & (use === 'read' ? READ : WRITE)) !== 0
+    const covers = (pattern: Pattern): boolean =>
+      (pattern.access & (use === 'read' ? READ : WRITE)) !== 0 && pattern.covers(prefix)
+    const isAllowed = keys === null || this.#keys.some(covers)
     return isAllowed && (databases === null || databases.includes(database))
   }
 

@@ -9,7 +9,7 @@ import {clientText} from '../../cluster/events/wording.ts'
 import {OK} from '../waiting/waits.ts'
 import type {Catalog, CatalogEntry} from '../../cluster/map/catalog.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
-import type {Context} from '../context.ts'
+import type {CommandPort, Context} from '../context.ts'
 import type {Wait, Answer} from '../waiting/waits.ts'
 
 /** How long SCRIPT LOAD and related commands wait for the cluster. */
@@ -24,10 +24,7 @@ const ERR_NOT_AGREED = 'CLUSTERDOWN The cluster has not agreed on it in time, bu
 export function changeCatalog(c: Context, plan: Plan, answer = OK): void {
   const {cluster, scripting, waits} = c.engine
   const entry = plan(scripting.catalog)
-  if (entry !== null && cluster === null) {
-    scripting.catalog.apply(entry)
-    followCatalog(c.engine, scripting.catalog)
-  }
+  if (cluster === null) applyAlone(c.engine, entry)
   // Another client may have made the same change a moment ago, and some nodes may still lack it.
   const isDone = entry === null && (cluster === null || !scripting.hasCatalog || hasSpread(c, cluster))
   if (isDone || cluster === null) return answer(c.out)
@@ -35,6 +32,27 @@ export function changeCatalog(c: Context, plan: Plan, answer = OK): void {
   if (!c.session.inTransaction) return c.answerWhen(change, 'work')
   waits.add(null, change, 'work')
   answer(c.out)
+}
+
+/** As `changeCatalog`, outside a request. `done` gets OK or the error, perhaps at once. */
+export function changeCatalogThen(engine: CommandPort, plan: Plan, by: string, done: (answer: Answer) => void): void {
+  if (engine.cluster === null) {
+    applyAlone(engine, plan(engine.scripting.catalog))
+    return done(OK)
+  }
+  const change = new CatalogChange(engine.cluster, plan, OK, by)
+  const look = (): Answer | null => {
+    const answer = change.look()
+    if (answer !== null) done(answer)
+    return answer
+  }
+  engine.waits.add(null, {look}, 'work')
+}
+
+function applyAlone(engine: CommandPort, entry: CatalogEntry | null): void {
+  if (entry === null) return
+  engine.scripting.catalog.apply(entry)
+  followCatalog(engine, engine.scripting.catalog)
 }
 
 function hasSpread({session}: Context, cluster: Cluster): boolean {

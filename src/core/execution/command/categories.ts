@@ -5,7 +5,7 @@ import type {Command, CommandGroup} from './command.ts'
 export const CATEGORIES = [
   ...['keyspace', 'read', 'write', 'set', 'sortedset', 'list', 'hash', 'string', 'bitmap', 'hyperloglog', 'geo'],
   ...['stream', 'pubsub', 'admin', 'fast', 'slow', 'blocking', 'dangerous', 'connection', 'transaction', 'scripting'],
-  ...['json', 'bloom'],
+  ...['json', 'bloom', 'search'],
 ]
 
 /** Other groups are named as their category, or have none. */
@@ -23,6 +23,8 @@ const OWN: ReadonlyMap<string, readonly string[]> = new Map(
     'keyspace dangerous': 'flushall flushdb swapdb keys restore restore-asking migrate',
     'set sortedset list dangerous': 'sort sort_ro',
     dangerous: 'info',
+    'search write': 'ft.create ft.alter ft.aliasadd ft.aliasupdate ft.aliasdel',
+    'search write dangerous': 'ft.dropindex ft.drop',
     'admin dangerous': 'debug lastsave role',
   }).flatMap(([categories, names]) => names.split(' ').map((name) => [name, categories.split(' ')] as const)),
 )

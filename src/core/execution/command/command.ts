@@ -45,6 +45,7 @@ export type CommandGroup =
   | 'geo'
   | 'json'
   | 'bloom'
+  | 'search'
   | 'generic'
   | 'transactions'
   | 'scripting'
@@ -143,6 +144,7 @@ export const USES_DATABASE = 4096
 export const IS_BLOCKING = 8192
 /** It may change other databases than the selected one. */
 export const CROSSES_DATABASES = 16_384
+export const IS_SEARCH = 32_768
 
 /** No option has a longer name. */
 const OPTION_BYTES_MAX = 16
@@ -308,6 +310,7 @@ function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined, fullName: st
     (has('no_mandatory_keys') ? RUNS_SCRIPT : 0) |
     (spec.name === 'publish' || spec.name === 'spublish' ? MAY_REPLICATE : 0) |
     ((spec.keys ? spec.group !== 'pubsub' : OF_WHOLE_DATABASE.has(fullName)) ? USES_DATABASE : 0) |
+    (spec.group !== 'search' ? 0 : fullName === 'ft.cursor' ? IS_SEARCH : IS_SEARCH | USES_DATABASE) |
     (has('blocking') && spec.keys ? IS_BLOCKING : 0) |
     (ACROSS_DATABASES.has(fullName) ? CROSSES_DATABASES : 0) |
     (has('write') ? IS_WRITE : 0) |

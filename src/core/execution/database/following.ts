@@ -23,7 +23,7 @@ import type {Blocking} from '../waiting/blocking.ts'
 const ERR_FOLLOWED = 'TRYAGAIN These keys still belong to the old server: see kv migrate status'
 
 /** They name no key, and reach kv through the source's replication stream. */
-const PASSED_WITHOUT_KEYS = /^(s?publish|flushall|swapdb|function\|(load|delete|flush|restore))$/
+const PASSED_WITHOUT_KEYS = /^(s?publish|flushall|ft\.cursor|swapdb|function\|(load|delete|flush|restore))$/
 
 export function isPassedWithoutKeys({fullName}: Command): boolean {
   return PASSED_WITHOUT_KEYS.test(fullName)

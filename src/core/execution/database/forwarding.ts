@@ -41,7 +41,12 @@ export interface Forwarding {
    * no client is served; it may be `outcome unknown` or CLUSTERDOWN. `bucket`: whose master that is in the spread database; default: that of the command's key.
    */
   ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void, bucket?: number): void
-  /** The same for a write that answers OK, and runs once in each of these buckets of the spread database. */
+  /**
+   * Sends a command that uses no database to the bucket's master, once. Each character is one byte. `done` gets null if
+   * there is no reply, perhaps at once. The result gives the request up.
+   */
+  askMaster(bucket: number, words: readonly string[], done: (reply: Buffer | null) => void): () => void
+  /** As `ask`, for a write that answers OK, and runs once in each of these buckets of the spread database. */
   writeToEach(
     database: number,
     buckets: readonly number[],

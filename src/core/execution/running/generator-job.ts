@@ -27,6 +27,8 @@ export interface JobOptions {
   readonly bucket?: number
   /** The job reads keys of its bucket that the command does not declare. */
   readonly locksBucket?: boolean
+  /** As `Job.isSearch`. */
+  readonly isSearch?: boolean
   /** The job rests between its steps. Not for a command that may run in a transaction or script. */
   readonly pace?: JobPace
   /** As `Job.answersItself`. */
@@ -76,6 +78,10 @@ export class GeneratorJob implements Job, JobContext {
     this.#options = options
     this.#proto = c.out.proto
     this.#steps = body(this)
+  }
+
+  get isSearch(): boolean {
+    return this.#options.isSearch ?? false
   }
 
   get long(): LongReply {

@@ -14,6 +14,7 @@ import type {Host} from '../host.ts'
 import type {Users} from '../acl/users.ts'
 import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
 import type {MemberInfo} from '../../cluster/map/member.ts'
+import type {Search} from '../search/search.ts'
 
 interface Follower {
   readonly databases: Databases
@@ -22,6 +23,7 @@ interface Follower {
   readonly host: Host
   readonly roles: Roles
   readonly following: Following
+  readonly search: Search
 }
 
 interface MapFollower extends Follower {
@@ -44,6 +46,7 @@ export function followCatalog(engine: Follower, catalog: Catalog): void {
   const {events} = engine.effects
   events.databaseSetting = (catalog.databaseEvents || events.startSetting) & ~EVENTS_OFF
   engine.following.adopt(engine, catalog)
+  engine.search.indexes.follow(catalog.indexes, catalog.spread)
   const before = {databaseTags: databases.tags, spread: databases.spread}
   if (before.databaseTags === catalog.databaseTags && before.spread === catalog.spread) return
   databases.tags = catalog.databaseTags

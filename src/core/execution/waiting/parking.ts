@@ -36,6 +36,8 @@ export interface Job {
   readonly isReadOnly: boolean
   /** It reads keys that its command does not name: all keys of the bucket are parked. */
   readonly locksBucket?: boolean
+  /** A search gates its own reply, and takes no place from other jobs. */
+  readonly isSearch?: boolean
   readonly isDone: boolean
   /** It waits for other nodes, or rests: it keeps its keys, and is not stepped. */
   readonly isIdle?: boolean
@@ -336,9 +338,11 @@ export class Parking {
   /** A job that would change a bucket while another one writes its records gives its turn to that one. */
   #next(): Running {
     const oldest: Running[] = []
-    let places = JOBS_AT_ONCE
+    let [places, searches] = [JOBS_AT_ONCE, JOBS_AT_ONCE]
     // A hold may never end, so it takes nobody's place.
-    for (const one of this.#jobs) if (this.#canStep(one) && ('buckets' in one.job || places-- > 0)) oldest.push(one)
+    for (const one of this.#jobs)
+      if (this.#canStep(one) && ('buckets' in one.job || (one.job.isSearch ? searches-- : places--) > 0))
+        oldest.push(one)
     const running = oldest[this.#turn++ % oldest.length]!
     if (running.isVoid || !this.#meetsLongChange(running.job)) return running
     return this.#recorderOf(running.job.bucket)!

@@ -39,6 +39,7 @@ export class Replay {
       change.hash = keyspace.hash(buf, keyOff, keyLen)
       change.node = keyspace.find(bucket, change.hash, buf, keyOff, keyLen)
       keyspace.types.apply(change)
+      keyspace.watcher?.catchUp()
     }
     if (buf.length > SHARED_READ_BYTES) change.letGo()
   }

@@ -40,6 +40,7 @@ import {TagCounts} from './tag-counts.ts'
 import {Usage} from './usage.ts'
 import {BucketGroups} from './bucket-groups.ts'
 import type {Change} from '../../../record/codec.ts'
+import type {KeyWatcher} from './key-watcher.ts'
 
 const DESCRIPTOR_GRANULES = DESCRIPTOR_BYTES / 8
 /** A value or bucket with fewer nodes is freed on the spot. */
@@ -56,6 +57,8 @@ export abstract class KeyStore {
   readonly tags: TagCounts = new TagCounts(this)
   readonly served = new ServedCounts()
 
+  /** Null while there is no search index. */
+  watcher: KeyWatcher | null = null
   /** Keys, and keys with an expiry. */
   keyCount = 0
   expiringCount = 0
@@ -136,6 +139,7 @@ export abstract class KeyStore {
   }
 
   #takeOut(bucket: number, node: number): void {
+    this.watcher?.willRemove(bucket, node)
     this.dict.remove(this.table(bucket), node)
     this.#count(bucket, -1)
     this.tags.count(bucket, node, -1)
@@ -144,6 +148,7 @@ export abstract class KeyStore {
 
   /** Sets or takes away (NO_EXPIRY) the key's expiry; the node may move. */
   setExpiry(bucket: number, node: number, at: number): number {
+    this.watcher?.willChange(bucket, node)
     const was = (nodeFlags(this.memory, node) & FLAG_EXPIRES) !== 0
     if (was && at !== NO_EXPIRY) {
       this.moveExpiry(node, at)
@@ -168,6 +173,7 @@ export abstract class KeyStore {
     const {bucket} = change
     const flags = nodeFlags(memory, node) & FLAGS_KEPT
     const bytes = valueLength(memory, node)
+    this.watcher?.willChange(bucket, node)
     const fresh = this.makeNode(change, flags, bytes)
     this.#copyValue(node, fresh, flags, bytes)
     if ((flags & FLAG_EXPIRES) !== 0) setExpireAt(memory, fresh, expireAt(memory, node))
@@ -182,6 +188,7 @@ export abstract class KeyStore {
     const table = this.table(bucket)
     const count = this.dict.count(table)
     if (count === 0) return
+    this.watcher?.willClear(bucket)
     this.expiringCount -= this.dict.expiring(table)
     this.served.add(bucket, 0, -this.dict.expiring(table))
     this.#count(bucket, -count)
@@ -313,6 +320,8 @@ export abstract class KeyStore {
   /** Enters `fresh` in the index in place of `old` (0 = new key) and links its expiry; frees `old` and what hangs on it. `hash`: of its key. */
   enterNode(bucket: number, old: number, fresh: number, hash = this.hashOf(fresh)): void {
     const table = this.table(bucket)
+    if (old !== 0) this.watcher?.willChange(bucket, old)
+    this.watcher?.willAdd(bucket, fresh)
     if (old === 0) {
       this.dict.insert(table, fresh, hash)
       this.#count(bucket, 1)

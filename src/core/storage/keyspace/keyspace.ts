@@ -32,6 +32,11 @@ export class Keyspace extends KeyStore {
     this.receipts.drop(bucket)
   }
 
+  /** The memory of a key, with what it takes in search indexes. A large value is estimated from so many parts. */
+  bytesWithIndexes(node: number, samples: number): number {
+    return this.types.of(node).memoryBytes(node, samples) + (this.watcher?.bytesOf(node) ?? 0)
+  }
+
   /** The keys of the bucket that clients see: all but receipt keys. */
   visibleCount(bucket: number): number {
     return this.bucketCount(bucket) - this.tags.receiptCount(bucket)

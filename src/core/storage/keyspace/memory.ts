@@ -208,6 +208,13 @@ export class Memory {
     return classOf(bytes) === (index < CLASS_COUNT ? index : index - CLASS_COUNT)
   }
 
+  /** Counts memory that a search index keeps in buffers of its own. `isDropped`: it has let go of those buffers. */
+  charge(bytes: number, isDropped = false): void {
+    this.usedBytes += bytes
+    this.hugeBytes += bytes
+    if (isDropped) this.#droppedBytes -= bytes
+  }
+
   stats(): MemoryStats {
     return {
       usedBytes: this.usedBytes,

@@ -100,6 +100,7 @@ export class Types {
   apply(change: Change): number {
     const {op} = change
     if (op === OP_SET) return this.strings.apply(change)
+    if (change.node !== 0 && op !== OP_CLEAR) this.#keyspace.watcher?.willChange(change.bucket, change.node)
     if (op === OP_MAP_SET) return this.hashes.apply(change)
     if (op === OP_SET_RANGE) return this.strings.applyRange(change)
     if (op === OP_PARTS) return this.#applyParts(change)

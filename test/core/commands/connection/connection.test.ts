@@ -28,6 +28,7 @@ describe('HELLO', () => {
         [
           ['name', 'ReJSON', 'ver', 20819, 'path', '', 'args', []],
           ['name', 'bf', 'ver', 20820, 'path', '', 'args', []],
+          ['name', 'search', 'ver', 21032, 'path', '', 'args', []],
         ],
       ],
       ...['kv_version', '0.9.0'],

@@ -14,7 +14,7 @@ const FLAGS = new Set(
 const CATEGORIES = new Set(
   (
     '@keyspace @read @write @set @sortedset @list @hash @string @bitmap @hyperloglog @geo @stream @pubsub @admin @fast @slow ' +
-    '@blocking @dangerous @connection @transaction @scripting @json @bloom'
+    '@blocking @dangerous @connection @transaction @scripting @json @bloom @search'
   ).split(' '),
 )
 
@@ -130,7 +130,7 @@ describe('COMMAND DOCS', () => {
 
   it('has the shape that redis-cli and the others read', () => {
     const groups = new Set(
-      'string hash list set sorted-set stream bitmap hyperloglog geo generic transactions connection server cluster pubsub scripting json bloom'.split(
+      'string hash list set sorted-set stream bitmap hyperloglog geo generic transactions connection server cluster pubsub scripting json bloom search'.split(
         ' ',
       ),
     )

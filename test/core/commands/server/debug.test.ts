@@ -100,6 +100,7 @@ describe('MODULE', () => {
     expect(client.call('MODULE', 'LIST')).toEqual([
       ['name', 'ReJSON', 'ver', 20819, 'path', '', 'args', []],
       ['name', 'bf', 'ver', 20820, 'path', '', 'args', []],
+      ['name', 'search', 'ver', 21032, 'path', '', 'args', []],
     ])
     expect(client.call('MODULE', 'LOAD', 'x')).toContain('kv has no loadable modules')
   })

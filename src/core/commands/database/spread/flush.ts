@@ -6,16 +6,20 @@ import {takeCensus} from '../../../execution/sizes/census.ts'
 import {isHiddenTag} from '../../../storage/keyspace/database-keys.ts'
 import {tagsIn} from '../../../storage/keyspace/tag-counts.ts'
 import type {Context} from '../../../execution/context.ts'
+import {indexDropper} from '../../search/index-catalog.ts'
 
 const OK = Buffer.from('+OK\r\n')
 
 /** `done` is called later, with the reply. */
-export function flushSpread({engine}: Context, flush: Flush, index: number, done: (reply: Buffer) => void): void {
+export function flushSpread(c: Context, flush: Flush, index: number, done: (reply: Buffer) => void): void {
+  const {engine} = c
+  const dropIndexes = indexDropper(c, ({keys}) => keys.owner === SPREAD_TAG)
+  const end = (reply: Buffer): void => (reply.equals(OK) ? dropIndexes(() => done(reply)) : done(reply))
   takeCensus(engine, index, true, (census) => {
     if (typeof census === 'string') return done(Buffer.from(`-${census}\r\n`))
-    if (census.keys === 0) return done(OK)
+    if (census.keys === 0) return end(OK)
     reportDatabase(engine, index, census.keys, {...flush, bucketCount: census.filled.length})
-    engine.databases.forwarding!.writeToEach(index, census.filled, ['DBFLUSH', flush.flushId ?? []].flat(), done)
+    engine.databases.forwarding!.writeToEach(index, census.filled, ['DBFLUSH', flush.flushId ?? []].flat(), end)
   })
 }
 

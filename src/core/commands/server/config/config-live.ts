@@ -133,6 +133,7 @@ const ROWS: Readonly<Record<string, Setting>> = {
   'stream-node-max-bytes': bytes((c) => c.types.streams, 'nodeBytes'),
   'busy-reply-threshold lua-time-limit': integer(scripts, 'busyMs'),
   'script-time-limit': integer(scripts, 'timeLimitMs'),
+  'search-timeout': integer((c) => c.engine.search, 'timeoutMs'),
   'hll-sparse-max-bytes': bytes((c) => c.types.strings, 'sparseBytesMax'),
   'list-compress-depth': COMPRESS_DEPTH,
   'protected-mode': yesOrNo((c) => c.engine.restrictions, 'isProtectedMode'),

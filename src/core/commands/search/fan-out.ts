@@ -1,0 +1,85 @@
+/**
+ * Gathers the parts of a search from the masters, this node too. Each is asked for named buckets, and says which of
+ * them it has left out. Those are asked for again, so a bucket that moves meanwhile is searched exactly once.
+ *
+ *   DBSEARCH index-id buckets command argument ...   ->   [[total, buckets left], row ...]
+ */
+import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
+import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
+import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
+import {isErrorReply} from '../../../resp/reply-elements.ts'
+import {SearchError} from '../../../search/arguments.ts'
+import {readRows, writeRows, writeValue, type Part} from '../../../search/tasks/task.ts'
+import {QuerySpoiled} from '../../storage/search/frozen-keys.ts'
+import type {Meter, Work} from '../../../json/meter.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {Steps} from '../../execution/running/generator-job.ts'
+import type {Reading} from './read-here.ts'
+import type {Share} from '../../execution/search/shares.ts'
+
+const RETRY_MS = 10
+
+/**
+ * `words`: the command's name in lower case, and its arguments after the index. Throws a SearchError or QuerySpoiled.
+ */
+export function* askMasters(reading: Reading, words: readonly string[]): Steps<Part[]> {
+  const {engine, upkeep, job} = reading
+  const {forwarding} = engine.databases
+  if (forwarding === null || !reading.mayWait) throw new SearchError(ERR_NO_MASTER)
+  const parts: Part[] = []
+  for (let ranges = engine.search.shares.rangesOf(upkeep), since; ;) {
+    const left = yield* askRound(reading, ranges, words, parts)
+    if (left.length === 0 || (engine.search.asksOnce && parts.length > 0)) return parts
+    ranges = formatBuckets(left.sort((a, b) => a - b))
+    const now = forwarding.loop.now()
+    since ??= now
+    if (engine.cluster?.stalls.hasWaitedTooLong(since, now) ?? now - since > DATABASE_PATIENCE_MS)
+      throw new SearchError(`CLUSTERDOWN Bucket ${left[0]!} has no master that can search it: see kv cluster check`)
+    let isResting = true
+    forwarding.loop.after(RETRY_MS, () => {
+      isResting = false
+      engine.host.requestWork()
+    })
+    yield* job.waitWhile(() => isResting)
+    if (upkeep.isDropped) throw new QuerySpoiled()
+  }
+}
+
+/** Adds to the parts, and returns the buckets that are left. */
+function* askRound(
+  {engine, upkeep, job, meter}: Reading,
+  ranges: string,
+  words: readonly string[],
+  parts: Part[],
+): Steps<number[]> {
+  const shares = engine.search.shares.byMaster(ranges, engine.cluster?.map)
+  const replies = new Map<Share, Buffer | null>()
+  const cancels = shares.map((share) =>
+    engine.databases.forwarding!.askMaster(share.first, ['DBSEARCH', upkeep.id, share.ranges, ...words], (reply) => {
+      if (replies.set(share, reply).size === shares.length) engine.host.requestWork()
+    }),
+  )
+  try {
+    yield* job.waitWhile(() => replies.size < shares.length)
+  } finally {
+    shares.forEach((share, i) => replies.has(share) || cancels[i]!())
+  }
+  let left: number[] = []
+  for (const share of shares) {
+    const reply = replies.get(share)
+    const error = reply && isErrorReply(reply) ? reply.toString('latin1', 1, reply.length - 2) : null
+    if (error !== null && !error.startsWith('CLUSTERDOWN')) throw new SearchError(error)
+    const rows = reply && error === null ? yield* readRows(reply, meter) : [[0, share.ranges]]
+    const [total, missing] = rows[0] as [number, string]
+    if (missing !== share.ranges) parts.push({total, rows: rows.slice(1)})
+    left = left.concat(parseBuckets(missing)!)
+  }
+  return left
+}
+
+/** A master's reply to DBSEARCH. */
+export function writePart(out: ReplyWriter, {total, rows}: Part, left: readonly number[], meter: Meter): Work {
+  out.array(1 + rows.length)
+  writeValue(out, [total, formatBuckets(left)], true)
+  return writeRows(rows, meter, (row) => writeValue(out, row, true))
+}

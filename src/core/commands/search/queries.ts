@@ -1,0 +1,150 @@
+/**
+ * Runs the commands that read an index, as jobs. A node that serves all buckets of the index does both halves of the
+ * task itself. Any other asks the masters.
+ */
+import {Meter, type Work} from '../../../json/meter.ts'
+import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
+import {SearchError} from '../../../search/arguments.ts'
+import {AggregateTask} from '../../../search/tasks/aggregate-task.ts'
+import {infoTask} from '../../../search/tasks/info-task.ts'
+import {SearchTask} from '../../../search/tasks/search-task.ts'
+import {tagValuesTask} from '../../../search/tasks/tag-values-task.ts'
+import {userOf} from '../../execution/admission/guard.ts'
+import {startSteps, type JobContext, type ReplyHead, type Steps} from '../../execution/running/generator-job.ts'
+import {newCursorId} from '../../execution/search/cursors.ts'
+import {QuerySpoiled} from '../../storage/search/frozen-keys.ts'
+import {deleteTask} from './delete-task.ts'
+import {askMasters, writePart} from './fan-out.ts'
+import {
+  ERR_INDEX_DENIED,
+  indexNamed,
+  mayUseIndex,
+  ownerOfSession,
+  searchErrorText,
+  searchHandler,
+  wordsOfRequest,
+} from './index-access.ts'
+import {coverageOf, readHere, withTimeout, type Reading} from './read-here.ts'
+import type {Part, Task} from '../../../search/tasks/task.ts'
+import type {CommandPort, Context} from '../../execution/context.ts'
+import type {Handler} from '../../execution/handlers.ts'
+import type {Session} from '../../execution/session/session.ts'
+import type {Upkeep} from '../../storage/search/upkeep.ts'
+
+const ERR_NEEDS_DATABASE = 'ERR a transaction or script can search only an ordinary database of the standalone port'
+const ERR_KEEPS_CHANGING = 'TRYAGAIN The index or its buckets kept changing during the search'
+/** After so many spoiled attempts the node asks itself as it would any master, which pauses between them. */
+const ATTEMPTS_HERE = 3
+const ATTEMPTS_MAX = 10
+
+/** `words`: as `askMasters` takes them. Throws a SearchError. */
+function taskOf(
+  engine: CommandPort,
+  session: Session,
+  upkeep: Upkeep,
+  [name, ...args]: readonly string[],
+  meter: Meter,
+): Task {
+  const {schema} = upkeep.index
+  const {cursors} = engine.search
+  if (name === 'ft.search') return new SearchTask(schema, args, meter)
+  if (name === 'ft.tagvals') return tagValuesTask(schema, args[0] ?? '', meter)
+  if (name === 'ft.dropindex') return deleteTask(engine, upkeep)
+  if (name === 'ft.info')
+    return infoTask(schema, {
+      ...upkeep.stored,
+      build: upkeep,
+      cursors: {own: cursors.count(upkeep), all: cursors.count()},
+    })
+  return new AggregateTask(schema, args, meter, (result, options, out) => {
+    const id = newCursorId(engine.chance(), engine.cluster?.selfIndex ?? 0)
+    cursors.open({id, user: userOf(engine, session).name}, upkeep, result, options, out)
+  })
+}
+
+/** The job has no bucket, so it parks nothing. It gates its own reply. */
+export function startSearchJob(c: Context, body: (job: JobContext) => Steps<ReplyHead | void>): void {
+  startSteps(c, {isReadOnly: true, bucket: -1, isSearch: true}, (job) => withErrorReply(job, body(job)))
+}
+
+function* withErrorReply(job: JobContext, steps: Steps<ReplyHead | void>): Steps<ReplyHead | void> {
+  try {
+    return yield* steps
+  } catch (error) {
+    const text = error instanceof QuerySpoiled ? ERR_NO_MASTER : searchErrorText(error)
+    job.long.clear()
+    return (out) => out.error(text)
+  }
+}
+
+/** `missing`: the command's error for an unknown index, whose text libraries match. */
+export function queryHandler(missing: (name: string) => string): Handler {
+  return searchHandler((c, [name, ...args]) => {
+    const {engine, session, command} = c
+    if (indexNamed(c, name!, missing(name!)).keys.onlyBucket < 0 && session.inTransaction)
+      return c.fail(ERR_NEEDS_DATABASE)
+    const owner = ownerOfSession(engine, session)
+    const mayWait = !session.inTransaction
+    const find = (): Upkeep => {
+      const upkeep = engine.search.indexes.find(mayWait ? ownerOfSession(engine, session) : owner, name!)
+      if (upkeep && mayUseIndex({engine, session, command}, upkeep.index.schema, 'read')) return upkeep
+      throw new SearchError(upkeep ? ERR_INDEX_DENIED : missing(name!))
+    }
+    startSearchJob(c, (job) => query({engine, job, mayWait}, session, find, [command.fullName, ...args]))
+  })
+}
+
+function* query(
+  {engine, job, mayWait}: Pick<Reading, 'engine' | 'job' | 'mayWait'>,
+  session: Session,
+  find: () => Upkeep,
+  words: readonly string[],
+): Steps {
+  for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
+    const upkeep = find()
+    const meter = new Meter()
+    const reading = {engine, job, mayWait, upkeep, meter, task: taskOf(engine, session, upkeep, words, meter)}
+    try {
+      return yield* runTask(reading, words, attempt <= ATTEMPTS_HERE)
+    } catch (error) {
+      if (!(error instanceof QuerySpoiled)) throw error
+      job.long.clear()
+    }
+  }
+  throw new SearchError(ERR_KEEPS_CHANGING)
+}
+
+export function* runTask(reading: Reading, words: readonly string[], mayRunHere: boolean): Steps {
+  const {engine, upkeep, task, job} = reading
+  const ranges = engine.search.shares.rangesOf(upkeep)
+  const answer = (parts: readonly Part[]): Work => withTimeout(reading, task.answer(parts, job.out))
+  if (!mayRunHere || coverageOf(engine, upkeep, ranges).left.length > 0)
+    return yield* answer(yield* askMasters(reading, words))
+  yield* readHere(reading, ranges, (part, left) => {
+    if (left.length > 0) throw new QuerySpoiled()
+    return answer([part])
+  })
+}
+
+/** The client's node has checked the user, and asks again after CLUSTERDOWN. */
+export function dbsearch(c: Context): void {
+  const {engine, session} = c
+  if (session.entryNode === '') return c.fail('ERR DBSEARCH is only for the nodes of the cluster')
+  const [id, ranges, ...words] = wordsOfRequest(c)
+  const upkeep = engine.search.indexes.all.find((one) => one.id === id)
+  if (!upkeep || !coverageOf(engine, upkeep, ranges!).mask.includes(1)) return c.out.error(ERR_NO_MASTER)
+  startSearchJob(c, (job) =>
+    answerNode({engine, job, upkeep, meter: new Meter(), mayWait: true}, session, ranges!, words),
+  )
+}
+
+function* answerNode(
+  reading: Omit<Reading, 'task'>,
+  session: Session,
+  ranges: string,
+  words: readonly string[],
+): Steps {
+  const {engine, job, upkeep, meter} = reading
+  const task = taskOf(engine, session, upkeep, words, meter)
+  yield* readHere({...reading, task}, ranges, (part, left) => writePart(job.out, part, left, meter))
+}

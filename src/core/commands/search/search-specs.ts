@@ -1,0 +1,149 @@
+/**
+ * How the search commands are called. `since` is the version of RediSearch. A change of definitions writes no key and
+ * leaves no receipt, so it lacks the flag `write`; categories.ts still counts it as one.
+ */
+import {LEVEL_SEARCH} from '../../../base/feature-level.ts'
+import {FIELD_TYPES} from '../../../search/schema/schema.ts'
+import {
+  COUNT,
+  LIMIT,
+  READ,
+  after,
+  block,
+  integer,
+  many,
+  oneOf,
+  optional,
+  repeated,
+  specsOf,
+  text,
+  word,
+} from '../shared/spec-builders.ts'
+import type {ArgumentSpec, CommandSpec} from '../../execution/command/command.ts'
+
+const {spec} = specsOf('search', {complexity: 'O(1)'})
+const {spec: internal} = specsOf('server', {complexity: 'O(N) where N is the size of the result'})
+const level = LEVEL_SEARCH
+const DEFINES = ['noscript', 'no_multi'] as const
+const OF_MATCHES = 'O(N) where N is the number of documents that match a part of the query'
+
+const counted = (token: string, item: string): ArgumentSpec =>
+  after(token, block(token.toLowerCase(), integer('count'), many(text(item))))
+const INDEX = text('index')
+const ALIAS = text('alias')
+const FIELDS = many(
+  block(
+    'field',
+    text('identifier'),
+    optional(text('attribute', 'AS')),
+    oneOf('type', ...FIELD_TYPES),
+    optional(many(text('option'))),
+  ),
+)
+const QUERY_OPTIONS = [
+  optional('VERBATIM'),
+  LIMIT,
+  optional(text('scorer', 'SCORER')),
+  optional(integer('milliseconds', 'TIMEOUT')),
+  optional(counted('PARAMS', 'name-and-value')),
+  optional(integer('dialect', 'DIALECT')),
+]
+
+export const SEARCH_SPECS: readonly CommandSpec[] = [
+  spec('ft.create', -3, [...DEFINES, 'denyoom'], '1.0.0', {
+    level,
+    summary: 'Creates an index over hashes or JSON documents.',
+    args: [
+      INDEX,
+      optional(after('ON', oneOf('type', 'HASH', 'JSON'))),
+      optional(counted('PREFIX', 'prefix')),
+      optional(counted('STOPWORDS', 'word')),
+      word('SCHEMA'),
+      FIELDS,
+    ],
+  }),
+  spec('ft.alter', -6, [...DEFINES, 'denyoom'], '1.0.0', {
+    level,
+    summary: 'Adds fields to an index, and builds it again.',
+    args: [INDEX, word('SCHEMA'), word('ADD'), FIELDS],
+  }),
+  spec('ft.dropindex', -2, DEFINES, '2.0.0', {
+    summary: 'Removes an index. With DD it also deletes the documents.',
+    args: [INDEX, optional('DD')],
+  }),
+  spec('ft.drop', -2, DEFINES, '1.0.0', {
+    summary: 'Removes an index and, without KEEPDOCS, its documents.',
+    args: [INDEX, optional('KEEPDOCS')],
+  }),
+  spec('ft.aliasadd', 3, DEFINES, '1.0.0', {summary: 'Gives an index another name.', args: [ALIAS, INDEX]}),
+  spec('ft.aliasupdate', 3, DEFINES, '1.0.0', {
+    summary: 'Adds an alias, or moves it to another index.',
+    args: [ALIAS, INDEX],
+  }),
+  spec('ft.aliasdel', 2, DEFINES, '1.0.0', {summary: 'Removes an alias.', args: [ALIAS]}),
+  spec('ft._list', 1, READ, '2.0.0', {summary: 'Lists the indexes.'}),
+  spec('ft.info', 2, READ, '1.0.0', {
+    complexity: 'O(N) where N is the number of documents',
+    summary: 'Returns the definition, size and failures of an index.',
+    args: [INDEX],
+  }),
+  spec('ft.tagvals', 3, READ, '1.0.0', {
+    complexity: 'O(N) where N is the number of documents',
+    summary: 'Lists the values of a TAG field.',
+    args: [INDEX, text('field')],
+  }),
+  spec('ft.search', -3, READ, '1.0.0', {
+    complexity: OF_MATCHES,
+    summary: 'Finds documents by words, tags, numbers, places or vectors.',
+    args: [
+      INDEX,
+      text('query'),
+      optional('NOCONTENT'),
+      optional('WITHSCORES'),
+      optional(counted('RETURN', 'field')),
+      optional(after('SORTBY', block('sortby', text('field'), optional(oneOf('order', 'ASC', 'DESC'))))),
+      optional(counted('INKEYS', 'name')),
+      optional(counted('INFIELDS', 'field')),
+      optional(integer('slop', 'SLOP')),
+      optional('INORDER'),
+      ...QUERY_OPTIONS,
+    ],
+  }),
+  spec('ft.aggregate', -3, READ, '1.1.0', {
+    complexity: OF_MATCHES,
+    summary: 'Groups, computes, filters and sorts the documents that a query finds.',
+    args: [
+      INDEX,
+      text('query'),
+      optional(counted('LOAD', 'field')),
+      optional(counted('GROUPBY', 'property')),
+      optional(
+        repeated(
+          after(
+            'REDUCE',
+            block('reduce', text('function'), integer('count'), many(text('argument')), optional(text('name', 'AS'))),
+          ),
+        ),
+      ),
+      optional(repeated(after('APPLY', block('apply', text('expression'), text('name', 'AS'))))),
+      optional(text('condition', 'FILTER')),
+      optional(counted('SORTBY', 'property')),
+      optional('ADDSCORES'),
+      optional(block('cursor', 'WITHCURSOR', COUNT, optional(integer('milliseconds', 'MAXIDLE')))),
+      ...QUERY_OPTIONS,
+    ],
+  }),
+  spec('ft.cursor', -4, ['readonly', 'noscript', 'no_multi'], '1.1.0', {
+    summary: 'Reads the next rows of an aggregation, or deletes its cursor.',
+    args: [oneOf('action', 'READ', 'DEL'), INDEX, integer('cursor'), COUNT],
+  }),
+  internal('dbsearch', -4, ['admin', 'no_multi', 'skip_slowlog'], '7.2.4', {
+    summary: 'Between nodes: searches the named buckets.',
+    args: [INDEX, text('buckets'), many(text('argument'))],
+  }),
+  internal('kvindexes', 3, ['admin', 'no_multi'], '7.2.4', {
+    level,
+    summary: 'Installs the definitions of indexes for kv restore and kv migrate.',
+    args: [oneOf('mode', 'ADD', 'SET'), text('definitions')],
+  }),
+]

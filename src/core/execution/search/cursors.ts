@@ -1,0 +1,97 @@
+/** The cursors of FT.AGGREGATE. A cursor is a finished result on the node that has joined the parts. */
+import {SEARCH_CURSORS_MAX, SEARCH_CURSOR_BYTES_MAX} from '../../../constants.ts'
+import {Meter, finish} from '../../../json/meter.ts'
+import {SearchError} from '../../../search/arguments.ts'
+import {writeAggregated, type Aggregated, type CursorOptions} from '../../../search/tasks/aggregate-task.ts'
+import {sizeOfValue} from '../../../search/value.ts'
+import {NO_NODE} from '../../cluster/map/layout.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
+import type {Effects} from '../../storage/changes/effects.ts'
+import type {Upkeep} from '../../storage/search/upkeep.ts'
+
+/** A page is written without a yield, and may travel in a call between nodes. */
+const PAGE_BYTES_MAX = 1024 * 1024
+/** An id is a random number times this, plus the node's index in the cluster map. */
+const NODE_SLOTS = NO_NODE + 1
+
+/** Only the user who has opened a cursor may read it. */
+export interface CursorName {
+  readonly id: number
+  readonly user: string
+}
+
+interface OpenResult extends CursorOptions {
+  readonly result: Aggregated
+  readonly upkeep: Upkeep
+  readonly user: string
+  next: number
+  /** Unix ms. */
+  usedAt: number
+}
+
+export function nodeOfCursor(id: number): number {
+  return id % NODE_SLOTS
+}
+
+export function newCursorId(chance: number, nodeIndex: number): number {
+  return (1 + Math.floor(chance * 2 ** 32)) * NODE_SLOTS + nodeIndex
+}
+
+export class Cursors {
+  bytes = 0
+  readonly #open = new Map<number, OpenResult>()
+  readonly #effects: Effects
+
+  constructor(effects: Effects) {
+    this.#effects = effects
+  }
+
+  count(of?: Upkeep): number {
+    return [...this.#open.values()].filter(({upkeep}) => upkeep === (of ?? upkeep)).length
+  }
+
+  /** Writes the first page. Throws a SearchError if there is no room for the rest. */
+  open(name: CursorName, upkeep: Upkeep, result: Aggregated, options: CursorOptions, out: ReplyWriter): void {
+    this.#close(name.id)
+    this.#open.set(name.id, {...options, result, upkeep, user: name.user, next: 0, usedAt: 0})
+    this.bytes += result.bytes
+    this.read(name, null, out)
+    if (this.count(upkeep) <= SEARCH_CURSORS_MAX && this.bytes <= SEARCH_CURSOR_BYTES_MAX) return
+    this.#close(name.id)
+    throw new SearchError('Too many cursors allocated for index: read them to their end, or use FT.CURSOR DEL')
+  }
+
+  /** Count null: that of WITHCURSOR. */
+  read({id, user}: CursorName, count: number | null, out: ReplyWriter): void {
+    const cursor = this.#open.get(id)
+    if (cursor?.user !== user) return out.error(cursorNotFound(id))
+    const {result, next} = cursor
+    const end = Math.min(result.rows.length, next + (count ?? cursor.count))
+    for (let bytes = 0; cursor.next < end && bytes < PAGE_BYTES_MAX;) bytes += sizeOfValue(result.rows[cursor.next++]!)
+    cursor.usedAt = this.#effects.time
+    if (cursor.next === result.rows.length) this.#close(id)
+    out.array(2)
+    finish(writeAggregated(out, {...result, rows: result.rows.slice(next, cursor.next)}, new Meter()))
+    out.integer(this.#open.has(id) ? id : 0)
+  }
+
+  delete({id, user}: CursorName, out: ReplyWriter): void {
+    if (this.#open.get(id)?.user !== user) return out.error('Cursor does not exist')
+    this.#close(id)
+    out.ok()
+  }
+
+  tick(): void {
+    for (const [id, {usedAt, idleMs, upkeep}] of this.#open)
+      if (upkeep.isDropped || this.#effects.time - usedAt > idleMs) this.#close(id)
+  }
+
+  #close(id: number): void {
+    this.bytes -= this.#open.get(id)?.result.bytes ?? 0
+    this.#open.delete(id)
+  }
+}
+
+export function cursorNotFound(id: number): string {
+  return `Cursor not found, id: ${id}`
+}

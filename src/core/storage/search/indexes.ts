@@ -1,0 +1,183 @@
+/** All indexes of a node. It follows the catalog's definitions, and tells each index which of its keys change. */
+import {hiddenBytes, ownerOfTag, type Spread} from '../../../base/spread.ts'
+import {hasIndexName, ownerOfIndex, type StoredIndex} from '../../../record/stored-index.ts'
+import {SearchError} from '../../../search/arguments.ts'
+import {ROW_BITS} from '../../../search/index/segment.ts'
+import {parseSchema} from '../../../search/schema/parse-schema.ts'
+import {SHARD_ROWS} from '../../../search/vector/vector-store.ts'
+import {tagOf} from '../../../base/database-tag.ts'
+import {fullTypeOf, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
+import {Upkeep, type UpkeepOwner} from './upkeep.ts'
+import type {Effects} from '../changes/effects.ts'
+import type {KeyWatcher} from '../keyspace/key-watcher.ts'
+
+/** Above so many queued names, writers do the indexing. */
+const QUEUED_MAX = 100
+const CATCH_UP_COST_MAX = 5_000
+const NONE: readonly Upkeep[] = []
+
+/** A tree of prefixes. Its first level is the type, the second the database, and each further one a byte. */
+class Prefix {
+  readonly next = new Map<number, Prefix>()
+  readonly indexes: Upkeep[] = []
+
+  child(step: number): Prefix {
+    if (!this.next.has(step)) this.next.set(step, new Prefix())
+    return this.next.get(step)!
+  }
+}
+
+export class Indexes implements KeyWatcher, UpkeepOwner {
+  all = NONE
+  readonly effects: Effects
+  readonly seed: number
+  readonly hasRoom: () => boolean
+  segmentRows = 1 << ROW_BITS
+  shardRows = SHARD_ROWS
+  /** The buckets in which an indexed key may have a change that is not acknowledged yet. Queries remove the others. */
+  readonly changedBuckets = new Set<number>()
+  #stored: readonly StoredIndex[] = []
+  #spread: Spread | null = null
+  #prefixes = new Prefix()
+  /** The indexes that may have work, in the order of their turns, and those that have too much. */
+  readonly #busy = new Set<Upkeep>()
+  readonly #behind = new Set<Upkeep>()
+
+  constructor(effects: Effects, hasRoom: () => boolean) {
+    this.effects = effects
+    this.seed = effects.keyspace.seed
+    this.hasRoom = hasRoom
+  }
+
+  follow(stored: readonly StoredIndex[], spread: Spread | null): void {
+    if (stored === this.#stored && spread === this.#spread) return
+    const old = new Map(this.all.map((upkeep) => [upkeep.id, upkeep]))
+    this.#stored = stored
+    this.#spread = spread
+    this.all = stored.flatMap((one) => {
+      const owner = ownerOfIndex(spread, one)
+      const kept = old.get(`${one.id}/${owner}`)
+      return kept && old.delete(kept.id) ? Object.assign(kept, {stored: one}) : this.#open(one, owner)
+    })
+    for (const upkeep of old.values()) {
+      upkeep.drop()
+      this.#busy.delete(upkeep)
+      this.#behind.delete(upkeep)
+    }
+    this.#prefixes = prefixTree(this.all)
+    this.effects.keyspace.watcher = this.all.length > 0 ? this : null
+    this.effects.ticketOf.forEach(
+      (ticket, bucket) => ticket !== 0 && this.all.length > 0 && this.changedBuckets.add(bucket),
+    )
+    this.tick()
+  }
+
+  /** A definition that this version cannot read, from a file, is left out. It must not stop every node. */
+  #open(stored: StoredIndex, owner: number): Upkeep | [] {
+    try {
+      return new Upkeep(stored, parseSchema(stored.args), owner, this)
+    } catch (error) {
+      if (error instanceof SearchError) return []
+      throw error
+    }
+  }
+
+  /** `owner`: as `IndexedKeys` has it. */
+  find(owner: number, name: string): Upkeep | undefined {
+    return this.all.find(({keys, stored}) => keys.owner === owner && hasIndexName(stored, name))
+  }
+
+  /** Hot path for every change of a hash or document while an index exists: `npm run bench -- search`. */
+  covering(node: number): readonly Upkeep[] {
+    const {memory} = this.effects.keyspace
+    const ofType = this.#prefixes.next.get(fullTypeOf(memory, node))
+    if (ofType === undefined) return NONE
+    const bytes = pageBytes(memory, node)
+    const from = keyOffset(memory, node)
+    const end = from + keyLength(memory, node)
+    const owner = ownerOfTag(this.#spread, tagOf(bytes, from, end - from))
+    let found = NONE
+    let at = from + hiddenBytes(owner, bytes, from)
+    for (let prefix = ofType.next.get(owner); prefix; prefix = at < end ? prefix.next.get(bytes[at++]!) : undefined)
+      if (prefix.indexes.length > 0)
+        found = found === NONE ? prefix.indexes : [...new Set([...found, ...prefix.indexes])]
+    return found
+  }
+
+  willAdd(bucket: number, node: number): void {
+    for (const upkeep of this.covering(node)) this.#note(upkeep, bucket, upkeep.keys.nameOf(node), 0)
+  }
+
+  willChange(bucket: number, node: number): void {
+    for (const upkeep of this.covering(node)) this.#note(upkeep, bucket, upkeep.keys.nameOf(node), node)
+  }
+
+  /** The document goes at once, so that eviction sees all that it has gained. */
+  willRemove(bucket: number, node: number): void {
+    for (const upkeep of this.covering(node)) {
+      const key = upkeep.keys.nameOf(node)
+      this.#note(upkeep, bucket, key, node)
+      upkeep.index.remove(key)
+    }
+  }
+
+  willClear(bucket: number): void {
+    this.changedBuckets.add(bucket)
+    for (const upkeep of this.all) {
+      if (upkeep.keys.onlyBucket >= 0 && upkeep.keys.onlyBucket !== bucket) continue
+      upkeep.noteCleared(bucket)
+      this.#busy.add(upkeep)
+    }
+  }
+
+  #note(upkeep: Upkeep, bucket: number, key: string, old: number): void {
+    upkeep.note(bucket, key, old)
+    this.changedBuckets.add(bucket)
+    this.#busy.add(upkeep)
+    if (upkeep.queuedCount > QUEUED_MAX) this.#behind.add(upkeep)
+  }
+
+  catchUp(): void {
+    if (this.#behind.size === 0) return
+    for (const upkeep of this.#behind)
+      for (let cost = 0; upkeep.queuedCount > QUEUED_MAX && cost < CATCH_UP_COST_MAX;) cost += upkeep.step()
+    this.#behind.clear()
+  }
+
+  bytesOf(node: number): number {
+    return this.covering(node).reduce((sum, {index, keys}) => sum + index.bytesOf(keys.nameOf(node)), 0)
+  }
+
+  /** Resumes the first scans that have waited for memory. */
+  tick(): void {
+    for (const upkeep of this.all) if (!upkeep.isBuilt) this.#busy.add(upkeep)
+  }
+
+  get hasWork(): boolean {
+    return this.#busy.size > 0
+  }
+
+  /** Returns what is left of the budget. */
+  work(budget: number): number {
+    let left = budget
+    for (const upkeep of this.#busy) {
+      this.#busy.delete(upkeep)
+      for (let cost = 1; cost > 0 && left > 0; left -= cost) cost = upkeep.step() || upkeep.tidy()
+      if (left > 0) continue
+      this.#busy.add(upkeep)
+      return 0
+    }
+    return left
+  }
+}
+
+function prefixTree(all: readonly Upkeep[]): Prefix {
+  const root = new Prefix()
+  for (const upkeep of all) {
+    for (const text of new Set(upkeep.index.schema.prefixes)) {
+      const steps = [upkeep.keys.type, upkeep.keys.owner, ...Buffer.from(text, 'latin1')]
+      steps.reduce((prefix, step) => prefix.child(step), root).indexes.push(upkeep)
+    }
+  }
+  return root
+}

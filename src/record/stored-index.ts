@@ -1,0 +1,40 @@
+/** The definition of a search index, as catalogs store it from feature level 9 on. Each character is one byte. */
+import {NO_TAG} from '../base/database-tag.ts'
+import {SPREAD_TAG, isLive, type DatabaseLayout} from '../base/spread.ts'
+
+export interface StoredIndex {
+  /** Differs for each FT.CREATE and FT.ALTER. */
+  readonly id: string
+  readonly name: string
+  readonly aliases: readonly string[]
+  /** The database's tag in `databaseTags`, which it keeps when it is spread. NO_TAG: the cluster port. */
+  readonly tag: number
+  /** The arguments of FT.CREATE after the name. */
+  readonly args: readonly string[]
+}
+
+export function isIndexList(value: unknown): value is readonly StoredIndex[] {
+  const areTexts = (list: unknown): boolean => Array.isArray(list) && list.every((one) => typeof one === 'string')
+  const isIndex = (one: Partial<StoredIndex> | null): boolean =>
+    [[one?.id, one?.name], one?.aliases, one?.args].every(areTexts) && Number.isInteger(one?.tag)
+  return Array.isArray(value) && value.every(isIndex)
+}
+
+/** Whose keys the index covers, as `ownerOf` in base/spread.ts names it. */
+export function ownerOfIndex(spread: DatabaseLayout['spread'], {tag}: Pick<StoredIndex, 'tag'>): number {
+  return isLive(spread) && (tag === spread.tag || tag === NO_TAG) ? SPREAD_TAG : tag
+}
+
+/** The reverse of `ownerOfIndex`. */
+export function indexTagOf(spread: DatabaseLayout['spread'], owner: number): number {
+  return owner === SPREAD_TAG ? (spread?.tag ?? NO_TAG) : owner
+}
+
+export function hasIndexName({name, aliases}: StoredIndex, wanted: string): boolean {
+  return name === wanted || aliases.includes(wanted)
+}
+
+/** The commands that create the index on any server. */
+export function commandsOfIndex({name, aliases, args}: StoredIndex): string[][] {
+  return [['FT.CREATE', name, ...args], ...aliases.map((alias) => ['FT.ALIASADD', alias, name])]
+}

@@ -1,0 +1,144 @@
+/** Indexes beside the rest of the server: databases, expiry, memory, users, scripts and cursors. */
+import {describe, expect, test} from 'vitest'
+import {tagBucket} from '../../../../src/base/database-tag.ts'
+import {SEARCH_CURSORS_MAX} from '../../../../src/constants.ts'
+import {Searcher, failing} from './support.ts'
+import type {Plain} from '../../support.ts'
+
+function filled(count: number, definition: string | null = 'SCHEMA t TEXT n NUMERIC'): Searcher {
+  const s = new Searcher(definition ?? undefined)
+  for (let i = 0; i < count; i++) s.line(`HSET k${i} n ${i} t`, `all a${i} b${i} c${i} d${i}`)
+  s.subject.settle()
+  return s
+}
+
+test('an index belongs to its database, follows SWAPDB, and goes with FLUSHDB', () => {
+  const s = filled(2)
+  const other = s.subject.connectTo(1)
+  other.run('HSET', 'foreign', 't', 'all')
+  expect([s.keys('all'), other.run('FT._LIST'), s.subject.run('FT._LIST')]).toEqual([['k0', 'k1'], [], []])
+  s.line('SWAPDB 0 1')
+  expect(s.keys('all')).toEqual({error: 'idx: no such index'})
+  expect(other.run('FT.SEARCH', 'idx', 'all', 'LIMIT', 0, 0)).toEqual([2])
+  other.run('FLUSHDB')
+  expect([other.run('FT._LIST'), s.engine.keyspace.watcher]).toEqual([[], null])
+})
+
+test('aliases, FT.ALTER and DD', () => {
+  const s = filled(2, 'PREFIX 1 k SCHEMA t TEXT')
+  s.line('HSET other t all')
+  expect(
+    ['FT.ALIASADD a idx', 'FT.ALIASADD a idx', 'FT.ALIASDEL idx', 'FT.CREATE a SCHEMA t TEXT'].map((line) =>
+      s.line(line),
+    ),
+  ).toEqual(['OK', {error: 'Alias already exists'}, {error: 'Alias does not exist'}, {error: 'Index already exists'}])
+  expect(s.line('FT.ALTER a SCHEMA ADD n NUMERIC')).toBe('OK')
+  expect(s.line('FT.SEARCH a @n>0 NOCONTENT')).toEqual([1, 'k1'])
+  s.line('FT.CREATE second SCHEMA t TEXT')
+  expect([s.line('FT.ALIASUPDATE a second'), s.line('FT.DROPINDEX idx DD')]).toEqual(['OK', 'OK'])
+  expect(s.line('FT.SEARCH a all NOCONTENT')).toEqual([1, 'other'])
+})
+
+test('an expired key is not found but deleted, and an expired field no longer counts', () => {
+  const s = filled(3)
+  s.line('PEXPIRE k0 10')
+  s.line('HPEXPIRE k1 10 FIELDS 1 t')
+  expect(s.keys('all')).toHaveLength(3)
+  s.subject.sleep(10)
+  expect([s.keys('all'), s.line('FT.SEARCH idx -all'), s.line('DBSIZE')]).toEqual([['k2'], [1, 'k1', ['n', '1']], 2])
+})
+
+test('a transaction and a script find their own writes', () => {
+  const s = filled(1)
+  for (const line of ['MULTI', 'HSET k0 t new', 'FT.SEARCH idx new NOCONTENT']) s.line(line)
+  expect(s.line('EXEC')).toEqual([0, [1, 'k0']])
+  expect(s.line('EVAL', "redis.call('DEL', 'k0') return redis.call('FT.SEARCH', 'idx', '*')", 0)).toEqual([0])
+})
+
+test('a query begins again if its documents are flushed or were too large to copy', () => {
+  const s = filled(500)
+  s.line('HSET k0 large', 'x'.repeat(5_000_000))
+  for (const [change, wanted] of [
+    [() => s.line('HSET k0 t other'), [499, 'k1', ['n', '1']]],
+    [() => s.engine.effects.clear(tagBucket(0)), [0]],
+  ] as const) {
+    const changes = [change]
+    expect(s.interleaved('FT.SEARCH idx all RETURN 1 n LIMIT 0 1'.split(' '), () => changes.pop()?.())).toEqual(wanted)
+  }
+})
+
+describe('memory', () => {
+  test('eviction gains the index memory of a key at once, so it evicts only what it must', () => {
+    const s = filled(2_000)
+    const {index} = s.engine.search.indexes.all[0]!
+    s.line(
+      `CONFIG SET maxmemory-policy allkeys-random maxmemory ${s.engine.keyspace.memory.usedBytes - (index.bytes >> 2)}`,
+    )
+    s.subject.settle()
+    expect(s.line('DBSIZE')).toSatisfy((keys: number) => keys > 1_500 && keys < 1_700)
+    expect(s.info('num_docs')).toBe(s.line('DBSIZE'))
+  })
+
+  test('an index that does not fit says so, and a drop during its build frees all of it', () => {
+    const s = filled(3_000, null)
+    const {memory} = s.engine.keyspace
+    const before = memory.usedBytes
+    s.line(`CONFIG SET maxmemory ${before + 1_000}`)
+    s.line('FT.CREATE idx SCHEMA t TEXT')
+    s.subject.settle()
+    expect(s.keys('all')).toEqual(failing(/^OOM The index idx does not fit/))
+    expect([s.info('indexing'), s.info('Index Errors')]).toEqual([1, expect.arrayContaining(['OOM failure'])])
+    expect(memory.usedBytes).toBeLessThan(1.11 * before)
+    expect([s.line('FT.DROPINDEX idx'), memory.usedBytes, s.line('DBSIZE')]).toEqual(['OK', before, 3_000])
+  })
+
+  test('updates leave few dead rows, without any background work', () => {
+    const s = filled(300)
+    for (let i = 0; i < 10_000; i++) s.line(`HSET k${(i * i) % 293} n ${i}`)
+    const {segments} = s.engine.search.indexes.all[0]!.index
+    expect(segments.reduce((sum, segment) => sum + (segment?.rowCount ?? 0), 0)).toBeLessThan(2_500)
+  })
+})
+
+test.each([
+  ['~doc:*', true],
+  ['%R~d*', true],
+  ['~d?c:*', true],
+  ['~doc:1*', false],
+  ['%W~doc:*', false],
+  ['~doc:', false],
+  ['~*:', false],
+])('a user with %s may search the prefix doc: %s', (rule, may) => {
+  const s = new Searcher('PREFIX 1 doc: SCHEMA t TAG')
+  s.line(`ACL SETUSER u on >p +@search ${rule}`)
+  s.line('AUTH u p')
+  for (const line of ['FT.SEARCH idx *', 'FT.AGGREGATE idx *', 'FT.INFO idx', 'FT.TAGVALS idx t'])
+    expect(s.line(line)).toEqual(may ? expect.any(Array) : failing(/^NOPERM/))
+  expect(s.line('FT._LIST')).toEqual(may ? ['idx'] : [])
+  expect(s.line('FT.CREATE all SCHEMA t TAG')).toEqual(failing(/^NOPERM/))
+  expect(s.line('FT.DROPINDEX idx DD')).toEqual(may && rule.startsWith('~') ? 'OK' : failing(/^NOPERM/))
+})
+
+test("a cursor is its user's, and abandoned cursors have a limit and expire", () => {
+  const s = filled(3)
+  const open = (): Plain => s.line('FT.AGGREGATE idx * SORTBY 1 @n WITHCURSOR COUNT 1')
+  const [first, id] = open() as [Plain, number]
+  const other = s.subject.connectTo(0)
+  s.line('ACL SETUSER u on >p +@all ~*')
+  other.run('AUTH', 'u', 'p')
+  expect(other.run('FT.CURSOR', 'READ', 'idx', id)).toEqual(failing(/^Cursor not found/))
+  expect([first, s.line(`FT.CURSOR READ idx ${id} COUNT 5`)]).toEqual([
+    [3, ['n', '0']],
+    [[3, ['n', '1'], ['n', '2']], 0],
+  ])
+  for (let i = 0; i < SEARCH_CURSORS_MAX; i++) open()
+  expect(open()).toEqual(failing(/^Too many cursors/))
+  s.subject.advance(301_000)
+  expect([s.engine.search.cursors.count(), s.engine.search.cursors.bytes]).toEqual([0, 0])
+})
+
+test('a prefix over many words ends at its timeout', () => {
+  const s = filled(3_000)
+  expect(s.keys('a*', 'TIMEOUT', 1)).toEqual(failing(/^Timeout limit was reached/))
+  expect(s.keys('a*')).toHaveLength(3_000)
+})
