@@ -80,7 +80,7 @@ export default class Chaos extends BaseCommand {
     keys: Flags.string({default: '2k', helpValue: 'number', description: 'Total number of keys, of all kinds.'}),
     work: Flags.string({
       helpValue: 'kinds',
-      description: 'Comma-separated workloads: queue, stream, message, json, score, register ... Default: all.',
+      description: 'Comma-separated workloads: queue, stream, message, json, search, score, register ... Default: all.',
     }),
     clients: wholeNumber({
       char: 'c',

@@ -47,7 +47,7 @@ export function runSeed(seed: number, options: Partial<SimulationOptions> & {sec
   const {isStandalone = !chosen.isMixed && (seed % 11) % 2 === 0} = options
   const kinds: Kind[] = [...chosen.kinds]
   if (isStandalone && !options.kinds) kinds.push('swap')
-  if (!options.kinds && !options.injectedBugs && options.level === undefined) kinds.push('json')
+  if (!options.kinds && !options.injectedBugs && options.level === undefined) kinds.push('json', 'search')
   const isOpen = options.isStandalone === undefined && options.level === undefined
   const {isSpread = isOpen && isStandalone && seed % 13 < 6} = options
   // A run that names its faults or a bug is about those alone.

@@ -37,6 +37,8 @@ import type {Kind} from '../workload/kinds.ts'
 import type {SimulationOptions, SimCluster} from './sim-cluster.ts'
 import type {LogMode} from '../../core/cluster/map/member.ts'
 import type {Engine} from '../../core/engine.ts'
+import {formatBuckets} from '../../base/bucket-ranges.ts'
+import {indexProblem} from './checks/compare-indexes.ts'
 
 /** Many clients have many operations open on one key during an outage. Virtual time waits for the checker, so it may try more than in `kv chaos`. */
 const CELL_WAYS_MAX = 1_000_000
@@ -71,6 +73,7 @@ const KEYS: Readonly<Record<Exclude<Kind, 'register'>, number>> = {
   cas: 3,
   transfer: 2,
   json: 2,
+  search: 9,
 }
 /** The node's clock counts whole ms, and deletes what is due with the next look at it. */
 const TTL_SLACK_MS = 2
@@ -80,6 +83,7 @@ const SETTLE_MS = 2_000
 const HEAL_MS = 20_000
 const LAST_READS_MS = 4_000
 const FULL_POLICIES = ['noeviction', 'volatile-lru', 'allkeys-lru'] as const
+const SEGMENT_ROWS = 6
 const FIRST_PORT = 7_000
 
 export class Simulation implements SimCluster {
@@ -138,7 +142,9 @@ export class Simulation implements SimCluster {
 
   #makeWorkload(random: Prng): Workload {
     const {keys = 10, pace = 40, kinds = KINDS, ballast = 0} = this.options
-    const counts = Object.fromEntries(kinds.map((kind) => [kind, kind === 'register' ? keys : KEYS[kind]]))
+    // Only the nodes of standalone clients have tunnels here, which a search needs.
+    const possible = kinds.filter((kind) => kind !== 'search' || this.#standalone)
+    const counts = Object.fromEntries(possible.map((kind) => [kind, kind === 'register' ? keys : KEYS[kind]]))
     const {schedule, wallClocks} = this
     const clock = {now: () => schedule.now, wallMs: () => wallClocks.now(), after: schedule.after.bind(schedule)}
     const makeClient = () => this.#standalone ?? new SimClient(this.schedule, random, () => this.running())
@@ -235,6 +241,8 @@ export class Simulation implements SimCluster {
     })
     this.nodes.set(i, node)
     this.memory.configure(node)
+    node.engine.search.shares.allBuckets = formatBuckets(this.bucketsInPlay)
+    node.engine.search.indexes.segmentRows = SEGMENT_ROWS
     load?.(node.engine)
     this.trace(`${id.slice(0, 4)} starts as ${node.incarnation}`)
     const {replicas, fsync, level, isSpread} = this.options
@@ -370,6 +378,7 @@ export class Simulation implements SimCluster {
     }
     this.invariants.compareCopies()
     this.invariants.compareMaps()
+    for (const problem of this.running().map(({engine}) => indexProblem(engine))) if (problem) this.violated(problem)
     compareLogs(this)
     compareJournals(this, this.#journals)
     this.#judge()

@@ -15,11 +15,23 @@
  *   cas        as swap, by a script                                             register
  *   transfer   as pair, by a script                                             pair
  *   json       JSON.SET, MERGE, DEL, GET: each member is a cell; NUMINCRBY of one   cell, counter
+ *   search     HSET, HDEL, DEL; FT.SEARCH reads a group of such keys            cell
  */
 
 /** In the order in which the simulator's seeds draw them; new ones stand behind. */
 export const KINDS = ['register', 'field', 'cell', 'counter', 'pair'] as const
-export const ALL_KINDS = [...KINDS, 'ledger', 'swap', 'queue', 'score', 'stream', 'cas', 'transfer', 'json'] as const
+export const ALL_KINDS = [
+  ...KINDS,
+  'ledger',
+  'swap',
+  'queue',
+  'score',
+  'stream',
+  'cas',
+  'transfer',
+  'json',
+  'search',
+] as const
 export type Kind = (typeof ALL_KINDS)[number]
 
 export interface WorkKey {
@@ -32,7 +44,7 @@ export interface WorkKey {
 }
 
 /** Servers of earlier versions lack what these need, and refuse it. */
-export const LATER_KINDS: ReadonlySet<Kind> = new Set(['queue', 'score', 'stream', 'cas', 'transfer', 'json'])
+export const LATER_KINDS: ReadonlySet<Kind> = new Set(['queue', 'score', 'stream', 'cas', 'transfer', 'json', 'search'])
 
 /** Of these most operations put in or take out, and few only read. */
 export const HANDED_ON: ReadonlySet<Kind> = new Set(['queue', 'stream'])
@@ -41,7 +53,7 @@ export const FIELDS = ['a', 'b', 'c']
 
 /** Of `keys` in all, those of each kind: most are in the ledger, since it is what looks for loss; the others are few enough to meet on. */
 const SHARES: Readonly<Record<Kind, number>> = {
-  ledger: 0.37,
+  ledger: 0.34,
   register: 0.25,
   field: 0.1,
   cell: 0.05,
@@ -54,6 +66,7 @@ const SHARES: Readonly<Record<Kind, number>> = {
   cas: 0.02,
   transfer: 0.02,
   json: 0.02,
+  search: 0.03,
 }
 
 /** How many keys each of these kinds gets of so many; at least one. */

@@ -13,6 +13,7 @@ import type {Begun, Recorder, Span} from './recorder.ts'
 import type {Actor, Ended, Then} from './sender.ts'
 import type {Clock, Finish, Outcome, Reply, Request} from './types.ts'
 import type {LargeValues, Values} from './values.ts'
+import {Searches} from './searches.ts'
 
 const TTL_MS_MAX = 1_500
 const AMOUNT_MAX = 100
@@ -45,6 +46,7 @@ export class Operations {
   readonly #queues: Queues
   readonly #scores: Scores
   readonly #documents: Documents
+  readonly #searches: Searches
   readonly #streams: Streams
   readonly #clockWatch: ClockWatch
   #wasSetBack = false
@@ -70,6 +72,7 @@ export class Operations {
     this.#queues = new Queues(random, this.#sender, values)
     this.#scores = new Scores(random, this.#sender)
     this.#documents = new Documents(random, this.#sender)
+    this.#searches = new Searches(random, this.#sender)
     this.#streams = new Streams(random, this.#sender, values)
     this.#clockWatch = new ClockWatch(clock.now, clock.wallMs, shape.ttlSlackMs())
   }
@@ -116,6 +119,8 @@ export class Operations {
         return this.#scores.read(actor, key, then)
       case 'json':
         return this.#documents.read(actor, key, then)
+      case 'search':
+        return this.#searches.read(actor, key, then)
       case 'stream':
         return this.#streams.read(actor, key, then)
     }
@@ -164,6 +169,8 @@ export class Operations {
         return this.#scores.write(actor, key, name, then)
       case 'json':
         return this.#documents.write(actor, key, name, then)
+      case 'search':
+        return this.#searches.write(actor, key, name, then)
       case 'stream':
         return this.#streams.work(actor, key, then)
     }

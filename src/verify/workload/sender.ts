@@ -24,7 +24,7 @@ export type Then = (isOk: boolean) => void
 export type Take = (span: Span, replies: readonly Reply[]) => void
 export type What = Omit<Operation, keyof Span>
 
-export const READS = /GET|RANGE|SCORE|MEMBER|LPOS|CARD|PENDING|READ$/
+export const READS = /GET|RANGE|SCORE|MEMBER|LPOS|CARD|PENDING|SEARCH|READ$/
 
 export class Sender {
   readonly recorder: Recorder

@@ -111,6 +111,9 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
 const NOT_HUNTED: Readonly<Record<string, string>> = {
   'forget-vote':
     'needs a split election and a crash within a few ms: found by test/core/cluster/consensus/raft-sim.test.ts',
+  'search-ungated': 'needs a search just before its master dies: found by scenarios/search.scenario.ts',
+  'search-asks-once': 'needs a move during a search: found by scenarios/search.scenario.ts',
+  'index-misses-undo': 'needs a script that is undone late: found by scenarios/search.scenario.ts',
   'split-transaction': 'needs a master that dies between two packets: found by the aimed run below',
   'promote-half-applied': 'needs a failover while a large group is applied: found by large-groups.test.ts',
   'outsider-serves': 'needs the others to be late: found by a scenario (disks.scenario.ts)',

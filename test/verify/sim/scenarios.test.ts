@@ -17,6 +17,7 @@ import {heavy} from './scenarios/heavy.scenario.ts'
 import {history} from './scenarios/history.scenario.ts'
 import {join} from './scenarios/join.scenario.ts'
 import {knownBugs} from './scenarios/known-bugs.scenario.ts'
+import {search} from './scenarios/search.scenario.ts'
 import {lanes} from './scenarios/lanes.scenario.ts'
 import {firewalls, leases} from './scenarios/leases.scenario.ts'
 import {leave} from './scenarios/leave.scenario.ts'
@@ -53,6 +54,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   'batches of outside senders': outside,
   'the spread database': spread,
   lanes,
+  search,
   fences,
   'heavy buckets': heavy,
   'full memory': memory,
@@ -62,7 +64,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
 }
 
 /** `.ci/run` has time for a sample of these families. */
-const SAMPLED = [knownBugs, stops, memory, leases, batches, outside, spread, lanes, fences]
+const SAMPLED = [knownBugs, stops, memory, leases, batches, outside, spread, lanes, search, fences]
 const SAMPLE_ONE_IN = 8
 
 const wanted = process.env['SCENARIO']
@@ -150,6 +152,9 @@ describe('the scenarios themselves', () => {
     ['forward-rereads', batches.slice(0, 1)],
     ['lane-twice', lanes.slice(0, 1)],
     ['lane-wrong-client', lanes.slice(1, 2)],
+    ['search-ungated', search.slice(0, 1)],
+    ['search-asks-once', search.slice(1, 2)],
+    ['index-misses-undo', search.slice(2, 3)],
     ['receipt-outlives-copy', batches.slice(2, 3)],
     ['handover-evicts', memory.slice(0, 1)],
   ])('the injected bug %s is found by one of those that should', (plant, scenarios: readonly Scenario[]) => {

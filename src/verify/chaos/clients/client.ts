@@ -25,6 +25,7 @@ import {Dialler, errorsIn, type DiallerOptions, type Errand} from './dialler.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {Reply as WireReply} from '../../../client/protocol/reply.ts'
 import type {Finish, Leave, Next, Outcome, Reply, Request, WorkClient} from '../../workload/types.ts'
+import {EVERY_BUCKET} from '../outages/moments.ts'
 
 /** Nodes that one operation is tried at, if each says that it did nothing. */
 const CHAOS_REDIRECTS_MAX = 6
@@ -172,6 +173,8 @@ export class ChaosClient implements WorkClient {
   /** One round, at the master if it can be found. */
   async #exchange(key: string, requests: readonly Request[]): Promise<Answer> {
     const bucket = this.#begin(key)
+    if (requests[0]![0] === 'FT.SEARCH' && (!this.#isStandalone || this.#unit >= SPREAD_TAG))
+      this.#errand = {bucket: EVERY_BUCKET}
     let address = this.#options.first ?? this.#routeOf(bucket)
     let isAsking = false
     const beganMs = performance.now()

@@ -8,7 +8,7 @@ import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {READS} from '../../workload/sender.ts'
 import {CHAOS_WAIT_MS} from '../limits.ts'
 import {BUSY_MASTER_MS, IN_TRANSIT_MS, periodsOn, withRecovery, type Cause} from './causes.ts'
-import {areLinked, momentsIn, type Moment, type Period} from './moments.ts'
+import {EVERY_BUCKET, areLinked, momentsIn, sampleBuckets, type Moment, type Period} from './moments.ts'
 import type {Trouble} from './trouble.ts'
 
 /** A transaction through a proxy that has to connect first takes up to eight round trips. */
@@ -41,7 +41,10 @@ interface Case {
 
 /** Null: the trouble is a violation. */
 export function excuseOf(trouble: Trouble, moments: readonly Moment[], stalls: readonly Period[]): Excuse | null {
-  const periodsOf = periodsOn(moments, trouble)
+  const buckets =
+    trouble.bucket === EVERY_BUCKET ? new Set(momentsIn(moments, trouble).flatMap(sampleBuckets)) : [trouble.bucket]
+  const ofBuckets = Array.from(buckets, (bucket) => periodsOn(moments, {...trouble, bucket}))
+  const periodsOf = (cause: Cause): Period[] => ofBuckets.flatMap((periods) => periods(cause))
   const excuse = judge({trouble, moments, periodsOf})
   if (excuse !== null) return excuse
   // A stall acts like a lost majority, and delays the recovery from every other cause.

@@ -2,6 +2,7 @@
  * The tester's record of what it did to processes and links. Only the leader, the voters and the places of the copies
  * come from the cluster map, so a cluster that fails by itself earns no excuse.
  */
+import {bucketsWhere} from '../../../base/bucket-ranges.ts'
 
 /** Nodes and proxies have the names of their places. */
 export interface Moment {
@@ -102,4 +103,18 @@ export function describeMoment(moment: Moment, bucket: number | null): string {
   return Object.entries(lists)
     .flatMap(([title, names]) => (names.length > 0 ? `${title} ${names.join(' ')}` : []))
     .join('; ')
+}
+
+/** In place of a route's bucket: a search needs all of them. */
+export const EVERY_BUCKET = -1
+
+const samples = new WeakMap<Moment['copiesOf'], number[]>()
+
+/** One bucket for each set of copies that the cluster has at this moment. */
+export function sampleBuckets({copiesOf}: Moment): number[] {
+  const buckets = samples.get(copiesOf) ?? [
+    ...new Map(bucketsWhere(() => true).map((bucket) => [copiesOf(bucket).join(), bucket])).values(),
+  ]
+  samples.set(copiesOf, buckets)
+  return buckets
 }

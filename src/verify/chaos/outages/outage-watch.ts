@@ -5,7 +5,7 @@
 import {formatAddress, type Address} from '../../../base/address.ts'
 import {counted, formatCount} from '../../../tools/text/units.ts'
 import {excuseOf, STALL, type Excuse} from './excuses.ts'
-import {describeMoment, momentsIn, type Route} from './moments.ts'
+import {EVERY_BUCKET, describeMoment, momentsIn, type Route} from './moments.ts'
 import type {Clock} from '../../workload/types.ts'
 import type {Driver} from '../driver.ts'
 import type {Check, Incident} from '../run-record.ts'
@@ -95,7 +95,7 @@ export class OutageWatch {
       last.count++
       last.endedMs = Math.max(last.endedMs, endedMs)
     } else if (alike.length < INCIDENTS_MAX) {
-      const request = `${commands.join(' ') || 'a connection'}${bucket === null ? '' : ` for bucket ${bucket}`}`
+      const request = `${commands.join(' ') || 'a connection'}${bucket === null || bucket === EVERY_BUCKET ? '' : ` for bucket ${bucket}`}`
       const text = `at ${seconds(endedMs)}, ${request} through ${entries.join(' and ')}, after ${formatCount(endedMs - beganMs)} ms: ${trouble.text}`
       const time = new Date(this.#clock.wallMs() - this.#clock.now() + beganMs).toISOString()
       this.incidents.push({kind, text, time, beganMs, endedMs, count: 1, isInStall, record: this.#recordOf(trouble)})

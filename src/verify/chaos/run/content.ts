@@ -67,7 +67,7 @@ function readingsOf(
 
 function requestsOf({kind, key, read}: WorkKey): (readonly string[])[] {
   if (read) return [read]
-  if (kind === 'field') return [['HGETALL', key]]
+  if (kind === 'field' || kind === 'search') return [['HGETALL', key]]
   if (kind === 'json') return [['JSON.GET', key]]
   if (kind === 'score') return [['ZRANGE', key, '0', '-1', 'WITHSCORES']]
   if (kind !== 'pair' && kind !== 'transfer') return [['GET', key]]

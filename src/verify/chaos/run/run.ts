@@ -205,7 +205,7 @@ export class ChaosRun {
   async #load(): Promise<void> {
     const {keys} = this.#workload
     const first = keys.filter(
-      ({kind}, i) => kind === 'register' || kind === 'field' || (kind === 'ledger' && i % 2 === 0),
+      ({kind}, i) => kind === 'register' || kind === 'field' || kind === 'search' || (kind === 'ledger' && i % 2 === 0),
     )
     await new Promise<void>((resolve) => this.#workload.load(first, resolve))
     await this.#o.memory

@@ -2,7 +2,7 @@ import {describe, expect, test} from 'vitest'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
 import {excuseOf, STALL, type Excuse} from '../../../../src/verify/chaos/outages/excuses.ts'
 import {CALM, cutOff, killed, NODES, NOW_MS, since, stopped} from './record.ts'
-import type {Moment, Period} from '../../../../src/verify/chaos/outages/moments.ts'
+import {EVERY_BUCKET, type Moment, type Period} from '../../../../src/verify/chaos/outages/moments.ts'
 import type {Trouble} from '../../../../src/verify/chaos/outages/trouble.ts'
 
 type Port = Trouble['port']
@@ -178,4 +178,12 @@ test.each(ALL)('a stall leaves open only what it can have caused, on the %s port
   expect(judge(port, [wait(4_001)], stalls)).toBeNull()
   expect(judge(port, [OOM], stalls)).toBeNull()
   expect(judge(port, [NO_DISK], stalls)).toBeNull()
+})
+
+test('the outage of another bucket excuses only a search, which needs every bucket', () => {
+  const copiesOf = (bucket: number): string[] => (bucket === 9 ? ['n1', 'n2'] : ['n3', 'n4'])
+  const search = {...GAVE_UP, bucket: EVERY_BUCKET}
+  expect(judge('proxy', [search, since(9_000, {...NO_COPY, copiesOf})])).toBe('no copy with a majority')
+  expect(judge('proxy', [GAVE_UP, since(9_000, {...NO_COPY, copiesOf})])).toBeNull()
+  expect(judge('proxy', [search, since(9_000, {...cutOff('n1'), copiesOf})])).toBeNull()
 })
