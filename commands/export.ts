@@ -12,6 +12,7 @@ import {redisFileFlags} from '../src/cli/transfer/redis-flags.ts'
 import {byDatabase, keysAndLibraries, listed} from '../src/cli/transfer/summary.ts'
 import {BUCKET_COUNT} from '../src/constants.ts'
 import {requireNoFile} from '../src/datalog/rebuild/export-rdb.ts'
+import {writeIndexCommands} from '../src/tools/transfer/index-commands.ts'
 
 const NEEDS_MODULES =
   'The file has JSON documents or Bloom filters. Only a server with their modules, such as Redis Stack, can load it.'
@@ -87,7 +88,7 @@ export default class Export extends BaseCommand {
     if (keys > 0) this.print(`  ${listed(databases)}`)
     if (result.moduleKeys === 0) this.print(`${READERS[flags['field-expiry'] ?? 'drop']} can load it.`)
     else remarks.push(NEEDS_MODULES)
-    remarks.push(...remarksOn(result))
+    remarks.push(...remarksOn(result), ...(await writeIndexCommands(args.file, result.indexCommands)))
     for (const line of remarks) this.note(line)
     const elapsedMs = Math.round(performance.now() - beganMs)
     return {file: args.file, format, asOf, keys, databases, libraries, bytes, remarks, elapsedMs}

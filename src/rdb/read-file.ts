@@ -2,7 +2,7 @@
 import {KEY_BYTES_MAX, SCRIPT_BYTES_MAX} from '../constants.ts'
 import * as rdb from './format.ts'
 import {openValue} from './read-value.ts'
-import {skipKeyMetadata, skipModuleData} from './skip.ts'
+import {SKIPPED_INDEXES, skipKeyMetadata, skipModuleData} from './skip.ts'
 import {STEP_BYTES, type Reading, type ValueSink} from './value-sink.ts'
 import type {RdbInput} from './input.ts'
 import type {Span} from './span.ts'
@@ -120,6 +120,7 @@ export class RdbFileReader {
         return sink.library(input.string(input.value, SCRIPT_BYTES_MAX).copy())
       case rdb.OPCODE_MODULE_AUX: {
         const what = skipModuleData(input)
+        if (what === SKIPPED_INDEXES) return sink.loss(what)
         return what === null ? undefined : sink.unsupported(what, null)
       }
       case rdb.OPCODE_FREQUENCY:

@@ -12,6 +12,11 @@ export function skipValue(input: RdbInput, type: number, version: number): strin
   throw new RdbError('unsupported', `a value has the module type ${name}, in a form that only its module can skip`)
 }
 
+/** Redis and Valkey keep the definitions of search indexes in a layout that changes with each release. */
+const OF_SEARCH = ['ft_index0', 'Vk-Search']
+export const SKIPPED_INDEXES =
+  'The definitions of search indexes were skipped. Create them again with FT.CREATE. For Redis OM, first delete its keys *:index:hash.'
+
 /**
  * Passes what a module stores beside its keys, such as the definitions of indexes, and returns it in words. Null if it
  * has only counts of 0, which every file of Redis Stack has.
@@ -20,7 +25,7 @@ export function skipModuleData(input: RdbInput): string | null {
   const {name} = readModuleId(input)
   // The first item says whether the data comes before or after the keys.
   readUnsigned(input)
-  return skipItems(input) ? `data of the module ${name}` : null
+  return !skipItems(input) ? null : OF_SEARCH.includes(name) ? SKIPPED_INDEXES : `data of the module ${name}`
 }
 
 /** What modules have attached to a key. Returns it in words. */

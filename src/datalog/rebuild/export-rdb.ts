@@ -21,6 +21,7 @@ import {keyInWords} from '../../redis-files/findings.ts'
 import {BucketStore, NO_EXPIRY, type RebuiltKey} from './bucket-store.ts'
 import {bucketsOf, partitionOf} from './partition-files.ts'
 import type {Rebuilt} from './rebuild.ts'
+import {commandsOfIndex} from '../../record/stored-index.ts'
 
 const WRITE_BYTES = 1024 * 1024
 
@@ -50,6 +51,8 @@ export interface Exported {
   /** JSON documents and Bloom filters, which only a server with their modules loads. */
   moduleKeys: number
   readonly libraries: number
+  /** The commands that create the search indexes, which the file cannot hold. */
+  readonly indexCommands: readonly string[][]
   /** As the file begins: REDIS0010. */
   readonly format: string
 }
@@ -129,7 +132,21 @@ class Export {
     if (!options.isOfCluster) requireSettled(this.#layout)
     const format = rdb.magicOf(this.#dialect === null ? rdb.VERSION_PORTABLE : rdb.versionOfDialect(this.#dialect))
     const libraries = content.catalog?.libraries.length ?? 0
-    this.#result = {keys: 0, bytes: 0, databases: [], untagged: 0, droppedExpiries: 0, moduleKeys: 0, libraries, format}
+    const indexCommands = (content.catalog?.indexes ?? []).flatMap((one) => [
+      ['SELECT', String(one.tag === NO_TAG ? 0 : databaseOfTag(this.#layout, one.tag))],
+      ...commandsOfIndex(one),
+    ])
+    this.#result = {
+      keys: 0,
+      bytes: 0,
+      databases: [],
+      untagged: 0,
+      droppedExpiries: 0,
+      moduleKeys: 0,
+      libraries,
+      indexCommands,
+      format,
+    }
   }
 
   async run(): Promise<Exported> {

@@ -128,10 +128,17 @@ export class LogOutline {
     }
   }
 
-  #takeCatalog({body, segment, offset}: LoggedEntry): void {
+  #takeCatalog(entry: LoggedEntry): void {
+    const {body, segment, offset} = entry
     const catalog = decodeCatalog(body)
     if (catalog === null) throw damaged(segment, offset, 'its functions cannot be read')
-    this.catalog = catalog
+    // A flush also drops search indexes. A reading that ends before it keeps them.
+    const isCut = [...(this.#options.cuts?.values() ?? [])].some(({place}) => isAfter(entry, place))
+    const {indexes = []} = catalog
+    const kept = this.catalog?.indexes?.filter(
+      (old) => isCut && !indexes.some(({name, tag}) => name === old.name && tag === old.tag),
+    )
+    this.catalog = kept?.length ? {...catalog, indexes: [...indexes, ...kept]} : catalog
   }
 
   #takeRecords(entry: LoggedEntry, group: Group): void {

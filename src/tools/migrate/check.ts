@@ -19,6 +19,7 @@ import {allowsPsync, bucketsOfShards, hasOpenSlots, surveyMaster, type MasterFac
 import {usersOf} from './users.ts'
 import {MODULES} from '../../base/modules.ts'
 import type {Target} from './target.ts'
+import {indexesOfSource} from './indexes.ts'
 
 /** kv takes at least this share of what Redis does for the same keys. The follower measures the snapshot before it loads it. */
 const LEAST_MEMORY_SHARE = 0.5
@@ -104,7 +105,10 @@ async function databasesOf({state, link}: Target, {keys}: MasterFacts): Promise<
   return Number(replyText(replyEntries(reply)?.[0]?.[1]))
 }
 
-async function sourceFindings(source: Source, {topology, masters, hasPsync, modules}: Facts): Promise<Finding[]> {
+async function sourceFindings(
+  source: Source,
+  {topology, masters, hasPsync, modules, databases}: Facts,
+): Promise<Finding[]> {
   const {shard, major, product} = masters[0]!
   const findings: Finding[] = []
   if (topology.kind === 'cluster' && (await hasOpenSlots(source, topology.shards)))
@@ -123,8 +127,11 @@ async function sourceFindings(source: Source, {topology, masters, hasPsync, modu
   if (minReplicas === null)
     findings.push(warning('no-config', 'It forbids CONFIG, so a cutover cannot fence it and needs --no-fence.'))
   if (hasPsync && Number(minReplicas) > 0) findings.push(warning('min-replicas', COUNTS_AS_REPLICA))
+  const hint = 'Drop or redefine the index there, or give the login +ft._list and +ft.info.'
+  for (const problem of (await indexesOfSource(source, shard.master, databases))?.problems ?? [])
+    findings.push(blocker('index', new KvError('E_UNSUPPORTED', problem, hint)))
   // Valkey's scripting is a module. Its `bf` is not that of Redis, and hashes differently.
-  const builtIn = product.startsWith('Valkey') ? ['lua', 'json'] : MODULES.map(({name}) => name)
+  const builtIn = product.startsWith('Valkey') ? ['lua', 'json', 'search'] : MODULES.map(({name}) => name)
   const foreign = modules.filter((name) => !builtIn.includes(name))
   if (foreign.length > 0)
     findings.push(

@@ -23,6 +23,7 @@ import {impatientLanes} from './lanes.ts'
 import {clientsInWords, directClients, hasOpenSlots, surveyMaster, type DirectClient} from './survey.ts'
 import {isPassing, newId, type Target} from './target.ts'
 import type {Shard, Source} from './source.ts'
+import {carryIndexes} from './indexes.ts'
 
 const POLL_MS = 3
 const MEMBERS_MS = 100
@@ -56,6 +57,7 @@ export async function cutOver(options: CutoverOptions): Promise<CutoverResult> {
   if (migration.phase === 'done') return {...(await tidy(options, migration)), pauseMs: null}
   const {shards, fenced} = await prepare(options).catch((error: unknown) => giveUp(options, migration, error))
   const notes = await carryUsers(target, source, shards[0]!.master).then(({problems}) => problems)
+  notes.push(...(await carryIndexes(target, source, shards[0]!.master, (await target.activeMigration()).databases)))
   const [beganMs, hold] = [performance.now(), {id: newId(), ms: options.maxPauseMs}]
   let done: Migration
   try {

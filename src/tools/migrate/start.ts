@@ -12,6 +12,7 @@ import {Follower} from './follower/follower.ts'
 import {copyByScan} from './scan-copy.ts'
 import {parseSource, saveLogin} from './source-login.ts'
 import {newId} from './target.ts'
+import {carryIndexes} from './indexes.ts'
 
 const ONLY_BY_SCAN =
   'The old server forbids PSYNC, so kv copies it once, by SCAN and DUMP. All its writes must stop first.'
@@ -139,7 +140,8 @@ async function run(options: StartOptions, checked: Checked, dir: string, scans: 
   onNote(`${isActive(before) ? 'Resuming' : 'Copying'} ${sourceInWords(checked)}.`)
   if (made.length > 0) onNote(`Created the users ${made.join(', ')}.`)
   if (kept.length > 0) onNote(`Kept kv's own users ${kept.join(', ')}, whose passwords differ from the old server's.`)
-  for (const line of [...problems, ...settings]) onNote(line)
+  const indexes = await carryIndexes(target, source, master, databases)
+  for (const line of [...problems, ...settings, ...indexes]) onNote(line)
   const following = {...options, topology, migration}
   return scans ? copyByScan(following, checked.masters) : new Follower(following).run()
 }

@@ -14,6 +14,7 @@ import {requireLevel, spreadKeyCount} from '../cluster/target-room.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
+import {indexTagOf, ownerOfIndex} from '../../record/stored-index.ts'
 
 const RETRY_MS = 100
 /** No argument is larger. */
@@ -79,6 +80,17 @@ export class RestoreTarget {
     this.restore = null
   }
 
+  /** Adds the file's search indexes of one database, or with `tags` null of all, unless their names are taken. */
+  async addIndexes(
+    file: RecordedCatalog | undefined,
+    tags: {readonly from: number; readonly to: number} | null,
+  ): Promise<void> {
+    const indexes = (file?.indexes ?? [])
+      .filter((one) => tags === null || ownerOfIndex(file?.spread, one) === tags.from || one.tag === tags.from)
+      .map((one) => (tags ? {...one, tag: indexTagOf(this.state.spread, tags.to)} : one))
+    if (indexes.length > 0) await this.#call(['KVINDEXES', 'ADD', JSON.stringify(indexes)])
+  }
+
   /** By bucket. */
   async digests(buckets: readonly number[]): Promise<Map<number, string>> {
     const digests = new Map<number, string>()
@@ -118,11 +130,15 @@ export class RestoreTarget {
     return this.keys.call(['KVFILL', key, this.#revision, ...args], key)
   }
 
-  async #agree(...args: string[]): Promise<Reply> {
+  #agree(...args: string[]): Promise<Reply> {
+    return this.#call(['KVRESTORE', ...args])
+  }
+
+  async #call(args: readonly string[]): Promise<Reply> {
     const {link, timeoutMs, signal} = this.#options
     for (const endMs = performance.now() + timeoutMs; ; await sleep(RETRY_MS)) {
       try {
-        return await link.call(['KVRESTORE', ...args])
+        return await link.call(args)
       } catch (error) {
         if (isPassing(error) && performance.now() < endMs && !signal.aborted) continue
         if (!(error instanceof ReplyError && error.word === 'NOPERM')) throw error

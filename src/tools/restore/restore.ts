@@ -268,7 +268,10 @@ class Run {
 
   async #finish(): Promise<RestoreOutlook | null> {
     const target = this.#target
-    if (this.#restore.into) return target.end('FINISH').then(() => null)
+    if (this.#restore.into) {
+      await target.addIndexes(this.#source.catalog, {from: this.#source.tag!, to: this.#restore.into.tag})
+      return target.end('FINISH').then(() => null)
+    }
     // The target's users may have changed meanwhile.
     const outlook = await checkCatalog(target, this.#source, this.#options.allowsOpen)
     await target.end('FINISH', catalogOf(this.#source))

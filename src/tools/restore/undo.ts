@@ -83,6 +83,7 @@ export function undoFlush(options: UndoOptions): Promise<UndoResult> {
         ...(await measure(contentsOf(parts, expiredAt, options), options)),
       }
       await options.announce(plan)
+      if (!options.isDryRun) for (const {source, tags} of parts) await target.addIndexes(source.catalog, tags)
       const isWanted = !options.isDryRun && plan.keys > 0
       return {
         ...plan,

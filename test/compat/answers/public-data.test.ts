@@ -8,6 +8,7 @@ import {readInto} from '../../rdb/support.ts'
 import {importInto, nodeWithDatabases} from '../../redis-files/support.ts'
 import {callOnce} from '../../support/database-nodes.ts'
 import {OUTSIDE_DATA} from '../../support/paths.ts'
+import {SKIPPED_INDEXES} from '../../../src/rdb/skip.ts'
 
 const read = (path: string): Buffer => readFileSync(join(OUTSIDE_DATA, path))
 const parsed = (reply: unknown): unknown => JSON.parse(Buffer.from(reply as string, 'latin1').toString())
@@ -68,11 +69,11 @@ test('every valid text keeps its value', () => {
 test.each([
   ['RedisJSON/backward.rdb', 2, 'JSON.GET simple', '{"a":1,"b":"1","c":true,"d":[],"e":{},"f":null}', []],
   ['dragonfly/redis_json.rdb', 3, 'JSON.GET json-arr', '[1,true,"hello",3.14]', []],
-  ['modules.rdb', 8, 'BF.MEXISTS b a f z', [1, 1, 0], ['data of the module ft_index0']],
-])('%s is read', (name, keys, request, reply, refused) => {
+  ['modules.rdb', 8, 'BF.MEXISTS b a f z', [1, 1, 0], [SKIPPED_INDEXES]],
+])('%s is read', (name, keys, request, reply, notes) => {
   const subject = new TestEngine()
   const findings = readInto(subject, read(`rdb-modules/${name}`))
-  expect([findings.keys, findings.unsupportedLines()]).toEqual([keys, refused])
+  expect([findings.keys, findings.unsupportedLines(), [...findings.notes]]).toEqual([keys, [], notes])
   expect(subject.connectTo(0).run(...request.split(' '))).toEqual(reply)
 })
 

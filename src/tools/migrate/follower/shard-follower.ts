@@ -17,6 +17,7 @@ import {NeedsSnapshot, StreamReplay, markAt} from './stream-replay.ts'
 import type {ShardReport, SourceLogin} from '../../../protocol/migration.ts'
 import type {Shard} from '../source.ts'
 import type {Checkpoint, Spool} from './spool.ts'
+import {SKIPPED_INDEXES} from '../../../rdb/skip.ts'
 
 const RECONNECT_MS = 200
 /** After a read of this size the next one waits a moment: each costs a sync, and a request to kv. */
@@ -247,7 +248,7 @@ export class ShardFollower {
     })
     for (const source of libraries)
       await owner.changeScripts(this, [Buffer.from('FUNCTION'), Buffer.from('LOAD'), source])
-    for (const note of notes) owner.tell(note)
+    for (const note of notes) if (note !== SKIPPED_INDEXES) owner.tell(note)
     this.#mayShrink = false
     await spool.update({
       checkpoint: {offset: state.offset, db: Math.max(0, Number(aux.get('repl-stream-db') ?? 0)), tags, changed: []},

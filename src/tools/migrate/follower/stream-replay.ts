@@ -25,7 +25,8 @@ import type {Request} from '../../../resp/request.ts'
 import type {Checkpoint, SpoolState} from './spool.ts'
 
 const NAME_BYTES_MAX = 32
-const IGNORED = /^(ping|replconf|multi|exec)$/
+/** The cutover reads the search indexes again, and the deletions of FT.DROPINDEX arrive as DEL. */
+const IGNORED = /^(ping|replconf|multi|exec|_?ft\._?(create|alter|drop|alias|internal_update)\w*)$/
 const SPECIAL = /^(select|flushall|flushdb|s?publish|swapdb|move|copy|function|script|eval|evalsha)$/
 const NO_KEY: Buffer = Buffer.alloc(0)
 const SENTINEL_CHANNEL = '__sentinel__:hello'

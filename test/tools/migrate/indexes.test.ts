@@ -1,0 +1,40 @@
+/** No server with search can be installed, so these tests give the migration its recorded replies. */
+import {casesOf} from '../../compat/answers/answers.ts'
+import {TestEngine, plain} from '../../core/support.ts'
+import {parseReply} from '../../support/resp-split.ts'
+import type {Reply} from '../../../src/client/protocol/reply.ts'
+import type {Source} from '../../../src/tools/migrate/source.ts'
+import type {Target} from '../../../src/tools/migrate/target.ts'
+import {expect, test} from 'vitest'
+import {parseSchema} from '../../../src/search/schema/parse-schema.ts'
+import {carryIndexes, definitionOf} from '../../../src/tools/migrate/indexes.ts'
+
+const recorded = (command: string, name: string) =>
+  casesOf('examples')[0]!.find(({request}) => request[0] === command && request[1] === name)!
+const infoOf = (name: string, change = (text: string) => text): Reply =>
+  plain(parseReply(Buffer.from(change(recorded('FT.INFO', name).resp2)))) as Reply
+
+test.each(['h', 'd'])("Redis' FT.INFO gives the definition of the index %s", (name) => {
+  expect(parseSchema(definitionOf(infoOf(name)))).toEqual(parseSchema(recorded('FT.CREATE', name).request.slice(2)))
+})
+
+test('kv follows the indexes of the old server, keeps those it has built, and names what it lacks', async () => {
+  const kv = new TestEngine()
+  const target = {
+    refresh: async () => ({}),
+    link: {call: async (args: string[]) => kv.run(...args)},
+  } as unknown as Target
+  const carry = (infos: Record<string, Reply>): Promise<string[]> => {
+    const call = async ([, name]: Buffer[]) => (name ? infos[name.toString()] : Object.keys(infos))
+    const source = {send: async () => [], info: async () => new Map(), open: async () => ({call, close() {}})}
+    return carryIndexes(target, source as unknown as Source, {host: '127.0.0.1', port: 1}, 16)
+  }
+  await carry({h: infoOf('h'), d: infoOf('d')})
+  const [built] = kv.engine.search.indexes.all
+  await carry({h: infoOf('h')})
+  expect(kv.connectTo(0).run('FT._LIST')).toEqual(['h'])
+  expect(kv.engine.search.indexes.all[0]).toBe(built)
+  expect(await carry({x: infoOf('h', (text) => text.replace('+GEO', '+GEOSHAPE'))})).toEqual([
+    expect.stringMatching(/index x: .*GEOSHAPE/),
+  ])
+})
