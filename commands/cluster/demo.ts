@@ -19,6 +19,7 @@ import {formatCount} from '../../src/tools/text/units.ts'
 import {shortId} from '../../src/tools/cluster/cluster-state.ts'
 import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 import {BUCKET_COUNT, DEFAULT_PORT} from '../../src/constants.ts'
+import {demoSearchLine} from '../../src/cli/demo/demo-index.ts'
 
 /** Where clients look for a Redis unless they are told otherwise. */
 const REDIS_PORT = 6379
@@ -188,6 +189,7 @@ export default class ClusterDemo extends BaseCommand {
     this.print(
       `Through ${isDetached ? 'a' : 'its'} proxy, that client notices the death of no node:\n\n  ${this.style.green(proxy)}\n`,
     )
+    this.print(`Search its five planets:\n\n  ${demoSearchLine(demo.nodes[0]!.standalonePort!)}\n`)
     this.print(`Watch it in a browser:\n\n  ${this.style.green(dashboard)}\n`)
     const victim = demo.nodes[2]
     if (victim && victim.name !== 'log' && replicas > 0)

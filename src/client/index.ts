@@ -13,6 +13,7 @@
  */
 export {connect, KvClient, type PopOptions, type SendOptions, type SetAndGetOptions} from './kv-client.ts'
 export {KvBloom, type BloomOptions} from './types/kv-bloom.ts'
+export {KvIndex, type SearchOptions, type SearchResult} from './types/kv-index.ts'
 export {KvJson, type JsonPatch, type JsonPath, type JsonReadOptions, type JsonSetOptions} from './types/kv-json.ts'
 export {KvList} from './types/kv-list.ts'
 export {KvMap} from './types/kv-map.ts'

@@ -35,6 +35,7 @@ import type {SetOptions, Value} from './commands/commands.ts'
 import type {Argument} from './protocol/encoder.ts'
 import type {KvReply} from './protocol/plain-reply.ts'
 import type {Transaction} from './batch/transaction.ts'
+import {KvIndex} from './types/kv-index.ts'
 
 /** Options of `set` that also gives back what was there. */
 export interface SetAndGetOptions extends SetOptions, CallOptions {
@@ -220,6 +221,11 @@ export class KvClient implements AsyncDisposable {
   /** The Bloom filter under this key. Nothing is sent by this. */
   bloom(key: Key): KvBloom {
     return new KvBloom(this.#router, key)
+  }
+
+  /** The search index with this name. `T` is the type of its JSON documents. Nothing is sent by this. */
+  index<T = Record<string, string>>(name: string): KvIndex<T> {
+    return new KvIndex<T>((args, options) => this.send(args, options), name)
   }
 
   /** The stream under this key. Nothing is sent by this. */

@@ -10,6 +10,7 @@ import {showJson} from './show-json.ts'
 import {streamTables, type StreamTable} from './stream-tables.ts'
 import {quoteBytes} from '../resp/quote.ts'
 import {isError, isList, isTagged, replyPairs, type Reply} from '../client/protocol/reply.ts'
+import {resultTable, syntaxPointer} from './show-search.ts'
 
 /** Of one value no more is shown on a screen; a file or a program gets it all. */
 const REPL_SHOWN_BYTES_MAX = 64 * 1024
@@ -25,22 +26,46 @@ export interface Screen {
 /** Between the columns of a table. */
 const GAP = 2
 const FIELD_CHARS_MIN = 8
+const CELL_LINES = 4
 const CUT = '…'
 const FIELDS: readonly Column[] = [{title: 'FIELD'}, {title: 'VALUE'}]
 const SCORES: readonly Column[] = [{title: 'MEMBER'}, {title: 'SCORE', align: 'right'}]
 
 /** Without a line end. `words`: the command that it answers. */
 export function showReply(reply: Reply, {style, columns}: Screen, words: readonly string[] = []): string {
-  if (isError(reply)) return style.red(`(error) ${reply.text}`)
+  if (isError(reply)) return style.red(`(error) ${reply.text}`) + syntaxPointer(words, reply.text)
   const cut = new Cut()
   const shown = cut.reply(reply)
   const rows = tableRows(shown)
   const titles = isTagged(shown) ? FIELDS : SCORES
   const text =
     showJson(words, shown, style) ??
+    showResults(words, shown, {style, columns}) ??
     showStream(words, shown, {style, columns}) ??
     (rows ? showTable(titles, rows, style, columns) : formatReply(shown, quoteBytes))
   return cut.notes.length === 0 ? text : `${text}\n${style.dim(cut.notes.join('\n'))}`
+}
+
+/** Undefined unless the reply has search results whose fields fit side by side. Long values are cut. */
+function showResults(words: readonly string[], reply: Reply, {style, columns}: Screen): string | undefined {
+  const table = resultTable(words, reply)
+  if (table === undefined) return undefined
+  const textOf = (cell: Reply): string => (isList(cell) ? cell.map(textOf).join(', ') : (cellOf(cell) ?? ''))
+  const rows = table.rows.map((row) => new Map(row.map(([name, value]) => [textOf(name), textOf(value)])))
+  const titles = [...new Set(rows.flatMap((row) => [...row.keys()]))]
+  const chars = Math.floor(columns / Math.max(1, titles.length)) - GAP
+  if (chars < FIELD_CHARS_MIN) return undefined
+  const fitted = (text = ''): string =>
+    text.length > CELL_LINES * chars ? text.slice(0, CELL_LINES * chars - 1) + CUT : text
+  const cells = rows.map((row) => titles.map((title) => folded(fitted(row.get(title)), chars).join('\n')))
+  const count = style.dim(`${formatCount(rows.length)} of ${formatCount(table.total)}`)
+  return titles.length === 0
+    ? count
+    : `${renderTable(
+        titles.map((title) => ({title})),
+        cells,
+        style.bold,
+      )}\n${count}`
 }
 
 /** The answer to a command about streams; undefined for any other, and for one that is too long to be laid out. */

@@ -53,6 +53,16 @@ export const PARTS: Readonly<Record<string, Part>> = {
     flags: ['rounds', 'only', 'kv'],
     load: async () => (await import('./json.ts')).runJson,
   },
+  search: {
+    about: 'queries for rare terms, unindexed writes, and a writer beside heavy queries',
+    flags: ['rounds', 'keys', 'kv'],
+    load: async () => (await import('./search.ts')).runSearch,
+  },
+  vectors: {
+    about: "HNSW with 768 dimensions beside Redis' vector sets",
+    flags: ['rounds', 'keys', 'kv', 'peers'],
+    load: async () => (await import('./search.ts')).runVectors,
+  },
   fsync: {
     about: 'CPU and latency of a write with --fsync always',
     flags: TABLE_FLAGS,

@@ -43,7 +43,7 @@ test('a restart, --load, a restore and the undo of a flush keep an index, and ex
   expect(await send(restored.plain, [['SELECT', '3'], ...SEARCH])).toEqual(['+OK\r\n', ...FOUND])
 
   expect(await send(restarted.plain, requestsOf('FLUSHDB; FT._LIST'))).toEqual(['+OK\r\n', '*0\r\n'])
-  const events = await kv(restarted, 'cluster', 'events', '--json')
+  const events = await kv(restarted, 'events', '--json')
   const [, id] = /"id": ?(\d+),[^{}]*"kind": ?"flush"/.exec(events)!
   await kv(restarted, 'restore', `${dataDir}/log`, '--undo', id!, '--yes')
   expect(await send(restarted.plain, SEARCH)).toEqual(FOUND)

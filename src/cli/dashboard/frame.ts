@@ -60,6 +60,20 @@ export interface FrameDatabase {
   readonly keys: number | null
 }
 
+/** One search index on one node. */
+export interface FrameIndex {
+  readonly name: string
+  /** Empty for the cluster port. */
+  readonly db: string
+  readonly node: string
+  readonly documents: number
+  readonly bytes: number
+  readonly failures: number
+  /** The shares of the keys that the index has read, and of its vectors that the graph has. */
+  readonly built: number
+  readonly linked: number
+}
+
 export interface SlowRequest {
   /** Unix ms. */
   readonly time: number
@@ -117,6 +131,7 @@ export interface Frame {
   /** Newest first, or why they cannot be read. */
   readonly events: readonly HistoryEvent[] | string
   readonly slowLog: readonly SlowRequest[] | string
+  readonly indexes: readonly FrameIndex[]
   /** Oldest first. The first frame of a stream has all, and each later one has only the newest. */
   readonly samples: readonly Sample[]
 }

@@ -22,6 +22,7 @@ import {readSlowLog} from './slow-log.ts'
 import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 import type {Problem} from '../check/problem.ts'
 import {linkTo, type ConnectFlags} from '../connection/connect.ts'
+import {readIndexes} from './indexes.ts'
 
 const LOOK_MS = 1_000
 const ASK_TIMEOUT_MS = 1_000
@@ -33,7 +34,7 @@ const NO_BACKUP: LastBackup = {time: null, hasFailed: false}
 /** The charts leave these out. Otherwise those of an idle cluster would show the dashboard itself. */
 const OWN_COMMANDS = /^(info|latency|slowlog|cluster|config|client|hello|auth|time|select|dbsize)(\||$)/
 
-interface Details extends Pick<Frame, 'slowLog'> {
+interface Details extends Pick<Frame, 'slowLog' | 'indexes'> {
   readonly databases: readonly DatabaseRow[] | undefined
   readonly problems: readonly Problem[]
   readonly notes: readonly string[]
@@ -49,7 +50,7 @@ export class Observer {
   #events: readonly HistoryEvent[] = []
   #eventsProblem = ''
   #backup = NO_BACKUP
-  #details: Details = {problems: [], notes: [], databases: undefined, slowLog: []}
+  #details: Details = {problems: [], notes: [], databases: undefined, slowLog: [], indexes: []}
   /** When the details were last asked for, and the statuses of the nodes at that time. */
   #detailed = {atMs: Number.NEGATIVE_INFINITY, statuses: ''}
 
@@ -116,6 +117,7 @@ export class Observer {
       databases: state && databasesOf(state, this.#details.databases),
       events: this.#eventsProblem || this.#events,
       slowLog: this.#details.slowLog,
+      indexes: this.#details.indexes,
       samples: [sample],
     }
   }
@@ -148,6 +150,7 @@ export class Observer {
       checkMembers(state, this.#link, this.#flags).then(keep),
       listDatabases(state, this.#link).then((databases) => keep({databases})),
       readSlowLog(this.#poller, state.members).then((slowLog) => keep({slowLog})),
+      readIndexes(this.#poller, state.members).then((indexes) => keep({indexes})),
     ])
     await Promise.race([reading, sleep(isChanged ? DETAILS_WAIT_MS : 0)])
   }

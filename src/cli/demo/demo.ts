@@ -22,6 +22,7 @@ import {counted, formatCount} from '../../tools/text/units.ts'
 import {withoutNodeVariables} from '../config/variables.ts'
 import {launcher} from '../framework/launcher.ts'
 import type {NodeEvent} from '../node/run.ts'
+import {addDemoIndex} from './demo-index.ts'
 
 export interface DemoOptions {
   /** Of the first node; the others take free ones. */
@@ -120,6 +121,7 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
     options.signal.throwIfAborted()
     const readyMs = Math.round(performance.now() - startedMs)
     const nodes = started.map(({event}, i) => describe(event, i < options.nodes ? nodeName(i) : 'log', counts))
+    await addDemoIndex({host, port: nodes[0]!.standalonePort!})
     const children = started.map(({child}) => child)
     const ended = watchNodes({
       ...{children, count: options.nodes, stop, isStopping: () => isStopping},

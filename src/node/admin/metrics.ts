@@ -15,6 +15,7 @@ import {flag, sum, type Metric, type Sources} from './metric.ts'
 import {servedExpiringKeys, servedKeys} from '../../core/execution/sizes/served-keys.ts'
 import type {Command} from '../../core/execution/command/command.ts'
 import type {Family, Point} from './metrics-text.ts'
+import {INDEX_METRICS} from './index-metrics.ts'
 
 const US = 1e-6
 
@@ -137,9 +138,10 @@ const DATA_METRICS: readonly Metric[] = [
   counter('kv_changes_total', 'Changes that were made here as master.', ({engine}) => engine.effects.changes),
   gauge(
     'kv_memory_used_bytes',
-    'Memory that keys and values take.',
+    'Memory that keys, values and search indexes take.',
     ({engine}) => engine.keyspace.memory.stats().usedBytes,
   ),
+  ...INDEX_METRICS,
   gauge(
     'kv_memory_allocated_bytes',
     'Memory reserved for keys and values.',

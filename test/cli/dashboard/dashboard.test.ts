@@ -57,6 +57,7 @@ test('it serves the page and all that the page names, only under its own name an
 test('its frames describe the cluster, and say so when no node answers', async () => {
   const node = await liveNode({standalonePort: 0, dataDir: tempDir('dashboard').path})
   const client = await connectTo(node.standalone!.port)
+  await client.call('FT.CREATE', 'a,b', 'SCHEMA', 't', 'TEXT')
   await client.call('CONFIG', 'SET', 'slowlog-log-slower-than', 0)
   await client.call('SET', '<script>', 'v')
   await client.call('CONFIG', 'SET', 'slowlog-log-slower-than', -1)
@@ -66,12 +67,13 @@ test('its frames describe the cluster, and say so when no node answers', async (
   const lines = createInterface(stream).on('error', () => undefined)
   lines.on('line', (line) => line.startsWith('data: ') && frames.push(JSON.parse(line.slice(6)) as Frame))
   const frame = await waitFor('a full frame', () =>
-    frames.find(({databases, slowLog}) => databases && slowLog.length > 0),
+    frames.find(({databases, slowLog, indexes}) => databases && slowLog.length > 0 && indexes.length > 0),
   )
   expect(frame).toMatchObject({
     verdict: {health: 'at risk', problems: [{command: expect.stringContaining('node start --port 0 --join')}]},
     nodes: [{status: 'up', masters: 16_384, keys: 1}],
     databases: [{db: 0, keys: 1}],
+    indexes: [{name: 'a,b', documents: 0, failures: 0, linked: 1}],
     slowLog: expect.arrayContaining([expect.objectContaining({command: 'SET <script> v'})]),
     events: expect.arrayContaining([expect.objectContaining({kind: 'node-joined'})]),
   })

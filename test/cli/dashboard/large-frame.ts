@@ -36,6 +36,7 @@ export function largeFrame(count: number, downSlot: number): Frame {
     })),
     events: [{id: 1, time: time - 20_000, kind: 'node-down', text: `${down} went down: its connection closed`}],
     slowLog: [],
+    indexes: [],
     samples: Array.from({length: 300}, (_, i) => sampleAt(time - (299 - i) * 1_000, count)),
   }
 }

@@ -4,7 +4,7 @@ import {counted, formatBytes, formatCount, formatUptime} from '../../../tools/te
 import {byId, element, show, table, type Column, type Content} from './dom.ts'
 import {known, latencyText, nodeColour, timeText, toneOf} from './format.ts'
 import type {HistoryEvent} from '../../../base/monitoring/cluster-event.ts'
-import type {Frame, FrameDatabase, FrameMove, FrameNode, SlowRequest, Verdict} from '../frame.ts'
+import type {Frame, FrameDatabase, FrameIndex, FrameMove, FrameNode, SlowRequest, Verdict} from '../frame.ts'
 
 const HEALTH: Readonly<Record<Verdict['health'], readonly [title: string, tone: string]>> = {
   healthy: ['Healthy', 'good'],
@@ -70,7 +70,18 @@ const SLOW_COLUMNS: readonly Column<SlowRequest>[] = [
   },
 ]
 
-export function showTables({nodes, databases, moves, events, slowLog}: Frame): void {
+const INDEX_COLUMNS: readonly Column<FrameIndex>[] = [
+  {title: 'Index', style: 'text', cell: ({name}) => name},
+  {title: 'Database', style: 'minor', cell: ({db}) => db},
+  {title: 'Node', style: 'wide', cell: ({node}) => node},
+  {title: 'Documents', style: 'number', cell: ({documents}) => formatCount(documents)},
+  {title: 'Memory', style: 'number', cell: ({bytes}) => formatBytes(bytes)},
+  {title: 'Failures', style: 'number', cell: ({failures}) => formatCount(failures)},
+  {title: 'Built', style: 'number wide', cell: ({built}) => `${Math.floor(100 * built)} %`},
+  {title: 'Linked', style: 'number wide', cell: ({linked}) => `${Math.floor(100 * linked)} %`},
+]
+
+export function showTables({nodes, databases, moves, events, slowLog, indexes}: Frame): void {
   // In a long list, a node in trouble must not be out of sight.
   const troubleFirst = nodes.toSorted((a, b) => Number(a.status === 'up') - Number(b.status === 'up'))
   show('node-count', formatCount(nodes.length))
@@ -78,6 +89,7 @@ export function showTables({nodes, databases, moves, events, slowLog}: Frame): v
   show('databases', table(DATABASE_COLUMNS, databases ?? [], 'No node has a standalone port.'))
   show('moves', table(MOVE_COLUMNS, moves, 'No bucket is moving.'))
   show('events', table(EVENT_COLUMNS, events, 'No events yet.'))
+  show('indexes', table(INDEX_COLUMNS, indexes, 'There are none. FT.CREATE makes one.'))
   show('slow-log', table(SLOW_COLUMNS, slowLog, 'No request was slow.'))
 }
 
