@@ -65,6 +65,26 @@ const codes = (n: number, offset: number): string => `(v128.load8x8_s offset=${o
 const floats = (n: number): string => `(v128.load offset=${ROW_HEAD_BYTES} ${inRow(n)})`
 const FLOAT_QUERY = set('a', `(v128.load offset=${QUERY_AT} ${get('i')})`)
 
+/** Two of the 32-bit floats at this address, as doubles. */
+const doubles = (name: string): string => `(f64x2.promote_low_f32x4 (v128.load64_zero ${sum(get(name), get('i'))}))`
+const FACTORS = [
+  ['a', 'a'],
+  ['a', 'b'],
+  ['b', 'b'],
+  ['gap', 'gap'],
+] as const
+const EXACT_SUMS = `(func (export "exactSums") (param $first i32) (param $second i32) (param $bytes i32)
+  (local $i i32) (local $a v128) (local $b v128) (local $gap v128) ${eachRow((n) => `(local $sum${n} v128)`)}
+  ${loop(
+    'i',
+    8,
+    get('bytes'),
+    `
+    ${set('a', doubles('first'))} ${set('b', doubles('second'))} ${set('gap', `(f64x2.sub ${get('a')} ${get('b')})`)}
+    ${eachRow((n) => set(`sum${n}`, `(f64x2.add ${get(`sum${n}`)} (f64x2.mul ${FACTORS[n]!.map(get).join(' ')}))`))}`,
+  )}
+  ${eachRow((n) => `(v128.store ${int(16 * n)} ${get(`sum${n}`)})`)})`
+
 export const KERNEL_TEXT = `(module
   (memory (export "memory") 1 ${KERNEL_BYTES_MAX / WASM_PAGE_BYTES} shared)
   ${measure(
@@ -79,7 +99,7 @@ export const KERNEL_TEXT = `(module
     'floatProducts',
     FLOAT_QUERY,
     (n) => `(f32x4.add ${get(`sum${n}`)} (f32x4.mul ${get('a')} ${floats(n)}))`,
-    (n) => total('f32', n),
+    (n) => similarity(n, total('f32', n)),
   )}
   ${measure(
     'floatDistances',
@@ -87,5 +107,6 @@ export const KERNEL_TEXT = `(module
     (n) => `(f32x4.add ${get(`sum${n}`)} (f32x4.mul (local.tee $b (f32x4.sub ${get('a')} ${floats(n)})) ${get('b')}))`,
     (n) => `(f32.mul (f32.const -0.5) ${total('f32', n)})`,
   )}
+  ${EXACT_SUMS}
   (func (export "widen") (param $row0 i32) (param $bytes i32) (local $i i32)
     ${loop('i', 16, get('bytes'), `(v128.store ${inQuery(0)} ${codes(0, 0)}) (v128.store ${inQuery(1)} ${codes(0, 8)})`)}))`

@@ -6,7 +6,7 @@ import {FSYNC_MODES, type FsyncMode} from '../base/fsync-mode.ts'
 import {databaseOfTag, isSpread, type Spread} from '../base/spread.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../constants.ts'
 import {LOG_NOTE} from './log-entry.ts'
-import {isIndexList, type StoredIndex} from './stored-index.ts'
+import {isIndexList, type StoredIndex} from '../base/search/stored-index.ts'
 
 export interface StoredScript {
   readonly source: string

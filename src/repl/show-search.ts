@@ -3,11 +3,13 @@
  */
 import {isList, isTagged, replyEntries, replyText, type Reply} from '../client/protocol/reply.ts'
 
-const SEARCHES = /^ft\.(search|aggregate)$/i
+const SEARCHES = /^ft\.(search|aggregate|cursor)$/i
 const CONTEXT_CHARS = 35
 
 export interface ResultTable {
   readonly total: number
+  /** 0 or absent: no more rows follow. */
+  readonly cursor?: number
   /** For each result its id, score and fields, by their names. */
   readonly rows: readonly (readonly (readonly [Reply, Reply])[])[]
 }
@@ -17,6 +19,10 @@ const entryOf = (map: Reply, name: string): Reply =>
 
 /** Undefined unless the reply has the results of a search, in RESP3. */
 export function resultTable([command = '']: readonly string[], reply: Reply): ResultTable | undefined {
+  if (isList(reply) && reply.length === 2) {
+    const page = resultTable([command], reply[0]!)
+    return page && {...page, cursor: Number(reply[1])}
+  }
   const results = SEARCHES.test(command) && isTagged(reply) ? entryOf(reply, 'results') : null
   if (!isList(results)) return undefined
   const rows = results.map((result) => [

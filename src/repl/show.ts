@@ -58,7 +58,11 @@ function showResults(words: readonly string[], reply: Reply, {style, columns}: S
   const fitted = (text = ''): string =>
     text.length > CELL_LINES * chars ? text.slice(0, CELL_LINES * chars - 1) + CUT : text
   const cells = rows.map((row) => titles.map((title) => folded(fitted(row.get(title)), chars).join('\n')))
-  const count = style.dim(`${formatCount(rows.length)} of ${formatCount(table.total)}`)
+  const count = style.dim(
+    table.cursor
+      ? `more rows at the cursor ${table.cursor}`
+      : `${formatCount(rows.length)} of ${formatCount(table.total)}`,
+  )
   return titles.length === 0
     ? count
     : `${renderTable(

@@ -32,7 +32,7 @@ class Subject {
   static async of(server: Server): Promise<Subject> {
     return new Subject(
       server,
-      await Connection.connect({host: '127.0.0.1', port: server.port}, {replyTimeoutMs: 600_000}),
+      await Connection.connect({host: '127.0.0.1', port: server.port}, {resp: 2, replyTimeoutMs: 600_000}),
     )
   }
 
@@ -132,7 +132,7 @@ export function runVectors(options: PartOptions): Promise<void> {
       replies.map((reply) => (reply as Reply[]).filter((one) => Buffer.isBuffer(one)).map(String))
     const truth = namesIn((await kv.run(ofKv('HYBRID_POLICY ADHOC_BF'))).replies)
     const rows = [rowOf('insert', inserts)]
-    for (let i = 0; i < 10; i++) await kv.run(ofKv('EF_RUNTIME 10'))
+    for (let i = 0; i < 40; i++) await kv.run(ofKv('EF_RUNTIME 10'))
     for (const width of WIDTHS) {
       const requests = [
         ofKv(`EF_RUNTIME ${width}`),

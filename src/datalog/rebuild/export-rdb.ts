@@ -21,7 +21,7 @@ import {keyInWords} from '../../redis-files/findings.ts'
 import {BucketStore, NO_EXPIRY, type RebuiltKey} from './bucket-store.ts'
 import {bucketsOf, partitionOf} from './partition-files.ts'
 import type {Rebuilt} from './rebuild.ts'
-import {commandsOfIndex} from '../../record/stored-index.ts'
+import {commandsOfIndex} from '../../base/search/stored-index.ts'
 
 const WRITE_BYTES = 1024 * 1024
 

@@ -78,7 +78,7 @@ export class IndexView {
   isVisible(segment: IndexSegment, row: number): boolean {
     const {source} = this
     if (source.mask[segment.buckets.values[row]!] === 0) return false
-    if (segment.expiries.values[row]! > source.now) return true
+    if (segment.expiryOf(row) > source.now) return true
     source.expired(segment.keys.get(row))
     return false
   }

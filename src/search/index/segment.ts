@@ -15,7 +15,7 @@ import type {Value} from '../value.ts'
 export const ROW_BITS = 15
 export const ROW_MASK = (1 << ROW_BITS) - 1
 /** What a row takes in the columns of fixed width, and in the table of keys. */
-const ROW_BYTES = 22 + NAME_ENTRY_BYTES
+const ROW_BYTES = 14 + NAME_ENTRY_BYTES
 const FAILURE_BYTES = 120
 
 /** What the keyspace knows about a document. */
@@ -32,7 +32,6 @@ export class IndexSegment {
   readonly postings: Postings
   readonly keys = new TextColumn()
   readonly buckets = new Column(Uint16Array)
-  readonly expiries = new Column(Float64Array)
   readonly digests = new Column(Float64Array)
   /** The memory that each row is charged with. 0: the row is dead. */
   readonly sizes = new Column(Int32Array)
@@ -52,6 +51,8 @@ export class IndexSegment {
   addedBytes = 0
   heldBytes = 0
   readonly #sortTexts: readonly (TextColumn | null)[]
+  /** Ends with the last row that has had an expiry. */
+  readonly #expiries = new Column(Float64Array)
   readonly #hasText: boolean
 
   constructor(slot: number, {fields}: Schema, seed: number) {
@@ -73,7 +74,7 @@ export class IndexSegment {
     let bytes = ROW_BYTES + moreBytes + this.keys.push(head.key)
     this.buckets.push(head.bucket)
     this.digests.push(digest)
-    this.expiries.push(0)
+    if (head.expiresAt < Infinity) bytes += 8
     this.setTimes(row, head)
     for (let field = 0; field < this.lists.length; field++) {
       const text = analysis.sortTexts[field]
@@ -97,7 +98,9 @@ export class IndexSegment {
   }
 
   setTimes(row: number, {expiresAt, changesAt}: DocumentHead): void {
-    this.expiries.values[row] = expiresAt
+    const expiries = this.#expiries
+    while (expiresAt < Infinity && expiries.length <= row) expiries.push(Infinity)
+    if (row < expiries.length) expiries.values[row] = expiresAt
     if (changesAt === Infinity) this.changeTimes.delete(row)
     else this.changeTimes.set(row, changesAt)
     this.firstChangeAt = Math.min(this.firstChangeAt, changesAt)
@@ -108,6 +111,10 @@ export class IndexSegment {
     this.changeTimes.delete(row)
     this.heldBytes -= this.sizes.values[row]!
     this.sizes.values[row] = 0
+  }
+
+  expiryOf(row: number): number {
+    return row < this.#expiries.length ? this.#expiries.values[row]! : Infinity
   }
 
   lengthOf(row: number): number {
@@ -127,8 +134,18 @@ export class IndexSegment {
 
   /** Gives back the room for further rows. */
   trim(): void {
-    const {postings, keys, buckets, expiries, digests, sizes, wordCounts, lists} = this
-    for (const part of [postings, keys, buckets, expiries, digests, sizes, wordCounts, ...lists, ...this.#sortTexts])
+    const {postings, keys, buckets, digests, sizes, wordCounts, lists} = this
+    for (const part of [
+      postings,
+      keys,
+      buckets,
+      this.#expiries,
+      digests,
+      sizes,
+      wordCounts,
+      ...lists,
+      ...this.#sortTexts,
+    ])
       part?.trim()
   }
 

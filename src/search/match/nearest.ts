@@ -30,6 +30,7 @@ export class Nearest implements Ranking {
   /** By slot, with the rows that pass the filter as `live`. */
   readonly #passed: (SegmentView | undefined)[] = []
   #passedCount = 0
+  #bestDistance = Infinity
 
   constructor(view: IndexView, knn: Knn) {
     this.#view = view
@@ -54,6 +55,7 @@ export class Nearest implements Ranking {
     if (this.#offered.has(number)) return
     this.#offered.add(number)
     hit.distance = this.#probe.distanceOf(hit)
+    this.#bestDistance = Math.min(this.#bestDistance, hit.distance)
     this.#top.offer(hit)
     this.limit = this.#top.last?.distance ?? Infinity
   }
@@ -84,14 +86,18 @@ export class Nearest implements Ranking {
       const found = graph.search(width)
       meter.spend((rows.measured - measured) * rows.rowCost)
       let isEnough = found.rows.length < width
+      let lowest = 0
       for (let i = 0, count = 0; i < found.rows.length; i++) {
         const row = found.rows[i]!
-        const isTooFar = rows.lowestDistance(row, found.similarities[i]!, query, share) > this.limit
+        lowest = rows.lowestDistance(row, found.similarities[i]!, query, share)
+        const isTooFar = lowest > this.limit
         const hit = isTooFar ? null : this.#hitOf(first + row)
         if (hit !== null) this.offer(hit)
         isEnough ||= isTooFar || (hit !== null && ++count >= this.#knn.k)
       }
-      if (isEnough) {
+      // If even the beam's last row may be the nearest, the codes cannot tell these rows apart.
+      const isBlurred = lowest < this.#bestDistance && 2 * width <= BEAM_MAX
+      if (isEnough && !isBlurred) {
         // No yield may come between the walk and this copy, or a row that is linked meanwhile would be in neither.
         if (waiting.length > 0) yield* this.#scan(idsOf(waiting, first))
         return true

@@ -5,13 +5,13 @@
 import {loadValue} from '../document/content.ts'
 import {rowsOf, type Bitmap} from '../index/bitmap.ts'
 import {Hit, type IndexView} from '../index/index-view.ts'
-import {exactDistance, unpackVector} from '../vector/elements.ts'
 import {SHARD_ROWS, type VectorStore} from '../vector/vector-store.ts'
 import type {Work} from '../../json/meter.ts'
 import type {IndexSegment} from '../index/segment.ts'
 import type {VectorClause} from '../query/query.ts'
 import type {Field} from '../schema/schema.ts'
 import type {Coded} from '../vector/quantizer.ts'
+import {exactDistance} from '../vector/exact.ts'
 
 /** So many rows stay in the processor's cache between the kernel's two passes. */
 const SCANNED_ROWS = 32
@@ -29,15 +29,15 @@ export class Probe {
   readonly query: Coded
   readonly #view: IndexView
   readonly #field: Field
-  readonly #numbers: Float64Array
+  readonly #vector: string
 
   constructor(view: IndexView, {field, vector}: VectorClause) {
     this.#view = view
     this.#field = field
     this.store = view.index.vectors[field.number]!
     this.query = this.store.quantizer.encode(vector, true)
-    this.#numbers = unpackVector(field.vector!, vector).slice(0, field.vector!.dimensions)
-    view.meter.spend(this.#numbers.length / 40)
+    this.#vector = vector
+    view.meter.spend(field.vector!.dimensions / 40)
   }
 
   /** The distance of the document's nearest vector; Infinity if it has none. */
@@ -48,8 +48,8 @@ export class Probe {
       const vector = this.#field.path
         ? store.shardOf(id).rows.exactOf(id % SHARD_ROWS)
         : loadValue(this.#view.source.content(hit.key), this.#field)
-      distance = Math.min(distance, exactDistance(store.options, this.#numbers, vector as string))
-      this.#view.meter.spend(1 + this.#numbers.length / 200)
+      distance = Math.min(distance, exactDistance(store.options, this.#vector, vector as string))
+      this.#view.meter.spend(1 + store.options.dimensions / 200)
     }
     return distance
   }

@@ -66,33 +66,6 @@ export function vectorProblem(options: VectorOptions, vector: string): string | 
   return null
 }
 
-/** The distance as Redis defines it, at the precision of the field's type. L2 is the square. */
-export function exactDistance(options: VectorOptions, query: Float64Array, vector: string): number {
-  const numbers = unpackVector(options, vector)
-  const distance =
-    options.metric === 'L2' ? squaredDistance(query, numbers) : 1 - product(query, numbers, options.metric === 'COSINE')
-  return options.type === 'FLOAT64' ? distance : Math.fround(distance)
-}
-
-function squaredDistance(a: Float64Array, b: Float64Array): number {
-  let sum = 0
-  for (let i = 0; i < a.length; i++) sum += (a[i]! - b[i]!) * (a[i]! - b[i]!)
-  return sum
-}
-
-/** The cosine of a zero vector counts as 0. */
-function product(a: Float64Array, b: Float64Array, isCosine: boolean): number {
-  let ab = 0
-  let aa = 0
-  let bb = 0
-  for (let i = 0; i < a.length; i++) {
-    ab += a[i]! * b[i]!
-    aa += a[i]! * a[i]!
-    bb += b[i]! * b[i]!
-  }
-  return isCosine && aa * bb > 0 ? Math.min(1, ab / Math.sqrt(aa * bb)) : ab
-}
-
 const halfTables: {FLOAT16?: Float32Array; BFLOAT16?: Float32Array} = {}
 
 /** The number for each pattern of 16 bits. */

@@ -9,6 +9,8 @@ export interface Kernel {
   readonly codeProducts: Measure
   readonly floatProducts: Measure
   readonly floatDistances: Measure
+  /** For two vectors of floats, writes the sums of aa, ab, bb and (a - b)² to address 0, each as two doubles. */
+  readonly exactSums: (a: number, b: number, bytes: number) => void
   /** Makes the codes at this address the query. */
   readonly widen: (codes: number, bytes: number) => void
   /** The memory is shared only because it then grows without detaching a buffer, which would slow all typed arrays. */

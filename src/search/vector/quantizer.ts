@@ -15,7 +15,11 @@ export interface Coded {
   readonly bytes: Uint8Array
   /** A code times this is a number of the rotated vector. */
   readonly scale: number
-  /** For L2, half of the squared length. */
+  /**
+   * Half of the squared length of what the codes hold; 0 for IP. A similarity is then minus half of the squared
+   * distance between two coded vectors, whose error shrinks with that distance. A plain product would blur
+   * near-duplicates.
+   */
   readonly bias: number
   /** The length of what the codes have lost, and that of the vector. */
   readonly error: number
@@ -44,22 +48,30 @@ export class Quantizer {
   encode(vector: string, isQuery: boolean): Coded {
     const turned = this.#turned
     const length = this.#load(vector)
-    const bias = this.#options.metric === 'L2' ? (length * length) / 2 : 0
     const bytes = Buffer.allocUnsafe(this.rowBytes * (isQuery && this.isCoded ? 2 : 1))
     if (!this.isCoded) {
       turned.forEach((number, i) => bytes.writeFloatLE(number, 4 * i))
-      return {bytes, scale: 1, bias, error: 0, length}
+      return {bytes, scale: 1, bias: this.#biasOf(length * length), error: 0, length}
     }
     const top = isQuery ? Math.min(0x7fff, Math.floor(2 ** 24 / turned.length)) : ROW_CODE_MAX
     const scale = rotate(turned) / top
-    const codes = new (isQuery ? Int16Array : Int8Array)(bytes.buffer, bytes.byteOffset, turned.length)
     let lost = 0
+    let square = 0
     for (let i = 0, inverse = 1 / scale; i < turned.length; i++) {
       const exact = turned[i]! * inverse
-      const code = (codes[i] = ((exact + 32_768.5) | 0) - 32_768)
+      const code = ((exact + 32_768.5) | 0) - 32_768
+      bytes[isQuery ? 2 * i : i] = code
+      if (isQuery) bytes[2 * i + 1] = code >> 8
+      square += code * code
       lost += (exact - code) * (exact - code)
     }
-    return {bytes, scale, bias, error: scale * Math.sqrt(lost), length}
+    return {bytes, scale, bias: this.#biasOf(scale * scale * square), error: scale * Math.sqrt(lost), length}
+  }
+
+  /** For COSINE a zero vector counts as a unit vector at a right angle to all others. */
+  #biasOf(square: number): number {
+    const {metric} = this.#options
+    return metric === 'IP' ? 0 : metric === 'COSINE' && square === 0 ? 0.5 : square / 2
   }
 
   /** Returns the length, which for COSINE becomes 1. */

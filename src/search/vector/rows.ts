@@ -33,7 +33,7 @@ export class VectorRows {
   #bytes!: Buffer
   readonly #kernel = newKernel()
   readonly #measure: Measure
-  readonly #isL2: boolean
+  readonly #metric: VectorOptions['metric']
   readonly #isCoded: boolean
   readonly #codeBytes: number
   readonly #exactBytes: number
@@ -48,9 +48,9 @@ export class VectorRows {
     keepsExact: boolean,
   ) {
     const {codeProducts, floatDistances, floatProducts, memory} = this.#kernel
-    this.#isL2 = metric === 'L2'
+    this.#metric = metric
     this.#isCoded = isCoded
-    this.#measure = isCoded ? codeProducts : this.#isL2 ? floatDistances : floatProducts
+    this.#measure = isCoded ? codeProducts : metric === 'L2' ? floatDistances : floatProducts
     this.#codeBytes = rowBytes
     this.#exactBytes = keepsExact ? dimensions * ELEMENT_BYTES[type] : 0
     this.#first = QUERY_AT + 2 * rowBytes
@@ -142,15 +142,19 @@ export class VectorRows {
   }
 
   /**
-   * The lowest distance that the row can have, by the Cauchy-Schwarz inequality. A `share` below 1 counts only that
-   * part of the codes' worst error.
+   * The lowest distance that the row can have, by the triangle inequality, or for IP by Cauchy-Schwarz. A `share` below
+   * 1 counts only that part of the codes' worst error.
    */
   lowestDistance(row: number, similarity: number, query: Coded, share: number): number {
     const at = this.#addressOf(row) >> 2
     const error = this.#floats[at + 2]!
     const length = this.#floats[at + 3]!
-    const ofCodes = query.length * error + (length + error) * query.error
-    const best = similarity + share * ofCodes + ROUNDING * (query.length * length + query.bias + this.#floats[at + 1]!)
-    return this.#isL2 ? -2 * best - 1e-30 : 1 - best - ROUNDING
+    const rounding = ROUNDING * (query.length * length + query.bias + this.#floats[at + 1]!)
+    if (this.#metric === 'IP')
+      return 1 - similarity - share * (query.length * error + (length + error) * query.error) - rounding - ROUNDING
+    const square = Math.max(0, -2 * (similarity + rounding))
+    const errors = error + query.error
+    const lowest = square - errors * (errors + 2 * share * Math.sqrt(square)) - 1e-30
+    return this.#metric === 'L2' ? lowest : lowest / 2
   }
 }

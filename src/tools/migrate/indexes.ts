@@ -13,7 +13,7 @@ import {SearchError} from '../../search/arguments.ts'
 import {parseSchema} from '../../search/schema/parse-schema.ts'
 import {FIELD_FLAGS} from '../../search/schema/schema.ts'
 import type {Address} from '../../base/address.ts'
-import type {StoredIndex} from '../../record/stored-index.ts'
+import type {StoredIndex} from '../../base/search/stored-index.ts'
 
 /** Each of these entries of FT.INFO becomes an option of FT.CREATE, unless it has the value that means "none". */
 const OPTIONS = [

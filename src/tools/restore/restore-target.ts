@@ -14,7 +14,7 @@ import {requireLevel, spreadKeyCount} from '../cluster/target-room.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
-import {indexTagOf, ownerOfIndex} from '../../record/stored-index.ts'
+import {indexTagOf, ownerOfIndex} from '../../base/search/stored-index.ts'
 
 const RETRY_MS = 100
 /** No argument is larger. */

@@ -168,7 +168,7 @@ const CONSUMERS: Suite = {
   ],
 }
 
-/** Valkey has neither of the next two types, so their cases are judged by their own growth. */
+/** Valkey has none of the next three, so their cases are judged by their own growth. */
 const DOCUMENT: Suite = {
   name: 'a JSON array of n / 4 objects',
   divisor: 4,
@@ -192,8 +192,22 @@ const FILTER: Suite = {
   once: ['bf.mexists k [m#]', 'bf.scandump k 1', 'dump k', 'bf.madd k [new#]', 'bf.insert new capacity N items [m#]'],
 }
 
+const INDEX: Suite = {
+  name: 'a search index of n / 4 hashes',
+  divisor: 4,
+  data: ['ft.create i schema t text g tag n numeric', 'hset k# t w# g g# n #'],
+  each: ['ft.search i w#', 'hset k# t new#'],
+  once: [
+    'ft.search i w* sortby n timeout 0',
+    'ft.aggregate i * groupby 1 g timeout 0',
+    'ft.info i',
+    'ft.tagvals i g',
+    'ft.dropindex i dd',
+  ],
+}
+
 export const TYPE_SUITES: readonly Suite[] = [
-  ...[DOCUMENT, FILTER],
+  ...[DOCUMENT, FILTER, INDEX],
   ...[STRING, HASH, EXPIRING_HASH, LIST, EQUAL_LIST, SET, SORTED_SET, GEO, HYPERLOGLOG, STREAM, GROUPS, CONSUMERS],
   {name: 'two strings of n / 2,000 numbers', data: ['append a #', 'append b @'], once: ['lcs a b'], divisor: 2000},
 ]

@@ -145,9 +145,9 @@ describe("Redis' directives", () => {
 
   test('those without a meaning are listed once, and the surprising ones get a note', async () => {
     const {unused, notes} = await check(
-      'bind 127.0.0.1\nsave 1 1\nsave 2 2\nhz 50\nloadmodule a.so\nsearch-timeout 5\ndir @',
+      'bind 127.0.0.1\nsave 1 1\nsave 2 2\nhz 50\nloadmodule a.so\nsearch-workers 5\ndir @',
     )
-    expect(unused).toEqual(['hz', 'loadmodule', 'save', 'search-timeout'])
+    expect(unused).toEqual(['hz', 'loadmodule', 'save', 'search-workers'])
     expect(notes).toEqual([expect.stringContaining('line 5: kv loads no modules')])
   })
 

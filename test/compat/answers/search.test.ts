@@ -29,7 +29,7 @@ function differences(cases: readonly Answer[][], proto: 2 | 3, segmentRows?: num
 test.each([
   [2, undefined],
   [3, 7],
-] as const)('search in RESP%i, with segments of %s rows', (proto, rows) => {
+] as const)('search in RESP%i, with segments of %s rows', {tags: ['ci']}, (proto, rows) => {
   expect(differences(casesOf('examples'), proto, rows)).toEqual([])
   expect(differences(casesOf('search'), proto, rows).sort()).toEqual(SEARCH_BUGS.toSorted())
 })

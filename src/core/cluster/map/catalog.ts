@@ -17,7 +17,7 @@ import {isMigration, type Migration} from '../../../protocol/migration.ts'
 import {isRestore, type Restore} from '../../../protocol/restore.ts'
 import type {Spread} from '../../../base/spread.ts'
 import type {CatalogContent, StoredLibrary, StoredScript, StoredUser} from '../../../record/catalog.ts'
-import type {StoredIndex} from '../../../record/stored-index.ts'
+import type {StoredIndex} from '../../../base/search/stored-index.ts'
 
 /** By these a proposer knows that a change was its own, also when a snapshot has brought it. */
 const TOKENS_MAX = 256

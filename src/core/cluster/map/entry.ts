@@ -26,7 +26,7 @@ import {isEventList, type ReportsEntry} from './history.ts'
 import {isMigration} from '../../../protocol/migration.ts'
 import {LEVEL_RESTORE, isRestore} from '../../../protocol/restore.ts'
 import type {MemberInfo} from './member.ts'
-import {isIndexList} from '../../../record/stored-index.ts'
+import {isIndexList} from '../../../base/search/stored-index.ts'
 
 /** Buckets and the epoch that the proposer knows of them: if it is another by now, the proposal is void for them. */
 export interface EpochBuckets {

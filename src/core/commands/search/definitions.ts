@@ -2,7 +2,7 @@
 import {NO_TAG} from '../../../base/database-tag.ts'
 import {Meter} from '../../../json/meter.ts'
 import {decodeCatalog} from '../../../record/catalog.ts'
-import {indexTagOf, ownerOfIndex, type StoredIndex} from '../../../record/stored-index.ts'
+import {indexTagOf, ownerOfIndex, type StoredIndex} from '../../../base/search/stored-index.ts'
 import {Arguments, SearchError} from '../../../search/arguments.ts'
 import {parseSchema} from '../../../search/schema/parse-schema.ts'
 import {writeName} from '../../../search/tasks/info-task.ts'

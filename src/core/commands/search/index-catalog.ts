@@ -1,6 +1,6 @@
 /** Changes the catalog's list of indexes. */
 import {CATALOG_INDEX_BYTES_MAX, SEARCH_INDEXES_MAX} from '../../../constants.ts'
-import {hasIndexName, ownerOfIndex, type StoredIndex} from '../../../record/stored-index.ts'
+import {hasIndexName, ownerOfIndex, type StoredIndex} from '../../../base/search/stored-index.ts'
 import {clientText} from '../../cluster/events/wording.ts'
 import {changeCatalogThen, newToken} from '../../execution/cluster-wide/catalog-change.ts'
 import {Refusal} from '../../execution/script/shebang.ts'

@@ -100,7 +100,9 @@ function* awaitBuild({engine: {effects}, job, upkeep, task, mayWait}: Reading): 
   if (upkeep.isBuilt || upkeep.isDropped) return
   const name = excerpt(upkeep.stored.name)
   if (upkeep.lacksRoom)
-    throw new SearchError(`OOM The index ${name} does not fit: raise maxmemory, or remove it with FT.DROPINDEX`)
+    throw new SearchError(
+      `OOM The index ${name} does not fit: raise maxmemory, or remove it with FT.DROPINDEX, without DD`,
+    )
   throw new SearchError(`TRYAGAIN The index ${name} is being built, and is ${Math.floor(100 * upkeep.progress)} % done`)
 }
 

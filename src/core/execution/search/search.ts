@@ -9,10 +9,10 @@ import type {Roles} from '../../cluster/replication/roles.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 
 const TIMEOUT_MS_DEFAULT = 500
-/**
- * A first scan may pass the memory limit by this share, so that a full node can rebuild its indexes after a restart.
- */
+/** A first scan may pass the memory limit by this share. */
 const BUILD_EXCESS = 0.1
+/** A restarted node gets more, because its replicas may have taken it above the limit before. */
+const REBUILD_EXCESS = 0.5
 /** A node with more unlinked vectors than this answers too slowly to be given buckets. */
 const UNLINKED_MAX = 50_000
 const READINESS_TICKS = 5
@@ -49,11 +49,17 @@ export class Search {
   #ticks = 0
 
   constructor({effects, roles, eviction, calls}: SearchingNode) {
-    const hasRoom = (): boolean => eviction.maxBytes === 0 || eviction.excessBytes < BUILD_EXCESS * eviction.maxBytes
+    const hasRoom = (isRebuild: boolean): boolean =>
+      eviction.maxBytes === 0 || eviction.excessBytes < (isRebuild ? REBUILD_EXCESS : BUILD_EXCESS) * eviction.maxBytes
     this.indexes = new Indexes(effects, hasRoom)
     this.cursors = new Cursors(effects)
     this.shares = new Shares(roles)
     this.#calls = calls
+  }
+
+  /** The present indexes were there before this process joined its cluster. */
+  noteStarting(): void {
+    for (const upkeep of this.indexes.all) upkeep.isRebuild = true
   }
 
   tick(): void {
@@ -68,11 +74,9 @@ export class Search {
     if (!isServed) for (const listener of this.lossListeners) listener(bucket)
   }
 
-  /** No index is in its first scan, or has many unlinked vectors. A scan that lacks memory is not waited for. */
+  /** No index is in its first scan, or has many unlinked vectors. */
   get isReady(): boolean {
-    return this.indexes.all.every(
-      ({isBuilt, lacksRoom, index}) => lacksRoom || (isBuilt && index.unlinkedCount <= UNLINKED_MAX),
-    )
+    return this.indexes.all.every(({isBuilt, index}) => isBuilt && index.unlinkedCount <= UNLINKED_MAX)
   }
 
   /** False while searches would be worse off at this peer than here. Asks the peer if that is not known. */

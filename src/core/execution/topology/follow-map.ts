@@ -36,7 +36,7 @@ export function followMap(engine: MapFollower, map: ClusterMap, self: MemberInfo
   followCatalog(engine, map.catalog)
   engine.effects.packsParts = map.level >= LEVEL_PACKED_PARTS
   engine.effects.keyspace.receipts.mayLose = map.level >= LEVEL_RECEIPT_LOSSES
-  if (map.member(self.id)?.incarnation !== self.incarnation) return
+  if (map.member(self.id)?.incarnation !== self.incarnation) return engine.search.noteStarting()
   engine.users.follow(map.catalog.users, map.clusterId)
   engine.settings.follow(map.catalog.settings)
 }

@@ -1,6 +1,6 @@
 /** All indexes of a node. It follows the catalog's definitions, and tells each index which of its keys change. */
 import {hiddenBytes, ownerOfTag, type Spread} from '../../../base/spread.ts'
-import {hasIndexName, ownerOfIndex, type StoredIndex} from '../../../record/stored-index.ts'
+import {hasIndexName, ownerOfIndex, type StoredIndex} from '../../../base/search/stored-index.ts'
 import {SearchError} from '../../../search/arguments.ts'
 import {ROW_BITS} from '../../../search/index/segment.ts'
 import {parseSchema} from '../../../search/schema/parse-schema.ts'
@@ -31,7 +31,7 @@ export class Indexes implements KeyWatcher, UpkeepOwner {
   all = NONE
   readonly effects: Effects
   readonly seed: number
-  readonly hasRoom: () => boolean
+  readonly hasRoom: UpkeepOwner['hasRoom']
   segmentRows = 1 << ROW_BITS
   shardRows = SHARD_ROWS
   /** The buckets in which an indexed key may have a change that is not acknowledged yet. Queries remove the others. */
@@ -43,7 +43,7 @@ export class Indexes implements KeyWatcher, UpkeepOwner {
   readonly #busy = new Set<Upkeep>()
   readonly #behind = new Set<Upkeep>()
 
-  constructor(effects: Effects, hasRoom: () => boolean) {
+  constructor(effects: Effects, hasRoom: UpkeepOwner['hasRoom']) {
     this.effects = effects
     this.seed = effects.keyspace.seed
     this.hasRoom = hasRoom

@@ -8,7 +8,7 @@ import {SearchIndex, type IndexOptions} from '../../../search/index/search-index
 import {expireAt} from '../keyspace/node.ts'
 import {StoredHash, contentOf} from './contents.ts'
 import {IndexedKeys} from './indexed-keys.ts'
-import type {StoredIndex} from '../../../record/stored-index.ts'
+import type {StoredIndex} from '../../../base/search/stored-index.ts'
 import type {Schema} from '../../../search/schema/schema.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {FrozenKeys} from './frozen-keys.ts'
@@ -18,7 +18,7 @@ const SCAN_COST = 0.3
 export interface UpkeepOwner extends Omit<IndexOptions, 'charge'> {
   readonly effects: Effects
   /** False: the node is so far above its memory limit that no first scan may go on. */
-  hasRoom(): boolean
+  hasRoom(isRebuild: boolean): boolean
   /** The indexes that cover the key of this node. */
   covering(node: number): readonly Upkeep[]
 }
@@ -30,6 +30,8 @@ export class Upkeep {
   readonly keys: IndexedKeys
   readonly queries = new Set<FrozenKeys>()
   isDropped = false
+  /** The index is older than this process. */
+  isRebuild = false
   readonly #owner: UpkeepOwner
   readonly #meter = new Meter()
   readonly #queue = new Set<string>()
@@ -78,7 +80,7 @@ export class Upkeep {
   }
 
   get lacksRoom(): boolean {
-    return !this.isBuilt && !this.#owner.hasRoom()
+    return !this.isBuilt && !this.#owner.hasRoom(this.isRebuild)
   }
 
   /** The share of the first scan that is done. */

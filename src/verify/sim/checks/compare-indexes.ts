@@ -26,7 +26,7 @@ function documentsOf(upkeep: Upkeep): Set<string> {
   const lines = segments.flatMap((segment) =>
     segment
       ? rowsOf(segment.live).map(
-          (row) => `${segment.keys.get(row)} (${segment.digests.values[row]!}, ${segment.expiries.values[row]!})`,
+          (row) => `${segment.keys.get(row)} (${segment.digests.values[row]!}, ${segment.expiryOf(row)})`,
         )
       : [],
   )

@@ -79,7 +79,12 @@ const EXAMPLES: Readonly<Record<MapEntry['type'], object>> = {
     token: START,
     restore: {token: START, revision: 1, source: 'a', name: 'kv.backup', into: null, startedAt: 1, isWriting: false},
   },
-  indexes: {version: 0, token: 'ab', removed: ['a'], added: [{id: 'b', name: 'n', aliases: [], tag: 0, args: []}]},
+  indexes: {
+    version: 0,
+    token: '0badcafe',
+    removed: ['a'],
+    added: [{id: 'b', name: 'n', aliases: [], tag: 0, args: []}],
+  },
   libraries: {version: 0, token: '0badcafe', removed: ['a'], added: [{name: 'b', source: '', functions: []}]},
 }
 

@@ -92,6 +92,17 @@ describe('memory', () => {
     expect([s.line('FT.DROPINDEX idx'), memory.usedBytes, s.line('DBSIZE')]).toEqual(['OK', before, 3_000])
   })
 
+  test('a paused build takes no buckets, and a restarted node may go further above its limit', () => {
+    const s = filled(1_000, null)
+    s.line(`CONFIG SET maxmemory ${s.engine.keyspace.memory.usedBytes + 1_000}`)
+    s.line('FT.CREATE idx SCHEMA t TEXT')
+    s.subject.settle()
+    expect(s.engine.search.isReady).toBe(false)
+    s.engine.search.noteStarting()
+    s.subject.advance(100)
+    expect([s.engine.search.isReady, s.info('num_docs')]).toEqual([true, 1_000])
+  })
+
   test('updates leave few dead rows, without any background work', () => {
     const s = filled(300)
     for (let i = 0; i < 10_000; i++) s.line(`HSET k${(i * i) % 293} n ${i}`)

@@ -119,6 +119,24 @@ test('HNSW keeps its recall with a filter, as a replica, and when every row is r
   expect(upkeep.index.unlinkedCount).toBe(1)
 })
 
+test('HNSW finds the nearest among near-duplicates', () => {
+  const random = new Prng(3)
+  const s = new Searcher('SCHEMA v VECTOR HNSW 8 TYPE FLOAT32 DIM 64 DISTANCE_METRIC COSINE EF_CONSTRUCTION 100')
+  const near = (centre: number): Buffer =>
+    floats(Array.from({length: 64}, (_, i) => Math.sin(i * centre) + random.below(100) / 20_000))
+  for (let i = 0; i < 1_500; i++) s.line(`HSET k${i} v`, near(1 + (i % 20)))
+  s.subject.settle()
+  let found = 0
+  for (let centre = 1; centre <= 10; centre++) {
+    const query = near(centre)
+    const [walked, exact] = ['', 'HYBRID_POLICY ADHOC_BF'].map(
+      (how) => s.keys(`*=>[KNN 10 @v $q ${how}]`, 'PARAMS', 2, 'q', query) as string[],
+    )
+    found += walked!.filter((key) => exact!.includes(key)).length
+  }
+  expect(found).toBeGreaterThan(80)
+})
+
 test('the committed kernel is what its source compiles to', () => {
   expect(readFileSync(REPO_ROOT + KERNEL_FILE, 'utf8')).toBe(kernelFile())
 })

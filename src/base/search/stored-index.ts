@@ -1,6 +1,6 @@
 /** The definition of a search index, as catalogs store it from feature level 9 on. Each character is one byte. */
-import {NO_TAG} from '../base/database-tag.ts'
-import {SPREAD_TAG, isLive, type DatabaseLayout} from '../base/spread.ts'
+import {NO_TAG} from '../database-tag.ts'
+import {SPREAD_TAG, isLive, type DatabaseLayout} from '../spread.ts'
 
 export interface StoredIndex {
   /** Differs for each FT.CREATE and FT.ALTER. */
