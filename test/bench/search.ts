@@ -52,7 +52,7 @@ class Subject {
 
   async info(name: string): Promise<number> {
     const reply = (await this.connection.call(['FT.INFO', 'idx'])) as Reply[]
-    return Number(replyText(reply[reply.indexOf(name) + 1]!))
+    return Number(replyText(reply[reply.indexOf(name) + 1]))
   }
 }
 

@@ -100,7 +100,7 @@ export class Cluster {
     this.#host = host
     this.#now = now
     this.stalls = new Stalls(now)
-    const {effects, parking, calls, events} = engine
+    const {effects, parking, calls, events, search} = engine
     const shared = {
       stalls: this.stalls,
       map: (): ClusterMap => this.map,
@@ -129,18 +129,7 @@ export class Cluster {
     this.disk = journal ? new OwnDisk(engine, journal, this.replica, this.sets) : null
     const {roles, replica, sets, gate} = this
     const {id: selfId, incarnation} = self
-    this.master = new Master({
-      ...shared,
-      effects,
-      parking,
-      roles,
-      replica,
-      sets,
-      gate,
-      search: engine.search,
-      selfId,
-      incarnation,
-    })
+    this.master = new Master({...shared, effects, parking, roles, replica, sets, gate, search, selfId, incarnation})
     const room = {memory: effects.keyspace.memory, eviction: engine.eviction}
     this.bucketRoles = new BucketRoles({...shared, ...room, roles, replica, master: this.master})
     this.memory = new ClusterMemory(this, engine)

@@ -52,7 +52,7 @@ test.each([
 test('a list joins several groups, and a filter follows the reducers', () => {
   const stages =
     'AS w GROUPBY 1 @w REDUCE COUNT_DISTINCT 1 @price AS n REDUCE RANDOM_SAMPLE 2 @price 5 AS all FILTER @n>1 SORTBY 1 @w'
-  const row = (word: string): Plain => ['w', word, 'n', '2', 'all', expect.arrayContaining(['1', '3'])]
+  const row = (word: string): unknown[] => ['w', word, 'n', '2', 'all', expect.arrayContaining(['1', '3'])]
   expect(shop().line('FT.AGGREGATE idx * LOAD 1 body APPLY', 'split(@body, " ")', ...stages.split(' '))).toEqual([
     2,
     row('frame'),
