@@ -28,6 +28,7 @@ import {BACKUP_FIXTURE} from './backup.ts'
 import type {MapEntry} from '../../src/core/cluster/map/entry.ts'
 import type {NodeOptions} from '../../src/node/options.ts'
 import type {TestServer} from '../support/server.ts'
+import {INDEXES_FIXTURE, INDEX_READS} from './indexes.ts'
 
 const HERE = fileURLToPath(new URL('.', import.meta.url))
 
@@ -54,18 +55,17 @@ test.each(['log', 'kv.save'])('every type that 0.5 stored is opened whole: %s', 
   expect(await send(node.port, TYPE_READS)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
 })
 
-test.each(['log', 'kv.save'])('JSON documents and Bloom filters are opened whole: %s', async (name) => {
-  const {path} = tempDir('released')
-  unpack(DOCUMENTS_FIXTURE, path)
-  node = await startKv({load: [join(path, name)]})
-  expect(await send(node.port, DOCUMENT_READS)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
-})
-
-test.each(['log', 'kv.save'])('records of many parts are opened whole: %s', async (name) => {
-  const {path} = tempDir('released')
-  unpack(PARTS_FIXTURE, path)
-  node = await startKv({load: [join(path, name)]})
-  expect(await send(node.port, PARTS_READS)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
+describe.each([
+  ['JSON documents and Bloom filters', DOCUMENTS_FIXTURE, DOCUMENT_READS],
+  ['search indexes', INDEXES_FIXTURE, INDEX_READS],
+  ['records of many parts', PARTS_FIXTURE, PARTS_READS],
+])('%s', (_, fixture, reads) => {
+  test.each(['log', 'kv.save'])('they are opened whole: %s', async (name) => {
+    const {path} = tempDir('released')
+    unpack(fixture, path)
+    node = await startKv({load: [join(path, name)]})
+    expect(await send(node.port, reads)).toEqual(JSON.parse(readFileSync(join(path, 'content.json'), 'utf8')))
+  })
 })
 
 test.each(['log', 'kv.save'])('the keys of a file with receipts are loaded: %s', async (name) => {
