@@ -60,7 +60,10 @@ test.each(seeds(1, 100))('random queries, expressions and options never throw, s
   const random = new Prng(seed)
   const s = new Searcher(SCHEMA)
   const some = (text: string): string[] =>
-    Array.from({length: 1 + random.below(6)}, () => text.split(' ')[random.below(text.split(' ').length)]!)
+    Array.from(
+      {length: 1 + random.below(1 + random.below(8))},
+      () => text.split(' ')[random.below(text.split(' ').length)]!,
+    )
   const shared = (): Argument[] => [
     'PARAMS',
     2,
