@@ -11,7 +11,7 @@ export interface Accumulator {
 }
 
 export interface Reducer {
-  /** Its accumulators are `Moments`, which masters can send in place of their rows. */
+  /** The reducer's accumulators are `Moments`, which masters can send in place of their rows. */
   readonly isMergeable: boolean
   start(): Accumulator
 }

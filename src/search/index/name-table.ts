@@ -6,7 +6,7 @@
 export const NOT_FOUND = -1
 const FIRST_SLOTS = 4
 const LOAD_MAX = 0.75
-/** What an entry takes at the usual load. */
+/** The bytes that one name's entry takes at the table's usual load factor. */
 export const NAME_ENTRY_BYTES = 16
 
 export class NameTable {

@@ -14,11 +14,11 @@ import type {Value} from '../value.ts'
 /** A document's number is its segment's slot and then its row. */
 export const ROW_BITS = 15
 export const ROW_MASK = (1 << ROW_BITS) - 1
-/** What a row takes in the columns of fixed width, and in the table of keys. */
+/** The bytes that a document's row takes in the columns of fixed width, and in the table of keys. */
 const ROW_BYTES = 14 + NAME_ENTRY_BYTES
 const FAILURE_BYTES = 120
 
-/** What the keyspace knows about a document. */
+/** A document's key and metadata from the keyspace, without its fields. */
 export interface DocumentHead {
   readonly key: string
   readonly bucket: number

@@ -40,7 +40,7 @@ function shortestSpan(lists: Lists): number {
   }
 }
 
-/** What some scorers divide by: the root of the sum of the squared distances between neighbouring words. */
+/** Returns the divisor of a score: the root of the sum of the squared distances between neighbouring words. */
 export function distancePenalty(lists: Lists): number {
   let sum = 0
   for (let i = 1; i < lists.length; i++) sum += shortestSpan([lists[i - 1]!, lists[i]!]) ** 2

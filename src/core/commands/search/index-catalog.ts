@@ -40,7 +40,7 @@ export function storedNamed(
   return indexes.find((one) => ownerOfIndex(spread, one) === owner && hasIndexName(one, name))
 }
 
-/** Those of the offered indexes whose names are free, with new ids. An alias that is taken is left out. */
+/** Returns the offered indexes whose names are free, with new ids. An alias that is taken is left out. */
 export function indexesToAdd(
   own: Pick<Catalog, 'indexes' | 'spread'>,
   offered: readonly StoredIndex[],

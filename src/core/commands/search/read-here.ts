@@ -175,7 +175,7 @@ class Guard {
     for (const bucket of this.#changedBuckets()) gate.touch(bucket, false)
   }
 
-  /** Those of the mask. It also forgets the buckets whose changes are all acknowledged. */
+  /** Returns the changed buckets in the query's mask, and forgets buckets whose changes are all acknowledged. */
   #changedBuckets(): number[] {
     const {gate, effects, parking, roles, search} = this.#reading.engine
     const {changedBuckets} = search.indexes

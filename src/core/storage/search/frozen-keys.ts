@@ -10,7 +10,7 @@ import type {IndexedKeys} from './indexed-keys.ts'
 
 const COPY_BYTES_MAX = 4 * 1024 * 1024
 const ALL_COPIES_BYTES_MAX = 64 * 1024 * 1024
-/** What a copy takes on the heap beside its value. */
+/** The heap bytes that the copy of a document takes beside its value. */
 const COPY_OVERHEAD_BYTES = 400
 const EXPIRED_KEYS_MAX = 200
 
