@@ -57,20 +57,23 @@ export const LEVEL_MODULE_TYPES = 9
 /** From this level on, the catalog can have search indexes. */
 export const LEVEL_SEARCH = 9
 
-const LIFE_DIGITS = 16
+const RANDOM_DIGITS = 16
 const LEVEL_DIGITS = 4
 export const LEVEL_MAX = 0xffff
 
 /** `life`: 16 hex digits, others at each start. */
-export function makeIncarnation(life: string, level = FEATURE_LEVEL): string {
-  assert(life.length === LIFE_DIGITS && level <= LEVEL_MAX, 'an incarnation has its length, so that the level is found')
-  return level === LEVEL_FIRST ? life : life + level.toString(16).padStart(LEVEL_DIGITS, '0')
+export function makeIncarnation(random: string, level = FEATURE_LEVEL): string {
+  assert(
+    random.length === RANDOM_DIGITS && level <= LEVEL_MAX,
+    'an incarnation has its length, so that the level is found',
+  )
+  return level === LEVEL_FIRST ? random : random + level.toString(16).padStart(LEVEL_DIGITS, '0')
 }
 
 /** The highest level that the process can work at. */
 export function levelOf(incarnation: string): number {
-  if (incarnation.length !== LIFE_DIGITS + LEVEL_DIGITS) return LEVEL_FIRST
-  return Math.max(LEVEL_FIRST, Number.parseInt(incarnation.slice(LIFE_DIGITS), 16))
+  if (incarnation.length !== RANDOM_DIGITS + LEVEL_DIGITS) return LEVEL_FIRST
+  return Math.max(LEVEL_FIRST, Number.parseInt(incarnation.slice(RANDOM_DIGITS), 16))
 }
 
 /** Why a process that can only do `its` level has no place in a cluster at this one. */

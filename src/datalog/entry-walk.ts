@@ -1,6 +1,6 @@
 /** Iterates over the records or lines of a log entry. The code that writes, indexes and checks logs all uses it. */
 import {walkFrames} from '../record/codec.ts'
-import {decodeLogLines, LOG_IMAGE, LOG_NOTE, LOG_RECORDS} from '../record/log-entry.ts'
+import {decodeLogLines, LOG_SNAPSHOT, LOG_NOTE, LOG_RECORDS} from '../record/log-entry.ts'
 import type {LogLine} from '../record/log-entry.ts'
 import type {RecordCursor} from '../record/codec.ts'
 
@@ -14,7 +14,7 @@ export interface EntryVisitor {
 /** Returns what is wrong with the body, in words, or null. What stands before the fault was told. */
 export function walkEntry(kind: number, body: Buffer, cursor: RecordCursor, visitor: EntryVisitor): string | null {
   if (kind === LOG_NOTE) return null
-  if (kind === LOG_RECORDS || kind === LOG_IMAGE) {
+  if (kind === LOG_RECORDS || kind === LOG_SNAPSHOT) {
     return walkFrames(body, cursor, ({bucket, epoch, firstSeq, changes}) =>
       visitor.record(kind, bucket, epoch, firstSeq, changes),
     )

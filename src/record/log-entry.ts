@@ -18,25 +18,25 @@ import {BUCKET_COUNT} from '../constants.ts'
 import {bytesOf} from './frame-rows.ts'
 
 export const LOG_RECORDS = 1
-export const LOG_IMAGE = 2
-export const LOG_IMAGE_BEGIN = 3
-export const LOG_IMAGE_END = 4
+export const LOG_SNAPSHOT = 2
+export const LOG_SNAPSHOT_BEGIN = 3
+export const LOG_SNAPSHOT_END = 4
 export const LOG_EPOCH = 5
 export const LOG_NOTE = 6
 
 export function hasFrames(kind: number): boolean {
-  return kind === LOG_RECORDS || kind === LOG_IMAGE
+  return kind === LOG_RECORDS || kind === LOG_SNAPSHOT
 }
 
 /** Why an image begins. The first: the log knew nothing of the bucket. A gap: it knew something that its master could not go on from. */
-export const IMAGE_FIRST = 0
-export const IMAGE_GAP = 1
+export const SNAPSHOT_FIRST = 0
+export const SNAPSHOT_GAP = 1
 /** Made by compaction: no node sent it. */
-export const IMAGE_COMPACTED = 2
+export const SNAPSHOT_COMPACTED = 2
 /** The log missed nothing, but the segment with the image before this one is to be removed. */
-export const IMAGE_RENEWED = 3
+export const SNAPSHOT_RENEWED = 3
 /** None does: the bucket is not here any more. Only in a node's own log. */
-export const IMAGE_DROPPED = 4
+export const SNAPSHOT_DROPPED = 4
 
 export interface LogLine {
   readonly bucket: number

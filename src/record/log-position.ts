@@ -3,7 +3,7 @@
  * all keep this table. It can be stored and loaded.
  */
 import {BUCKET_COUNT} from '../constants.ts'
-import {IMAGE_DROPPED, IMAGE_RENEWED, LOG_EPOCH, LOG_IMAGE_BEGIN, LOG_IMAGE_END} from './log-entry.ts'
+import {SNAPSHOT_DROPPED, SNAPSHOT_RENEWED, LOG_EPOCH, LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END} from './log-entry.ts'
 import type {LogLine} from './log-entry.ts'
 
 /** Nothing is known of the bucket; an image of it has begun; it is whole. */
@@ -30,13 +30,13 @@ export class LogPositions {
   line(kind: number, {bucket, epoch, seq, code}: LogLine): boolean {
     const state = this.state[bucket]
     const isHere = epoch === this.epoch[bucket] && seq === this.seq[bucket]
-    if (kind === LOG_IMAGE_BEGIN) {
+    if (kind === LOG_SNAPSHOT_BEGIN) {
       // Until a new image ends, the old one holds.
-      if (code === IMAGE_RENEWED && state === LOG_WHOLE && isHere) return true
-      if (code === IMAGE_DROPPED) return this.#forget(bucket)
+      if (code === SNAPSHOT_RENEWED && state === LOG_WHOLE && isHere) return true
+      if (code === SNAPSHOT_DROPPED) return this.#forget(bucket)
       this.state[bucket] = LOG_BEGUN
       this.seq[bucket] = seq
-    } else if (kind === LOG_IMAGE_END) {
+    } else if (kind === LOG_SNAPSHOT_END) {
       if (state === LOG_NONE || !isHere) return false
       this.state[bucket] = LOG_WHOLE
     } else if (kind !== LOG_EPOCH || state !== LOG_WHOLE || seq !== this.seq[bucket] || epoch < this.epoch[bucket]!) {

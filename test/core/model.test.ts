@@ -7,7 +7,7 @@ import fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../src/constants.ts'
 import {RecordWriter} from '../../src/record/codec.ts'
-import {canonicalImage} from '../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../src/core/storage/keyspace/canonical.ts'
 import {checkKeyspace, contents, emptyBytes} from './keyspace-check.ts'
 import {Model} from './model.ts'
 import {replay} from './records.ts'
@@ -73,8 +73,8 @@ function expectSame(a: TestEngine, b: TestEngine): void {
     if (a.engine.effects.seq[bucket] !== b.engine.effects.seq[bucket])
       throw new Error(`seqs of bucket ${bucket} differ`)
     if (a.engine.keyspace.bucketCount(bucket) === 0 && b.engine.keyspace.bucketCount(bucket) === 0) continue
-    const left = canonicalImage(a.engine.keyspace, bucket)
-    const right = canonicalImage(b.engine.keyspace, bucket)
+    const left = canonicalSnapshot(a.engine.keyspace, bucket)
+    const right = canonicalSnapshot(b.engine.keyspace, bucket)
     expect(left.equals(right)).toBe(true)
   }
 }

@@ -1,12 +1,12 @@
 /** Logs for tests: random entries that follow each other as a data-log node would write them, and what a reader gives back. */
 import {
   encodeLogLines,
-  IMAGE_FIRST,
-  IMAGE_GAP,
+  SNAPSHOT_FIRST,
+  SNAPSHOT_GAP,
   LOG_EPOCH,
-  LOG_IMAGE,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_NOTE,
   LOG_RECORDS,
 } from '../../src/record/log-entry.ts'
@@ -54,27 +54,28 @@ export class LogMaker {
     const roll = this.#prng.below(20)
     if (roll === 0) return {kind: LOG_NOTE, body: Buffer.from(JSON.stringify({note: this.#prng.next32()}))}
     if (position.state === 'none' || roll === 1) return this.begin(bucket)
-    if (position.state === 'begun' && roll < 8) return roll < 5 ? this.image(bucket) : this.line(LOG_IMAGE_END, bucket)
+    if (position.state === 'begun' && roll < 8)
+      return roll < 5 ? this.snapshot(bucket) : this.line(LOG_SNAPSHOT_END, bucket)
     if (position.state === 'whole' && roll === 2) return this.line(LOG_EPOCH, bucket)
     return this.records(1 + this.#prng.below(4))
   }
 
   begin(bucket: number): PlainEntry {
     const position = this.at.get(bucket)!
-    const code = position.state === 'none' ? IMAGE_FIRST : IMAGE_GAP
-    if (code === IMAGE_GAP) position.seq += 5
+    const code = position.state === 'none' ? SNAPSHOT_FIRST : SNAPSHOT_GAP
+    if (code === SNAPSHOT_GAP) position.seq += 5
     position.state = 'begun'
-    return {kind: LOG_IMAGE_BEGIN, body: encodeLogLines([{bucket, epoch: position.epoch, seq: position.seq, code}])}
+    return {kind: LOG_SNAPSHOT_BEGIN, body: encodeLogLines([{bucket, epoch: position.epoch, seq: position.seq, code}])}
   }
 
-  image(bucket: number): PlainEntry {
+  snapshot(bucket: number): PlainEntry {
     const {epoch, seq} = this.at.get(bucket)!
-    return {kind: LOG_IMAGE, body: this.#frame([{bucket, epoch, seq}])}
+    return {kind: LOG_SNAPSHOT, body: this.#frame([{bucket, epoch, seq}])}
   }
 
   line(kind: number, bucket: number): PlainEntry {
     const position = this.at.get(bucket)!
-    if (kind === LOG_IMAGE_END) position.state = 'whole'
+    if (kind === LOG_SNAPSHOT_END) position.state = 'whole'
     else position.epoch++
     const line: LogLine = {bucket, epoch: position.epoch, seq: position.seq, code: 0}
     return {kind, body: encodeLogLines([line])}

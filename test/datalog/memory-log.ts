@@ -4,8 +4,8 @@ import {
   decodeLogLines,
   encodeLogLines,
   LOG_EPOCH,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_NOTE,
   LOG_RECORDS,
 } from '../../src/record/log-entry.ts'
@@ -63,7 +63,7 @@ export class MemoryLog implements LogReader, LogWriter {
   }
 
   #followLines({kind, body}: LoggedEntry): void {
-    if (kind !== LOG_IMAGE_BEGIN && kind !== LOG_IMAGE_END && kind !== LOG_EPOCH) return
+    if (kind !== LOG_SNAPSHOT_BEGIN && kind !== LOG_SNAPSHOT_END && kind !== LOG_EPOCH) return
     for (const line of decodeLogLines(body)!) {
       if (!this.positions.line(kind, line)) throw new Error(`position ${JSON.stringify(line)} does not follow`)
     }

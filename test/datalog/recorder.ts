@@ -4,15 +4,15 @@
  */
 import fc from 'fast-check'
 import {BucketSnapshot} from '../../src/core/storage/keyspace/bucket-snapshot.ts'
-import {canonicalImage} from '../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../src/core/storage/keyspace/canonical.ts'
 import {Change, RecordWriter} from '../../src/record/codec.ts'
 import {
-  IMAGE_FIRST,
-  IMAGE_GAP,
+  SNAPSHOT_FIRST,
+  SNAPSHOT_GAP,
   LOG_EPOCH,
-  LOG_IMAGE,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_NOTE,
   LOG_RECORDS,
 } from '../../src/record/log-entry.ts'
@@ -24,7 +24,7 @@ interface Followed {
   readonly bucket: number
   readonly writer: RecordWriter
   isFollowed: boolean
-  image: {readonly walk: BucketSnapshot; readonly writer: RecordWriter} | null
+  snapshot: {readonly walk: BucketSnapshot; readonly writer: RecordWriter} | null
   isWhole: boolean
   hasBegun: boolean
   /** Canonical content that the log should give; null: it cannot know. */
@@ -42,7 +42,7 @@ export class Recorder {
     this.buckets = [...new Set(keys.map((key) => bucketOf(subject, key)))].map((bucket) => {
       const writer = new RecordWriter()
       subject.engine.effects.listen(bucket, writer)
-      return {bucket, writer, isFollowed: false, image: null, isWhole: false, hasBegun: false, content: null}
+      return {bucket, writer, isFollowed: false, snapshot: null, isWhole: false, hasBegun: false, content: null}
     })
   }
 
@@ -75,30 +75,30 @@ export class Recorder {
     this.#keepContent(followed)
     const {effects} = this.subject.engine
     const writer = new RecordWriter()
-    const code = followed.hasBegun ? IMAGE_GAP : IMAGE_FIRST
-    this.log.lines(LOG_IMAGE_BEGIN, [{...this.#position(followed.bucket), code}], this.subject.now)
+    const code = followed.hasBegun ? SNAPSHOT_GAP : SNAPSHOT_FIRST
+    this.log.lines(LOG_SNAPSHOT_BEGIN, [{...this.#position(followed.bucket), code}], this.subject.now)
     followed.hasBegun = followed.isFollowed = true
     followed.isWhole = false
-    followed.image = {walk: new BucketSnapshot(effects, followed.bucket, writer, false), writer}
+    followed.snapshot = {walk: new BucketSnapshot(effects, followed.bucket, writer, false), writer}
   }
 
   /** Some of the image; it may be over then. */
   step(index: number, budget: number): void {
     const followed = this.buckets[index]!
     this.#drain(followed)
-    if (followed.image === null) return
-    const {walk, writer} = followed.image
+    if (followed.snapshot === null) return
+    const {walk, writer} = followed.snapshot
     const isOver = walk.step(budget) > 0
     const frames = Buffer.from(writer.frame())
-    if (frames.length > 0) this.log.append(LOG_IMAGE, frames, this.subject.now)
+    if (frames.length > 0) this.log.append(LOG_SNAPSHOT, frames, this.subject.now)
     if (!isOver) return
-    this.log.lines(LOG_IMAGE_END, [this.#position(followed.bucket)], this.subject.now)
-    followed.image = null
+    this.log.lines(LOG_SNAPSHOT_END, [this.#position(followed.bucket)], this.subject.now)
+    followed.snapshot = null
     followed.isWhole = true
   }
 
   finish(index: number): void {
-    while (this.buckets[index]!.image !== null) this.step(index, 1000)
+    while (this.buckets[index]!.snapshot !== null) this.step(index, 1000)
   }
 
   /** The connection is lost: what happens now is not heard of. */
@@ -106,7 +106,7 @@ export class Recorder {
     const followed = this.buckets[index]!
     this.#keepContent(followed)
     followed.isFollowed = false
-    followed.image = null
+    followed.snapshot = null
   }
 
   /** Another master goes on with the same content. */
@@ -135,12 +135,12 @@ export class Recorder {
   }
 
   #content(bucket: number): Buffer {
-    return canonicalImage(this.subject.engine.keyspace, bucket)
+    return canonicalSnapshot(this.subject.engine.keyspace, bucket)
   }
 }
 
 export function contentOf(store: BucketStore, bucket: number): Buffer {
-  return canonicalImage(store.effects.keyspace, bucket)
+  return canonicalSnapshot(store.effects.keyspace, bucket)
 }
 
 /** What may happen to the log of one of so many buckets. */

@@ -3,12 +3,12 @@ import {expect, test} from 'vitest'
 import {keyBucket} from '../../src/base/crc16.ts'
 import {Prng} from '../../src/base/prng.ts'
 import {JsonLines} from '../../src/cli/log/log-lines.ts'
-import {canonicalImage} from '../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../src/core/storage/keyspace/canonical.ts'
 import {BucketSnapshot} from '../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {Backlog} from '../../src/core/cluster/replication/backlog.ts'
 import {Tail} from '../../src/datalog/reader/tail.ts'
 import {RecordCursor, RecordWriter, walkFrames} from '../../src/record/codec.ts'
-import {LOG_IMAGE, LOG_RECORDS} from '../../src/record/log-entry.ts'
+import {LOG_SNAPSHOT, LOG_RECORDS} from '../../src/record/log-entry.ts'
 import {OP_NAMES, OP_PARTS} from '../../src/record/op.ts'
 import {PAIRS_MAX} from '../../src/record/pairs.ts'
 import {replay} from '../core/records.ts'
@@ -33,13 +33,13 @@ class Master extends TestEngine {
 
   snapshot(budget = 50): Buffer {
     const writer = new RecordWriter()
-    const image = new BucketSnapshot(this.engine.effects, BUCKET, writer, false)
-    while (image.step(budget) <= 0);
+    const snapshot = new BucketSnapshot(this.engine.effects, BUCKET, writer, false)
+    while (snapshot.step(budget) <= 0);
     return Buffer.from(writer.frame())
   }
 }
 
-const contentOf = ({engine}: TestEngine): string => canonicalImage(engine.keyspace, BUCKET).toString('latin1')
+const contentOf = ({engine}: TestEngine): string => canonicalSnapshot(engine.keyspace, BUCKET).toString('latin1')
 
 function replayed(frames: Buffer, target = new TestEngine()): TestEngine {
   replay(target, frames)
@@ -89,7 +89,7 @@ test('changes and snapshots give the same keys, seqs and lines of the log tools 
     const snapshot = packed.snapshot()
     expect(snapshot.length).toBeLessThan(single.snapshot().length)
     expect(contentOf(replayed(snapshot, replayed(snapshot))) === wanted).toBe(true)
-    expect(tailOf(LOG_IMAGE, snapshot).sort()).toEqual(tailOf(LOG_IMAGE, single.snapshot()).sort())
+    expect(tailOf(LOG_SNAPSHOT, snapshot).sort()).toEqual(tailOf(LOG_SNAPSHOT, single.snapshot()).sort())
   }
 })
 

@@ -10,11 +10,11 @@ import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {isPartOp, partFacts, type Fact} from '../../datalog/reader/part-facts.ts'
 import {NO_EXPIRY, type RecordCursor} from '../../record/codec.ts'
 import {
-  IMAGE_COMPACTED,
-  IMAGE_DROPPED,
-  IMAGE_FIRST,
-  IMAGE_GAP,
-  IMAGE_RENEWED,
+  SNAPSHOT_COMPACTED,
+  SNAPSHOT_DROPPED,
+  SNAPSHOT_FIRST,
+  SNAPSHOT_GAP,
+  SNAPSHOT_RENEWED,
   type LogLine,
 } from '../../record/log-entry.ts'
 import {
@@ -44,11 +44,11 @@ const HAS_FIELD = OP_NAMES.map((_, op) =>
 )
 const HAS_VALUE = OP_NAMES.map((_, op) => op === OP_SET || op === OP_SET_RANGE || op === OP_MAP_SET)
 const REASONS: Readonly<Record<number, string>> = {
-  [IMAGE_FIRST]: 'first',
-  [IMAGE_GAP]: 'gap',
-  [IMAGE_COMPACTED]: 'compacted',
-  [IMAGE_RENEWED]: 'renewed',
-  [IMAGE_DROPPED]: 'dropped',
+  [SNAPSHOT_FIRST]: 'first',
+  [SNAPSHOT_GAP]: 'gap',
+  [SNAPSHOT_COMPACTED]: 'compacted',
+  [SNAPSHOT_RENEWED]: 'renewed',
+  [SNAPSHOT_DROPPED]: 'dropped',
 }
 
 /** Takes finished lines, without line ends. */
@@ -77,9 +77,9 @@ export class PersonLines implements TailSink {
     this.#take = take
   }
 
-  record(record: RecordCursor, isImage: boolean): void {
+  record(record: RecordCursor, isSnapshot: boolean): void {
     const {op, buf, bucket, epoch, seq, time} = record
-    let line = `${this.#times.text(time)} ${String(bucket).padStart(5)} ${epoch}.${seq} ${isImage ? 'image/' : ''}${OP_NAMES[op]}`
+    let line = `${this.#times.text(time)} ${String(bucket).padStart(5)} ${epoch}.${seq} ${isSnapshot ? 'image/' : ''}${OP_NAMES[op]}`
     if (op !== OP_CLEAR) line += ` ${shown(buf, record.keyOff, record.keyLen)}`
     if (HAS_FIELD[op]) line += ` ${shown(buf, record.fieldOff, record.fieldLen)}`
     if (op === OP_SET_RANGE) line += ` ${record.rangeOffset}`
@@ -147,7 +147,7 @@ export class JsonLines implements TailSink {
     this.#take = take
   }
 
-  record(record: RecordCursor, isImage: boolean, {segment, offset}: LoggedEntry): void {
+  record(record: RecordCursor, isSnapshot: boolean, {segment, offset}: LoggedEntry): void {
     const {op, buf, bucket, epoch, seq, time, expireAt} = record
     let line = `{"time":${time},"bucket":${bucket},"epoch":${epoch},"seq":${seq},"op":"${OP_NAMES[op]}"`
     if (op !== OP_CLEAR) line += `,"key":${json(buf, record.keyOff, record.keyLen)}`
@@ -158,7 +158,7 @@ export class JsonLines implements TailSink {
       for (const [name, fact] of Object.entries(partFacts(record))) line += `,"${name}":${jsonFact(fact)}`
     if (expireAt !== NO_EXPIRY) line += `,"expireAt":${expireAt}`
     if (!record.isGroupEnd) line += ',"more":true'
-    if (isImage) line += ',"image":true'
+    if (isSnapshot) line += ',"image":true'
     this.#take(`${line},"segment":${segment},"offset":${offset}}`)
   }
 

@@ -53,7 +53,7 @@ export interface JournalOptions {
   /** Buckets that were loaded from it, with all that it has. */
   readonly whole: readonly number[]
   /** Lives of this node that have written there. */
-  readonly lives: readonly string[]
+  readonly incarnations: readonly string[]
 }
 
 export interface ClusterOptions {

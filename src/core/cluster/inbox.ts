@@ -6,7 +6,7 @@ import {assert} from '../../base/assert.ts'
 import {
   MESSAGE_AGREE,
   MESSAGE_AGREED,
-  MESSAGE_IMAGE,
+  MESSAGE_SNAPSHOT,
   MESSAGE_LOG_AT,
   MESSAGE_LOG_RENEW,
   MESSAGE_PART,
@@ -52,7 +52,7 @@ export class Inbox {
     const replica = this.#replica
     const master = this.#master
     if (type === MESSAGE_RECORDS) refuse(link, replica.records(index, body))
-    else if (type === MESSAGE_IMAGE) this.#image(link, index, body)
+    else if (type === MESSAGE_SNAPSHOT) this.#snapshot(link, index, body)
     else if (type === MESSAGE_PART) this.#part(link, index, body)
     else if (type === MESSAGE_SYNC_BEGIN) this.#syncBegin(link, index, body)
     else if (type === MESSAGE_SYNC_END) for (const line of decodeEpochs(body) ?? []) replica.syncEnd(index, line)
@@ -68,8 +68,8 @@ export class Inbox {
     else if (type === MESSAGE_REFUSED) this.#refused(index, body)
   }
 
-  #image(link: Link, index: number, body: Buffer): void {
-    this.#replica.image(index, body)
+  #snapshot(link: Link, index: number, body: Buffer): void {
+    this.#replica.snapshot(index, body)
     this.#refuseCopies(link, this.#guard.check(index, 0))
   }
 
@@ -81,7 +81,7 @@ export class Inbox {
   #part(link: Link, index: number, body: Buffer): void {
     const part = decodePart(body)
     assert(part !== null, 'a peer writes no bad parts')
-    if (part.type === MESSAGE_IMAGE) this.#refuseCopies(link, this.#guard.check(index, part.totalBytes))
+    if (part.type === MESSAGE_SNAPSHOT) this.#refuseCopies(link, this.#guard.check(index, part.totalBytes))
     const code = this.#replica.part(index, part)
     if (code !== 0) refuse(link, [{bucket: part.bucket, epoch: this.#replica.fence[part.bucket]!, code}])
   }

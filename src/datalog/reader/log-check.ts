@@ -4,7 +4,7 @@
  * by the table at the end of the segment.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
-import {LOG_IMAGE_BEGIN, LOG_IMAGE_END, LOG_RECORDS} from '../../record/log-entry.ts'
+import {LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END, LOG_RECORDS} from '../../record/log-entry.ts'
 import {LOG_BEGUN, LOG_NONE, LOG_WHOLE, LogPositions} from '../../record/log-position.ts'
 import {RecordCursor} from '../../record/codec.ts'
 import {walkEntry, type EntryVisitor} from '../entry-walk.ts'
@@ -94,13 +94,14 @@ export class LogChecker implements EntryVisitor {
   line(kind: number, line: LogLine): void {
     const {bucket, epoch, seq} = line
     if (this.#positions.line(kind, line)) {
-      const isImageCut = kind === LOG_IMAGE_END && this.#isTainted[bucket] === 1
-      if (isImageCut) this.#misfit(bucket, `a part of its snapshot may be missing; the snapshot ends at ${point(line)}`)
-      if (kind === LOG_IMAGE_BEGIN || kind === LOG_IMAGE_END) this.#isTainted[bucket] = 0
+      const isSnapshotCut = kind === LOG_SNAPSHOT_END && this.#isTainted[bucket] === 1
+      if (isSnapshotCut)
+        this.#misfit(bucket, `a part of its snapshot may be missing; the snapshot ends at ${point(line)}`)
+      if (kind === LOG_SNAPSHOT_BEGIN || kind === LOG_SNAPSHOT_END) this.#isTainted[bucket] = 0
       return
     }
     const at = this.#at(bucket)
-    const what = kind === LOG_IMAGE_END ? 'the end of its snapshot' : 'the change of its epoch'
+    const what = kind === LOG_SNAPSHOT_END ? 'the end of its snapshot' : 'the change of its epoch'
     const words = `${what} at ${point({epoch, seq})} does not follow ${this.#standing(bucket)}`
     if (seq > at.seq && this.#positions.state[bucket] !== LOG_NONE) this.#goOn(bucket, {epoch, seq}, words)
     else this.#misfit(bucket, words)

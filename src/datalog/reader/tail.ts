@@ -17,11 +17,11 @@ import {
 } from '../../record/codec.ts'
 import {
   decodeLogLines,
-  IMAGE_GAP,
+  SNAPSHOT_GAP,
   LOG_EPOCH,
-  LOG_IMAGE,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_NOTE,
   LOG_RECORDS,
 } from '../../record/log-entry.ts'
@@ -40,8 +40,8 @@ export interface TailSource {
 
 /** What is no record, by the kind of its entry. */
 export const LINE_NAMES: Readonly<Record<number, string>> = {
-  [LOG_IMAGE_BEGIN]: 'image-begin',
-  [LOG_IMAGE_END]: 'image-end',
+  [LOG_SNAPSHOT_BEGIN]: 'image-begin',
+  [LOG_SNAPSHOT_END]: 'image-end',
   [LOG_EPOCH]: 'epoch',
   [LOG_NOTE]: 'note',
 }
@@ -74,7 +74,7 @@ export interface TailFilter {
 
 export interface TailSink {
   /** The record at which the cursor stands. `isImage`: part of an image, no change of that moment. */
-  record(record: RecordCursor, isImage: boolean, entry: LoggedEntry): void
+  record(record: RecordCursor, isSnapshot: boolean, entry: LoggedEntry): void
   /** Lines of one entry, at least one; those of one call have the same code. */
   lines(name: string, lines: readonly LogLine[], entry: LoggedEntry): void
   note(text: string, entry: LoggedEntry): void
@@ -110,37 +110,37 @@ export class Tail {
       this.#tag = tagOfDatabase(this.#layout, db)
     }
     if (entry.kind === LOG_RECORDS) this.#takeRecords(entry, false)
-    else if (entry.kind === LOG_IMAGE) {
+    else if (entry.kind === LOG_SNAPSHOT) {
       if (this.#filter.images) this.#takeRecords(entry, true)
     } else if (this.#isLineWanted(entry)) this.#takeOther(entry)
   }
 
-  #takeRecords(entry: LoggedEntry, isImage: boolean): void {
+  #takeRecords(entry: LoggedEntry, isSnapshot: boolean): void {
     const {body, segment, offset} = entry
     const show = (record: RecordCursor): void => {
-      if (this.#isWanted(record)) this.#sink.record(record, isImage, entry)
+      if (this.#isWanted(record)) this.#sink.record(record, isSnapshot, entry)
     }
     const fault = walkFrames(body, this.#cursor, (record) => {
       // A receipt ends its group and is not shown, so the record before it counts as the last.
       record.isGroupEnd ||= nextOp(record) === OP_RECEIPT
-      if (record.op === OP_PARTS) this.#expand(record, isImage, show)
+      if (record.op === OP_PARTS) this.#expand(record, isSnapshot, show)
       else show(record)
     })
     if (fault !== null) throw damaged(segment, offset, fault)
   }
 
   /** Shows a record of PARTS as the records that it stands for. */
-  #expand(record: RecordCursor, isImage: boolean, show: (part: RecordCursor) => void): void {
+  #expand(record: RecordCursor, isSnapshot: boolean, show: (part: RecordCursor) => void): void {
     const change = new Change()
     change.read(record)
     const parts = new PartsReader().open(change)
     for (let seq = record.firstSeq; parts.next(change); seq++) {
-      if (!isImage) change.seq = Math.max(0, Math.min(seq, record.seq))
+      if (!isSnapshot) change.seq = Math.max(0, Math.min(seq, record.seq))
       this.#parts.write(change)
     }
     let left = this.#parts.recordCount
     walkSealed(this.#parts.frame(), this.#partCursor, (part) => {
-      part.isGroupEnd = record.isGroupEnd && (isImage || --left === 0)
+      part.isGroupEnd = record.isGroupEnd && (isSnapshot || --left === 0)
       show(part)
     })
   }
@@ -176,7 +176,7 @@ export class Tail {
     for (const line of lines) {
       if (buckets?.has(line.bucket) === false) continue
       const isShown = kind === LOG_EPOCH || images || ops !== undefined
-      if (!isShown && !(kind === LOG_IMAGE_BEGIN && line.code === IMAGE_GAP)) continue
+      if (!isShown && !(kind === LOG_SNAPSHOT_BEGIN && line.code === SNAPSHOT_GAP)) continue
       const some = byCode.get(line.code)
       if (some) some.push(line)
       else byCode.set(line.code, [line])

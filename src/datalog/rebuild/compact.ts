@@ -24,10 +24,10 @@ import {KvError} from '../../errors.ts'
 import {RecordWriter} from '../../record/codec.ts'
 import {
   encodeLogLines,
-  IMAGE_COMPACTED,
-  LOG_IMAGE,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  SNAPSHOT_COMPACTED,
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_NOTE,
 } from '../../record/log-entry.ts'
 import {OP_DELETE} from '../../record/op.ts'
@@ -126,7 +126,7 @@ async function compactLocked(
   try {
     const {writer, failure} = await openWriter(dir, reader, {...options, isCompressing})
     try {
-      report = await appendImages(first, reader, writer, failure, options)
+      report = await appendSnapshots(first, reader, writer, failure, options)
     } finally {
       await writer.close()
     }
@@ -139,8 +139,8 @@ async function compactLocked(
   return {...report, before, after: await sizeOf(dir, fs)}
 }
 
-/** Appends the images and reads them back. */
-async function appendImages(
+/** Appends the snapshots and reads them back. */
+async function appendSnapshots(
   first: number,
   reader: LogReader,
   writer: FolderWriter,
@@ -156,12 +156,17 @@ async function appendImages(
     const {outline, summary} = rebuilt
     assert(outline !== null, 'a log has an outline')
     if (options.dropsTombstones) rebuilt.ignoredOp = OP_DELETE
-    const images = new ImageAppender(writer, outline, failure, options)
-    await images.append(rebuilt)
-    await untilDurable(writer, images.appended, failure)
-    await checkImages(reader, first, rebuilt, outline, options)
+    const snapshots = new SnapshotAppender(writer, outline, failure, options)
+    await snapshots.append(rebuilt)
+    await untilDurable(writer, snapshots.appended, failure)
+    await checkSnapshots(reader, first, rebuilt, outline, options)
     const {known, records, unfinished} = summary
-    const counts = {buckets: known.length, keys: images.keys, recordsBefore: records, recordsAfter: images.records}
+    const counts = {
+      buckets: known.length,
+      keys: snapshots.keys,
+      recordsBefore: records,
+      recordsAfter: snapshots.records,
+    }
     return {...counts, unfinished}
   } finally {
     await rebuilt.close()
@@ -214,7 +219,7 @@ async function untilDurable(writer: LogWriter, appended: number, failure: () => 
 }
 
 /** Appends an image of every bucket of which the log has the content. */
-class ImageAppender {
+class SnapshotAppender {
   readonly #writer: FolderWriter
   readonly #outline: LogOutline
   readonly #failure: () => KvError | null
@@ -240,29 +245,29 @@ class ImageAppender {
       const buckets = Array.from({length: to - from}, (_, i) => from + i).filter((bucket) => known.has(bucket))
       const store = await rebuilt.load(partition)
       this.#lines(
-        LOG_IMAGE_BEGIN,
+        LOG_SNAPSHOT_BEGIN,
         buckets.filter((bucket) => store.count(bucket) === 0),
       )
       this.#lines(
-        LOG_IMAGE_END,
+        LOG_SNAPSHOT_END,
         buckets.filter((bucket) => store.count(bucket) === 0),
       )
-      for (const bucket of buckets) if (store.count(bucket) > 0) await this.#image(store, bucket)
+      for (const bucket of buckets) if (store.count(bucket) > 0) await this.#snapshot(store, bucket)
     }
   }
 
   /** One bucket after the other: a kill leaves one image unfinished at most. */
-  async #image(store: BucketStore, bucket: number): Promise<void> {
+  async #snapshot(store: BucketStore, bucket: number): Promise<void> {
     const {effects} = store
     effects.epoch[bucket] = this.#outline.epoch[bucket]!
     effects.seq[bucket] = this.#outline.seq[bucket]!
     effects.time = this.#outline.lastTime
     effects.packsParts = this.#writer.hasParts
-    this.#lines(LOG_IMAGE_BEGIN, [bucket])
-    const image = new BucketSnapshot(effects, bucket, this.#records, false)
-    while (image.step(RECORDS_PER_STEP) <= 0) await this.#put(APPEND_BYTES)
+    this.#lines(LOG_SNAPSHOT_BEGIN, [bucket])
+    const snapshot = new BucketSnapshot(effects, bucket, this.#records, false)
+    while (snapshot.step(RECORDS_PER_STEP) <= 0) await this.#put(APPEND_BYTES)
     await this.#put(0)
-    this.#lines(LOG_IMAGE_END, [bucket])
+    this.#lines(LOG_SNAPSHOT_END, [bucket])
     this.keys += store.count(bucket)
     this.#options.onProgress?.('write', this.keys)
   }
@@ -270,7 +275,7 @@ class ImageAppender {
   #lines(kind: number, buckets: readonly number[]): void {
     if (buckets.length === 0) return
     const {epoch, seq} = this.#outline
-    const code = kind === LOG_IMAGE_BEGIN ? IMAGE_COMPACTED : 0
+    const code = kind === LOG_SNAPSHOT_BEGIN ? SNAPSHOT_COMPACTED : 0
     const lines = buckets.map((bucket) => ({bucket, epoch: epoch[bucket]!, seq: seq[bucket]!, code}))
     this.appended = this.#writer.append(kind, encodeLogLines(lines), this.#outline.lastTime)
   }
@@ -280,7 +285,7 @@ class ImageAppender {
     if (this.#records.pendingBytes > above) {
       this.records += this.#records.recordCount
       for (const frames of this.#records.frames()) {
-        this.appended = this.#writer.append(LOG_IMAGE, frames, this.#outline.lastTime)
+        this.appended = this.#writer.append(LOG_SNAPSHOT, frames, this.#outline.lastTime)
       }
     }
     do {
@@ -293,7 +298,7 @@ class ImageAppender {
 }
 
 /** What was written is read again before what it stands for is removed. Errors: E_LOG_DAMAGED. */
-async function checkImages(
+async function checkSnapshots(
   reader: LogReader,
   first: number,
   {summary}: Rebuilt,
@@ -338,7 +343,7 @@ async function removeBefore(dir: string, first: number, fs: LogFileSystem): Prom
 }
 
 /**
- * Gives back the room of images that came to nothing; on a full disk there would be none for the next run. The newest first, for the same reason. What cannot be
+ * Gives back the room of snapshots that came to nothing; on a full disk there would be none for the next run. The newest first, for the same reason. What cannot be
  * removed does no harm. The first segment of a log stays.
  */
 async function removeFrom(dir: string, first: number, fs: LogFileSystem): Promise<void> {

@@ -1,7 +1,7 @@
 /** The second pass over a log. It picks the records that make up the content, and adds them to the partition files. */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {RecordCursor} from '../../record/codec.ts'
-import {LOG_IMAGE, LOG_RECORDS} from '../../record/log-entry.ts'
+import {LOG_SNAPSHOT, LOG_RECORDS} from '../../record/log-entry.ts'
 import {reaches} from '../../record/log-position.ts'
 import {OP_CLEAR, OP_RECEIPT} from '../../record/op.ts'
 import {deletionOf} from '../../record/rewrite.ts'
@@ -42,7 +42,7 @@ export class ContentPicker {
 
   take(entry: LoggedEntry): void {
     const dropsChanged = this.#picking.dropsChanged === true && entry.kind === LOG_RECORDS
-    if (entry.kind === LOG_RECORDS || entry.kind === LOG_IMAGE) {
+    if (entry.kind === LOG_RECORDS || entry.kind === LOG_SNAPSHOT) {
       this.#reader.each(entry, (group) => {
         if (dropsChanged) this.#dropChanged(group)
         if (this.#cuts) this.#applyCuts(group, this.#cuts)

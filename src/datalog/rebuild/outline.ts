@@ -12,13 +12,13 @@
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {
-  IMAGE_DROPPED,
-  IMAGE_RENEWED,
+  SNAPSHOT_DROPPED,
+  SNAPSHOT_RENEWED,
   decodeLogLines,
   LOG_EPOCH,
-  LOG_IMAGE,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_NOTE,
   LOG_RECORDS,
 } from '../../record/log-entry.ts'
@@ -112,12 +112,12 @@ export class LogOutline {
     switch (entry.kind) {
       case LOG_RECORDS:
         return this.#reader.each(entry, (group) => this.#takeRecords(entry, group))
-      case LOG_IMAGE:
+      case LOG_SNAPSHOT:
         return this.#reader.each(entry, (group) => {
           this.records += group.count
         })
-      case LOG_IMAGE_BEGIN:
-      case LOG_IMAGE_END:
+      case LOG_SNAPSHOT_BEGIN:
+      case LOG_SNAPSHOT_END:
       case LOG_EPOCH:
         return this.#takeLines(entry)
       case LOG_NOTE:
@@ -181,18 +181,18 @@ export class LogOutline {
     for (const line of lines) {
       const {bucket} = line
       // The image that it belongs to was in a segment that is not kept any more.
-      if (entry.kind !== LOG_IMAGE_BEGIN && this.#positions.state[bucket] === LOG_NONE) continue
+      if (entry.kind !== LOG_SNAPSHOT_BEGIN && this.#positions.state[bucket] === LOG_NONE) continue
       if (!this.#follows(entry.kind, line)) {
         this.#miss(entry, bucket, `position ${line.epoch}.${line.seq} of bucket ${bucket}`)
         if (entry.kind === LOG_EPOCH) this.#positions.epoch[bucket] = line.epoch
         continue
       }
       // Until a new image of what is whole ends, the content goes on: what there is of that image changes nothing.
-      const isRenewal = entry.kind === LOG_IMAGE_BEGIN && this.#positions.state[bucket] === LOG_WHOLE
-      if (entry.kind === LOG_IMAGE_BEGIN && line.code === IMAGE_DROPPED) this.#drop(entry, bucket)
+      const isRenewal = entry.kind === LOG_SNAPSHOT_BEGIN && this.#positions.state[bucket] === LOG_WHOLE
+      if (entry.kind === LOG_SNAPSHOT_BEGIN && line.code === SNAPSHOT_DROPPED) this.#drop(entry, bucket)
       else if (isRenewal) this.#begun[bucket] = this.entries
-      else if (entry.kind === LOG_IMAGE_BEGIN) this.#beginImage(entry, bucket)
-      else if (entry.kind === LOG_IMAGE_END) this.#endImage(entry, bucket)
+      else if (entry.kind === LOG_SNAPSHOT_BEGIN) this.#beginSnapshot(entry, bucket)
+      else if (entry.kind === LOG_SNAPSHOT_END) this.#endSnapshot(entry, bucket)
       else this.#goTo(bucket)
     }
   }
@@ -201,7 +201,7 @@ export class LogOutline {
   #follows(kind: number, line: LogLine): boolean {
     const {state, epoch, seq} = this.#positions
     const {bucket} = line
-    if (kind === LOG_IMAGE_BEGIN) this.#isRenewed[bucket] = Number(line.code === IMAGE_RENEWED)
+    if (kind === LOG_SNAPSHOT_BEGIN) this.#isRenewed[bucket] = Number(line.code === SNAPSHOT_RENEWED)
     const isInRenewal = state[bucket] === LOG_BEGUN && this.#isRenewed[bucket] === 1
     if (kind !== LOG_EPOCH || !isInRenewal) return this.#positions.line(kind, line)
     if (line.seq !== seq[bucket] || line.epoch < epoch[bucket]!) return false
@@ -225,13 +225,13 @@ export class LogOutline {
     this.#isPending[bucket] = 0
   }
 
-  #beginImage(entry: LoggedEntry, bucket: number): void {
+  #beginSnapshot(entry: LoggedEntry, bucket: number): void {
     this.#begun[bucket] = this.entries
     if (this.begin[bucket] !== NEVER && this.stop[bucket] === NEVER) this.stop[bucket] = this.entries
     if (!this.#isLate(entry, bucket)) this.#isPending[bucket] = 1
   }
 
-  #endImage(entry: LoggedEntry, bucket: number): void {
+  #endSnapshot(entry: LoggedEntry, bucket: number): void {
     this.firstWholeTime = Math.min(this.firstWholeTime, entry.time)
     if (this.#isLate(entry, bucket)) return
     this.begin[bucket] = this.#begun[bucket]!

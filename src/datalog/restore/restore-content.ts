@@ -95,12 +95,12 @@ export class RestoreContent {
     for (const buckets of this.#groups(wanted)) {
       await this.#load(buckets)
       for (const bucket of buckets) {
-        const image = new BucketSnapshot(this.#store.effects, bucket, writer, false)
+        const snapshot = new BucketSnapshot(this.#store.effects, bucket, writer, false)
         for (let isDone = false; !isDone;) {
-          const keysBefore = image.keys
-          isDone = image.step(REQUEST_BUDGET) > 0
+          const keysBefore = snapshot.keys
+          isDone = snapshot.step(REQUEST_BUDGET) > 0
           if (writer.pendingBytes > 0)
-            yield {bucket, records: Buffer.from(writer.frame()), keys: image.keys - keysBefore}
+            yield {bucket, records: Buffer.from(writer.frame()), keys: snapshot.keys - keysBefore}
         }
       }
     }
@@ -156,9 +156,9 @@ export class RestoreContent {
       source.clear()
       await this.#read(buckets, (record) => source.apply(record))
       for (const bucket of buckets.filter((one) => source.count(one) > 0)) {
-        const image = new BucketSnapshot(source.effects, bucket, writer, false)
+        const snapshot = new BucketSnapshot(source.effects, bucket, writer, false)
         for (let isDone = false; !isDone;) {
-          isDone = image.step(REQUEST_BUDGET) > 0
+          isDone = snapshot.step(REQUEST_BUDGET) > 0
           if (writer.pendingBytes > 0)
             walkSealed(writer.frame(), cursor, (record) => {
               if (record.op !== OP_CLEAR) take(record)

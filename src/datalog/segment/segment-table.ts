@@ -8,12 +8,12 @@ import {BUCKET_COUNT} from '../../constants.ts'
 import {RecordCursor, walkSealed} from '../../record/codec.ts'
 import {bytesOf, runsOf, walkSpans} from '../../record/frame-rows.ts'
 import {
-  IMAGE_DROPPED,
-  IMAGE_GAP,
-  IMAGE_RENEWED,
+  SNAPSHOT_DROPPED,
+  SNAPSHOT_GAP,
+  SNAPSHOT_RENEWED,
   hasFrames,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_RECORDS,
 } from '../../record/log-entry.ts'
 import {LOG_NONE, LOG_WHOLE, LogPositions} from '../../record/log-position.ts'
@@ -54,7 +54,7 @@ export interface SegmentCounts {
 export class SegmentTable implements EntryVisitor, SegmentCounts {
   readonly positions = new LogPositions()
   /** Segment in which the last complete image of each bucket begins, and of its last IMAGE_BEGIN; 0 = none. */
-  readonly image = new Uint32Array(BUCKET_COUNT)
+  readonly snapshot = new Uint32Array(BUCKET_COUNT)
   readonly begun = new Uint32Array(BUCKET_COUNT)
   /** Of the segment. It never falls within a log. */
   format = SEGMENT_FORMAT
@@ -159,16 +159,16 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     if (!this.positions.line(kind, line)) {
       this.#misfit ??= `line ${kind} at ${epoch}.${seq} of bucket ${bucket} does not follow ${this.#position(bucket)}`
     }
-    if (kind === LOG_IMAGE_END) this.image[bucket] = this.begun[bucket]!
-    if (kind !== LOG_IMAGE_BEGIN) return
-    if (code === IMAGE_DROPPED) {
-      this.image[bucket] = this.begun[bucket] = 0
+    if (kind === LOG_SNAPSHOT_END) this.snapshot[bucket] = this.begun[bucket]!
+    if (kind !== LOG_SNAPSHOT_BEGIN) return
+    if (code === SNAPSHOT_DROPPED) {
+      this.snapshot[bucket] = this.begun[bucket] = 0
       return
     }
     this.begun[bucket] = this.#segment
-    this.#isRenewed[bucket] = Number(code === IMAGE_RENEWED)
+    this.#isRenewed[bucket] = Number(code === SNAPSHOT_RENEWED)
     this.images++
-    if (code === IMAGE_GAP) this.gaps++
+    if (code === SNAPSHOT_GAP) this.gaps++
   }
 
   /** The first segment that is needed to rebuild the present, if the log ends here; `none` if there is nothing to rebuild. */
@@ -192,7 +192,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
 
   #firstOf(bucket: number): number {
     if (this.positions.state[bucket] === LOG_NONE) return Infinity
-    return this.image[bucket]! || this.begun[bucket]!
+    return this.snapshot[bucket]! || this.begun[bucket]!
   }
 
   encodeHead(identity: LogIdentity): Buffer {
@@ -230,11 +230,11 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   /** Takes over what the rows of a HEAD or FOOT say. False: they are no such rows, and the table is of no use any more. */
   decodeRows(body: Buffer, isFoot: boolean): boolean {
     this.format = body.readUInt16LE(0)
-    return eachRow(body, isFoot, ({bucket, state, epoch, seq, image, begun}) => {
+    return eachRow(body, isFoot, ({bucket, state, epoch, seq, snapshot, begun}) => {
       this.positions.state[bucket] = state
       this.positions.epoch[bucket] = epoch
       this.positions.seq[bucket] = seq
-      this.image[bucket] = image
+      this.snapshot[bucket] = snapshot
       this.begun[bucket] = begun
     })
   }
@@ -255,7 +255,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     view.setUint8(at + 2, this.positions.state[bucket]!)
     view.setUint32(at + 4, this.positions.epoch[bucket]!, true)
     view.setFloat64(at + 8, this.positions.seq[bucket]!, true)
-    view.setUint32(at + 16, this.image[bucket]!, true)
+    view.setUint32(at + 16, this.snapshot[bucket]!, true)
     view.setUint32(at + 20, this.begun[bucket]!, true)
   }
 
@@ -275,7 +275,7 @@ export interface TableRow {
   readonly state: number
   readonly epoch: number
   readonly seq: number
-  readonly image: number
+  readonly snapshot: number
   readonly begun: number
 }
 
@@ -293,8 +293,8 @@ export function eachRow(body: Buffer, isFoot: boolean, take: (row: TableRow) => 
     if (bucket <= before || bucket >= BUCKET_COUNT || state > LOG_WHOLE) return false
     if (!Number.isSafeInteger(seq) || seq < 0) return false
     before = bucket
-    const [epoch, image, begun] = [body.readUInt32LE(at + 4), body.readUInt32LE(at + 16), body.readUInt32LE(at + 20)]
-    take({bucket, state, epoch, seq, image, begun})
+    const [epoch, snapshot, begun] = [body.readUInt32LE(at + 4), body.readUInt32LE(at + 16), body.readUInt32LE(at + 20)]
+    take({bucket, state, epoch, seq, snapshot, begun})
   }
   return true
 }

@@ -376,7 +376,7 @@ export class ClusterDriver implements ClusterHost {
     const {injectedBugs, dataLog, journal} = this.#options
     const options = {self: this.#self!, seed, now: performance.now(), state, injectedBugs}
     const log = dataLog ? {log: {sink: dataLog, positions: dataLog.positions}} : {}
-    const disk = journal ? {journal: {sink: journal, whole: journal.whole, lives: journal.lives}} : {}
+    const disk = journal ? {journal: {sink: journal, whole: journal.whole, incarnations: journal.incarnations}} : {}
     const cluster = new Cluster(this.#engine, {...options, ...log, ...disk}, this)
     this.#cluster = cluster
     this.#engine.cluster = cluster

@@ -40,7 +40,7 @@ import type {JournalSink} from '../../record/log-entry.ts'
 
 /** A folder that could not be written is opened again only if its disk has so much room: else the first entries would fill it again. */
 const DISK_ROOM_BYTES = 4 * 1024 * 1024
-const LIVES = 'lives.json'
+const INCARNATIONS_FILE = 'lives.json'
 const OF_ANOTHER =
   'this journal belongs to a cluster that the node is not a member of, and was set aside; to restore that cluster, start a node with an empty --data-dir and name the journals of all its nodes with --load'
 const OF_THE_PAST =
@@ -66,7 +66,7 @@ export class JournalFolder implements JournalSink {
   /** Buckets that were loaded. */
   whole: readonly number[] = []
   /** Of this node: those that have written here. */
-  lives: readonly string[] = []
+  incarnations: readonly string[] = []
   /** How far the reading at the start is; null: it is over. */
   loading: LoadingFacts | null = null
   readonly #nodeId: string
@@ -178,17 +178,17 @@ export class JournalFolder implements JournalSink {
   /** This life is noted before the cluster hears of it. Errors: the disk's. */
   async begin(incarnation: string, host: JournalHost): Promise<void> {
     this.#host = host
-    this.lives = [...(await this.#readLives()), incarnation]
-    if (await this.#isThere()) await this.#writeLives()
+    this.incarnations = [...(await this.#readIncarnations()), incarnation]
+    if (await this.#isThere()) await this.#writeIncarnations()
   }
 
   /** The cluster knows this life: no other one can come back. */
   async admitted(incarnation: string): Promise<void> {
     this.#writer?.releaseUpkeep()
-    const isKnown = this.lives.length === 1 || !(await this.#isThere())
-    this.lives = [incarnation]
+    const isKnown = this.incarnations.length === 1 || !(await this.#isThere())
+    this.incarnations = [incarnation]
     if (isKnown) return
-    await this.#writeLives().catch((error: unknown) =>
+    await this.#writeIncarnations().catch((error: unknown) =>
       this.#log.warn({error: String(error)}, 'lives.json was not written'),
     )
   }
@@ -263,7 +263,7 @@ export class JournalFolder implements JournalSink {
 
   /** Resolves when something of this writer is durable: only that proves that the disk works. */
   async #open(clusterId: string): Promise<FolderWriter> {
-    if (await makeFolder(this.dir)) await this.#writeLives()
+    if (await makeFolder(this.dir)) await this.#writeIncarnations()
     const host = (): JournalHost | null => this.#host
     const proof = Promise.withResolvers<void>()
     // The core's number of an entry less the writer's.
@@ -376,9 +376,9 @@ export class JournalFolder implements JournalSink {
     }
   }
 
-  async #readLives(): Promise<string[]> {
+  async #readIncarnations(): Promise<string[]> {
     try {
-      const value: unknown = JSON.parse(await readFile(join(this.dir, LIVES), 'utf8'))
+      const value: unknown = JSON.parse(await readFile(join(this.dir, INCARNATIONS_FILE), 'utf8'))
       return Array.isArray(value) ? value.map(String) : []
     } catch {
       // Without it this process is taken for one that has nothing.
@@ -386,7 +386,7 @@ export class JournalFolder implements JournalSink {
     }
   }
 
-  #writeLives(): Promise<void> {
-    return replaceFile(join(this.dir, LIVES), Buffer.from(`${JSON.stringify(this.lives)}\n`))
+  #writeIncarnations(): Promise<void> {
+    return replaceFile(join(this.dir, INCARNATIONS_FILE), Buffer.from(`${JSON.stringify(this.incarnations)}\n`))
   }
 }

@@ -54,7 +54,7 @@ export interface Damage {
 }
 
 /** What all writes so far amount to. */
-export class RaftImage {
+export class DurableState {
   term = 0
   vote: string | null = null
   /** Index of the snapshot, 0 = none; entries begin behind it. */
@@ -177,7 +177,7 @@ export function readLog(bytes: Buffer): LogContent | Damage {
 }
 
 export interface Replayed {
-  readonly image: RaftImage
+  readonly state: DurableState
   /** Number of the last group or snapshot; 0 = nothing was ever written. */
   readonly seq: number
   /** Death came between the snapshot and the new log: the log must be rewritten. */
@@ -186,35 +186,35 @@ export interface Replayed {
 
 /** What the log and the snapshot amount to; damage counts in the log. */
 export function replay({groups}: LogContent, stored: StoredSnapshot | null): Replayed | Damage {
-  const image = new RaftImage()
+  const state = new DurableState()
   const base = groups[0]?.group.base ?? null
   const isBehindSnapshot = stored !== null && stored.seq !== (base?.snapshotSeq ?? 0)
   if (base && base.snapshotSeq > 0 && stored === null) return {offset: 0, words: 'its snapshot is missing'}
-  if (stored && !isBehindSnapshot) applySnapshot(image, stored)
-  else if (base) image.floor = base.floor
+  if (stored && !isBehindSnapshot) applySnapshot(state, stored)
+  else if (base) state.floor = base.floor
   let seq = 0
   for (const {offset, group} of groups) {
-    const words = applyGroup(image, group, seq)
+    const words = applyGroup(state, group, seq)
     if (words !== null) return {offset, words}
     seq = group.seq
   }
-  if (!isBehindSnapshot) return {image, seq, isBehindSnapshot}
+  if (!isBehindSnapshot) return {state, seq, isBehindSnapshot}
   if (stored.seq <= seq) return {offset: 0, words: 'it is newer than its snapshot'}
-  applySnapshot(image, stored)
-  return {image, seq: stored.seq, isBehindSnapshot}
+  applySnapshot(state, stored)
+  return {state, seq: stored.seq, isBehindSnapshot}
 }
 
-function applySnapshot(image: RaftImage, {term, vote, truncateFrom, snapshot}: StoredSnapshot): void {
-  image.apply({term, vote, truncateFrom, entries: []}, snapshot.index)
+function applySnapshot(state: DurableState, {term, vote, truncateFrom, snapshot}: StoredSnapshot): void {
+  state.apply({term, vote, truncateFrom, entries: []}, snapshot.index)
 }
 
 /** Returns what is wrong with the group, if anything is. The bytes are those that were written; whether they make sense is another thing. */
-function applyGroup(image: RaftImage, group: Group, previousSeq: number): string | null {
+function applyGroup(state: DurableState, group: Group, previousSeq: number): string | null {
   try {
     assert(group.seq > previousSeq, 'groups are in order')
     assert(group.base === null || previousSeq === 0, 'a base comes first')
-    assert(group.base === null || group.base.floor === image.floor, 'a base stands on its snapshot')
-    for (const write of group.writes) image.apply(write, null)
+    assert(group.base === null || group.base.floor === state.floor, 'a base stands on its snapshot')
+    for (const write of group.writes) state.apply(write, null)
     return null
   } catch (error) {
     return `a frame makes no sense: ${error instanceof Error ? error.message : String(error)}`

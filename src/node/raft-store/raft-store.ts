@@ -23,7 +23,7 @@ import type {RaftState, RaftWrite} from '../../core/cluster/consensus/types.ts'
 import {nodeFileSystem, replaceFile, type FileSystem, makeFolder} from '../../disk/durable-file.ts'
 import {FolderLost} from '../../disk/folder-lock.ts'
 import {closedError, unusable} from './errors.ts'
-import {encodeFrame, encodeGroup, type RaftImage, type StoredSnapshot} from './format.ts'
+import {encodeFrame, encodeGroup, type DurableState, type StoredSnapshot} from './format.ts'
 import {load, type Loaded} from './load.ts'
 import type {KvError} from '../../errors.ts'
 
@@ -99,7 +99,7 @@ export class RaftStore implements RaftStorage {
   readonly #folder: string
   readonly #fs: RaftFileSystem
   readonly #confirm: () => Promise<void>
-  readonly #image: RaftImage
+  readonly #state: DurableState
   #log: RaftLogFile | null = null
   #logBytes: number
   /** The log is looked at when it has grown to this. */
@@ -129,11 +129,11 @@ export class RaftStore implements RaftStorage {
     this.#confirm = confirm ?? (async () => undefined)
     this.#retryMs = retryMs ?? RETRY_MS
     this.#wiping = wiping ?? (async () => undefined)
-    this.#image = loaded.image
+    this.#state = loaded.state
     this.#logBytes = loaded.logBytes
     this.#seq = loaded.seq
     this.#snapshotSeq = loaded.snapshotSeq
-    this.#queuedLast = loaded.image.last
+    this.#queuedLast = loaded.state.last
   }
 
   /**
@@ -153,7 +153,7 @@ export class RaftStore implements RaftStorage {
       const store = new RaftStore(folder, fs, loaded, options)
       if (loaded.isBehindSnapshot) await store.#rewriteLog()
       else store.#log = await fs.openLog(join(folder, 'log'))
-      const {term, vote, entries} = loaded.image
+      const {term, vote, entries} = loaded.state
       const state = loaded.seq === 0 ? null : {term, vote, snapshot: loaded.snapshot, entries: [...entries]}
       return {store, state, facts: loaded.facts}
     } catch (error) {
@@ -221,7 +221,7 @@ export class RaftStore implements RaftStorage {
     while (this.#queue.length > 0) {
       const group = this.#takeGroup()
       const writes = group.map(({write}) => write)
-      for (const write of writes) this.#image.apply(write, write.snapshot?.index ?? null)
+      for (const write of writes) this.#state.apply(write, write.snapshot?.index ?? null)
       const error = await this.#persist(() => this.#commit(writes), writes[0]!)
       if (error) return this.#fail(error, group)
       for (const {write, done} of group) done(write.id)
@@ -284,7 +284,7 @@ export class RaftStore implements RaftStorage {
 
   /** What counts, as one group. */
   #encodeBase(): Buffer {
-    const {term, vote, floor, entries} = this.#image
+    const {term, vote, floor, entries} = this.#state
     const base = {snapshotSeq: this.#snapshotSeq, floor}
     return encodeGroup({seq: ++this.#seq, base, writes: [{term, vote, truncateFrom: null, entries}]})
   }

@@ -164,8 +164,8 @@ export class Saver {
       writer.clear(bucket, epoch[bucket]!, seq[bucket]!, engine.effects.time)
       const masterEpoch = epoch[bucket]!
       // A hold may have emptied it for the moment.
-      const hasImage = !engine.keyspace.isBlank(bucket) || engine.effects.isBusy(bucket)
-      if (hasImage) left = await this.#writeImage(file, writer, bucket, left)
+      const hasSnapshot = !engine.keyspace.isBlank(bucket) || engine.effects.isBusy(bucket)
+      if (hasSnapshot) left = await this.#writeSnapshot(file, writer, bucket, left)
       if ((engine.roles.role[bucket] === ROLE_FOREIGN && !this.#hasCopies) || epoch[bucket] !== masterEpoch) {
         // Another node changes it, and of that the image knows nothing: the file does not have this bucket (`LoadResult.epochs`).
         writer.clear(bucket, 0, 0, engine.effects.time)
@@ -194,14 +194,14 @@ export class Saver {
   }
 
   /** `budget`: records that may still be written in this turn; returns what is left of it. */
-  async #writeImage(file: SavefileWriter, writer: RecordWriter, bucket: number, budget: number): Promise<number> {
+  async #writeSnapshot(file: SavefileWriter, writer: RecordWriter, bucket: number, budget: number): Promise<number> {
     const {effects, parking} = this.#engine
-    const image = new BucketSnapshot(effects, bucket, writer)
+    const snapshot = new BucketSnapshot(effects, bucket, writer)
     let isParked = false
     let left = budget
     try {
-      while ((left = image.step(left)) <= 0) {
-        if (image.needsRest !== isParked) {
+      while ((left = snapshot.step(left)) <= 0) {
+        if (snapshot.needsRest !== isParked) {
           isParked = !isParked
           if (isParked) parking.park(bucket)
           else parking.unpark(bucket)
@@ -211,7 +211,7 @@ export class Saver {
       }
       return left
     } finally {
-      image.end()
+      snapshot.end()
       if (isParked) parking.unpark(bucket)
     }
   }

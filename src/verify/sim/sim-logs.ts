@@ -28,7 +28,7 @@ export function openLogs(node: LoggingNode, options: SimNodeOptions, clock: () =
   if (!journal) return open
   const whole = journal.disk.load(node.engine.effects, injectedBugs.has('unfinished-image-counts'))
   const sink = journal.disk.open({
-    life: node.incarnation,
+    incarnation: node.incarnation,
     mode: journal.mode,
     countsFailed: injectedBugs.has('failed-sync-counts'),
     delay,
@@ -36,5 +36,5 @@ export function openLogs(node: LoggingNode, options: SimNodeOptions, clock: () =
     failed: () => node.turn(() => node.cluster.disk!.fail('It fails', clock())),
     works: (reopen) => node.turn(() => node.cluster.disk!.resume(reopen())),
   })
-  return {...open, journal: {sink, whole, lives: [...journal.disk.lives]}}
+  return {...open, journal: {sink, whole, incarnations: [...journal.disk.incarnations]}}
 }

@@ -167,7 +167,7 @@ export class Simulation implements SimCluster {
     this.faults.start()
     this.versions.start()
     this.fences?.start()
-    this.#renewImages(this.schedule.now + seconds * 1000)
+    this.#renewSnapshots(this.schedule.now + seconds * 1000)
     this.advance(seconds * 1000)
     this.faults.stop()
     this.trace('faults end')
@@ -271,14 +271,14 @@ export class Simulation implements SimCluster {
   }
 
   /** Data logs want new images again and again, as if old segments were to go. */
-  #renewImages(until: number): void {
+  #renewSnapshots(until: number): void {
     this.schedule.after(RENEW_MS, () => {
       for (const {cluster, isPaused} of this.running()) {
         if (isPaused) continue
         cluster.logDuty?.renew(this.workload.buckets)
         cluster.journal?.renew(this.bucketsInPlay)
       }
-      if (this.schedule.now < until) this.#renewImages(until)
+      if (this.schedule.now < until) this.#renewSnapshots(until)
     })
   }
 

@@ -51,7 +51,7 @@ export class Operations {
   readonly #clockWatch: ClockWatch
   #wasSetBack = false
   /** Ends of lives that are not on record yet. */
-  readonly #lives = new Set<(end: number) => void>()
+  readonly #expiries = new Set<(end: number) => void>()
   /** Ledger keys whose write was begun. */
   readonly #written = new Set<string>()
 
@@ -90,7 +90,7 @@ export class Operations {
 
   /** Nothing more comes: values whose time is not over yet may vanish at any time. */
   close(): void {
-    for (const expire of this.#lives) expire(Infinity)
+    for (const expire of this.#expiries) expire(Infinity)
   }
 
   read(actor: Actor, kind: Kind, key: string, then: Then): void {
@@ -259,13 +259,13 @@ export class Operations {
     const recorder = this.#recorder
     recorder.hold(span.start)
     const expire = (end: number): void => {
-      if (!this.#lives.delete(expire)) return
+      if (!this.#expiries.delete(expire)) return
       // A very short life may be over before the answer is here.
       const start = Math.max(span.start, dueFrom())
       recorder.take({rule: 'cell', key, kind: 'expire', value, start, end, hasFailed: false})
       recorder.letGo(span.start)
     }
-    this.#lives.add(expire)
+    this.#expiries.add(expire)
     if (span.end === Infinity) return expire(Infinity)
     this.#clock.after(ttl + this.#shape.ttlSlackMs(), () => {
       if (this.#clockWatch.look() < 0) this.#wasSetBack = true

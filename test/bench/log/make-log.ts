@@ -8,9 +8,9 @@ import {RecordWriter} from '../../../src/record/codec.ts'
 import {setOf} from '../../record/make.ts'
 import {
   encodeLogLines,
-  IMAGE_FIRST,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  SNAPSHOT_FIRST,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_RECORDS,
   type LogLine,
 } from '../../../src/record/log-entry.ts'
@@ -37,7 +37,7 @@ export async function makeLog(dir: string, {records, keys: keyCount, valueBytes}
     ...{isDaily: false, segmentBytes: LOG_SEGMENT_BYTES, onFailed: (error: Error) => failures.push(error)},
   })
   const time = Date.now()
-  for (const kind of [LOG_IMAGE_BEGIN, LOG_IMAGE_END]) writer.append(kind, encodeLogLines(emptyBuckets()), time)
+  for (const kind of [LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END]) writer.append(kind, encodeLogLines(emptyBuckets()), time)
   const changes = new Changes(keyCount, valueBytes)
   for (let left = records; left > 0; left -= RECORDS_PER_ENTRY) {
     writer.append(LOG_RECORDS, changes.next(Math.min(left, RECORDS_PER_ENTRY), time), time)
@@ -49,7 +49,7 @@ export async function makeLog(dir: string, {records, keys: keyCount, valueBytes}
 }
 
 function emptyBuckets(): LogLine[] {
-  return Array.from({length: BUCKET_COUNT}, (_, bucket) => ({bucket, epoch: EPOCH, seq: 0, code: IMAGE_FIRST}))
+  return Array.from({length: BUCKET_COUNT}, (_, bucket) => ({bucket, epoch: EPOCH, seq: 0, code: SNAPSHOT_FIRST}))
 }
 
 /** SETs of random keys, each bucket's in order. */

@@ -5,11 +5,11 @@ import {Tail, type TailFilter} from '../../../src/datalog/reader/tail.ts'
 import {encodeCatalog} from '../../../src/record/catalog.ts'
 import {RecordWriter} from '../../../src/record/codec.ts'
 import {
-  IMAGE_FIRST,
-  IMAGE_GAP,
+  SNAPSHOT_FIRST,
+  SNAPSHOT_GAP,
   LOG_EPOCH,
-  LOG_IMAGE,
-  LOG_IMAGE_BEGIN,
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
   LOG_NOTE,
   LOG_RECORDS,
 } from '../../../src/record/log-entry.ts'
@@ -187,16 +187,16 @@ describe('lines', () => {
   test('lines of many buckets are one for a person and many for a machine', () => {
     const log = new MemoryLog()
     log.lines(
-      LOG_IMAGE_BEGIN,
-      [1, 2, 3, 9].map((bucket) => ({bucket, epoch: 1, code: IMAGE_FIRST})),
+      LOG_SNAPSHOT_BEGIN,
+      [1, 2, 3, 9].map((bucket) => ({bucket, epoch: 1, code: SNAPSHOT_FIRST})),
       START_MS,
     )
     log.lines(LOG_EPOCH, [], START_MS)
     log.lines(
-      LOG_IMAGE_BEGIN,
+      LOG_SNAPSHOT_BEGIN,
       [
-        {bucket: 1, epoch: 1, code: IMAGE_GAP},
-        {bucket: 2, epoch: 1, code: IMAGE_FIRST},
+        {bucket: 1, epoch: 1, code: SNAPSHOT_GAP},
+        {bucket: 2, epoch: 1, code: SNAPSHOT_FIRST},
       ],
       START_MS,
     )
@@ -228,7 +228,7 @@ describe('what is chosen', () => {
   test('records of an image can be chosen too', () => {
     const found = json(everyKind(), {images: true, key: Buffer.from('{t}m')}) as {image?: boolean}[]
     expect(found.filter(({image}) => image)).toHaveLength(2)
-    expect(LOG_IMAGE).not.toBe(LOG_NOTE)
+    expect(LOG_SNAPSHOT).not.toBe(LOG_NOTE)
   })
 })
 

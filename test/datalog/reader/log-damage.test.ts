@@ -7,7 +7,7 @@ import {Prng} from '../../../src/base/prng.ts'
 import {KvError} from '../../../src/errors.ts'
 import {verifyLog} from '../../../src/datalog/reader/log-verify.ts'
 import {BLOCK_HEAD, BLOCK_HEAD_BYTES, encodeBlockHead} from '../../../src/datalog/segment/segment-format.ts'
-import {LOG_EPOCH, LOG_IMAGE_END, LOG_NOTE} from '../../../src/record/log-entry.ts'
+import {LOG_EPOCH, LOG_SNAPSHOT_END, LOG_NOTE} from '../../../src/record/log-entry.ts'
 import type {LogDamage} from '../../../src/datalog/types.ts'
 import {mutate} from '../../record/mutate.ts'
 import {DIR, LogMaker, openWriter, plain, readAll, T0, writeLog} from '../make-log.ts'
@@ -158,7 +158,7 @@ test('what verify says of a lost record: where, of which bucket, and which', asy
   const small = new LogMaker(new Prng(14), [bucket])
   const entries = [
     small.begin(bucket),
-    small.line(LOG_IMAGE_END, bucket),
+    small.line(LOG_SNAPSHOT_END, bucket),
     small.records(2),
     small.records(3),
     small.records(1),
@@ -184,7 +184,7 @@ test('verify tells of a lost segment what was in it, by the tables around it', a
   const small = new LogMaker(new Prng(15), [bucket])
   const entries = [
     small.begin(bucket),
-    small.line(LOG_IMAGE_END, bucket),
+    small.line(LOG_SNAPSHOT_END, bucket),
     small.records(4),
     small.records(2),
     small.line(LOG_EPOCH, bucket),
@@ -207,8 +207,8 @@ test('verify tells of an image of which a part is lost', async () => {
   const ours = new MemoryDisk()
   await writeLog(ours.fs, [
     small.begin(bucket),
-    small.image(bucket),
-    small.line(LOG_IMAGE_END, bucket),
+    small.snapshot(bucket),
+    small.line(LOG_SNAPSHOT_END, bucket),
     small.records(1),
   ])
   const path = `${DIR}/0000000001.kvlog`

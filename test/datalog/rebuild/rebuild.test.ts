@@ -7,7 +7,13 @@ import {readdirSync} from 'node:fs'
 import fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
 import {readFrame, RecordWriter} from '../../../src/record/codec.ts'
-import {IMAGE_FIRST, LOG_IMAGE, LOG_IMAGE_BEGIN, LOG_IMAGE_END, LOG_RECORDS} from '../../../src/record/log-entry.ts'
+import {
+  SNAPSHOT_FIRST,
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
+  LOG_RECORDS,
+} from '../../../src/record/log-entry.ts'
 import {partitionOf} from '../../../src/datalog/rebuild/partition-files.ts'
 import {rebuildLog} from '../../../src/datalog/rebuild/rebuild.ts'
 import {SavefileWriter} from '../../../src/savefile/savefile.ts'
@@ -93,8 +99,8 @@ function setFrames(bucket: number, seq: number, key: string, value: string, time
 /** A log that knows one bucket from its beginning on. */
 function wholeLog(bucket = 7): MemoryLog {
   const log = new MemoryLog()
-  log.lines(LOG_IMAGE_BEGIN, [{bucket, epoch: 1, seq: 0, code: IMAGE_FIRST}], START_MS)
-  log.lines(LOG_IMAGE_END, [{bucket, epoch: 1, seq: 0}], START_MS)
+  log.lines(LOG_SNAPSHOT_BEGIN, [{bucket, epoch: 1, seq: 0, code: SNAPSHOT_FIRST}], START_MS)
+  log.lines(LOG_SNAPSHOT_END, [{bucket, epoch: 1, seq: 0}], START_MS)
   return log
 }
 
@@ -129,8 +135,8 @@ describe('the content of a log', () => {
   test('an image that was never finished does not replace the one before it, and the bucket is named', async () => {
     const log = wholeLog()
     log.append(LOG_RECORDS, setFrames(7, 1, 'a', 'old'), START_MS)
-    log.lines(LOG_IMAGE_BEGIN, [{bucket: 7, epoch: 2, seq: 9}], START_MS)
-    log.append(LOG_IMAGE, setFrames(7, 9, 'b', 'new', START_MS, 2), START_MS)
+    log.lines(LOG_SNAPSHOT_BEGIN, [{bucket: 7, epoch: 2, seq: 9}], START_MS)
+    log.append(LOG_SNAPSHOT, setFrames(7, 9, 'b', 'new', START_MS, 2), START_MS)
     log.append(LOG_RECORDS, setFrames(7, 10, 'a', 'new', START_MS, 2), START_MS)
     const rebuilt = await rebuildLog(log)
     const store = await rebuilt.load(partitionOf(7))
@@ -227,9 +233,9 @@ describe('the content of a log', () => {
       const log = new MemoryLog()
       log.entriesPerSegment = 3
       for (const seq of [1, 2, 3]) {
-        log.lines(LOG_IMAGE_BEGIN, [{bucket: 7, epoch: 1, seq}], START_MS)
-        log.append(LOG_IMAGE, setFrames(7, seq, `k${seq}`, 'v'), START_MS)
-        log.lines(LOG_IMAGE_END, [{bucket: 7, epoch: 1, seq}], START_MS)
+        log.lines(LOG_SNAPSHOT_BEGIN, [{bucket: 7, epoch: 1, seq}], START_MS)
+        log.append(LOG_SNAPSHOT, setFrames(7, seq, `k${seq}`, 'v'), START_MS)
+        log.lines(LOG_SNAPSHOT_END, [{bucket: 7, epoch: 1, seq}], START_MS)
       }
       // The writer has an image more, and removes all before it, while the second reading begins.
       const later = log.list.splice(6)

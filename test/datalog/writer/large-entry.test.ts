@@ -3,7 +3,7 @@ import {expect, test} from 'vitest'
 import {LARGE_BODY_BYTES} from '../../../src/record/log-entry.ts'
 import {RecordWriter} from '../../../src/record/codec.ts'
 import {runsOf} from '../../../src/record/frame-rows.ts'
-import {LOG_IMAGE_BEGIN, LOG_NOTE, LOG_RECORDS, encodeLogLines} from '../../../src/record/log-entry.ts'
+import {LOG_SNAPSHOT_BEGIN, LOG_NOTE, LOG_RECORDS, encodeLogLines} from '../../../src/record/log-entry.ts'
 import {setOf} from '../../record/make.ts'
 import {T0, openWriter, readAll} from '../make-log.ts'
 import {MemoryDisk} from '../memory-disk.ts'
@@ -20,7 +20,7 @@ test('it is not written on the spot, keeps its place, and is read back after a r
   const rows = runsOf(records.frames()).flat()
   const {fs} = new MemoryDisk()
   const writer = await openWriter(fs)
-  writer.append(LOG_IMAGE_BEGIN, encodeLogLines([{bucket: BUCKET, epoch: EPOCH, seq: 0, code: 0}]), T0)
+  writer.append(LOG_SNAPSHOT_BEGIN, encodeLogLines([{bucket: BUCKET, epoch: EPOCH, seq: 0, code: 0}]), T0)
   const number = writer.append(LOG_RECORDS, rows, T0)
   writer.append(LOG_NOTE, Buffer.from('{}'), T0)
   for (let i = 0; i < 2; i++) writer.writeNow()
@@ -30,6 +30,6 @@ test('it is not written on the spot, keeps its place, and is read back after a r
   expect(reopened.positions.seq[BUCKET]).toBe(COUNT)
   await reopened.close()
   const entries = await readAll(fs)
-  expect(entries.map(({kind}) => kind)).toEqual([LOG_IMAGE_BEGIN, LOG_RECORDS, LOG_NOTE])
+  expect(entries.map(({kind}) => kind)).toEqual([LOG_SNAPSHOT_BEGIN, LOG_RECORDS, LOG_NOTE])
   expect(entries[1]!.body.equals(Buffer.concat(rows))).toBe(true)
 })

@@ -12,12 +12,12 @@ import {listLog} from '../../../src/datalog/reader/log-list.ts'
 import {verifyLog} from '../../../src/datalog/reader/log-verify.ts'
 import {
   encodeLogLines,
-  IMAGE_FIRST,
-  IMAGE_GAP,
-  IMAGE_RENEWED,
-  LOG_IMAGE,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  SNAPSHOT_FIRST,
+  SNAPSHOT_GAP,
+  SNAPSHOT_RENEWED,
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_NOTE,
 } from '../../../src/record/log-entry.ts'
 import type {FolderWriter} from '../../../src/datalog/writer/log-writer.ts'
@@ -171,18 +171,18 @@ test('who reads while old segments are removed is told, and may read again', asy
 })
 
 /** A whole image of a bucket, then notes, one a segment and a day. */
-async function dailyLog(options: Partial<LogWriterOptions>, days: number, imageOnDay: number): Promise<MemoryDisk> {
+async function dailyLog(options: Partial<LogWriterOptions>, days: number, snapshotOnDay: number): Promise<MemoryDisk> {
   const disk = new MemoryDisk()
   const writer = await openWriter(disk.fs, options)
-  const image = (code: number): PlainEntry => ({
+  const snapshot = (code: number): PlainEntry => ({
     kind: code,
     body: encodeLogLines([{bucket: 5, epoch: 1, seq: 1, code: 0}]),
   })
   let count = 0
   for (let day = 0; day < days; day++) {
     const entries =
-      day === 0 || day === imageOnDay
-        ? [image(3), image(LOG_IMAGE_END)]
+      day === 0 || day === snapshotOnDay
+        ? [snapshot(3), snapshot(LOG_SNAPSHOT_END)]
         : [{kind: LOG_NOTE, body: Buffer.alloc(100, 'n')}]
     for (const {kind, body} of entries) {
       writer.append(kind, body, T0 + day * DAY_MS)
@@ -223,7 +223,7 @@ test('retention keeps the last complete image, though a later one has begun, and
   const line = (kind: number): void => {
     writer.append(kind, encodeLogLines([{bucket: 5, epoch: 1, seq: 1, code: 0}]), T0)
   }
-  for (const kind of [LOG_NOTE, 3, LOG_IMAGE_END, LOG_NOTE, 3, LOG_NOTE]) {
+  for (const kind of [LOG_NOTE, 3, LOG_SNAPSHOT_END, LOG_NOTE, 3, LOG_NOTE]) {
     if (kind === LOG_NOTE) writer.append(kind, Buffer.from('note'), T0)
     else line(kind)
   }
@@ -231,7 +231,7 @@ test('retention keeps the last complete image, though a later one has begun, and
   await turns(50)
   expect(numbersOf(disk)).toEqual([2, 3, 4, 5, 6])
   // Only when the second image is whole, and that is durable and sealed, the first one may go.
-  line(LOG_IMAGE_END)
+  line(LOG_SNAPSHOT_END)
   writer.append(LOG_NOTE, Buffer.from('note'), T0)
   writer.append(LOG_NOTE, Buffer.from('note'), T0)
   await until(() => numbersOf(disk)[0] === 5)
@@ -239,7 +239,7 @@ test('retention keeps the last complete image, though a later one has begun, and
   expect(numbersOf(disk)).toEqual([5, 6, 7, 8, 9])
 })
 
-const IMAGE_BYTES = 50_000
+const SNAPSHOT_BYTES = 50_000
 
 /** A log with a limit of one byte, whose owner renews each image that it is asked for, except those of the buckets in `away`. */
 async function renewingLog(options: Partial<LogWriterOptions>) {
@@ -249,25 +249,25 @@ async function renewingLog(options: Partial<LogWriterOptions>) {
   const onNeeded = (segment: number): void => {
     for (const bucket of writer.neededBy(segment)) if (!away.has(bucket)) asked.add(bucket)
   }
-  const writer = await openWriter(disk.fs, {...options, keepBytes: 1, segmentBytes: IMAGE_BYTES / 4, onNeeded})
+  const writer = await openWriter(disk.fs, {...options, keepBytes: 1, segmentBytes: SNAPSHOT_BYTES / 4, onNeeded})
   const write = async (bucket: number, code: number): Promise<void> => {
     const at = {bucket, epoch: 1, seq: 0}
-    writer.append(LOG_IMAGE_BEGIN, encodeLogLines([{...at, code}]), T0)
-    const part = makeFrame([makeRecord({...at, key: 'k', value: 'v'.repeat(IMAGE_BYTES / 10)})])
-    for (let i = 0; i < 10; i++) writer.append(LOG_IMAGE, part, T0)
-    await untilDurable(writer, writer.append(LOG_IMAGE_END, encodeLogLines([{...at, code: 0}]), T0))
+    writer.append(LOG_SNAPSHOT_BEGIN, encodeLogLines([{...at, code}]), T0)
+    const part = makeFrame([makeRecord({...at, key: 'k', value: 'v'.repeat(SNAPSHOT_BYTES / 10)})])
+    for (let i = 0; i < 10; i++) writer.append(LOG_SNAPSHOT, part, T0)
+    await untilDurable(writer, writer.append(LOG_SNAPSHOT_END, encodeLogLines([{...at, code: 0}]), T0))
   }
   let renewals = 0
-  const image = async (bucket: number, code: number): Promise<void> => {
+  const snapshot = async (bucket: number, code: number): Promise<void> => {
     await write(bucket, code)
     for (await turns(10); asked.size > 0; await turns(10)) {
       expect(++renewals, 'renewals come to an end').toBeLessThan(100)
-      for (const one of [...asked]) await write(one, IMAGE_RENEWED)
+      for (const one of [...asked]) await write(one, SNAPSHOT_RENEWED)
       asked.clear()
     }
   }
   const bytes = (): number => Object.values(disk.files()).reduce((sum, {length}) => sum + length, 0)
-  return {away, image, bytes, renewals: () => renewals, close: () => writer.close()}
+  return {away, snapshot, bytes, renewals: () => renewals, close: () => writer.close()}
 }
 
 test.for([
@@ -278,10 +278,10 @@ test.for([
   '%s stays small when one bucket is copied again and again, and another rests',
   async ([, level, keepsNoHistory]) => {
     const log = await renewingLog({level: () => level, keepsNoHistory})
-    for (const bucket of [1, 2]) await log.image(bucket, IMAGE_FIRST)
+    for (const bucket of [1, 2]) await log.snapshot(bucket, SNAPSHOT_FIRST)
     for (let i = 0; i < 20; i++) {
-      await log.image(2, IMAGE_GAP)
-      expect(log.bytes()).toBeLessThan(3 * 2 * IMAGE_BYTES)
+      await log.snapshot(2, SNAPSHOT_GAP)
+      expect(log.bytes()).toBeLessThan(3 * 2 * SNAPSHOT_BYTES)
     }
     expect(log.renewals()).toBeLessThanOrEqual(12)
     await log.close()
@@ -296,15 +296,15 @@ test.for([
   async ([, keepsNoHistory]) => {
     const log = await renewingLog({level: () => 8, keepsNoHistory})
     const buckets = [1, 2, 3, 4]
-    for (const bucket of buckets) await log.image(bucket, IMAGE_FIRST)
+    for (const bucket of buckets) await log.snapshot(bucket, SNAPSHOT_FIRST)
     const before = log.renewals()
     log.away.add(1)
-    for (let i = 0; i < 20; i++) await log.image(2, IMAGE_GAP)
+    for (let i = 0; i < 20; i++) await log.snapshot(2, SNAPSHOT_GAP)
     expect(log.renewals() - before).toBeLessThanOrEqual(1)
     log.away.clear()
     // Each step waits for a seal: the late bucket ends its round, the next round renews the others, and the segments go.
-    for (let step = 0; step < 3; step++) await log.image(2, IMAGE_GAP)
-    expect(log.bytes()).toBeLessThan(3 * buckets.length * IMAGE_BYTES)
+    for (let step = 0; step < 3; step++) await log.snapshot(2, SNAPSHOT_GAP)
+    expect(log.bytes()).toBeLessThan(3 * buckets.length * SNAPSHOT_BYTES)
     await log.close()
   },
 )

@@ -4,7 +4,13 @@ import {expect, test} from 'vitest'
 import {Prng} from '../../../src/base/prng.ts'
 import {verifyLog} from '../../../src/datalog/reader/log-verify.ts'
 import {BLOCK_HEAD_BYTES} from '../../../src/datalog/segment/segment-format.ts'
-import {encodeLogLines, IMAGE_RENEWED, LOG_IMAGE_BEGIN, LOG_IMAGE_END, LOG_NOTE} from '../../../src/record/log-entry.ts'
+import {
+  encodeLogLines,
+  SNAPSHOT_RENEWED,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
+  LOG_NOTE,
+} from '../../../src/record/log-entry.ts'
 import {waitFor} from '../../support/wait.ts'
 import {DIR, LogMaker, openWriter, plain, readAll, T0, untilDurable} from '../make-log.ts'
 import {MemoryDisk} from '../memory-disk.ts'
@@ -98,11 +104,11 @@ test('compression rests to keep its budget, and neither a removal nor a stop wai
   const disk = new MemoryDisk()
   const budget = {share: 1e-9, usedMs: () => performance.now()}
   const writer = await openWriter(disk.fs, {isCompressing: true, budget, keepsNoHistory: true, segmentBytes: 2.5 * MB})
-  for (const kind of [LOG_IMAGE_BEGIN, LOG_IMAGE_END]) line(writer, kind)
+  for (const kind of [LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END]) line(writer, kind)
   for (let i = 0; i < 2; i++) note(writer, Buffer.alloc(2 * MB))
   await waitFor('compression has begun', () => namesOf(disk).some((name) => name.includes('.tmp-')))
-  line(writer, LOG_IMAGE_BEGIN, IMAGE_RENEWED)
-  line(writer, LOG_IMAGE_END)
+  line(writer, LOG_SNAPSHOT_BEGIN, SNAPSHOT_RENEWED)
+  line(writer, LOG_SNAPSHOT_END)
   note(writer, Buffer.alloc(2 * MB))
   await waitFor('the first segment is gone', () => !namesOf(disk).includes('1.kvlog'))
   await writer.close()
@@ -114,13 +120,13 @@ test('the limit counts bytes before compression, and old segments go as soon as 
   const asked = Promise.withResolvers<number>()
   const options = {isCompressing: true, budget: FREE, keepsNoHistory: true, segmentBytes: 60_000, keepBytes: 120_000}
   const writer = await openWriter(disk.fs, {...options, onNeeded: asked.resolve})
-  for (const kind of [LOG_IMAGE_BEGIN, LOG_IMAGE_END]) line(writer, kind)
+  for (const kind of [LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END]) line(writer, kind)
   for (let i = 0; i < 2; i++) note(writer, Buffer.alloc(50_000))
   await waitFor('the first is compressed', () => namesOf(disk).join() === '1.kvlog.zst,2.kvlog')
   note(writer, Buffer.alloc(50_000))
   expect(await asked.promise).toBe(1)
-  line(writer, LOG_IMAGE_BEGIN, IMAGE_RENEWED)
-  line(writer, LOG_IMAGE_END)
+  line(writer, LOG_SNAPSHOT_BEGIN, SNAPSHOT_RENEWED)
+  line(writer, LOG_SNAPSHOT_END)
   await waitFor('only the new snapshot is left', () => /^3\.kvlog(\.zst)?,4\.kvlog$/.test(namesOf(disk).join()))
   await writer.close()
 })
@@ -129,7 +135,7 @@ test('the files stay as they are while the node reads them', async () => {
   const disk = new MemoryDisk()
   const before = await openWriter(disk.fs, {segmentBytes: 1})
   note(before, 'unneeded')
-  for (const kind of [LOG_IMAGE_BEGIN, LOG_IMAGE_END]) line(before, kind)
+  for (const kind of [LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END]) line(before, kind)
   await before.close()
   const writer = await openWriter(disk.fs, {isCompressing: true, keepsNoHistory: true, isUpkeepHeld: true})
   for (let turn = 0; turn < 50; turn++) await nextTurn()

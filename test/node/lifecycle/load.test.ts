@@ -9,7 +9,7 @@ import {parseBuckets} from '../../../src/base/bucket-ranges.ts'
 import {connect} from '../../../src/client/index.ts'
 import {bucketOf} from '../../../src/client/routing/key-bucket.ts'
 import {BUCKET_COUNT} from '../../../src/constants.ts'
-import {IMAGE_FIRST, LOG_IMAGE_BEGIN, LOG_IMAGE_END} from '../../../src/record/log-entry.ts'
+import {SNAPSHOT_FIRST, LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END} from '../../../src/record/log-entry.ts'
 import type {TestEngine} from '../../core/support.ts'
 import {folderOf} from '../../datalog/log-folder.ts'
 import {Recorder} from '../../datalog/recorder.ts'
@@ -24,10 +24,10 @@ async function logOf(isWhole = true): Promise<{dir: string; subject: TestEngine}
   if (isWhole) {
     const ours = new Set(recorder.buckets.map(({bucket}) => bucket))
     const others = Array.from({length: BUCKET_COUNT}, (_, bucket) => bucket).filter((bucket) => !ours.has(bucket))
-    const lines = others.map((bucket) => ({bucket, epoch: 0, seq: 0, code: IMAGE_FIRST}))
-    recorder.log.lines(LOG_IMAGE_BEGIN, lines, recorder.subject.now)
+    const lines = others.map((bucket) => ({bucket, epoch: 0, seq: 0, code: SNAPSHOT_FIRST}))
+    recorder.log.lines(LOG_SNAPSHOT_BEGIN, lines, recorder.subject.now)
     recorder.log.lines(
-      LOG_IMAGE_END,
+      LOG_SNAPSHOT_END,
       lines.map((line) => ({...line, code: 0})),
       recorder.subject.now,
     )

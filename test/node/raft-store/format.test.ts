@@ -122,15 +122,15 @@ describe('a replay', () => {
 
   test('of a base goes on from its snapshot', () => {
     const groups = [base(6, 5, 10, makeEntries(11, 12)), makeGroup(7, {entries: makeEntries(13, 13)})]
-    const {image, seq, isBehindSnapshot} = run(groups, makeStored(5, 10)) as Exclude<ReturnType<typeof replay>, Damage>
-    expect([image.floor, image.last, image.entries.length, seq, isBehindSnapshot]).toEqual([10, 13, 3, 7, false])
+    const {state, seq, isBehindSnapshot} = run(groups, makeStored(5, 10)) as Exclude<ReturnType<typeof replay>, Damage>
+    expect([state.floor, state.last, state.entries.length, seq, isBehindSnapshot]).toEqual([10, 13, 3, 7, false])
   })
 
   test('ends with a snapshot that came after the log', () => {
     const groups = [base(6, 5, 10, makeEntries(11, 12)), makeGroup(7, {entries: makeEntries(13, 15)})]
-    const {image, seq, isBehindSnapshot} = run(groups, makeStored(8, 13)) as Exclude<ReturnType<typeof replay>, Damage>
-    expect([image.floor, image.entries.map(({index}) => index), seq, isBehindSnapshot]).toEqual([13, [14, 15], 8, true])
-    expect(image.vote).toBe('v')
+    const {state, seq, isBehindSnapshot} = run(groups, makeStored(8, 13)) as Exclude<ReturnType<typeof replay>, Damage>
+    expect([state.floor, state.entries.map(({index}) => index), seq, isBehindSnapshot]).toEqual([13, [14, 15], 8, true])
+    expect(state.vote).toBe('v')
   })
 
   test.each([

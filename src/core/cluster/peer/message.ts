@@ -31,7 +31,7 @@
 import {BUCKET_COUNT, LOG_ENTRY_BYTES_MAX} from '../../../constants.ts'
 
 export const MESSAGE_RECORDS = 1
-export const MESSAGE_IMAGE = 2
+export const MESSAGE_SNAPSHOT = 2
 export const MESSAGE_SYNC_BEGIN = 3
 export const MESSAGE_SYNC_END = 4
 export const MESSAGE_AGREE = 5
@@ -207,7 +207,7 @@ export function decodePart(body: Buffer): Part | null {
   const {bucket, epoch} = readEpoch(body, 0)
   const [type, totalBytes, offset] = [body[6]!, body.readUInt32LE(7), body.readUInt32LE(11)]
   const bytes = body.subarray(PART_HEAD_BYTES)
-  if (bucket >= BUCKET_COUNT || (type !== MESSAGE_RECORDS && type !== MESSAGE_IMAGE)) return null
+  if (bucket >= BUCKET_COUNT || (type !== MESSAGE_RECORDS && type !== MESSAGE_SNAPSHOT)) return null
   if (totalBytes > LOG_ENTRY_BYTES_MAX || offset + bytes.length > totalBytes) return null
   return {bucket, epoch, type, totalBytes, offset, bytes}
 }

@@ -53,7 +53,7 @@ export class OwnDisk {
   #retriedAt = 0
   #proposedAt = Number.NEGATIVE_INFINITY
 
-  constructor(engine: ClusterEngine, {sink, whole, lives}: JournalOptions, replica: Replica, sets: ReplicaSets) {
+  constructor(engine: ClusterEngine, {sink, whole, incarnations}: JournalOptions, replica: Replica, sets: ReplicaSets) {
     this.#engine = engine
     this.#sink = sink
     const onFull = (isFull: boolean): void => {
@@ -63,7 +63,7 @@ export class OwnDisk {
     this.journal = new Journal(engine.effects, sink, whole, {flushChanges: () => sets.flush(), onFull})
     // The disk of an earlier cluster may have held writes.
     onFull(false)
-    this.kept = {lives, whole: formatBuckets(whole)}
+    this.kept = {lives: incarnations, whole: formatBuckets(whole)}
     this.#replica = replica
     this.#sets = sets
     replica.journal = sets.journal = this.journal

@@ -30,7 +30,7 @@ import type {History} from './history.ts'
 import type {ReplicaSets} from './replica-sets.ts'
 
 /** A member's process, and whether another one of its node was a member before it. */
-interface Life {
+interface SeenIncarnation {
   readonly incarnation: string
   readonly isLater: boolean
 }
@@ -51,7 +51,7 @@ export class CatchUp {
   readonly #sets: ReplicaSets
   readonly #history: History
   /** By node id. */
-  #lives = new Map<string, Life>()
+  #incarnations = new Map<string, SeenIncarnation>()
 
   constructor(effects: Effects, sets: ReplicaSets, history: History) {
     this.#effects = effects
@@ -61,20 +61,20 @@ export class CatchUp {
 
   /** Members came, went, or were restarted. */
   membersChanged({members}: ClusterMap): void {
-    const lives = new Map<string, Life>()
+    const incarnations = new Map<string, SeenIncarnation>()
     for (const member of members) {
       if (member === null) continue
       const {id, incarnation} = member
-      const before = this.#lives.get(id)
-      lives.set(id, before?.incarnation === incarnation ? before : {incarnation, isLater: before !== undefined})
+      const before = this.#incarnations.get(id)
+      incarnations.set(id, before?.incarnation === incarnation ? before : {incarnation, isLater: before !== undefined})
     }
-    this.#lives = lives
+    this.#incarnations = incarnations
   }
 
   /** True if this member may have come back with something. */
   isFor({members, syncMode}: ClusterMap, index: number): boolean {
     const {id = '', absence} = members[index] ?? {}
-    return syncMode !== 'no' && (absence !== undefined || this.#lives.get(id)?.isLater === true)
+    return syncMode !== 'no' && (absence !== undefined || this.#incarnations.get(id)?.isLater === true)
   }
 
   /** Asks about those at the end of the queue that are new. `now`: monotonic ms. */
@@ -92,7 +92,7 @@ export class CatchUp {
    * True if the peer has nothing of the bucket that could be gone on with, or will not say: an answer comes before the acknowledgement of its question, or is lost with the
    * peer's stream. No clock decides: a busy peer would be given images, and be busier.
    */
-  needsImage({askedAt, place}: Asked, link: Link | null): boolean {
+  needsSnapshot({askedAt, place}: Asked, link: Link | null): boolean {
     if (place !== null) return place.positionEpoch === 0
     return askedAt !== null && link?.isAcked(askedAt) === true
   }

@@ -20,7 +20,7 @@ import {BucketSnapshot} from '../../storage/keyspace/bucket-snapshot.ts'
 import {CopyPace} from './copy-pace.ts'
 import {hasPlace, type Asked, type CatchUp} from './catch-up.ts'
 import {
-  MESSAGE_IMAGE,
+  MESSAGE_SNAPSHOT,
   MESSAGE_PAST,
   MESSAGE_SYNC_BEGIN,
   MESSAGE_SYNC_END,
@@ -49,7 +49,7 @@ interface Copy extends Asked {
   readonly assignment: number
   /** The peer had the whole bucket, and has been sent every record since. */
   readonly isFollowing: boolean
-  image: BucketSnapshot | null
+  snapshot: BucketSnapshot | null
   /** Of the image, since other buckets had their turn. */
   turnBytes: number
   /** Position of the stream that must be acknowledged; 0 = it has not been sent whole. */
@@ -115,7 +115,7 @@ export class Copier {
   /** The peer that gets the bucket's records while it is being copied, or -1. */
   receiver(bucket: number): number {
     const copy = this.#copies.get(bucket)
-    return copy?.image || copy?.isSent || copy?.isFollowing ? copy.index : -1
+    return copy?.snapshot || copy?.isSent || copy?.isFollowing ? copy.index : -1
   }
 
   get isBusy(): boolean {
@@ -130,7 +130,15 @@ export class Copier {
   start(bucket: number, index: number, isFollowing = false): void {
     this.cancel(bucket)
     const assignment = this.#context.assignmentOf(bucket)
-    const begun = {image: null, position: 0, laneMark: 0, isSent: false, isCounted: false, askedAt: null, place: null}
+    const begun = {
+      snapshot: null,
+      position: 0,
+      laneMark: 0,
+      isSent: false,
+      isCounted: false,
+      askedAt: null,
+      place: null,
+    }
     const copy = {bucket, index, assignment, isFollowing, turnBytes: 0, progress: null, ...begun}
     this.#copies.set(bucket, copy)
     const queue = this.#queues.get(index)
@@ -162,8 +170,8 @@ export class Copier {
     const queue = this.#queues.get(copy.index)
     const at = queue?.indexOf(copy) ?? -1
     if (at >= 0) queue!.splice(at, 1)
-    copy.image?.end()
-    copy.image = null
+    copy.snapshot?.end()
+    copy.snapshot = null
     copy.isSent = false
   }
 
@@ -242,8 +250,8 @@ export class Copier {
 
   /** The backlog has no part in this copy: the peer follows, or what it has of the bucket is no use, or cannot be. */
   #isDirect(copy: Copy): boolean {
-    if (copy.image !== null || copy.isFollowing) return true
-    return this.#context.catchUp(copy.index)?.needsImage(copy, this.#context.linkOf(copy.index)) ?? true
+    if (copy.snapshot !== null || copy.isFollowing) return true
+    return this.#context.catchUp(copy.index)?.needsSnapshot(copy, this.#context.linkOf(copy.index)) ?? true
   }
 
   /** A copy waits, not for an answer, and what its peer was sent before is half acknowledged. */
@@ -329,7 +337,7 @@ export class Copier {
     const {bucket} = copy
     // What happened before this step goes before it.
     this.#sets.flush()
-    if (!copy.image) {
+    if (!copy.snapshot) {
       const epoch = this.#context.epochOf(bucket)
       const positionEpoch = this.#effects.epoch[bucket]!
       const seq = this.#effects.seq[bucket]!
@@ -337,15 +345,15 @@ export class Copier {
       link.appendFor(bucket, MESSAGE_SYNC_BEGIN, encodeSyncBegin({bucket, epoch, positionEpoch, seq, index: logIndex}))
       const past = this.#context.pastOf(bucket)
       if (past.length > 0) link.appendFor(bucket, MESSAGE_PAST, encodePositions(past))
-      copy.image = new BucketSnapshot(this.#effects, bucket, this.#writer, false, true)
+      copy.snapshot = new BucketSnapshot(this.#effects, bucket, this.#writer, false, true)
       this.#context.updatePeers(bucket)
     }
     const given = Math.min(budget, STEP_BUDGET)
-    const left = copy.image.step(given)
+    const left = copy.snapshot.step(given)
     copy.turnBytes += this.#writer.pendingBytes
     if (this.#writer.pendingBytes > this.#sets.largeBytes)
-      link.give({bucket, type: MESSAGE_IMAGE, rows: this.#writer.frames(), largeEpoch: this.#effects.epoch[bucket]!})
-    else if (this.#writer.pendingBytes > 0) link.appendFor(bucket, MESSAGE_IMAGE, this.#writer.frame())
+      link.give({bucket, type: MESSAGE_SNAPSHOT, rows: this.#writer.frames(), largeEpoch: this.#effects.epoch[bucket]!})
+    else if (this.#writer.pendingBytes > 0) link.appendFor(bucket, MESSAGE_SNAPSHOT, this.#writer.frame())
     if (left > 0) {
       const ending = this.#endings.get(copy.index) ?? {since: this.#context.now(), copies: []}
       ending.copies.push(copy)
@@ -357,7 +365,7 @@ export class Copier {
 
   #ended(copy: Copy): void {
     copy.isSent = true
-    copy.image = null
+    copy.snapshot = null
     this.#sent.add(copy)
   }
 }

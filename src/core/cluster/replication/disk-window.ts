@@ -8,7 +8,7 @@
  */
 
 export const PORTION_BYTES = 8 * 1024 * 1024
-export const PORTIONS_FOR_IMAGES = 4
+export const PORTIONS_FOR_SNAPSHOTS = 4
 export const PORTIONS_FOR_CHANGES = 6
 export const PORTIONS_MAX = 8
 

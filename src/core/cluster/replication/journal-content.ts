@@ -6,12 +6,12 @@ import {BUCKET_COUNT} from '../../../constants.ts'
 import {bucketsWhere} from '../../../base/bucket-ranges.ts'
 import {RecordCursor, walkSealed} from '../../../record/codec.ts'
 import {
-  IMAGE_DROPPED,
-  IMAGE_RENEWED,
+  SNAPSHOT_DROPPED,
+  SNAPSHOT_RENEWED,
   LOG_EPOCH,
-  LOG_IMAGE,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_RECORDS,
   decodeLogLines,
 } from '../../../record/log-entry.ts'
@@ -51,15 +51,15 @@ export class JournalContent {
   /** Returns what is wrong with the entry, or null. What earlier entries have deleted is freed first: a log may hold a large bucket several times. */
   take(kind: number, body: Buffer, segment = 0): string | null {
     this.#effects.keyspace.collect(Number.MAX_SAFE_INTEGER)
-    if (kind === LOG_RECORDS || kind === LOG_IMAGE) {
-      const isImage = kind === LOG_IMAGE
+    if (kind === LOG_RECORDS || kind === LOG_SNAPSHOT) {
+      const isSnapshot = kind === LOG_SNAPSHOT
       // Whoever read the entry has checked all of it.
       return walkSealed(body, this.#cursor, (cursor) => {
         const state = this.#state[cursor.bucket]
-        if (state === BEGUN || (state !== NONE && !isImage)) this.#replay.apply(cursor)
+        if (state === BEGUN || (state !== NONE && !isSnapshot)) this.#replay.apply(cursor)
       })
     }
-    if (kind !== LOG_IMAGE_BEGIN && kind !== LOG_IMAGE_END && kind !== LOG_EPOCH) return null
+    if (kind !== LOG_SNAPSHOT_BEGIN && kind !== LOG_SNAPSHOT_END && kind !== LOG_EPOCH) return null
     const lines = decodeLogLines(body)
     for (const line of lines ?? []) if (segment >= this.#firstSegments[line.bucket]!) this.#line(kind, line)
     return lines ? null : 'its lines cannot be read'
@@ -83,13 +83,13 @@ export class JournalContent {
 
   #line(kind: number, {bucket, epoch, seq, code}: LogLine): void {
     const state = this.#state[bucket]!
-    if (kind === LOG_IMAGE_BEGIN && code === IMAGE_DROPPED) {
+    if (kind === LOG_SNAPSHOT_BEGIN && code === SNAPSHOT_DROPPED) {
       this.#state[bucket] = NONE
       this.#effects.keyspace.dropCopy(bucket)
-    } else if (kind === LOG_IMAGE_BEGIN) {
-      this.#state[bucket] = state >= WHOLE && code === IMAGE_RENEWED ? RENEWED : BEGUN
+    } else if (kind === LOG_SNAPSHOT_BEGIN) {
+      this.#state[bucket] = state >= WHOLE && code === SNAPSHOT_RENEWED ? RENEWED : BEGUN
       if (this.#state[bucket] === BEGUN) this.#beginCopy(bucket)
-    } else if (kind === LOG_IMAGE_END && state !== NONE) this.#state[bucket] = WHOLE
+    } else if (kind === LOG_SNAPSHOT_END && state !== NONE) this.#state[bucket] = WHOLE
     this.#effects.epoch[bucket] = epoch
     this.#effects.seq[bucket] = seq
   }

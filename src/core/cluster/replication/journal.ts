@@ -21,21 +21,21 @@
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {bytesOf, joinRows} from '../../../record/frame-rows.ts'
 import {
-  IMAGE_DROPPED,
-  IMAGE_FIRST,
-  IMAGE_RENEWED,
+  SNAPSHOT_DROPPED,
+  SNAPSHOT_FIRST,
+  SNAPSHOT_RENEWED,
   LOG_EPOCH,
-  LOG_IMAGE,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_NOTE,
   LOG_RECORDS,
   encodeLogLines,
 } from '../../../record/log-entry.ts'
 import {LOG_WHOLE, type LogPositions} from '../../../record/log-position.ts'
 import {AwaitedTurns} from './awaited-turns.ts'
-import {DiskWindow, PORTIONS_FOR_CHANGES, PORTIONS_FOR_IMAGES, PORTIONS_MAX} from './disk-window.ts'
-import {JournalImages} from './journal-images.ts'
+import {DiskWindow, PORTIONS_FOR_CHANGES, PORTIONS_FOR_SNAPSHOTS, PORTIONS_MAX} from './disk-window.ts'
+import {JournalSnapshots} from './journal-snapshots.ts'
 import {COPY_KEPT, COPY_SYNCING, COPY_WHOLE} from './copy-state.ts'
 import type {LogLine, JournalSink} from '../../../record/log-entry.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'
@@ -67,12 +67,12 @@ export class Journal {
   /** Number of the last entry. */
   #mark = 0
   /** Number of the last end of an image, renewals aside; and whether such an end is among the lines. */
-  #imageMark = 0
-  #endsImage = false
+  #snapshotMark = 0
+  #endsSnapshot = false
   /** What must be durable before a master may send more. */
   #receivedMark = 0
   readonly turns = new AwaitedTurns()
-  readonly #images: JournalImages
+  readonly #snapshots: JournalSnapshots
   readonly window: DiskWindow
   /** Buckets whose image is not durable, with its mark when that is known. */
   readonly #unsaved = new Map<number, number>()
@@ -95,10 +95,10 @@ export class Journal {
     this.window = new DiskWindow(owner.onFull)
     this.#effects = effects
     this.#sink = sink
-    this.#images = new JournalImages(effects, {
-      renews: (bucket) => this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_RENEWED),
-      write: (bucket, rows) => this.#appendImage(bucket, rows),
-      ended: (bucket) => this.#endImage(bucket),
+    this.#snapshots = new JournalSnapshots(effects, {
+      renews: (bucket) => this.#line(LOG_SNAPSHOT_BEGIN, bucket, SNAPSHOT_RENEWED),
+      write: (bucket, rows) => this.#appendSnapshot(bucket, rows),
+      ended: (bucket) => this.#endSnapshot(bucket),
     })
     for (const bucket of whole) this.#state[bucket] = WHOLE
   }
@@ -122,7 +122,7 @@ export class Journal {
     if (wasOn || !this.#isWriting) return
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
       if (copies[bucket] === COPY_WHOLE) this.hold(bucket)
-      else if (copies[bucket] === COPY_SYNCING) this.#line(LOG_IMAGE_BEGIN, bucket)
+      else if (copies[bucket] === COPY_SYNCING) this.#line(LOG_SNAPSHOT_BEGIN, bucket)
     }
   }
 
@@ -131,7 +131,7 @@ export class Journal {
     this.isBroken = true
     this.#lines = []
     this.#empty.clear()
-    this.#images.clear()
+    this.#snapshots.clear()
     this.window.release(Number.POSITIVE_INFINITY)
   }
 
@@ -164,21 +164,21 @@ export class Journal {
     if (!this.isOn && isWhole && this.#state[bucket] === WHOLE) return
     this.#state[bucket] = OFF
     if (!this.isOn) {
-      if (isWhole) this.#line(LOG_IMAGE_BEGIN, bucket)
+      if (isWhole) this.#line(LOG_SNAPSHOT_BEGIN, bucket)
     } else if (copy >= COPY_KEPT) {
       const effects = this.#effects
       const isSame = isWhole && epoch[bucket] === effects.epoch[bucket] && seq[bucket] === effects.settledSeq(bucket)
       if (isSame) this.#state[bucket] = WHOLE
-      else this.#beginImage(bucket)
+      else this.#beginSnapshot(bucket)
       if (!isSame && this.mode === 'always') this.#owed.add(bucket)
-    } else if (copy === COPY_SYNCING) this.#line(LOG_IMAGE_BEGIN, bucket)
+    } else if (copy === COPY_SYNCING) this.#line(LOG_SNAPSHOT_BEGIN, bucket)
   }
 
   /** Nothing is written any more. What is there must not count as whole later, when others have changed it. */
   #end(): void {
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
       this.release(bucket)
-      if (this.#state[bucket] === WHOLE) this.#line(LOG_IMAGE_BEGIN, bucket)
+      if (this.#state[bucket] === WHOLE) this.#line(LOG_SNAPSHOT_BEGIN, bucket)
       this.forget(bucket)
     }
     if (this.isBroken) this.#lines = []
@@ -201,13 +201,14 @@ export class Journal {
 
   /** Images are under way. */
   get isBusy(): boolean {
-    return !this.#images.isEmpty
+    return !this.#snapshots.isEmpty
   }
 
   /** ... and the disk can take more of them. */
   get hasWork(): boolean {
     return (
-      this.#images.hasWork && this.window.awaitedMark(this.#images.isBehind ? PORTIONS_MAX : PORTIONS_FOR_IMAGES) === 0
+      this.#snapshots.hasWork &&
+      this.window.awaitedMark(this.#snapshots.isBehind ? PORTIONS_MAX : PORTIONS_FOR_SNAPSHOTS) === 0
     )
   }
 
@@ -216,10 +217,10 @@ export class Journal {
     if (this.isBroken) return
     for (const bucket of buckets) {
       // A large image fills many files, and the end of each asks for it again.
-      if (this.#images.has(bucket)) continue
-      if (this.#state[bucket] === WHOLE) this.#images.stale.add(bucket)
+      if (this.#snapshots.has(bucket)) continue
+      if (this.#state[bucket] === WHOLE) this.#snapshots.stale.add(bucket)
       else if (this.#state[bucket] === OFF && this.isOn && !this.kept.has(bucket))
-        this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
+        this.#line(LOG_SNAPSHOT_BEGIN, bucket, SNAPSHOT_DROPPED)
     }
     this.flush()
   }
@@ -227,7 +228,7 @@ export class Journal {
   /** The bucket is here, whole, and goes on in the epoch that `Effects` has: as ours, or as a copy. */
   hold(bucket: number, isOurs = false): void {
     if (!this.#isWriting) return
-    if (this.#state[bucket] !== WHOLE) return this.#beginImage(bucket)
+    if (this.#state[bucket] !== WHOLE) return this.#beginSnapshot(bucket)
     this.#line(LOG_EPOCH, bucket)
     // What came while it was a copy is durable with the next entry, which has this line.
     if (isOurs && this.mode === 'always') this.#unsaved.set(bucket, this.#mark + 1)
@@ -236,13 +237,13 @@ export class Journal {
   /** What is here of the bucket is not continued. `isGone`: the log says so, and no restore takes its old state for the current one. */
   forget(bucket: number, isGone = false): void {
     if (isGone && this.#isWriting && this.#state[bucket] !== OFF && !this.kept.has(bucket))
-      this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
+      this.#line(LOG_SNAPSHOT_BEGIN, bucket, SNAPSHOT_DROPPED)
     this.#state[bucket] = OFF
     this.#empty.delete(bucket)
-    this.#images.cancel(bucket)
+    this.#snapshots.cancel(bucket)
     this.#unsaved.delete(bucket)
     this.#owed.delete(bucket)
-    this.#images.stale.delete(bucket)
+    this.#snapshots.stale.delete(bucket)
   }
 
   /** The log's copy of the bucket outlasts `forget`, until `release` or a new complete snapshot. Its files cannot be deleted meanwhile. */
@@ -252,14 +253,14 @@ export class Journal {
 
   release(bucket: number): void {
     if (this.kept.delete(bucket) && this.#isWriting && this.#state[bucket] === OFF)
-      this.#line(LOG_IMAGE_BEGIN, bucket, IMAGE_DROPPED)
+      this.#line(LOG_SNAPSHOT_BEGIN, bucket, SNAPSHOT_DROPPED)
   }
 
   /** A master begins to send an image of the bucket, which is empty until then. */
   copyBegins(bucket: number): void {
     if (!this.#isWriting) return
     this.forget(bucket)
-    this.#line(LOG_IMAGE_BEGIN, bucket)
+    this.#line(LOG_SNAPSHOT_BEGIN, bucket)
     this.#state[bucket] = BEGUN
   }
 
@@ -267,19 +268,19 @@ export class Journal {
     if (!this.#isWriting) return
     if (this.#state[bucket] === WHOLE) {
       // A replica that was behind has caught up. Like a snapshot, that must be durable before it counts.
-      return void (this.#imageMark = this.sync())
+      return void (this.#snapshotMark = this.sync())
     }
-    if (this.#images.has(bucket)) return void this.#owed.add(bucket)
-    if (this.#state[bucket] === BEGUN) return this.#endImage(bucket)
+    if (this.#snapshots.has(bucket)) return void this.#owed.add(bucket)
+    if (this.#state[bucket] === BEGUN) return this.#endSnapshot(bucket)
     // Its beginning came while nothing was written.
-    this.#beginImage(bucket)
+    this.#beginSnapshot(bucket)
     this.#owed.add(bucket)
   }
 
   /** Records that a master sent, as they were applied. */
-  received(kind: typeof LOG_RECORDS | typeof LOG_IMAGE, body: Buffer): void {
+  received(kind: typeof LOG_RECORDS | typeof LOG_SNAPSHOT, body: Buffer): void {
     if (this.#isWriting) this.#append(kind, body)
-    const awaited = this.window.awaitedMark(kind === LOG_IMAGE ? PORTIONS_FOR_IMAGES : PORTIONS_FOR_CHANGES)
+    const awaited = this.window.awaitedMark(kind === LOG_SNAPSHOT ? PORTIONS_FOR_SNAPSHOTS : PORTIONS_FOR_CHANGES)
     this.#receivedMark = Math.max(this.#receivedMark, awaited)
   }
 
@@ -300,8 +301,8 @@ export class Journal {
   /** The bucket has changes that the log was not given: it gets a new snapshot. */
   rewrite(bucket: number): void {
     if (!this.#isWriting || this.#state[bucket] === OFF) return
-    this.#images.stale.delete(bucket)
-    this.#beginImage(bucket)
+    this.#snapshots.stale.delete(bucket)
+    this.#beginSnapshot(bucket)
   }
 
   #await(ticket: number): void {
@@ -321,7 +322,7 @@ export class Journal {
     if (this.isBroken) return this.mode === 'always' ? this.#mark + 1 : 0
     this.flush()
     if ((this.mode === 'always' && !this.acksEarly) || this.#owed.size > 0) return this.#mark
-    return Math.max(this.#imageMark, this.#receivedMark)
+    return Math.max(this.#snapshotMark, this.#receivedMark)
   }
 
   /** What was received up to here may be acknowledged. */
@@ -348,7 +349,7 @@ export class Journal {
     if (this.#empty.size === 0) return
     const empty = [...this.#empty]
     this.#empty.clear()
-    for (const [bucket, seq] of empty) this.#endImage(bucket, seq)
+    for (const [bucket, seq] of empty) this.#endSnapshot(bucket, seq)
     if (this.#lines.length > 0) this.#writeLines()
   }
 
@@ -356,9 +357,9 @@ export class Journal {
     const lines = this.#lines
     this.#lines = []
     this.#mark = this.#sink.append(this.#lineKind, encodeLogLines(lines))
-    if (this.#lineKind !== LOG_IMAGE_END || !this.#endsImage) return
-    this.#endsImage = false
-    this.#imageMark = this.#mark
+    if (this.#lineKind !== LOG_SNAPSHOT_END || !this.#endsSnapshot) return
+    this.#endsSnapshot = false
+    this.#snapshotMark = this.#mark
     for (const {bucket} of lines) if (this.#unsaved.has(bucket)) this.#unsaved.set(bucket, this.#mark)
     this.#sink.hurry()
   }
@@ -367,33 +368,33 @@ export class Journal {
   work(budget: number): boolean {
     if (!this.hasWork) return false
     this.#owner.flushChanges()
-    this.#images.work(budget)
+    this.#snapshots.work(budget)
     return this.hasWork
   }
 
-  #appendImage(bucket: number, rows: readonly Buffer[]): void {
+  #appendSnapshot(bucket: number, rows: readonly Buffer[]): void {
     if (this.renewsLate && this.#state[bucket] === WHOLE) this.#late.push(Buffer.concat(rows))
-    else this.#appendRows(LOG_IMAGE, rows)
+    else this.#appendRows(LOG_SNAPSHOT, rows)
   }
 
-  #beginImage(bucket: number): void {
-    this.#line(LOG_IMAGE_BEGIN, bucket)
+  #beginSnapshot(bucket: number): void {
+    this.#line(LOG_SNAPSHOT_BEGIN, bucket)
     this.#state[bucket] = BEGUN
     this.#unsaved.set(bucket, Number.POSITIVE_INFINITY)
-    this.#images.cancel(bucket)
+    this.#snapshots.cancel(bucket)
     this.#empty.delete(bucket)
     const effects = this.#effects
     const isChanging = effects.isBusy(bucket) || effects.keyspace.unfinished.has(bucket)
     if (effects.keyspace.isBlank(bucket) && !isChanging) this.#empty.set(bucket, effects.settledSeq(bucket))
-    else this.#images.begin(bucket)
+    else this.#snapshots.begin(bucket)
   }
 
-  #endImage(bucket: number, seq?: number): void {
+  #endSnapshot(bucket: number, seq?: number): void {
     this.#empty.delete(bucket)
     this.kept.delete(bucket)
-    for (const frames of this.#late.splice(0)) this.#append(LOG_IMAGE, frames)
-    this.#line(LOG_IMAGE_END, bucket, 0, seq)
-    this.#endsImage ||= this.#state[bucket] !== WHOLE
+    for (const frames of this.#late.splice(0)) this.#append(LOG_SNAPSHOT, frames)
+    this.#line(LOG_SNAPSHOT_END, bucket, 0, seq)
+    this.#endsSnapshot ||= this.#state[bucket] !== WHOLE
     this.#state[bucket] = WHOLE
   }
 
@@ -409,12 +410,12 @@ export class Journal {
 
   #appended(kind: number, mark: number, bytes: number): void {
     this.#mark = mark
-    if (kind === LOG_RECORDS) this.#images.noteChanges(bytes)
+    if (kind === LOG_RECORDS) this.#snapshots.noteChanges(bytes)
     if (this.window.add(mark, bytes)) this.#sink.hurry()
   }
 
   /** At the position where the bucket is. */
-  #line(kind: number, bucket: number, code = IMAGE_FIRST, seq = this.#effects.settledSeq(bucket)): void {
+  #line(kind: number, bucket: number, code = SNAPSHOT_FIRST, seq = this.#effects.settledSeq(bucket)): void {
     if (this.#lineKind !== kind && this.#lines.length > 0) this.#writeLines()
     this.#lineKind = kind
     const epoch = this.#effects.epoch[bucket]!

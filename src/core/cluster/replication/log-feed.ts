@@ -33,7 +33,7 @@ const LOG_REACH_BYTES = 32 * 1024 * 1024
 /** ... and it gets no more than this. */
 const LOG_REST_BYTES_MAX = 16 * 1024 * 1024
 /** Images of buckets that a master sends to one data-log node without an answer. Each round waits for a disk, and most buckets are small; bytes have a limit of their own. */
-const LOG_IMAGES_MAX = 1_024
+const LOG_SNAPSHOTS_MAX = 1_024
 /** Bytes of snapshots on the way to an asynchronous data-log node. Each round takes a sync of its disk. */
 const LOG_WINDOW_BYTES = 4 * 1024 * 1024
 const OFF = 0
@@ -230,7 +230,7 @@ export class LogFeed {
 
   #startCopies(queue: Set<number>): void {
     for (const bucket of queue) {
-      if (this.#copier.count >= LOG_IMAGES_MAX) return
+      if (this.#copier.count >= LOG_SNAPSHOTS_MAX) return
       queue.delete(bucket)
       this.#copier.start(bucket, this.index)
       this.#c.requestWork()

@@ -16,13 +16,13 @@ import {assert} from '../../../base/assert.ts'
 import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {
-  IMAGE_FIRST,
-  IMAGE_GAP,
-  IMAGE_RENEWED,
+  SNAPSHOT_FIRST,
+  SNAPSHOT_GAP,
+  SNAPSHOT_RENEWED,
   LOG_EPOCH,
-  LOG_IMAGE,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_NOTE,
   LOG_RECORDS,
   encodeLogLines,
@@ -116,8 +116,8 @@ export class Recorder extends Replica {
     })
   }
 
-  override image(index: number, body: Buffer): void {
-    this.#take(LOG_IMAGE, body, (cursor) => {
+  override snapshot(index: number, body: Buffer): void {
+    this.#take(LOG_SNAPSHOT, body, (cursor) => {
       const {bucket, epoch} = cursor
       const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === index
       if (isCurrent) this.#renewals.take(cursor)
@@ -128,13 +128,13 @@ export class Recorder extends Replica {
 
   protected override takeLarge(_index: number, message: LargeMessage): number {
     const {bucket, epoch, firstSeq, lastSeq} = message
-    const isImage = message.type !== MESSAGE_RECORDS
+    const isSnapshot = message.type !== MESSAGE_RECORDS
     // A renewal that is held back would lack these records.
     this.#renewals.cancel(bucket)
     if (this.#isAdrift[bucket] === 1) return 0
-    if (isImage && this.positions.state[bucket] !== LOG_BEGUN && !this.#renewing.has(bucket)) return 0
-    if (!isImage && !this.positions.record(bucket, epoch, firstSeq, lastSeq)) return this.missed(bucket)
-    this.mark = this.#sink.append(isImage ? LOG_IMAGE : LOG_RECORDS, message.body)
+    if (isSnapshot && this.positions.state[bucket] !== LOG_BEGUN && !this.#renewing.has(bucket)) return 0
+    if (!isSnapshot && !this.positions.record(bucket, epoch, firstSeq, lastSeq)) return this.missed(bucket)
+    this.mark = this.#sink.append(isSnapshot ? LOG_SNAPSHOT : LOG_RECORDS, message.body)
     this.recordCount += message.records
     return 0
   }
@@ -151,13 +151,13 @@ export class Recorder extends Replica {
     const {positions} = this
     this.#cancelRenewal(bucket)
     if (this.isWhole(bucket) && positions.epoch[bucket] === epoch && positions.seq[bucket] === seq) {
-      this.#beginRenewal({bucket, epoch, seq, code: IMAGE_RENEWED})
+      this.#beginRenewal({bucket, epoch, seq, code: SNAPSHOT_RENEWED})
       return true
     }
-    const code = this.positions.state[bucket] === LOG_NONE ? IMAGE_FIRST : IMAGE_GAP
-    if (code === IMAGE_GAP) this.gaps++
+    const code = this.positions.state[bucket] === LOG_NONE ? SNAPSHOT_FIRST : SNAPSHOT_GAP
+    if (code === SNAPSHOT_GAP) this.gaps++
     this.#isAdrift[bucket] = 0
-    this.#line(LOG_IMAGE_BEGIN, {bucket, epoch, seq, code})
+    this.#line(LOG_SNAPSHOT_BEGIN, {bucket, epoch, seq, code})
     return true
   }
 
@@ -167,7 +167,7 @@ export class Recorder extends Replica {
     if (!isCurrent || this.#isAdrift[bucket] === 1) return
     if (this.#renewing.delete(bucket)) this.renewed++
     else if (this.positions.state[bucket] !== LOG_BEGUN) return
-    this.#line(LOG_IMAGE_END, {bucket, epoch, seq: this.positions.seq[bucket]!, code: 0})
+    this.#line(LOG_SNAPSHOT_END, {bucket, epoch, seq: this.positions.seq[bucket]!, code: 0})
   }
 
   override agree(index: number, {bucket, epoch, positionEpoch, seq}: Position): boolean | null {
@@ -206,7 +206,7 @@ export class Recorder extends Replica {
   #beginRenewal(line: LogLine): void {
     if (this.level < LEVEL_OPEN_RENEWALS) return this.#renewals.begin(line.bucket)
     this.#renewing.add(line.bucket)
-    this.#line(LOG_IMAGE_BEGIN, line)
+    this.#line(LOG_SNAPSHOT_BEGIN, line)
   }
 
   #cancelRenewal(bucket: number): void {
@@ -217,9 +217,9 @@ export class Recorder extends Replica {
   /** Writes the new image that was held back, where the log is now. */
   #renew(bucket: number): void {
     const at = {bucket, epoch: this.positions.epoch[bucket]!, seq: this.positions.seq[bucket]!}
-    this.#line(LOG_IMAGE_BEGIN, {...at, code: IMAGE_RENEWED})
-    for (const part of this.#renewals.end(bucket)) this.mark = this.#sink.append(LOG_IMAGE, part)
-    this.#line(LOG_IMAGE_END, {...at, code: 0})
+    this.#line(LOG_SNAPSHOT_BEGIN, {...at, code: SNAPSHOT_RENEWED})
+    for (const part of this.#renewals.end(bucket)) this.mark = this.#sink.append(LOG_SNAPSHOT, part)
+    this.#line(LOG_SNAPSHOT_END, {...at, code: 0})
     this.renewed++
   }
 

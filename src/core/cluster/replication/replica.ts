@@ -21,7 +21,7 @@ import {History} from './history.ts'
 import {Applier} from './receiving/applier.ts'
 import {MessageReader} from './receiving/message-reader.ts'
 import {Staging, type LargeMessage} from './receiving/staging.ts'
-import {LOG_IMAGE, LOG_RECORDS} from '../../../record/log-entry.ts'
+import {LOG_SNAPSHOT, LOG_RECORDS} from '../../../record/log-entry.ts'
 import {OP_DELETE, OP_SET} from '../../../record/op.ts'
 import {COPY_NONE, COPY_STALE, COPY_SYNCING, COPY_KEPT, COPY_WHOLE} from './copy-state.ts'
 import type {Backlog} from './backlog.ts'
@@ -55,7 +55,7 @@ export class Replica {
   readonly #loaded = new Set<number>()
   #hasStale = false
   /** Copies that masters began here with an image, and from what was here. */
-  imageCount = 0
+  snapshotCount = 0
   resumeCount = 0
   /** Messages with live records. */
   messageCount = 0
@@ -229,14 +229,14 @@ export class Replica {
   /** A large message is complete, and its sender is the bucket's master. Returns as `part` does. */
   protected takeLarge(index: number, message: LargeMessage): number {
     const {bucket, epoch, firstSeq, body} = message
-    const isImage = message.type !== MESSAGE_RECORDS
-    if (isImage && this.copy[bucket] !== COPY_SYNCING) return 0
-    const code = isImage ? 0 : this.#judge(bucket, epoch, index, firstSeq)
+    const isSnapshot = message.type !== MESSAGE_RECORDS
+    if (isSnapshot && this.copy[bucket] !== COPY_SYNCING) return 0
+    const code = isSnapshot ? 0 : this.#judge(bucket, epoch, index, firstSeq)
     if (code !== 0) return code
     if (this.#host.parking.hasJobs) this.#host.parking.abandon(bucket)
     this.applier.takeLarge(message)
-    if (!isImage) this.backlog?.push(body)
-    if (this.journal?.isOn) this.journal.received(isImage ? LOG_IMAGE : LOG_RECORDS, body)
+    if (!isSnapshot) this.backlog?.push(body)
+    if (this.journal?.isOn) this.journal.received(isSnapshot ? LOG_SNAPSHOT : LOG_RECORDS, body)
     return 0
   }
 
@@ -247,7 +247,7 @@ export class Replica {
   }
 
   /** Visits the records of a message, and writes those that were applied to this node's disk. */
-  #take(kind: typeof LOG_RECORDS | typeof LOG_IMAGE, body: Buffer, apply: (cursor: RecordCursor) => boolean): void {
+  #take(kind: typeof LOG_RECORDS | typeof LOG_SNAPSHOT, body: Buffer, apply: (cursor: RecordCursor) => boolean): void {
     const passedOver = new Set<number>()
     let count = 0
     this.reader.each(body, (cursor) => {
@@ -269,8 +269,8 @@ export class Replica {
     return count - 1
   }
 
-  image(index: number, body: Buffer): void {
-    this.#take(LOG_IMAGE, body, (cursor) => {
+  snapshot(index: number, body: Buffer): void {
+    this.#take(LOG_SNAPSHOT, body, (cursor) => {
       const {bucket, epoch} = cursor
       const isCurrent = epoch === this.fence[bucket] && this.source[bucket] === index
       if (this.copy[bucket] !== COPY_SYNCING || !isCurrent) return false
@@ -285,7 +285,7 @@ export class Replica {
     // The master may die before its snapshot is complete.
     if (this.keepsStale && this.#isSomePast(bucket)) this.journal?.keep(bucket)
     this.forget(bucket)
-    this.imageCount++
+    this.snapshotCount++
     this.copy[bucket] = COPY_SYNCING
     this.#effects.epoch[bucket] = positionEpoch
     this.#effects.seq[bucket] = seq

@@ -5,7 +5,7 @@
  */
 import {crc32} from 'node:zlib'
 import {BUCKET_COUNT, COPYHASH_BUCKETS_MAX} from '../../../constants.ts'
-import {canonicalImage} from '../../storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../storage/keyspace/canonical.ts'
 import {hashBytes} from '../../storage/keyspace/hash.ts'
 import {COPY_WHOLE} from '../../cluster/replication/copy-state.ts'
 import type {Context, CommandPort} from '../../execution/context.ts'
@@ -27,9 +27,9 @@ function hasCopy({cluster}: CommandPort, bucket: number): boolean {
 }
 
 function copyOf({effects, keyspace}: CommandPort, bucket: number): (string | number)[] {
-  const image = canonicalImage(keyspace, bucket)
+  const snapshot = canonicalSnapshot(keyspace, bucket)
   // Two sums of 32 bits with nothing in common.
-  const sums = [crc32(image), hashBytes(image, 0, image.length, 0)]
+  const sums = [crc32(snapshot), hashBytes(snapshot, 0, snapshot.length, 0)]
   const hash = sums.map((sum) => (sum >>> 0).toString(16).padStart(8, '0')).join('')
   return [bucket, effects.epoch[bucket]!, effects.seq[bucket]!, hash]
 }

@@ -124,7 +124,7 @@ function replication(c: Context): readonly Field[] {
     ['repl_backlog_histlen', 0],
     ['kv_unacknowledged_bytes', unacknowledgedBytes(c)],
     ['kv_peer_received_bytes', c.engine.cluster?.links.receivedBytes ?? 0],
-    ['kv_copies_by_snapshot', c.engine.cluster?.replica.imageCount ?? 0],
+    ['kv_copies_by_snapshot', c.engine.cluster?.replica.snapshotCount ?? 0],
     ['kv_copies_by_catch_up', c.engine.cluster?.replica.resumeCount ?? 0],
   ]
 }

@@ -53,7 +53,7 @@ export class Feed {
   readonly #queue = new Set<number>()
   readonly #writer = new RecordWriter()
   readonly #cursor = new RecordCursor()
-  #image: BucketSnapshot | null = null
+  #snapshot: BucketSnapshot | null = null
   readonly #dropped: number[] = []
   #pieces: Buffer[] = []
   #piece = Buffer.alloc(0)
@@ -134,7 +134,7 @@ export class Feed {
   }
 
   get #left(): number {
-    return this.#queue.size + Number(this.#image !== null)
+    return this.#queue.size + Number(this.#snapshot !== null)
   }
 
   get #isCurrent(): boolean {
@@ -156,11 +156,11 @@ export class Feed {
   }
 
   #copy(): void {
-    for (let budget = READ_BUDGET; budget > 0 && (this.#image ??= this.#beginNext()) !== null;) {
-      budget = this.#image.step(budget)
+    for (let budget = READ_BUDGET; budget > 0 && (this.#snapshot ??= this.#beginNext()) !== null;) {
+      budget = this.#snapshot.step(budget)
       if (budget <= 0) break
-      this.#state[this.#image.bucket] = CURRENT
-      this.#image = null
+      this.#state[this.#snapshot.bucket] = CURRENT
+      this.#snapshot = null
     }
     if (this.#writer.pendingBytes > 0) walkSealed(this.#writer.frame(), this.#cursor, this.#take)
   }
@@ -184,7 +184,7 @@ export class Feed {
     this.#state[bucket] = NONE
     this.#queue.delete(bucket)
     this.#dropped.push(bucket)
-    if (this.#image?.bucket === bucket) this.#image = null
+    if (this.#snapshot?.bucket === bucket) this.#snapshot = null
   }
 
   #dropAll(): void {

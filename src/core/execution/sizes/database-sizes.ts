@@ -78,15 +78,15 @@ function spreadSize({keys, expiring}: KeyCount): string {
 function databaseSize({keyspace: keys, now}: DataPort, {tag, bucket}: Database): string {
   const {tags, dict, memory} = keys
   if (tags.keys[tag] === 0) return ''
-  const lives: number[] = []
+  const ttls: number[] = []
   const look = (node: number): void => {
     if ((nodeFlags(memory, node) & FLAG_EXPIRES) !== 0 && tags.of(node) === tag)
-      lives.push(Math.max(0, expireAt(memory, node) - now))
+      ttls.push(Math.max(0, expireAt(memory, node) - now))
   }
   const table = keys.table(bucket)
   const slots = tags.expiring[tag] === 0 ? 0 : Math.min(dict.slots(table), SAMPLED_SLOTS)
   for (let slot = 0; slot < slots; slot++) dict.visit(table, slot, look)
-  const averageMs = Math.round(lives.reduce((sum, ms) => sum + ms / lives.length, 0))
+  const averageMs = Math.round(ttls.reduce((sum, ms) => sum + ms / ttls.length, 0))
   return `keys=${tags.keys[tag]},expires=${tags.expiring[tag]},avg_ttl=${averageMs}`
 }
 

@@ -19,7 +19,7 @@ interface Part {
 }
 
 /** The bucket's contents in canonical form; empty for an empty bucket. */
-export function canonicalImage(keyspace: Keyspace, bucket: number): Buffer {
+export function canonicalSnapshot(keyspace: Keyspace, bucket: number): Buffer {
   const pieces: Buffer[] = []
   for (const {key, node} of sortedKeys(keyspace, bucket)) {
     const type = keyspace.types.of(node)

@@ -170,12 +170,12 @@ export class ReceiptTable {
   /** Discards what is too old, and returns the number of rows that this has touched. */
   #expire(session: RetrySession): number {
     const ageMs = this.#clockMs - session.usedAtMs
-    const lifeMs = (): number => (session.bufferBytes > 0 ? RECEIPT_REPLY_MS : RECEIPT_MS)
-    const touched = ageMs > lifeMs() ? this.#discardReplies(session) : 0
+    const lifetimeMs = (): number => (session.bufferBytes > 0 ? RECEIPT_REPLY_MS : RECEIPT_MS)
+    const touched = ageMs > lifetimeMs() ? this.#discardReplies(session) : 0
     if (ageMs > RECEIPT_MS) {
       this.#removeRows(session)
       this.sessions.delete(session)
-    } else this.#dueAtMs = Math.min(this.#dueAtMs, session.usedAtMs + lifeMs())
+    } else this.#dueAtMs = Math.min(this.#dueAtMs, session.usedAtMs + lifetimeMs())
     return touched
   }
 

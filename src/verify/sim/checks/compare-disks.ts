@@ -1,5 +1,5 @@
 /** Checks that the disks of a simulation have the same data as the nodes' memory. */
-import {canonicalImage} from '../../../core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../core/storage/keyspace/canonical.ts'
 import {ROLE_SERVING} from '../../../core/cluster/replication/roles.ts'
 import {LOG_WHOLE} from '../../../record/log-position.ts'
 import type {SimJournal} from '../world/sim-journal.ts'
@@ -12,7 +12,7 @@ export function compareLogs(sim: SimCluster): void {
     if (sim.logs.has(id)) continue
     for (const bucket of sim.workload.buckets) {
       if (cluster.roles.role[bucket] !== ROLE_SERVING) continue
-      const here = canonicalImage(engine.keyspace, bucket)
+      const here = canonicalSnapshot(engine.keyspace, bucket)
       for (const {positions, contentOf} of logs) {
         const isSame = positions.seq[bucket] === engine.effects.seq[bucket]
         if (isSame && !contentOf(bucket)?.equals(here))
@@ -30,7 +30,7 @@ export function compareJournals(sim: SimCluster, journals: ReadonlyMap<string, S
     const loaded = journal.reload()
     for (const bucket of sim.workload.buckets) {
       if (!cluster.map.isInSync(bucket, cluster.selfIndex)) continue
-      const isSame = canonicalImage(engine.keyspace, bucket).equals(loaded(bucket) ?? Buffer.alloc(0))
+      const isSame = canonicalSnapshot(engine.keyspace, bucket).equals(loaded(bucket) ?? Buffer.alloc(0))
       if (!isSame) sim.violated(`46: bucket ${bucket} of ${id.slice(0, 4)} differs from what its disk gives`)
     }
   }

@@ -1,5 +1,5 @@
 /** The invariants that must hold after every event of a simulation, for the buckets that the workload uses. */
-import {canonicalImage} from '../../../core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../core/storage/keyspace/canonical.ts'
 import {NO_NODE} from '../../../core/cluster/map/cluster-map.ts'
 import {ROLE_SERVING} from '../../../core/cluster/replication/roles.ts'
 import {COPY_WHOLE} from '../../../core/cluster/replication/copy-state.ts'
@@ -182,15 +182,15 @@ export class Invariants {
   compareCopies(): void {
     if (!this.comparesCopies) return
     for (const bucket of this.#buckets) {
-      const states = new Map<string, {id: string; image: Buffer}>()
+      const states = new Map<string, {id: string; snapshot: Buffer}>()
       for (const {id, engine, cluster} of this.#nodes()) {
         if (cluster.replica.copy[bucket] !== COPY_WHOLE || cluster.replica.isApplying(bucket)) continue
         if (cluster.map.master[bucket] === NO_NODE) this.lostBuckets++
         const position = `${engine.effects.epoch[bucket]} ${engine.effects.seq[bucket]}`
-        const image = canonicalImage(engine.keyspace, bucket)
+        const snapshot = canonicalSnapshot(engine.keyspace, bucket)
         const other = states.get(position)
-        if (!other) states.set(position, {id, image})
-        else if (!other.image.equals(image)) {
+        if (!other) states.set(position, {id, snapshot})
+        else if (!other.snapshot.equals(snapshot)) {
           this.#violated(
             `8: bucket ${bucket} at (${position}) differs between ${other.id.slice(0, 4)} and ${id.slice(0, 4)}`,
           )

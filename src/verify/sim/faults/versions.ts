@@ -22,8 +22,8 @@ export class Versions {
 
   /** That of the next process. */
   incarnation(isFounder: boolean): string {
-    const life = (++this.#starts).toString(16).padStart(8, '0').padEnd(16, '0')
-    return makeIncarnation(life, this.#draw(isFounder))
+    const random = (++this.#starts).toString(16).padStart(8, '0').padEnd(16, '0')
+    return makeIncarnation(random, this.#draw(isFounder))
   }
 
   #draw(isFounder: boolean): number {

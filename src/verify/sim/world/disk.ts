@@ -8,7 +8,7 @@ export class Disk {
   readonly #schedule: Schedule
   readonly #random: Prng
   readonly #states = new Map<string, RaftState>()
-  readonly #lives = new Map<string, number>()
+  readonly #incarnations = new Map<string, number>()
   readonly #lastAt = new Map<string, number>()
   /** Ms. */
   delay = 1
@@ -28,7 +28,7 @@ export class Disk {
 
   /** A new process uses the disk of this node. */
   open(id: string): void {
-    this.#lives.set(id, (this.#lives.get(id) ?? 0) + 1)
+    this.#incarnations.set(id, (this.#incarnations.get(id) ?? 0) + 1)
   }
 
   set(id: string, state: RaftState): void {
@@ -36,13 +36,13 @@ export class Disk {
   }
 
   write(id: string, write: RaftWrite, done: () => void): void {
-    const life = this.#lives.get(id)
+    const incarnation = this.#incarnations.get(id)
     const time = this.delay * (0.5 + this.#random.next32() / 2 ** 32)
     // One after the other.
     const at = Math.max(this.#schedule.now + time, this.#lastAt.get(id) ?? 0)
     this.#lastAt.set(id, at)
     this.#schedule.after(at - this.#schedule.now, () => {
-      if (this.#lives.get(id) !== life) return
+      if (this.#incarnations.get(id) !== incarnation) return
       this.#states.set(id, applyWrite(this.#states.get(id) ?? EMPTY_STATE, write))
       done()
     })

@@ -8,7 +8,7 @@
  * retries the write. Later data then follows a hole.
  */
 import {Engine} from '../../../core/engine.ts'
-import {canonicalImage} from '../../../core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../core/storage/keyspace/canonical.ts'
 import type {Effects} from '../../../core/storage/changes/effects.ts'
 import type {Host} from '../../../core/execution/host.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'
@@ -25,7 +25,7 @@ const segmentOf = (entry: number): number => 1 + Math.floor(entry / SEGMENT_ENTR
 
 /** The process that writes. */
 export interface SimJournalUser {
-  readonly life: string
+  readonly incarnation: string
   readonly mode: FsyncMode
   /** Injected bug. */
   readonly countsFailed: boolean
@@ -43,7 +43,7 @@ export class SimJournal {
   /** What the real writer keeps, too, and refuses entries by. */
   #table = new SegmentTable()
   #synced = 0
-  readonly lives: string[] = []
+  readonly incarnations: string[] = []
   #user: SimJournalUser | null = null
   /** The number of an entry for its process, less its place here. */
   #offset = 0
@@ -66,13 +66,13 @@ export class SimJournal {
   }
 
   /** Fills an empty engine with what is there; returns the buckets that are whole. `skipsOldImages`: an injected bug. */
-  load(effects: Effects, skipsOldImages = false): readonly number[] {
+  load(effects: Effects, skipsOldSnapshots = false): readonly number[] {
     const table = new SegmentTable()
     this.#entries.forEach(({kind, body}, i) => {
       if (i % SEGMENT_ENTRIES === 0) table.begin(segmentOf(i), 0)
       table.takeOwn(kind, [body], 0, 0)
     })
-    if (skipsOldImages) table.image.set(table.begun)
+    if (skipsOldSnapshots) table.snapshot.set(table.begun)
     const content = new JournalContent(effects, table.firstSegments())
     // As if all files were gone that may go.
     const neededFrom = table.neededFrom(Infinity)
@@ -87,12 +87,12 @@ export class SimJournal {
   reload(): (bucket: number) => Buffer | null {
     const engine = new Engine({nodeId: '', seed: 1, now: 0}, {requestWork: () => undefined} as unknown as Host)
     const whole = new Set(this.load(engine.effects))
-    return (bucket) => (whole.has(bucket) ? canonicalImage(engine.keyspace, bucket) : null)
+    return (bucket) => (whole.has(bucket) ? canonicalSnapshot(engine.keyspace, bucket) : null)
   }
 
   /** A process begins to write. */
   open(user: SimJournalUser): JournalSink {
-    this.lives.push(user.life)
+    this.incarnations.push(user.incarnation)
     this.#user = user
     this.#isOpen = true
     this.#offset = -this.#entries.length

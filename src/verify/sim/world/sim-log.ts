@@ -4,11 +4,17 @@
  * from the log alone and compared with its master.
  */
 import {assert} from '../../../base/assert.ts'
-import {canonicalImage} from '../../../core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../core/storage/keyspace/canonical.ts'
 import {Engine} from '../../../core/engine.ts'
 import {Replay} from '../../../core/storage/changes/replay.ts'
 import {RecordCursor, walkFrames} from '../../../record/codec.ts'
-import {LOG_IMAGE, LOG_IMAGE_BEGIN, LOG_IMAGE_END, LOG_RECORDS, decodeLogLines} from '../../../record/log-entry.ts'
+import {
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
+  LOG_RECORDS,
+  decodeLogLines,
+} from '../../../record/log-entry.ts'
 import {LogPositions} from '../../../record/log-position.ts'
 import type {LogEntry, LogSink} from '../../../record/log-entry.ts'
 import type {Host} from '../../../core/execution/host.ts'
@@ -22,7 +28,7 @@ export class SimLog {
   readonly #violated: (text: string) => void
   readonly #cursor = new RecordCursor()
   /** Processes that have used it. */
-  #lives = 0
+  #incarnation = 0
   #lastAt = 0
 
   constructor(schedule: Schedule, violated: (text: string) => void) {
@@ -32,7 +38,7 @@ export class SimLog {
 
   /** A process begins to write; what the one before it had not made durable is lost. `delay`: of the disk, now, ms. */
   open(delay: () => number, durable: (mark: number) => void): LogSink {
-    const life = ++this.#lives
+    const incarnation = ++this.#incarnation
     let count = 0
     return {
       append: (kind, body) => {
@@ -42,7 +48,7 @@ export class SimLog {
         const at = Math.max(this.#schedule.now + delay(), this.#lastAt)
         this.#lastAt = at
         this.#schedule.after(at - this.#schedule.now, () => {
-          if (this.#lives !== life) return
+          if (this.#incarnation !== incarnation) return
           this.#keep(entry)
           durable(mark)
         })
@@ -52,7 +58,7 @@ export class SimLog {
   }
 
   crash(): void {
-    this.#lives++
+    this.#incarnation++
   }
 
   /** A function that gives a bucket's content as the log has it, once for each; null if no image of it is whole. */
@@ -60,27 +66,27 @@ export class SimLog {
     const engine = new Engine({nodeId: '', seed: 1, now: 0}, {requestWork: () => undefined} as unknown as Host)
     const replay = new Replay(engine.effects)
     return (bucket) => {
-      const from = this.#lastImage(bucket)
+      const from = this.#lastSnapshot(bucket)
       if (from < 0) return null
       for (const {kind, body} of this.#entries.slice(from)) {
-        if (kind !== LOG_RECORDS && kind !== LOG_IMAGE) continue
+        if (kind !== LOG_RECORDS && kind !== LOG_SNAPSHOT) continue
         this.#each(body, (cursor) => {
           if (cursor.bucket === bucket) replay.apply(cursor)
         })
       }
-      return canonicalImage(engine.keyspace, bucket)
+      return canonicalSnapshot(engine.keyspace, bucket)
     }
   }
 
   /** Where the last image of the bucket begins that is whole. */
-  #lastImage(bucket: number): number {
+  #lastSnapshot(bucket: number): number {
     let begun = -1
     let whole = -1
     this.#entries.forEach(({kind, body}, i) => {
-      if (kind !== LOG_IMAGE_BEGIN && kind !== LOG_IMAGE_END) return
+      if (kind !== LOG_SNAPSHOT_BEGIN && kind !== LOG_SNAPSHOT_END) return
       for (const line of decodeLogLines(body) ?? []) {
         if (line.bucket !== bucket) continue
-        if (kind === LOG_IMAGE_BEGIN) begun = i
+        if (kind === LOG_SNAPSHOT_BEGIN) begun = i
         else whole = begun
       }
     })
@@ -90,7 +96,7 @@ export class SimLog {
   #keep(entry: LogEntry): void {
     this.#entries.push(entry)
     const {kind, body} = entry
-    if (kind === LOG_IMAGE) return
+    if (kind === LOG_SNAPSHOT) return
     if (kind !== LOG_RECORDS) {
       for (const line of decodeLogLines(body) ?? []) {
         if (!this.positions.line(kind, line))

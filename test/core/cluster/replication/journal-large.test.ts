@@ -4,16 +4,16 @@ import {keyBucket} from '../../../../src/base/crc16.ts'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {Journal} from '../../../../src/core/cluster/replication/journal.ts'
 import {JournalContent} from '../../../../src/core/cluster/replication/journal-content.ts'
-import {LOG_IMAGE, LOG_IMAGE_END, LOG_RECORDS, type LogEntry} from '../../../../src/record/log-entry.ts'
+import {LOG_SNAPSHOT, LOG_SNAPSHOT_END, LOG_RECORDS, type LogEntry} from '../../../../src/record/log-entry.ts'
 import {TestEngine} from '../../support.ts'
 import {
   PORTION_BYTES,
   PORTIONS_FOR_CHANGES,
-  PORTIONS_FOR_IMAGES,
+  PORTIONS_FOR_SNAPSHOTS,
 } from '../../../../src/core/cluster/replication/disk-window.ts'
 
 const BUCKET = keyBucket(Buffer.from('a'), 0, 1)
-const WINDOW_BYTES = PORTION_BYTES * PORTIONS_FOR_IMAGES
+const WINDOW_BYTES = PORTION_BYTES * PORTIONS_FOR_SNAPSHOTS
 const VALUE_BYTES = 64_000
 
 function makeJournal(bytes: number): {journal: Journal; entries: LogEntry[]; told: boolean[]} {
@@ -38,7 +38,7 @@ function work(journal: Journal): void {
 
 test('a new image waits for the disk, and is made once though it is asked for again meanwhile', () => {
   const {journal, entries} = makeJournal(1.25 * WINDOW_BYTES)
-  const ends = (): number => entries.filter(({kind}) => kind === LOG_IMAGE_END).length
+  const ends = (): number => entries.filter(({kind}) => kind === LOG_SNAPSHOT_END).length
   journal.renew([BUCKET])
   work(journal)
   expect(ends()).toBe(0)
@@ -53,9 +53,9 @@ test('a new image waits for the disk, and is made once though it is asked for ag
 test("a master's image is acknowledged only while the disk keeps up", () => {
   const {journal} = makeJournal(0)
   const portion = Buffer.alloc(PORTION_BYTES)
-  for (let i = 0; i < PORTIONS_FOR_IMAGES; i++) {
+  for (let i = 0; i < PORTIONS_FOR_SNAPSHOTS; i++) {
     expect(journal.ackMark).toBe(0)
-    journal.received(LOG_IMAGE, portion)
+    journal.received(LOG_SNAPSHOT, portion)
   }
   expect(journal.ackMark).toBe(1)
 })

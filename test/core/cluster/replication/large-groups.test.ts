@@ -2,7 +2,7 @@
 import {expect, test} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
-import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {MESSAGE_RECORDS, REFUSED_GAP, REFUSED_STALE} from '../../../../src/core/cluster/peer/message.ts'
 import {Journal} from '../../../../src/core/cluster/replication/journal.ts'
@@ -10,7 +10,7 @@ import {JournalContent} from '../../../../src/core/cluster/replication/journal-c
 import {Replica} from '../../../../src/core/cluster/replication/replica.ts'
 import {ReplicaSets} from '../../../../src/core/cluster/replication/replica-sets.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
-import {LOG_IMAGE_END, LOG_RECORDS, type LogEntry} from '../../../../src/record/log-entry.ts'
+import {LOG_SNAPSHOT_END, LOG_RECORDS, type LogEntry} from '../../../../src/record/log-entry.ts'
 import {TestEngine, type Argument} from '../../support.ts'
 
 const BUCKET = keyBucket(Buffer.from('a'), 0, 1)
@@ -19,7 +19,7 @@ const PART_BYTES = 1_000
 const FIELDS = Array.from({length: 500}, (_, i) => [`field${i}`, i]).flat()
 const VALUE = Buffer.from(Array.from({length: 5_000}, (_, i) => i).join())
 
-const contentOf = ({engine}: TestEngine): string => canonicalImage(engine.keyspace, BUCKET).toString('latin1')
+const contentOf = ({engine}: TestEngine): string => canonicalSnapshot(engine.keyspace, BUCKET).toString('latin1')
 
 class Pair {
   readonly master = new TestEngine()
@@ -112,10 +112,10 @@ test('a replica that is dropped midway frees what it has built', () => {
 test('a snapshot writes nothing before the group is applied', () => {
   const pair = new Pair()
   const writer = new RecordWriter()
-  const image = new BucketSnapshot(pair.copy.engine.effects, BUCKET, writer)
+  const snapshot = new BucketSnapshot(pair.copy.engine.effects, BUCKET, writer)
   pair.sendParts(pair.recordsOf('HSET', 'a', ...FIELDS))
-  while (pair.replica.isApplying(BUCKET)) expect([image.step(10), writer.recordCount]).toEqual([0, 0])
-  while (image.step(10) <= 0);
+  while (pair.replica.isApplying(BUCKET)) expect([snapshot.step(10), writer.recordCount]).toEqual([0, 0])
+  while (snapshot.step(10) <= 0);
   expect(writer.recordCount).toBe(FIELDS.length / 2)
 })
 
@@ -181,7 +181,7 @@ test('a snapshot of a large value that keeps changing ends, with the last value'
 
 test('a bucket in a long change delays no other snapshot', () => {
   const log = new Logged([0, BUCKET])
-  const ends = (): number => log.entries.filter(({kind}) => kind === LOG_IMAGE_END).length
+  const ends = (): number => log.entries.filter(({kind}) => kind === LOG_SNAPSHOT_END).length
   const before = ends()
   log.subject.engine.effects.beginLong(0)
   for (const bucket of [0, BUCKET]) {

@@ -6,13 +6,13 @@ import {Recorder} from '../../../../src/core/cluster/replication/recorder.ts'
 import {BUCKET_WHOLE, LogOutline} from '../../../../src/datalog/rebuild/outline.ts'
 import {RecordCursor, RecordWriter, checkFrame, readFrame} from '../../../../src/record/codec.ts'
 import {
-  IMAGE_FIRST,
-  IMAGE_GAP,
-  IMAGE_RENEWED,
+  SNAPSHOT_FIRST,
+  SNAPSHOT_GAP,
+  SNAPSHOT_RENEWED,
   LOG_EPOCH,
-  LOG_IMAGE,
-  LOG_IMAGE_BEGIN,
-  LOG_IMAGE_END,
+  LOG_SNAPSHOT,
+  LOG_SNAPSHOT_BEGIN,
+  LOG_SNAPSHOT_END,
   LOG_RECORDS,
   decodeLogLines,
 } from '../../../../src/record/log-entry.ts'
@@ -57,10 +57,10 @@ function message(...groups: readonly (readonly Change[])[]): Buffer {
 /** What was written: records as `bucket.seq`, a bar behind each group; lines as `bucket@epoch.seq/code`. */
 function written(): string[] {
   return entries.map(({kind, body}) => {
-    if (kind === LOG_RECORDS || kind === LOG_IMAGE)
-      return `${kind === LOG_IMAGE ? 'image' : 'records'} ${records(body)}`
+    if (kind === LOG_RECORDS || kind === LOG_SNAPSHOT)
+      return `${kind === LOG_SNAPSHOT ? 'image' : 'records'} ${records(body)}`
     const lines = (decodeLogLines(body) ?? []).map(({bucket, epoch, seq, code}) => `${bucket}@${epoch}.${seq}/${code}`)
-    return `${{[LOG_IMAGE_BEGIN]: 'begin', [LOG_IMAGE_END]: 'end', [LOG_EPOCH]: 'epoch'}[kind]} ${lines.join()}`
+    return `${{[LOG_SNAPSHOT_BEGIN]: 'begin', [LOG_SNAPSHOT_END]: 'end', [LOG_EPOCH]: 'epoch'}[kind]} ${lines.join()}`
   })
 }
 
@@ -75,21 +75,21 @@ function records(body: Buffer): string {
   return text
 }
 
-function giveImage(bucket: number, seq: number, epoch = EPOCH): void {
+function giveSnapshot(bucket: number, seq: number, epoch = EPOCH): void {
   recorder.syncBegin(MASTER, {bucket, epoch, positionEpoch: epoch, seq, index: 0})
   recorder.syncEnd(MASTER, {bucket, epoch})
 }
 
 test('an image, the records of its time, and those behind it', () => {
   recorder.syncBegin(MASTER, {bucket: 7, epoch: EPOCH, positionEpoch: EPOCH, seq: 40, index: 0})
-  recorder.image(MASTER, message([[7, 40]]))
+  recorder.snapshot(MASTER, message([[7, 40]]))
   expect(recorder.records(MASTER, message([[7, 41]]))).toEqual([])
   expect(recorder.isWhole(7)).toBe(false)
   recorder.syncEnd(MASTER, {bucket: 7, epoch: EPOCH})
   expect(recorder.isWhole(7)).toBe(true)
   recorder.records(MASTER, message([[7, 42]], [[7, 43]]))
   expect(written()).toEqual([
-    `begin 7@5.40/${IMAGE_FIRST}`,
+    `begin 7@5.40/${SNAPSHOT_FIRST}`,
     'image 7.40|',
     'records 7.41|',
     'end 7@5.41/0',
@@ -105,28 +105,28 @@ test('records of a bucket without an image are refused, once', () => {
 })
 
 test('a gap is refused once, and healed by an image that says so', () => {
-  giveImage(7, 1)
+  giveSnapshot(7, 1)
   expect(recorder.records(MASTER, message([[7, 3]]))).toEqual([{bucket: 7, epoch: EPOCH, code: REFUSED_GAP}])
   expect(recorder.records(MASTER, message([[7, 4]]))).toEqual([])
   expect(recorder.isWhole(7)).toBe(false)
-  giveImage(7, 4)
+  giveSnapshot(7, 4)
   expect(recorder.isWhole(7)).toBe(true)
-  expect(written().slice(2)).toEqual([`begin 7@5.4/${IMAGE_GAP}`, 'end 7@5.4/0'])
+  expect(written().slice(2)).toEqual([`begin 7@5.4/${SNAPSHOT_GAP}`, 'end 7@5.4/0'])
   expect(recorder.gaps).toBe(1)
 })
 
 describe('a new image from level 5 on', () => {
   beforeEach(() => {
     recorder.level = 5
-    giveImage(7, 1)
+    giveSnapshot(7, 1)
     entries = []
     recorder.syncBegin(MASTER, {bucket: 7, epoch: EPOCH, positionEpoch: EPOCH, seq: 1, index: 0})
-    recorder.image(MASTER, message([[7, 1]]))
+    recorder.snapshot(MASTER, message([[7, 1]]))
     recorder.records(MASTER, message([[7, 2]]))
   })
 
   test('is written as it comes, while the old one counts', () => {
-    expect(written()).toEqual([`begin 7@5.1/${IMAGE_RENEWED}`, 'image 7.1|', 'records 7.2|'])
+    expect(written()).toEqual([`begin 7@5.1/${SNAPSHOT_RENEWED}`, 'image 7.1|', 'records 7.2|'])
     expect([recorder.isWhole(7), recorder.isRenewable(7)]).toEqual([true, false])
     recorder.syncEnd(MASTER, {bucket: 7, epoch: EPOCH})
     expect(written().at(-1)).toBe('end 7@5.2/0')
@@ -143,7 +143,7 @@ describe('a new image from level 5 on', () => {
     recorder.agree(MASTER, {bucket: 7, epoch: EPOCH + 1, positionEpoch: EPOCH, seq: 2})
     expect(recorder.isRenewable(7)).toBe(true)
     recorder.records(MASTER, message([[7, 3, EPOCH + 1]]))
-    giveImage(7, 3, EPOCH + 1)
+    giveSnapshot(7, 3, EPOCH + 1)
     const outline = new LogOutline()
     entries.forEach(({kind, body}, offset) => outline.take({kind, body, segment: 2, offset, time: 0}))
     expect([outline.stateOf(7), outline.seq[7]]).toEqual([BUCKET_WHOLE, 3])
@@ -152,13 +152,13 @@ describe('a new image from level 5 on', () => {
 
 describe('a new image below level 5, though nothing is missing', () => {
   beforeEach(() => {
-    giveImage(7, 1)
-    giveImage(9, 1)
+    giveSnapshot(7, 1)
+    giveSnapshot(9, 1)
     entries = []
     recorder.syncBegin(MASTER, {bucket: 7, epoch: EPOCH, positionEpoch: EPOCH, seq: 1, index: 0})
-    recorder.image(MASTER, message([[7, 1]]))
+    recorder.snapshot(MASTER, message([[7, 1]]))
     recorder.records(MASTER, message([[7, 2]], [[9, 2]]))
-    recorder.image(MASTER, message([[7, 1]]))
+    recorder.snapshot(MASTER, message([[7, 1]]))
   })
 
   test('is written when it is whole, with the changes of its time; until then the old one counts', () => {
@@ -167,7 +167,7 @@ describe('a new image below level 5, though nothing is missing', () => {
     recorder.syncEnd(MASTER, {bucket: 7, epoch: EPOCH})
     recorder.records(MASTER, message([[7, 3]]))
     expect(written().slice(1)).toEqual([
-      `begin 7@5.2/${IMAGE_RENEWED}`,
+      `begin 7@5.2/${SNAPSHOT_RENEWED}`,
       'image 7.1|',
       'image 7.2|',
       'image 7.1|',
@@ -192,8 +192,8 @@ describe('a new image below level 5, though nothing is missing', () => {
 })
 
 test('of a message only what follows is written, groups whole', () => {
-  giveImage(7, 1)
-  giveImage(9, 1)
+  giveSnapshot(7, 1)
+  giveSnapshot(9, 1)
   entries = []
   const verdicts = recorder.records(
     MASTER,
@@ -212,12 +212,12 @@ test('of a message only what follows is written, groups whole', () => {
 })
 
 test('who is master no more writes nothing, and is told of the new epoch', () => {
-  giveImage(7, 1)
+  giveSnapshot(7, 1)
   recorder.learn(7, EPOCH + 1, MASTER + 1)
   entries = []
   const stale = [{bucket: 7, epoch: EPOCH + 1, code: REFUSED_STALE}]
   expect(recorder.records(MASTER, message([[7, 2]]))).toEqual(stale)
-  recorder.image(MASTER, message([[7, 2]]))
+  recorder.snapshot(MASTER, message([[7, 2]]))
   expect(recorder.syncBegin(MASTER, {bucket: 7, epoch: EPOCH, positionEpoch: EPOCH, seq: 2, index: 0})).toBe(false)
   recorder.syncEnd(MASTER, {bucket: 7, epoch: EPOCH})
   expect(recorder.agree(MASTER, {bucket: 7, epoch: EPOCH, positionEpoch: EPOCH, seq: 1})).toBeNull()
@@ -226,7 +226,7 @@ test('who is master no more writes nothing, and is told of the new epoch', () =>
 
 describe('a new master asks where the log is', () => {
   beforeEach(() => {
-    giveImage(7, 1)
+    giveSnapshot(7, 1)
     entries = []
   })
   const ask = (positionEpoch: number, seq: number): boolean | null =>

@@ -5,7 +5,7 @@
  */
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
-import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {seededRandom} from '../../../support/random.ts'
 import {checkKeyspace, emptyBytes} from '../../keyspace-check.ts'
@@ -193,9 +193,9 @@ test('lists: records replayed once or twice give the same', () => {
     for (let times = 0; times < 2; times++) {
       replay(copy, frames)
       expect(copy.engine.effects.seq[bucket]).toBe(subject.engine.effects.seq[bucket])
-      expect(canonicalImage(copy.engine.keyspace, bucket).equals(canonicalImage(subject.engine.keyspace, bucket))).toBe(
-        true,
-      )
+      expect(
+        canonicalSnapshot(copy.engine.keyspace, bucket).equals(canonicalSnapshot(subject.engine.keyspace, bucket)),
+      ).toBe(true)
     }
     copy.collect()
     checkKeyspace(copy.engine)

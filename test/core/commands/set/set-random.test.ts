@@ -7,7 +7,7 @@ import fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
-import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {checkKeyspace, contents, emptyBytes} from '../../keyspace-check.ts'
 import {replay} from '../../records.ts'
 import {TestEngine} from '../../support.ts'
@@ -114,6 +114,6 @@ function stateOf({engine}: TestEngine): unknown {
   const bucket = keyspace.nextBucket(0)
   return {
     seqs: effects.seq.filter((seq) => seq > 0),
-    image: bucket < 0 ? '' : canonicalImage(keyspace, bucket).toString('latin1'),
+    snapshot: bucket < 0 ? '' : canonicalSnapshot(keyspace, bucket).toString('latin1'),
   }
 }

@@ -6,7 +6,7 @@
 import fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
-import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {checkIndexes, emptyBytes} from '../../keyspace-check.ts'
 import {replay} from '../../records.ts'
@@ -79,7 +79,7 @@ test('sorted sets: records replayed once or twice give the same state and the sa
       for (let times = 0; times < 2; times++) {
         replay(copy, frames)
         expect(copy.engine.effects.seq[BUCKET]).toBe(subject.engine.effects.seq[BUCKET])
-        const images = [copy, subject].map(({engine}) => canonicalImage(engine.keyspace, BUCKET))
+        const images = [copy, subject].map(({engine}) => canonicalSnapshot(engine.keyspace, BUCKET))
         expect(images[0]!.equals(images[1]!)).toBe(true)
         expect(contents(copy)).toEqual(model.contents())
       }

@@ -6,7 +6,7 @@
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
-import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {seededRandom} from '../../../support/random.ts'
 import {checkKeyspace, emptyBytes} from '../../keyspace-check.ts'
@@ -60,7 +60,7 @@ test('streams: records replayed once or twice give the same state and the same s
     for (let times = 0; times < 2; times++) {
       replay(copy, frames)
       expect(copy.engine.effects.seq[bucket]).toBe(subject.engine.effects.seq[bucket])
-      const images = [copy, subject].map(({engine}) => canonicalImage(engine.keyspace, bucket))
+      const images = [copy, subject].map(({engine}) => canonicalSnapshot(engine.keyspace, bucket))
       expect(images[0]!.equals(images[1]!), `seed ${seed}, replayed ${times + 1} times`).toBe(true)
     }
     copy.collect()
@@ -76,14 +76,14 @@ test('streams: an image that is written while they change gives what they are in
     for (let i = 0; i < STEPS; i++) take(subject, streams, random, `seed ${seed}, step ${i}`)
     const bucket = bucketOf(subject, KEYS[0]!)
     const writer = new RecordWriter()
-    const image = new BucketSnapshot(subject.engine.effects, bucket, writer)
-    for (let n = 0; image.step(1 + random.below(60)) <= 0; n++) {
+    const snapshot = new BucketSnapshot(subject.engine.effects, bucket, writer)
+    for (let n = 0; snapshot.step(1 + random.below(60)) <= 0; n++) {
       if (n > 200) continue
       for (let i = 0; i < 5; i++) take(subject, streams, random, `seed ${seed}, in the image, step ${n}`)
     }
     const copy = new TestEngine(2)
     replay(copy, Buffer.from(writer.frame()))
-    const images = [copy, subject].map(({engine}) => canonicalImage(engine.keyspace, bucket))
+    const images = [copy, subject].map(({engine}) => canonicalSnapshot(engine.keyspace, bucket))
     expect(images[0]!.equals(images[1]!), `seed ${seed}`).toBe(true)
   }
 })

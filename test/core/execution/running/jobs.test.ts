@@ -8,7 +8,7 @@ import {everyNth} from '../../../support/scale.ts'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {DONE, PARKED, WAITING} from '../../../../src/core/execution/context.ts'
 import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
-import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {OP_DELETE} from '../../../../src/record/op.ts'
 import {Replica} from '../../../../src/core/cluster/replication/replica.ts'
@@ -170,8 +170,8 @@ test('jobs: the records of one are one group that rebuilds the bucket, between t
   const subject = makeEngine()
   const bucket = bucketOf(subject, '{t}')
   const writer = new RecordWriter()
-  const image = new BucketSnapshot(subject.engine.effects, bucket, writer)
-  while (image.step(1000) <= 0);
+  const snapshot = new BucketSnapshot(subject.engine.effects, bucket, writer)
+  while (snapshot.step(1000) <= 0);
   for (let i = 0; i < BUCKET_COUNT; i++) subject.engine.effects.listen(i, writer)
   const other = subject.connect()
   subject.client.send('copy', '{t}hash', '{t}other')
@@ -187,7 +187,7 @@ test('jobs: the records of one are one group that rebuilds the bucket, between t
   expect(sizes.filter((size) => size > 1)).toEqual([FIELDS])
   const copy = new TestEngine(2)
   replay(copy, frames)
-  expect(canonicalImage(copy.engine.keyspace, bucket)).toEqual(canonicalImage(subject.engine.keyspace, bucket))
+  expect(canonicalSnapshot(copy.engine.keyspace, bucket)).toEqual(canonicalSnapshot(subject.engine.keyspace, bucket))
 })
 
 test('jobs: frames that are taken over become links of a chain', () => {
@@ -363,17 +363,17 @@ test('images: one of a bucket in which a job is at work waits for it', () => {
   const bucket = bucketOf(subject, '{t}')
   const writer = new RecordWriter()
   subject.client.send('copy', '{t}hash', '{t}copy')
-  const image = new BucketSnapshot(subject.engine.effects, bucket, writer)
-  expect(image.step(1000)).toBe(0)
+  const snapshot = new BucketSnapshot(subject.engine.effects, bucket, writer)
+  expect(snapshot.step(1000)).toBe(0)
   expect(writer.pendingBytes).toBe(0)
   finish(subject, subject.client)
   // Half an image, then another job.
-  expect(image.step(1000)).toBe(0)
+  expect(snapshot.step(1000)).toBe(0)
   subject.client.send('rename', '{t}copy', '{t}renamed')
-  expect(image.step(1000)).toBe(0)
+  expect(snapshot.step(1000)).toBe(0)
   finish(subject, subject.client)
-  while (image.step(1000) <= 0);
+  while (snapshot.step(1000) <= 0);
   const copy = new TestEngine(2)
   replay(copy, Buffer.concat(writer.frames()))
-  expect(canonicalImage(copy.engine.keyspace, bucket)).toEqual(canonicalImage(subject.engine.keyspace, bucket))
+  expect(canonicalSnapshot(copy.engine.keyspace, bucket)).toEqual(canonicalSnapshot(subject.engine.keyspace, bucket))
 })

@@ -5,7 +5,7 @@
  */
 import {expect, test} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
-import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {RANDOM_KEYS, randomCommand} from '../../../compat/differential/random-commands.ts'
 import {RANDOM_FAMILIES} from '../../../compat/differential/random-families.ts'
@@ -101,7 +101,7 @@ const OF_KEYS: Make = (r) =>
 
 function stateOf({engine: {keyspace, effects}}: TestEngine): unknown {
   return [
-    canonicalImage(keyspace, BUCKET).toString('latin1'),
+    canonicalSnapshot(keyspace, BUCKET).toString('latin1'),
     effects.seq[BUCKET],
     keyspace.keyCount,
     keyspace.expiringCount,

@@ -6,7 +6,7 @@
 import {expect, test} from 'vitest'
 import {Prng} from '../../../../src/base/prng.ts'
 import {DONE, PARKED, WAITING} from '../../../../src/core/execution/context.ts'
-import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {Replica} from '../../../../src/core/cluster/replication/replica.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {checkKeyspace} from '../../keyspace-check.ts'
@@ -129,7 +129,9 @@ test.each(seeds(1, 2))(
     replica.begin(bucket)
     expect(replica.records(0, Buffer.concat(writer.frames()))).toEqual([])
     for (const {engine} of [serial, copy]) {
-      expect(canonicalImage(engine.keyspace, bucket).equals(canonicalImage(subject.engine.keyspace, bucket))).toBe(true)
+      expect(
+        canonicalSnapshot(engine.keyspace, bucket).equals(canonicalSnapshot(subject.engine.keyspace, bucket)),
+      ).toBe(true)
     }
     subject.run('flushall')
     subject.settle()

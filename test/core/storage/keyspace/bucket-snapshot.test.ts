@@ -6,7 +6,7 @@
 import {expect, test} from 'vitest'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {BucketSnapshot} from '../../../../src/core/storage/keyspace/bucket-snapshot.ts'
-import {canonicalImage} from '../../../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../../src/core/storage/keyspace/canonical.ts'
 import {seededRandom} from '../../../support/random.ts'
 import {TestEngine, bucketOf} from '../../support.ts'
 import {replay} from '../../records.ts'
@@ -16,7 +16,7 @@ import type {Random} from '../../../support/random.ts'
 const LONG_BYTES = 300_000
 
 function bucketState({engine}: TestEngine, bucket: number): string {
-  return JSON.stringify([canonicalImage(engine.keyspace, bucket), engine.effects.seq[bucket]])
+  return JSON.stringify([canonicalSnapshot(engine.keyspace, bucket), engine.effects.seq[bucket]])
 }
 
 /** What these frames make of an empty keyspace. */
@@ -57,10 +57,10 @@ test('image: whatever happens to the bucket meanwhile, it and the records of the
     subject.run('hset', '{t}lone', 'long', 'v'.repeat(LONG_BYTES))
     subject.run('pexpire', '{t}lone', 3_000_000)
     const writer = new RecordWriter()
-    const image = new BucketSnapshot(effects, bucket, writer)
+    const snapshot = new BucketSnapshot(effects, bucket, writer)
     const sent: Buffer[] = []
     const saved: Buffer[] = []
-    while (image.step(20) <= 0) {
+    while (snapshot.step(20) <= 0) {
       for (let i = random.below(4); i > 0; i--) change(subject, random)
       if (random.chance(0.5)) saved.push(...writer.frames())
       // As at the end of a turn.
@@ -84,9 +84,9 @@ test('image: a large value is written in pieces, and begun again when it changes
   subject.run('set', '{t}string', 'a'.repeat(bytes))
   subject.run('hset', '{t}map', 'field', 'b'.repeat(bytes))
   const writer = new RecordWriter()
-  const image = new BucketSnapshot(subject.engine.effects, bucket, writer)
+  const snapshot = new BucketSnapshot(subject.engine.effects, bucket, writer)
   let steps = 0
-  while (image.step(500) <= 0) {
+  while (snapshot.step(500) <= 0) {
     steps++
     if (steps === 3) subject.run('setrange', '{t}string', 5, 'changed')
     if (steps === 6) subject.run('setrange', '{t}string', bytes - 9, 'changed')
@@ -100,15 +100,15 @@ test('image: a large value that never rests says so, and ends when it does', () 
   const bucket = bucketOf(subject, '{t}')
   subject.run('set', '{t}string', 'a'.repeat(2_000_000))
   const writer = new RecordWriter()
-  const image = new BucketSnapshot(subject.engine.effects, bucket, writer)
-  for (let i = 0; !image.needsRest; i++) {
+  const snapshot = new BucketSnapshot(subject.engine.effects, bucket, writer)
+  for (let i = 0; !snapshot.needsRest; i++) {
     expect(i).toBeLessThan(20)
-    expect(image.step(300)).toBe(0)
+    expect(snapshot.step(300)).toBe(0)
     subject.run('setrange', '{t}string', i, 'x')
   }
-  expect(image.step(300)).toBe(0)
-  expect(image.needsRest).toBe(true)
-  while (image.step(300) <= 0);
-  expect(image.needsRest).toBe(false)
+  expect(snapshot.step(300)).toBe(0)
+  expect(snapshot.needsRest).toBe(true)
+  while (snapshot.step(300) <= 0);
+  expect(snapshot.needsRest).toBe(false)
   expect(stateOf(writer.frames(), bucket)).toBe(bucketState(subject, bucket))
 })

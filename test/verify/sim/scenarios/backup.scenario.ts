@@ -189,10 +189,10 @@ function* loadAll(stage: Stage, operator: Operator, victim: number, loss: Loss):
   const lose = (): unknown => stage.lose(stage.nodeOf(stage.map.master[victim]!), loss)
   for (const bucket of stage.sim.bucketsInPlay) {
     const writer = new RecordWriter()
-    const image = new BucketSnapshot(operator.store.effects, bucket, writer, false)
+    const snapshot = new BucketSnapshot(operator.store.effects, bucket, writer, false)
     let requests = 0
     for (let isDone = false; !isDone;) {
-      isDone = image.step(RECORDS_PER_REQUEST) > 0
+      isDone = snapshot.step(RECORDS_PER_REQUEST) > 0
       if (writer.pendingBytes === 0) continue
       const isFatal = bucket === victim && ++requests === 2
       yield* operator.fill(bucket, ['LOAD', Buffer.from(writer.frame())], isFatal ? lose : undefined)

@@ -158,10 +158,12 @@ function* getsWhatChanged(stage: Stage): Script {
   yield stage.wait(500)
   restore()
   yield stage.until('it has its share again', () => stage.map.inSync.includes(slot) && !stage.map.isBalancing)
-  const {imageCount, resumeCount} = stage.node(node).cluster.replica
+  const {snapshotCount, resumeCount} = stage.node(node).cluster.replica
   // A change may have been on its way from it when it died.
-  if (imageCount > 2 || resumeCount < 10)
-    stage.sim.violated(`of the copies that it had ${resumeCount} went on from there, and ${imageCount} were made again`)
+  if (snapshotCount > 2 || resumeCount < 10)
+    stage.sim.violated(
+      `of the copies that it had ${resumeCount} went on from there, and ${snapshotCount} were made again`,
+    )
 }
 
 /** A master's disk has changes that nobody acknowledged, and since then others got their numbers. */

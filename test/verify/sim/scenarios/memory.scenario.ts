@@ -127,8 +127,8 @@ export const memory: readonly Scenario[] = [
       yield isShort(stage)
       stage.begin(i)
       yield stage.must('all buckets have two copies', () => lacking(stage) === 0, SERVED_MS)
-      const {resumeCount, imageCount} = stage.node(i).cluster.replica
-      yield holds(stage, 'it has caught up', resumeCount > imageCount && abandoned(stage, i) === 0)
+      const {resumeCount, snapshotCount} = stage.node(i).cluster.replica
+      yield holds(stage, 'it has caught up', resumeCount > snapshotCount && abandoned(stage, i) === 0)
     },
   },
   {
@@ -161,7 +161,7 @@ export const memory: readonly Scenario[] = [
       yield stage.wait(1_000)
       stage.begin(i)
       yield stage.must('it has everything back', () => stage.member(i)!.absence === undefined, SERVED_MS)
-      yield holds(stage, 'it has caught up', lacking(stage) === 0 && stage.node(i).cluster.replica.imageCount === 0)
+      yield holds(stage, 'it has caught up', lacking(stage) === 0 && stage.node(i).cluster.replica.snapshotCount === 0)
     },
   },
   {

@@ -46,7 +46,7 @@ function placement({map, sim}: Stage): string {
 }
 
 function snapshots(stage: Stage, ...nodes: number[]): number {
-  return nodes.reduce((sum, i) => sum + stage.node(i).cluster.replica.imageCount, 0)
+  return nodes.reduce((sum, i) => sum + stage.node(i).cluster.replica.snapshotCount, 0)
 }
 
 function hasOneCopy({map, sim}: Stage): boolean {

@@ -15,7 +15,7 @@ import type {MessageReader} from './message-reader.ts'
 export interface LargeMessage {
   readonly bucket: number
   readonly epoch: number
-  /** MESSAGE_RECORDS or MESSAGE_IMAGE. */
+  /** MESSAGE_RECORDS or MESSAGE_SNAPSHOT. */
   readonly type: number
   readonly body: Buffer
   firstSeq: number

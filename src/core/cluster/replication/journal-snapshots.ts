@@ -14,7 +14,7 @@ const PACE = 3
 /** ... but take at most so many times their budget in one turn. */
 const ROUNDS_MAX = 12
 
-export interface ImageLog {
+export interface SnapshotLog {
   /** A renewal begins. */
   renews(bucket: number): void
   /** As `LogSink.append`. */
@@ -22,27 +22,27 @@ export interface ImageLog {
   ended(bucket: number): void
 }
 
-export class JournalImages {
+export class JournalSnapshots {
   /** Buckets of which the log has a snapshot, and that need a new one. */
   readonly stale = new Set<number>()
   readonly #effects: Effects
-  readonly #log: ImageLog
-  readonly #images = new Map<number, BucketSnapshot>()
+  readonly #log: SnapshotLog
+  readonly #snapshots = new Map<number, BucketSnapshot>()
   readonly #writer = new RecordWriter()
   /** Bytes by which the snapshots lag behind the changes. */
   #owedBytes = 0
 
-  constructor(effects: Effects, log: ImageLog) {
+  constructor(effects: Effects, log: SnapshotLog) {
     this.#effects = effects
     this.#log = log
   }
 
   get isEmpty(): boolean {
-    return this.#images.size + this.stale.size === 0
+    return this.#snapshots.size + this.stale.size === 0
   }
 
   get hasWork(): boolean {
-    return this.#canStep || (this.stale.size > 0 && this.#images.size < RENEWALS_MAX)
+    return this.#canStep || (this.stale.size > 0 && this.#snapshots.size < RENEWALS_MAX)
   }
 
   get isBehind(): boolean {
@@ -55,25 +55,26 @@ export class JournalImages {
   }
 
   get #canStep(): boolean {
-    if (this.#images.size > 0) for (const bucket of this.#images.keys()) if (!this.#effects.isBusy(bucket)) return true
+    if (this.#snapshots.size > 0)
+      for (const bucket of this.#snapshots.keys()) if (!this.#effects.isBusy(bucket)) return true
     return false
   }
 
   has(bucket: number): boolean {
-    return this.#images.has(bucket)
+    return this.#snapshots.has(bucket)
   }
 
   begin(bucket: number): void {
-    this.#images.set(bucket, new BucketSnapshot(this.#effects, bucket, this.#writer, false, true))
+    this.#snapshots.set(bucket, new BucketSnapshot(this.#effects, bucket, this.#writer, false, true))
   }
 
   cancel(bucket: number): void {
-    this.#images.get(bucket)?.end()
-    this.#images.delete(bucket)
+    this.#snapshots.get(bucket)?.end()
+    this.#snapshots.delete(bucket)
   }
 
   clear(): void {
-    for (const bucket of this.#images.keys()) this.cancel(bucket)
+    for (const bucket of this.#snapshots.keys()) this.cancel(bucket)
     this.stale.clear()
   }
 
@@ -86,25 +87,25 @@ export class JournalImages {
   #round(budget: number): void {
     if (!this.#canStep) this.#beginRenewals()
     let left = budget
-    for (const [bucket, image] of this.#images) {
+    for (const [bucket, snapshot] of this.#snapshots) {
       if (left <= 0) break
       if (this.#effects.isBusy(bucket)) continue
       const given = Math.min(left, STEP_BUDGET)
-      const rest = image.step(given)
+      const rest = snapshot.step(given)
       left -= Math.max(1, given - Math.max(0, rest))
       const bytes = this.#writer.pendingBytes
       this.#owedBytes = Math.max(0, this.#owedBytes - bytes)
       if (bytes > 0)
         this.#log.write(bucket, bytes > RECORD_WRITER_KEEP_BYTES_MAX ? this.#writer.frames() : [this.#writer.frame()])
       if (rest <= 0) continue
-      this.#images.delete(bucket)
+      this.#snapshots.delete(bucket)
       this.#log.ended(bucket)
     }
   }
 
   #beginRenewals(): void {
     for (const bucket of this.stale) {
-      if (this.#images.size >= RENEWALS_MAX) break
+      if (this.#snapshots.size >= RENEWALS_MAX) break
       this.stale.delete(bucket)
       this.#log.renews(bucket)
       this.begin(bucket)

@@ -5,7 +5,7 @@
  */
 import {expect, test} from 'vitest'
 import {BucketSnapshot} from '../../../../../src/core/storage/keyspace/bucket-snapshot.ts'
-import {canonicalImage} from '../../../../../src/core/storage/keyspace/canonical.ts'
+import {canonicalSnapshot} from '../../../../../src/core/storage/keyspace/canonical.ts'
 import {RecordWriter} from '../../../../../src/record/codec.ts'
 import {seededRandom} from '../../../../support/random.ts'
 import {replay} from '../../../records.ts'
@@ -40,13 +40,13 @@ test('lists: an image that is written while they change gives what they are in t
     subject.run('rpush', KEY, ...many(4000, 'a'))
     const bucket = bucketOf(subject, KEY)
     const writer = new RecordWriter()
-    const image = new BucketSnapshot(effects, bucket, writer)
-    for (let n = 0; image.step(1 + random.below(400)) <= 0; n++) {
+    const snapshot = new BucketSnapshot(effects, bucket, writer)
+    for (let n = 0; snapshot.step(1 + random.below(400)) <= 0; n++) {
       if (n < 60 && random.chance(0.6)) subject.run(...random.pick(CHANGES)(n))
     }
     const copy = new TestEngine(2)
     replay(copy, Buffer.from(writer.frame()))
-    const same = canonicalImage(copy.engine.keyspace, bucket).equals(canonicalImage(keyspace, bucket))
+    const same = canonicalSnapshot(copy.engine.keyspace, bucket).equals(canonicalSnapshot(keyspace, bucket))
     expect(same, `seed ${seed}`).toBe(true)
   }
 })
