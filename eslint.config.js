@@ -34,13 +34,31 @@ const IMPURE_GLOBALS = [
   ['fetch', 'The core does no I/O.'],
 ].map(([name, message]) => ({name, message}))
 
+const COLUMNS_MAX = 120
+
+/** Prettier wraps code, but leaves comments as they are. */
+const commentWidth = {
+  meta: {messages: {tooWide: `Wrap this comment at column ${COLUMNS_MAX}.`}},
+  create: ({sourceCode, report}) => ({
+    Program() {
+      for (const {loc} of sourceCode.getAllComments()) {
+        for (let line = loc.start.line; line <= loc.end.line; line++) {
+          if (sourceCode.lines[line - 1].length > COLUMNS_MAX) report({loc: {line, column: 0}, messageId: 'tooWide'})
+        }
+      }
+    },
+  }),
+}
+
 export default defineConfig(
   globalIgnores(['dist/', 'node_modules/']),
   tseslint.configs.recommendedTypeChecked,
   {
     languageOptions: {parserOptions: {projectService: true}},
     linterOptions: {reportUnusedDisableDirectives: 'error'},
+    plugins: {kv: {rules: {'comment-width': commentWidth}}},
     rules: {
+      'kv/comment-width': 'error',
       // `!` after an index that was just checked is how a hot path stays readable under noUncheckedIndexedAccess.
       '@typescript-eslint/no-non-null-assertion': 'off',
       // A method that only some implementations make asynchronous is declared async everywhere.

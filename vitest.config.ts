@@ -12,7 +12,8 @@ export default defineConfig({
     include: filesOf(tier),
     tags: TAGS,
     ...(tier && {tagsFilter: [FILTERS[tier]]}),
-    // vitest's own choice leaves one core idle: on two cores it would run one file at a time. With more, nodes miss their leases.
+    // vitest's own choice leaves one core idle: on two cores it would run one file at a time. With more, nodes miss
+    // their leases.
     maxWorkers: Math.max(2, availableParallelism() - 1),
     // Small files share a process: loading and compiling the engine takes longer than most of them.
     isolate: tier !== 'unit',

@@ -1,6 +1,6 @@
 /**
- * The limits that users meet or that several layers share, with the unit last in each name. Relations between them are asserted at load, below.
- * A constant with one user belongs in that user's file.
+ * The limits that users meet or that several layers share, with the unit last in each name. Relations between them are
+ * asserted at load, below. A constant with one user belongs in that user's file.
  */
 import {assert} from './base/assert.ts'
 
@@ -9,14 +9,18 @@ export const BUCKET_COUNT = 16_384
 
 /** Our own version, shown by `kv --version` and in `INFO` as `kv_version`. */
 export const KV_VERSION = '0.9.0'
-/** The Redis version that clients are told. They detect features by it: redis-py refuses client-side caching below 7.4. */
+/**
+ * The Redis version that clients are told. They detect features by it: redis-py refuses client-side caching below 7.4.
+ */
 export const REDIS_COMPAT_VERSION = '7.4.0'
 
 /** Default client port. */
 export const DEFAULT_PORT = 7379
 /** The peer port is the client port plus this, unless it is given. */
 export const PEER_PORT_OFFSET = 10_000
-/** Databases of the standalone port. The longest tag, `{1023}`, just fits over what stands before a key in a request. */
+/**
+ * Databases of the standalone port. The longest tag, `{1023}`, just fits over what stands before a key in a request.
+ */
 export const DATABASES_DEFAULT = 16
 export const DATABASES_MAX = 1024
 
@@ -43,7 +47,10 @@ export const UNREAD_REPLY_BYTES_MAX = 512 * 1024 * 1024
 export const UNREAD_MESSAGE_BYTES_MAX = 32 * 1024 * 1024
 export const UNREAD_MESSAGE_BYTES_SOFT = 8 * 1024 * 1024
 export const UNREAD_MESSAGE_SOFT_MS = 60_000
-/** One reply, or what a pipeline adds to it before it is sent; a command whose reply would be larger loses the connection. A client holds no more either. */
+/**
+ * One reply, or what a pipeline adds to it before it is sent; a command whose reply would be larger loses the
+ * connection. A client holds no more either.
+ */
 export const REPLY_BYTES_MAX = 1024 * 1024 * 1024
 /** A client that is silent for so long is asked whether it is still there. Redis: tcp-keepalive. */
 export const TCP_KEEPALIVE_S = 300
@@ -97,11 +104,16 @@ export const SEQ_MAX = 2 ** 48 - 1
 export const TIME_MS_MAX = 2 ** 48 - 1
 /** One encoded record: key, field, value, and room for its head. */
 export const RECORD_BYTES_MAX = 2 * KEY_BYTES_MAX + VALUE_BYTES_MAX + 64
-/** Records of one batch. A single record that is larger travels alone; applying a batch should stay near a millisecond. */
+/**
+ * Records of one batch. A single record that is larger travels alone; applying a batch should stay near a millisecond.
+ */
 export const RECORD_BATCH_BYTES_MAX = 256 * 1024
 /** Memory that a record writer keeps between batches; what a huge group needed beyond it is given back. */
 export const RECORD_WRITER_KEEP_BYTES_MAX = 4 * 1024 * 1024
-/** Older savefiles that are kept because newer ones lack some of their keys; of more the oldest go, if they can be spared. */
+/**
+ * Older savefiles that are kept because newer ones lack some of their keys; of more the oldest go, if they can be
+ * spared.
+ */
 export const SAVEFILES_KEPT_MAX = 5
 /** One packet between two nodes: 64 MB of content and room for what the layer above puts in front of it. */
 export const PEER_PACKET_BYTES_MAX = 64 * 1024 * 1024 + 64 * 1024
@@ -124,7 +136,10 @@ export const BUSY_MS_MAX = 10_000
 export const PRESUMED_BLOCKED_MS = 1_000
 /** The client name of the connections with which kv's own tools poll a node. The slow log leaves them out. */
 export const POLLER_NAME = 'kv-poller'
-/** How long a node knows that a forwarded request has run, and how long it keeps the reply. A running entry node asks for it within seconds. */
+/**
+ * How long a node knows that a forwarded request has run, and how long it keeps the reply. A running entry node asks
+ * for it within seconds.
+ */
 export const RECEIPT_MS = 24 * 3_600_000
 export const RECEIPT_REPLY_MS = 60_000
 /** A longer reply is not kept in a receipt. */
@@ -135,7 +150,10 @@ export const LOGGED_REPLY_BYTES_MAX = 4 * 1024
 export const RECEIPT_REPLIES_BYTES_MAX = 128 * 1024 * 1024
 export const RECEIPT_ROWS_BYTES_MAX = 64 * 1024 * 1024
 export const RETRY_SESSIONS_BYTES_MAX = 64 * 1024 * 1024
-/** Retry sessions of one user that a master knows. An entry node needs one for each connection that has a write in flight. */
+/**
+ * Retry sessions of one user that a master knows. An entry node needs one for each connection that has a write in
+ * flight.
+ */
 export const RETRY_SESSIONS_MAX = 250_000
 
 /** With `everysec` a change is on the disk after this at the latest, if the disk keeps up. */
@@ -144,19 +162,26 @@ export const LOG_LAZY_SYNC_MS = 1_000
 export const LINK_BUFFER_BYTES_MAX = 256 * 1024 * 1024
 /** A packet between nodes; larger messages travel in parts. */
 export const LINK_PACKET_BYTES_MAX = 16 * 1024 * 1024
-/** A channel and its message together: one packet to each other node, ahead of which nothing urgent may wait for long. */
+/**
+ * A channel and its message together: one packet to each other node, ahead of which nothing urgent may wait for long.
+ */
 export const PUBLISH_BYTES_MAX = 32 * 1024 * 1024
 /** Keys that clients may have kept, and are told of when they change. Redis: tracking-table-max-keys. */
 export const TRACKED_KEYS_MAX = 1_000_000
 /** Messages of a turn that gather before they are sent to other nodes. */
 export const RELAY_GATHER_BYTES = 256 * 1024
-/** A peer for which more than this waits is sent no messages: they would hold up the stream of changes, and heartbeats. */
+/**
+ * A peer for which more than this waits is sent no messages: they would hold up the stream of changes, and heartbeats.
+ */
 export const RELAY_QUEUE_BYTES_MAX = 8 * 1024 * 1024
 /** A node asks the leader for its lease at least this often. */
 export const HEARTBEAT_MS = 100
 /** A node that is silent for so long is declared down. */
 export const FAILURE_TIMEOUT_MS = 800
-/** A lease allows its holder to answer reads; no node is declared down before its last one has run out. The setting `lease-ms` chooses its length. */
+/**
+ * A lease allows its holder to answer reads; no node is declared down before its last one has run out. The setting
+ * `lease-ms` chooses its length.
+ */
 export const LEASE_MS_DEFAULT = 300
 /** A shorter lease would run out between two renewals. */
 export const LEASE_MS_MIN = 200
@@ -164,7 +189,10 @@ export const LEASE_MS_MIN = 200
 export const LEASE_MS_MAX = 800
 /** Clocks may run so much faster or slower than each other. */
 export const CLOCK_DRIFT = 0.01
-/** A leader waits so much longer than a lease lasts, whatever its length: for drift, and for a sleep that is too short to be noticed. */
+/**
+ * A leader waits so much longer than a lease lasts, whatever its length: for drift, and for a sleep that is too short
+ * to be noticed.
+ */
 export const LEASE_MARGIN_MS = LEASE_MS_MAX * CLOCK_DRIFT
 /** A leader that was not heard of for this, or up to twice this, is replaced. */
 export const ELECTION_TIMEOUT_MS = 300
@@ -250,7 +278,10 @@ export const SCRIPT_MEMORY_BYTES_MAX = 512 * 1024 * 1024
 export const LUA_STRING_BYTES_MAX = 256 * 1024 * 1024
 /** Long scripts that a node runs at once; more wait. */
 export const SCRIPT_THREADS_MAX = 4
-/** What the writes of a long script may take until it ends, with what is kept to undo them. Their records fit one entry of a log. */
+/**
+ * What the writes of a long script may take until it ends, with what is kept to undo them. Their records fit one entry
+ * of a log.
+ */
 export const SCRIPT_CHANGES_BYTES_MAX = 960 * 1024 * 1024
 export const LUA_CALL_DEPTH_MAX = 5_000
 /** Scripts in the agreed map, and those of them that came by EVAL; the oldest go. */

@@ -1,6 +1,6 @@
 /**
- * The errors that users see. Each has a stable code. The CLI maps the code to an exit code, and prints what happened, why, and what to type next. Wire errors
- * (`-ERR ...`) are defined with the commands, not here.
+ * The errors that users see. Each has a stable code. The CLI maps the code to an exit code, and prints what happened,
+ * why, and what to type next. Wire errors (`-ERR ...`) are defined with the commands, not here.
  */
 
 /** Exit codes of every `kv` command; src/docs/errors.md says what each means. */

@@ -38,6 +38,11 @@ describe('purity of the core', () => {
     expect(await brokenRules('src/tools/text/units.ts', line)).not.toContain(rule)
   })
 
+  test.each(['//', 'export const one = 1 //'])('a comment after %j ends at column 120', async (start) => {
+    expect(await brokenRules('src/base/assert.ts', `${start} `.padEnd(120, 'x'))).toEqual([])
+    expect(await brokenRules('src/base/assert.ts', `${start} `.padEnd(121, 'x'))).toEqual(['kv/comment-width'])
+  })
+
   test('crc32 and Buffer are let in', async () => {
     const line = "import {crc32} from 'node:zlib'\nexport const sum = crc32(Buffer.from('x'))"
     expect(await brokenRules('src/base/assert.ts', line)).toEqual([])

@@ -7,6 +7,8 @@ import {projectFiles, ROOT_ENTRIES} from './support/project-files.ts'
 import {tiersOf} from './support/runner/tiers.ts'
 
 const LINES_MAX = 400
+/** Comments of the source do not count, so that a file is never split to make room for an explanation. */
+const SOURCE_LINES_MAX = 375
 const FOLDER_FILES_MAX = 25
 /** Longer files, each with the reason why it is one idea. */
 const LONG_FILES: Readonly<Record<string, string>> = {
@@ -17,9 +19,6 @@ const LONG_FILES: Readonly<Record<string, string>> = {
     'one state machine on the hot path: a session is served, waits, is answered and ends',
   'src/core/engine.ts': 'joins all parts of the engine: the only file that knows all',
   'src/core/cluster/replication/master.ts': 'the life of a bucket at its master, one transition after the other',
-  'src/core/cluster/replication/replica.ts': 'the life of a bucket at its replica, one transition after the other',
-  'src/core/cluster/replication/journal.ts':
-    "the life of a bucket in the node's own log, one transition after the other",
   'src/core/cluster/cluster.ts': 'joins all parts of the cluster core, as engine.ts does for the engine',
   'src/core/storage/keyspace/dict.ts': 'one table with linear hashing: find, grow, shrink and scan share its layout',
   'src/core/storage/types/hash/hash-store.ts': 'both encodings of a map behind one set of operations',
@@ -56,8 +55,12 @@ describe('files', () => {
     expect(entries.filter((entry) => !ROOT_ENTRIES.includes(entry))).toEqual([])
   })
 
-  test(`no file is longer than ${LINES_MAX} lines without a reason`, () => {
-    const long = CODE.filter((path) => read(path).split('\n').length - 1 > LINES_MAX)
+  test('no file is too long without a reason', () => {
+    const long = CODE.filter((path) => {
+      const lines = read(path).trimEnd().split('\n')
+      if (!path.startsWith('src/')) return lines.length > LINES_MAX
+      return lines.filter((line) => !/^\s*(\/\*|\*[ /]|\*$|\/\/)/.test(line)).length > SOURCE_LINES_MAX
+    })
     expect(long.sort()).toEqual(Object.keys(LONG_FILES).sort())
   })
 

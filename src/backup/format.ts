@@ -9,11 +9,12 @@
  *    12   20   cluster id                        9    n   one zstd frame
  *    32    4   CRC32 of bytes 0..31
  *
- * A block of records holds complete records (record/layout.ts), back to back. Every bucket begins with a CLEAR, and its content is the result of applying its
- * records in order. A bucket that changed its master during the backup begins a second time. The last block has a `BackupEnd` as JSON.
+ * A block of records holds complete records (record/layout.ts), back to back. Every bucket begins with a CLEAR, and its
+ * content is the result of applying its records in order. A bucket that changed its master during the backup begins a
+ * second time. The last block has a `BackupEnd` as JSON.
  *
- * Because each CRC continues the one before it, a block that is missing, swapped or of another file is found. The header keeps its layout in later formats, so that
- * this version can say "newer" instead of "damaged".
+ * Because each CRC continues the one before it, a block that is missing, swapped or of another file is found. The
+ * header keeps its layout in later formats, so that this version can say "newer" instead of "damaged".
  */
 import {crc32} from 'node:zlib'
 import {isCatalogContent, type RecordedCatalog} from '../record/catalog.ts'

@@ -15,7 +15,10 @@ export interface BackupSink {
   abort(): Promise<void>
 }
 
-/** The file is written under a temporary name. It gets its own name only after it was read back, and never replaces a file. Errors: E_BACKUP. */
+/**
+ * The file is written under a temporary name. It gets its own name only after it was read back, and never replaces a
+ * file. Errors: E_BACKUP.
+ */
 export async function fileSink(path: string, fs: FileSystem): Promise<BackupSink> {
   if (await lstat(path).catch(() => null)) throw exists(path)
   const fail = (error: unknown): never => {

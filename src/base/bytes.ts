@@ -1,7 +1,8 @@
 /**
- * Copies and compares bytes several at a time. A plain loop takes 2 ns per byte, and a call into the runtime takes 80 ns whatever the length. Most keys and
- * values are too long for the first and too short for the second. Reading unaligned words needs a DataView. Long-lived buffers keep their own, and for all
- * others the last view is cached, because consecutive calls often use the same buffer (a socket's read buffer).
+ * Copies and compares bytes several at a time. A plain loop takes 2 ns per byte, and a call into the runtime takes 80
+ * ns whatever the length. Most keys and values are too long for the first and too short for the second. Reading
+ * unaligned words needs a DataView. Long-lived buffers keep their own, and for all others the last view is cached,
+ * because consecutive calls often use the same buffer (a socket's read buffer).
  *
  * Hot path: measured by `npm run bench`.
  */
@@ -9,7 +10,10 @@
 /** Above this a call into the runtime is quicker than words, and than single bytes. */
 const WORDS_MAX = 256
 const LOOP_MAX = 40
-/** Larger buffers are not kept alive by being remembered. An entry of a log is seldom larger: without its view a start takes 10 % longer. */
+/**
+ * Larger buffers are not kept alive by being remembered. An entry of a log is seldom larger: without its view a start
+ * takes 10 % longer.
+ */
 const KEEP_BYTES_MAX = 16 * 1024 * 1024
 
 let bytesViewed: Uint8Array = new Uint8Array(0)
@@ -34,8 +38,8 @@ export function knownView(bytes: Uint8Array): DataView | null {
 }
 
 /**
- * Copies `source[from, from + length)` to `target[at, ...)`. Both ranges must lie in their buffers, and not overlap. `to` and `view` are `target` and `source` as
- * DataViews; to make one for `view` only for this call is not worth it.
+ * Copies `source[from, from + length)` to `target[at, ...)`. Both ranges must lie in their buffers, and not overlap.
+ * `to` and `view` are `target` and `source` as DataViews; to make one for `view` only for this call is not worth it.
  */
 export function copyBytes(
   target: Buffer,

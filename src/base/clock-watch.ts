@@ -1,6 +1,6 @@
 /**
- * Detects a jump of the wall clock, caused by a time service, an operator or a suspend. The monotonic clock, and all durations measured with it, are not
- * affected.
+ * Detects a jump of the wall clock, caused by a time service, an operator or a suspend. The monotonic clock, and all
+ * durations measured with it, are not affected.
  */
 
 /** The wall clock was read in the middle of it: a process that was stopped there has nothing to compare. */

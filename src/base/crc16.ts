@@ -9,8 +9,8 @@ const BRACE_CLOSE = 0x7d
 const BUCKET_MASK = BUCKET_COUNT - 1
 
 /**
- * TABLE_n[byte] is the CRC of the byte followed by n zero bytes: four bytes are folded in at once ("slicing by 4", Kounavis and
- * Berry 2005), which makes the chain of dependent loads four times shorter.
+ * TABLE_n[byte] is the CRC of the byte followed by n zero bytes: four bytes are folded in at once ("slicing by 4",
+ * Kounavis and Berry 2005), which makes the chain of dependent loads four times shorter.
  */
 const TABLE = makeTable()
 const TABLE_1 = shiftTable(TABLE)

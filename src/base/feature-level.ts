@@ -1,26 +1,31 @@
 /**
- * Feature levels let nodes of two versions work side by side. A cluster has one level (core/cluster/map/cluster-map.ts). A level's features (records, Raft
- * entries, messages, file contents, new meanings of old entries) are used only when the cluster is at that level. Only `kv cluster upgrade` raises it, and only
- * when every member supports the new level, because an older process cannot rejoin afterwards.
+ * Feature levels let nodes of two versions work side by side. A cluster has one level
+ * (core/cluster/map/cluster-map.ts). A level's features (records, Raft entries, messages, file contents, new meanings
+ * of old entries) are used only when the cluster is at that level. Only `kv cluster upgrade` raises it, and only when
+ * every member supports the new level, because an older process cannot rejoin afterwards.
  *
  *   1  release 0.1
- *   2  the entries `level` and `password`; records of parts (record/op.ts); format 2 of savefiles, data logs and Raft's files
+ *   2  the entries `level` and `password`; records of parts (record/op.ts); format 2 of savefiles, data logs and Raft's
+ *      files
  *   3  the entries `returned`, `recovered`, `fsync` and `disk`: nodes keep their data on disk, and restart with it;
  *      `given-up`: a cluster continues without most of its voters
  *   4  `recovered` names the copies that are behind
  *   5  lists, sets, sorted sets and streams; records of a range of a string;
- *      the entry `weights`, and copies of heavy buckets that outlast `down` and `out-of-sync`; data logs write new snapshots as they arrive;
+ *      the entry `weights`, and copies of heavy buckets that outlast `down` and `out-of-sync`; data logs write new
+ *      snapshots as they arrive;
  *      scripts and functions in the cluster map, in savefiles (format 3) and in data logs;
  *      databases: tunnels, their entries of the catalog, rosters of subscribers
  *   6  release 0.6: the entry `users`; users in savefiles (format 4), and in the sessions of tunnels
  *   7  large groups of records travel in parts; a busy node's watchdog tells its peers that it is alive;
  *      a full node asks the masters of its replicas to evict; calls between nodes; the entry `settings`;
- *      the record PARTS, in savefiles of format 5 and logs of format 3; DUMP and FUNCTION DUMP give Redis' payloads; the command KVLOAD;
+ *      the record PARTS, in savefiles of format 5 and logs of format 3; DUMP and FUNCTION DUMP give Redis' payloads;
+ *      the command KVLOAD;
  *      the entry `events`, stamps on entries, and the history in snapshots of the map;
  *      the entry `migration`, and the commands KVFOLLOW and KVAPPLY
  *   8  the entries of planned stops (core/cluster/map/stops.ts); a node's own log keeps stale copies;
  *      the call `hold-clients`, with which a sentinel prepares a change of master;
- *      the entry `restoration`, and the commands KVRESTORE and KVFILL; the events `restore`, `flush`, `memory` and `fault`;
+ *      the entry `restoration`, and the commands KVRESTORE and KVFILL; the events `restore`, `flush`, `memory` and
+ *      `fault`;
  *      the entry `damaged`; errors as results of calls; the calls `script-soon-busy` and `script-busy`;
  *      the entry `lease`, and its terms in snapshots of the map;
  *      batches in tunnels, and the record RECEIPT, in savefiles of format 6 and logs of format 4; the command KVBATCH;
@@ -31,8 +36,9 @@
  *      the entry `indexes`, and the field of that name in catalogs; DBSEARCH; the calls `use-cursor` and
  *      `index-readiness`
  *
- * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on unchanged everywhere: hello, join, map
- * and snapshot. Their incarnations have 16 digits. Later ones have four more, which are the level.
+ * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on
+ * unchanged everywhere: hello, join, map and snapshot. Their incarnations have 16 digits. Later ones have four more,
+ * which are the level.
  */
 import {assert} from './assert.ts'
 

@@ -1,7 +1,8 @@
 /**
- * Matches the patterns of KEYS, SCAN MATCH and CONFIG GET on bytes, like Redis' stringmatchlen: `*`, `?`, `[abc]`, `[^a-z]`, `\x`. It backtracks only to the
- * last `*`, so a hostile pattern costs pattern length times text length, not exponential time. A set that is tested often caches its result for each byte, so
- * its own length does not add to the cost.
+ * Matches the patterns of KEYS, SCAN MATCH and CONFIG GET on bytes, like Redis' stringmatchlen: `*`, `?`, `[abc]`,
+ * `[^a-z]`, `\x`. It backtracks only to the last `*`, so a hostile pattern costs pattern length times text length, not
+ * exponential time. A set that is tested often caches its result for each byte, so its own length does not add to the
+ * cost.
  */
 
 const STAR = 42

@@ -1,4 +1,7 @@
-/** Bytes as a string of one character each, and back. Hot path of scripts: a call into the runtime costs as much as a loop over a dozen bytes. */
+/**
+ * Bytes as a string of one character each, and back. Hot path of scripts: a call into the runtime costs as much as a
+ * loop over a dozen bytes.
+ */
 
 /** V8 joins longer strings by reference, and has to copy them later. */
 const READ_LOOP_MAX = 12

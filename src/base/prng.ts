@@ -2,8 +2,8 @@
  * A seeded random number generator for tests, the simulator and sampling: the same seed gives the same numbers on every
  * machine. Never for secrets.
  *
- * xoshiro128** 1.1 (Blackman, Vigna: "Scrambled Linear Pseudorandom Number Generators", 2018), 128 bits of state, seeded
- * through splitmix32 so that neighbouring seeds give unrelated streams.
+ * xoshiro128** 1.1 (Blackman, Vigna: "Scrambled Linear Pseudorandom Number Generators", 2018), 128 bits of state,
+ * seeded through splitmix32 so that neighbouring seeds give unrelated streams.
  */
 import {assert} from './assert.ts'
 
@@ -68,7 +68,10 @@ export class Prng {
     return x % n
   }
 
-  /** A generator of its own, set by this one's state: a part that draws more or fewer numbers does not disturb the others. */
+  /**
+   * A generator of its own, set by this one's state: a part that draws more or fewer numbers does not disturb the
+   * others.
+   */
   fork(): Prng {
     return new Prng(this.next32())
   }

@@ -1,8 +1,9 @@
 /**
- * Decodes text files as editors save them. Windows adds a byte-order mark, and Notepad and PowerShell may write UTF-16. The result is the same text as plain
- * UTF-8. All code that reads a user's text file goes through this.
+ * Decodes text files as editors save them. Windows adds a byte-order mark, and Notepad and PowerShell may write UTF-16.
+ * The result is the same text as plain UTF-8. All code that reads a user's text file goes through this.
  *
- * A legacy code page has no mark, and the same byte is a different letter in each. So such lines are detected, and never guessed at.
+ * A legacy code page has no mark, and the same byte is a different letter in each. So such lines are detected, and
+ * never guessed at.
  */
 
 const MARK_UTF8 = Buffer.from([0xef, 0xbb, 0xbf])

@@ -1,6 +1,7 @@
 /**
- * A cluster may have one *spread* database. It has no prefix: its keys are those of the cluster port, in all buckets. The stored keys of the other databases
- * lie among them, so it has no key whose name begins with another database's tag.
+ * A cluster may have one *spread* database. It has no prefix: its keys are those of the cluster port, in all buckets.
+ * The stored keys of the other databases lie among them, so it has no key whose name begins with another database's
+ * tag.
  *
  * `kv database spread` takes a database through these phases:
  *

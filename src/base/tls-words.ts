@@ -1,4 +1,7 @@
-/** Tells TLS from plain text, and defines a node's errors for a client that uses the wrong one. Clients recognize these texts. */
+/**
+ * Tells TLS from plain text, and defines a node's errors for a client that uses the wrong one. Clients recognize these
+ * texts.
+ */
 
 /** The first byte of a handshake; no request, frame of a peer or line of HTTP begins with it. */
 export const TLS_HANDSHAKE_BYTE = 0x16

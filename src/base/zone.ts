@@ -1,6 +1,6 @@
 /**
- * A zone is a machine, a rack, an availability zone, or anything else that fails as a whole. The planner spreads each bucket's copies over zones, and the
- * leader spreads the voters.
+ * A zone is a machine, a rack, an availability zone, or anything else that fails as a whole. The planner spreads each
+ * bucket's copies over zones, and the leader spreads the voters.
  */
 import {sha1} from './sha1.ts'
 
@@ -29,7 +29,10 @@ export function namedZoneOf({zone}: {readonly zone?: unknown; readonly host: str
   return isZone(zone) ? zone : undefined
 }
 
-/** The zone of a node: the one it names, or else its host. Entries with any other value hold (older nodes look at none), so that counts as no name. */
+/**
+ * The zone of a node: the one it names, or else its host. Entries with any other value hold (older nodes look at none),
+ * so that counts as no name.
+ */
 export function zoneOf({zone, host}: {readonly zone?: unknown; readonly host: string}): string {
   return isZone(zone) ? zone : host
 }

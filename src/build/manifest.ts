@@ -1,6 +1,7 @@
 /**
- * Run by `npm run build`. It writes `.oclif.manifest.json`, which gives oclif every command's flags and help without importing the commands, and generates the
- * shell completion files from it. oclif looks for the manifest only next to package.json. It is written last, so its presence means that the build is complete.
+ * Run by `npm run build`. It writes `.oclif.manifest.json`, which gives oclif every command's flags and help without
+ * importing the commands, and generates the shell completion files from it. oclif looks for the manifest only next to
+ * package.json. It is written last, so its presence means that the build is complete.
  */
 import {Plugin} from '@oclif/core'
 import {mkdirSync, writeFileSync} from 'node:fs'

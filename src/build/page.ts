@@ -1,4 +1,7 @@
-/** Run by `npm run build`: writes the dashboard's page to dist/dashboard, its TypeScript joined into one script. The chart library stays in its own package. */
+/**
+ * Run by `npm run build`: writes the dashboard's page to dist/dashboard, its TypeScript joined into one script. The
+ * chart library stays in its own package.
+ */
 import {copyFileSync} from 'node:fs'
 import {fileURLToPath} from 'node:url'
 import {build} from 'rolldown'

@@ -1,7 +1,7 @@
 /**
- * Run by `npm run build`. It bundles the compiled files of a node into one, and those of the proxy into another. V8 reloads an imported binding at each use, even
- * a constant, but folds it within one function scope, such as a CommonJS file. That saves a tenth of the engine's time, and a node starts without opening
- * hundreds of files.
+ * Run by `npm run build`. It bundles the compiled files of a node into one, and those of the proxy into another. V8
+ * reloads an imported binding at each use, even a constant, but folds it within one function scope, such as a CommonJS
+ * file. That saves a tenth of the engine's time, and a node starts without opening hundreds of files.
  */
 import {writeFileSync} from 'node:fs'
 import {basename} from 'node:path'

@@ -1,7 +1,8 @@
 /**
- * Run by `npm run build`. It writes the client library's type declarations twice. TypeScript treats a declaration as ES module or CommonJS by the nearest
- * package.json, and refuses an ES module in CommonJS code (module node16), although Node loads it there. So package.json names dist/types/import for `import`
- * and dist/types/require for `require`, and both describe the same code. All other declarations are removed, because nothing else of kv can be imported.
+ * Run by `npm run build`. It writes the client library's type declarations twice. TypeScript treats a declaration as ES
+ * module or CommonJS by the nearest package.json, and refuses an ES module in CommonJS code (module node16), although
+ * Node loads it there. So package.json names dist/types/import for `import` and dist/types/require for `require`, and
+ * both describe the same code. All other declarations are removed, because nothing else of kv can be imported.
  */
 import {copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync} from 'node:fs'
 import {dirname, join} from 'node:path'

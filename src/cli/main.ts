@@ -1,6 +1,7 @@
 /**
- * The entry point that bin/run.js calls. It uses oclif's `run`, because `execute` ends the process ten seconds after the command, even if `| less` has not read
- * everything. The process exits by itself with `process.exitCode` when nothing is left to do.
+ * The entry point that bin/run.js calls. It uses oclif's `run`, because `execute` ends the process ten seconds after
+ * the command, even if `| less` has not read everything. The process exits by itself with `process.exitCode` when
+ * nothing is left to do.
  */
 import {fileURLToPath} from 'node:url'
 import {KV_VERSION} from '../constants.ts'
@@ -29,7 +30,9 @@ export async function runCli(argv: readonly string[], root: URL): Promise<void> 
   }
 }
 
-/** `kv exec DEL a --node prod` would delete three keys in the default cluster. Errors: E_REFUSED if a person says no. */
+/**
+ * `kv exec DEL a --node prod` would delete three keys in the default cluster. Errors: E_REFUSED if a person says no.
+ */
 async function warnOfFlags(flags: readonly string[]): Promise<void> {
   if (flags.length === 0) return
   const what = `kv exec sends ${flags.join(' and ')} to the node as data, because it comes after the command.`

@@ -9,7 +9,9 @@ import {KvError, type ErrorCode} from '../errors.ts'
 
 export type Outcome = 'none' | 'done' | 'maybe'
 
-/** Every error of the client. `code` is stable and listed in errors.ts, `outcome` says whether the operation took place. */
+/**
+ * Every error of the client. `code` is stable and listed in errors.ts, `outcome` says whether the operation took place.
+ */
 export class ClientError extends KvError {
   readonly outcome: Outcome
 
@@ -20,8 +22,8 @@ export class ClientError extends KvError {
 }
 
 /**
- * The node answered with an error reply. Redis' errors come before any effect, so the outcome is `none`, but for that of a script, and of a write
- * that a standalone port had passed on to a master that was lost.
+ * The node answered with an error reply. Redis' errors come before any effect, so the outcome is `none`, but for that
+ * of a script, and of a write that a standalone port had passed on to a master that was lost.
  */
 export class ReplyError extends ClientError {
   /** First word of the error: `WRONGTYPE`, `MOVED`, `ERR`... */

@@ -1,5 +1,6 @@
 /**
- * The client library of `kv`: `import {connect} from '@kvdev/kv/client'`. This file is all that is public; src/docs/client.md is its manual.
+ * The client library of `kv`: `import {connect} from '@kvdev/kv/client'`. This file is all that is public;
+ * src/docs/client.md is its manual.
  *
  *     import {connect} from '@kvdev/kv/client'
  *
@@ -8,8 +9,9 @@
  *     await client.map('product:1').set({name: 'lamp', price: 30})
  *     await client.close()
  *
- * Times are milliseconds unless a name says otherwise (`ex` of `set` is seconds, as in Redis). Values are text unless a method or an option says buffer. Every
- * error is a `ClientError` with a stable `code` and an `outcome`: `none` (it did not run), `done` (it ran) or `maybe` (unknown).
+ * Times are milliseconds unless a name says otherwise (`ex` of `set` is seconds, as in Redis). Values are text unless a
+ * method or an option says buffer. Every error is a `ClientError` with a stable `code` and an `outcome`: `none` (it did
+ * not run), `done` (it ran) or `maybe` (unknown).
  */
 export {connect, KvClient, type PopOptions, type SendOptions, type SetAndGetOptions} from './kv-client.ts'
 export {KvBloom, type BloomOptions} from './types/kv-bloom.ts'

@@ -1,6 +1,6 @@
 /**
- * An options object may have properties of the caller's own, and the library ignores them. But a misspelt option would be ignored too: `{EX: 5}` stores a key
- * forever. So a name that is close to a real option gets one warning.
+ * An options object may have properties of the caller's own, and the library ignores them. But a misspelt option would
+ * be ignored too: `{EX: 5}` stores a key forever. So a name that is close to a real option gets one warning.
  */
 import {nearest} from '../base/suggest.ts'
 

@@ -55,13 +55,15 @@ export interface PopOptions<End> extends WaitOptions {
 }
 
 /**
- * Connects to a cluster (or a single node) by one or several of its addresses, of which one must answer; the client learns the others itself.
+ * Connects to a cluster (or a single node) by one or several of its addresses, of which one must answer; the client
+ * learns the others itself.
  *
  *     const client = await connect('127.0.0.1:7379', {replyTimeoutMs: 1_000})
  *     const other = await connect('rediss://shop:password@10.0.0.1:7379', {tls: {ca}})
  *     const database = await connect('127.0.0.1:7379', {db: 3})
  *
- * Errors: `ClientError` with the code E_CONNECT (no address answers), E_TIMEOUT, E_AUTH, E_TLS, E_PROTOCOL, E_USAGE, E_INTERRUPTED.
+ * Errors: `ClientError` with the code E_CONNECT (no address answers), E_TIMEOUT, E_AUTH, E_TLS, E_PROTOCOL, E_USAGE,
+ * E_INTERRUPTED.
  */
 export async function connect(
   addresses: string | Address | readonly (string | Address)[],
@@ -102,11 +104,11 @@ function databaseSeeds(named: readonly Address[], db: number, settings: Settings
 }
 
 /**
- * A client of a cluster. One connection a node carries all calls; those of one turn of the event loop leave together, so many calls without `await` between
- * them are a pipeline. Make one client and share it.
+ * A client of a cluster. One connection a node carries all calls; those of one turn of the event loop leave together,
+ * so many calls without `await` between them are a pipeline. Make one client and share it.
  *
- * Every method may fail with a `ClientError`; its `outcome` says whether the operation took place. When a node fails, operations are
- * sent again within `timeoutMs`, and the cluster runs each write only once.
+ * Every method may fail with a `ClientError`; its `outcome` says whether the operation took place. When a node fails,
+ * operations are sent again within `timeoutMs`, and the cluster runs each write only once.
  */
 export class KvClient implements AsyncDisposable {
   readonly #router: Router
@@ -119,8 +121,9 @@ export class KvClient implements AsyncDisposable {
   }
 
   /**
-   * Sends any command: `client.send(['OBJECT', 'ENCODING', 'key'])`. An error reply is thrown. Its keys are found by its name; one that the client does not
-   * know is routed by its first argument and counts as a write. One without a key goes to any node and is about that node alone: DBSIZE, KEYS, FLUSHALL.
+   * Sends any command: `client.send(['OBJECT', 'ENCODING', 'key'])`. An error reply is thrown. Its keys are found by
+   * its name; one that the client does not know is routed by its first argument and counts as a write. One without a
+   * key goes to any node and is about that node alone: DBSIZE, KEYS, FLUSHALL.
    */
   send(args: readonly Argument[], options?: SendOptions): Promise<KvReply> {
     return this.#router.run(() => typedCommand(args, options?.buffers !== true), options)
@@ -161,8 +164,8 @@ export class KvClient implements AsyncDisposable {
   }
 
   /**
-   * Deletes keys of either kind; resolves to how many were there. Keys of different buckets are deleted on their own: E_PARTIAL says that
-   * only some could be.
+   * Deletes keys of either kind; resolves to how many were there. Keys of different buckets are deleted on their own:
+   * E_PARTIAL says that only some could be.
    */
   delete(keys: Key | readonly Key[], options?: CallOptions): Promise<number> {
     return this.#sum(keys, commands.remove, options)
@@ -238,7 +241,10 @@ export class KvClient implements AsyncDisposable {
     return new KvScript(this.#router, source, options)
   }
 
-  /** Takes values from the first of several lists that has some; null if none has, and none came within `waitMs`. All are in one bucket. */
+  /**
+   * Takes values from the first of several lists that has some; null if none has, and none came within `waitMs`. All
+   * are in one bucket.
+   */
   popFromLists(keys: readonly Key[], options: PopOptions<ListEnd> = {}): Promise<PoppedValues | null> {
     const {from = 'first', count = 1} = options
     return this.#router.run(() => listPopMany(keys, from, count, options), options)
@@ -256,7 +262,8 @@ export class KvClient implements AsyncDisposable {
   }
 
   /**
-   * A transaction with check-and-set: what the body reads is as it read it when its writes are applied, all of them or none. If another client was faster, the body runs again.
+   * A transaction with check-and-set: what the body reads is as it read it when its writes are applied, all of them or
+   * none. If another client was faster, the body runs again.
    *
    *     const {value} = await client.transaction(['stock'], async (tx) => {
    *       const left = Number(await tx.get('stock'))
@@ -264,8 +271,9 @@ export class KvClient implements AsyncDisposable {
    *       return left
    *     })
    *
-   * All keys are in one bucket (give them a common hash tag), or the client uses a database. Errors beside the usual: E_USAGE (CROSSSLOT) before anything is sent, E_CONFLICT after too many tries, and
-   * whatever the body throws, in which case nothing is written. If a node fails, the writes are still applied only once.
+   * All keys are in one bucket (give them a common hash tag), or the client uses a database. Errors beside the usual:
+   * E_USAGE (CROSSSLOT) before anything is sent, E_CONFLICT after too many tries, and whatever the body throws, in
+   * which case nothing is written. If a node fails, the writes are still applied only once.
    */
   transaction<T>(
     keys: Key | readonly Key[],
@@ -276,8 +284,9 @@ export class KvClient implements AsyncDisposable {
   }
 
   /**
-   * All keys of the cluster, one after the other. A key that is there from the beginning to the end comes exactly once, also if buckets move or nodes fail meanwhile; one that
-   * comes or goes meanwhile is reported or not. Needs `kv` nodes.
+   * All keys of the cluster, one after the other. A key that is there from the beginning to the end comes exactly once,
+   * also if buckets move or nodes fail meanwhile; one that comes or goes meanwhile is reported or not. Needs `kv`
+   * nodes.
    */
   scan(options: ScanOptions = {}): AsyncGenerator<string, void, void> {
     return scanKeys(this.#router, options)
@@ -298,7 +307,10 @@ export class KvClient implements AsyncDisposable {
     return Subscription.open(this.#router, typeof channels === 'string' ? [channels] : channels, options)
   }
 
-  /** Ends the client: what was sent is answered, what waits fails, each node is told GOODBYE. Never throws, and takes a second at most. */
+  /**
+   * Ends the client: what was sent is answered, what waits fails, each node is told GOODBYE. Never throws, and takes a
+   * second at most.
+   */
   async close(): Promise<void> {
     this.#release()
     await this.#router.close()

@@ -10,7 +10,10 @@ import {CLIENT_CONNECT_TIMEOUT_MS} from './limits.ts'
 
 /** The client library gives up on an operation after this: redirects, reconnects and retries included. */
 export const CLIENT_OPERATION_TIMEOUT_MS = 15_000
-/** The client library gives up on a reply after this: long enough for a failover, short enough that a read can be repeated within the whole. */
+/**
+ * The client library gives up on a reply after this: long enough for a failover, short enough that a read can be
+ * repeated within the whole.
+ */
 export const CLIENT_LIBRARY_REPLY_TIMEOUT_MS = 5_000
 /** A server that failed is tried again after this, doubled with each failure that follows, up to the maximum. */
 const CLIENT_BACKOFF_BASE_MS = 25
@@ -31,11 +34,14 @@ export interface BackoffOptions {
 export interface ConnectOptions {
   /** Milliseconds until a TCP connection to a node must be there. Default 2,000. */
   readonly connectTimeoutMs?: number
-  /** Milliseconds until a node must have answered a request, from when the request was written; 0 = for ever. Default 5,000. */
+  /**
+   * Milliseconds until a node must have answered a request, from when the request was written; 0 = for ever. Default
+   * 5,000.
+   */
   readonly replyTimeoutMs?: number
   /**
-   * Milliseconds that an operation may take as a whole: connecting, redirects and retries included; 0 = for ever. Default
-   * 15,000. Each call can set its own.
+   * Milliseconds that an operation may take as a whole: connecting, redirects and retries included; 0 = for ever.
+   * Default 15,000. Each call can set its own.
    */
   readonly timeoutMs?: number
   /** Default: `default`. */
@@ -43,10 +49,14 @@ export interface ConnectOptions {
   readonly password?: string | undefined
   /** True: TLS, to nodes whose certificates are signed by an authority that Node.js trusts. */
   readonly tls?: boolean | TlsOptions | undefined
-  /** A database of the standalone ports, which are found by any address of the cluster. Any of its keys can be used together. */
+  /**
+   * A database of the standalone ports, which are found by any address of the cluster. Any of its keys can be used
+   * together.
+   */
   readonly db?: number | undefined
   /**
-   * A write whose reply is lost is sent again, and the cluster runs it only once. Default true. False saves CPU, and such a write fails with the outcome `maybe`.
+   * A write whose reply is lost is sent again, and the cluster runs it only once. Default true. False saves CPU, and
+   * such a write fails with the outcome `maybe`.
    */
   readonly exactlyOnce?: boolean
   readonly backoff?: BackoffOptions
@@ -61,8 +71,8 @@ export interface CallOptions {
   /** Milliseconds for this call as a whole; instead of the client's `timeoutMs`. */
   readonly timeoutMs?: number
   /**
-   * The caller says that doing it twice is as good as once, so it may be sent again when nobody can tell whether it happened. Reads are always.
-   * Take care: a SET that is repeated may overwrite what another client wrote in between.
+   * The caller says that doing it twice is as good as once, so it may be sent again when nobody can tell whether it
+   * happened. Reads are always. Take care: a SET that is repeated may overwrite what another client wrote in between.
    */
   readonly idempotent?: boolean
 }
@@ -70,8 +80,9 @@ export interface CallOptions {
 /** What a call takes that can wait for something to come. */
 export interface WaitOptions extends CallOptions {
   /**
-   * If there is nothing, waits so many milliseconds for something to come; 0 = for ever. Without it the call does not wait. `timeoutMs` counts beside it, only while no node can be
-   * asked. If the node dies meanwhile, the call gets what was taken for it, or waits on.
+   * If there is nothing, waits so many milliseconds for something to come; 0 = for ever. Without it the call does not
+   * wait. `timeoutMs` counts beside it, only while no node can be asked. If the node dies meanwhile, the call gets what
+   * was taken for it, or waits on.
    */
   readonly waitMs?: number | undefined
 }
@@ -141,8 +152,8 @@ export function waitLimitMs({waitMs}: WaitOptions): number | undefined {
 type Given = string | Address
 
 /**
- * Addresses as a caller gives them: one or several (in a text with commas, too), `host:port`, `host` (port 7379), an URL (server-url.ts) or
- * `{host, port}`. Errors: E_USAGE.
+ * Addresses as a caller gives them: one or several (in a text with commas, too), `host:port`, `host` (port 7379), an
+ * URL (server-url.ts) or `{host, port}`. Errors: E_USAGE.
  */
 export function readServers(given: Given | readonly Given[]): Servers {
   const list = (Array.isArray(given) ? (given as readonly Given[]) : [given as Given]).flatMap((one) =>

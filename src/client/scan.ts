@@ -1,12 +1,14 @@
 /**
  * Lists every key of the cluster exactly once, despite moves and failures.
  *
- * It goes bucket by bucket, not node by node. A node's own cursor skips the buckets that it does not serve at that moment, so it would silently miss a bucket
- * that moves to an already scanned node or is in a handoff. Also, removing duplicates then needs only one bucket's keys in memory, not the whole cluster's.
+ * It goes bucket by bucket, not node by node. A node's own cursor skips the buckets that it does not serve at that
+ * moment, so it would silently miss a bucket that moves to an already scanned node or is in a handoff. Also, removing
+ * duplicates then needs only one bucket's keys in memory, not the whole cluster's.
  *
- * A kv node's cursor is `cursor in the bucket's table * 16,384 + bucket`, so a scan can begin at any bucket, and ends when the cursor names another. A key of
- * that bucket (a probe, which need not exist) in the same transaction proves that the node served the bucket: EXEC waits for a handoff and then replies MOVED.
- * If a different connection answers than last time, the bucket starts over, and keys that were already returned are skipped.
+ * A kv node's cursor is `cursor in the bucket's table * 16,384 + bucket`, so a scan can begin at any bucket, and ends
+ * when the cursor names another. A key of that bucket (a probe, which need not exist) in the same transaction proves
+ * that the node served the bucket: EXEC waits for a handoff and then replies MOVED. If a different connection answers
+ * than last time, the bucket starts over, and keys that were already returned are skipped.
  *
  *   MULTI, EXISTS probe, CLUSTER COUNTKEYSINSLOT b, EXEC     256 buckets at a time: which have keys?
  *   MULTI, EXISTS probe, SCAN cursor COUNT n, EXEC           those that do, many at a time
@@ -197,7 +199,9 @@ async function refuseOthers(router: Router, options: CallOptions): Promise<void>
 
 let probes: Buffer[] | undefined
 
-/** A key of the bucket. CRC16 maps the 65,536 keys of two bytes onto all its values, so each bucket has four of them. */
+/**
+ * A key of the bucket. CRC16 maps the 65,536 keys of two bytes onto all its values, so each bucket has four of them.
+ */
 function probeOf(bucket: number): Buffer {
   if (!probes) {
     probes = new Array<Buffer>(BUCKET_COUNT)

@@ -1,6 +1,6 @@
 /**
- * The engine executes requests, and does a little background work when it is told to. It is the only file that knows all parts. It is deterministic: time and
- * randomness come in, and effects go out through `Host`.
+ * The engine executes requests, and does a little background work when it is told to. It is the only file that knows
+ * all parts. It is deterministic: time and randomness come in, and effects go out through `Host`.
  *
  *   execute(session, request, out)   find the command -> admission.ts -> run -> reply bytes in `out`
  *   tick(now, unixMs)                expiry, eviction, timers
@@ -259,7 +259,8 @@ export class Engine {
 
   /**
    * Executes one request and writes its reply to `out`. DONE: answered. PARKED: not touched, give it again after
-   * `Host.wake`. WAITING: taken, answered later by `Host.complete`; nothing else of this session until then. ELSEWHERE: see context.ts.
+   * `Host.wake`. WAITING: taken, answered later by `Host.complete`; nothing else of this session until then. ELSEWHERE:
+   * see context.ts.
    */
   execute(session: Session, request: Request, out: ReplyWriter): number {
     if (request.argc === 0) return DONE
@@ -319,7 +320,10 @@ export class Engine {
     if (session.tracking !== null) this.#endTracked(context, command)
   }
 
-  /** The session has sent its last request: nobody counts on it any more, though its connection may last a moment longer. */
+  /**
+   * The session has sent its last request: nobody counts on it any more, though its connection may last a moment
+   * longer.
+   */
   leave(session: Session): void {
     session.isGone = true
     const {pubsub} = session.isOfSentinelPort ? this.sentinel : this
@@ -424,7 +428,10 @@ export class Engine {
     return isOurs && !this.#isStill && !roles.isFenced(bucket, node) && effects.takesChanges(bucket)
   }
 
-  /** Writes are paused. One that runs all the same, in a transaction with CLIENT PAUSE, needs what has expired out of its way. */
+  /**
+   * Writes are paused. One that runs all the same, in a transaction with CLIENT PAUSE, needs what has expired out of
+   * its way.
+   */
   get #isStill(): boolean {
     return this.pause.isOn && (this.#context.command.bits & IS_WRITE) === 0 && !this.effects.isTentative
   }
@@ -505,7 +512,10 @@ export class Engine {
     this.parking.wakePaused()
   }
 
-  /** Writes are not held any more: the node goes on (`isStopping` false), or they are refused, since it is about to be gone. */
+  /**
+   * Writes are not held any more: the node goes on (`isStopping` false), or they are refused, since it is about to be
+   * gone.
+   */
   release(isStopping: boolean): void {
     if (isStopping) this.pause.refuse()
     else this.pause.release()

@@ -5,9 +5,9 @@ import type {LogLine} from '../record/log-entry.ts'
 import type {RecordCursor} from '../record/codec.ts'
 
 export interface EntryVisitor {
-  /** A record of RECORDS or IMAGE (`kind`), which stands for `count` changes from `seq` on. */
+  /** A record of RECORDS or SNAPSHOT (`kind`), which stands for `count` changes from `seq` on. */
   record(kind: number, bucket: number, epoch: number, seq: number, count: number): void
-  /** A line of IMAGE_BEGIN, IMAGE_END or EPOCH. */
+  /** A line of SNAPSHOT_BEGIN, SNAPSHOT_END or EPOCH. */
   line(kind: number, line: LogLine): void
 }
 

@@ -1,6 +1,7 @@
 /**
- * Assembles the groups of an entry's records. A group (the records of one command or transaction) is applied atomically, and may span several frames of the
- * entry. So its records are collected until the last one arrives, and then handed out together.
+ * Assembles the groups of an entry's records. A group (the records of one command or transaction) is applied
+ * atomically, and may span several frames of the entry. So its records are collected until the last one arrives, and
+ * then handed out together.
  *
  * Hot path: one `Group` of plain numbers is reused for all groups, because a log has millions of them.
  */
@@ -38,7 +39,10 @@ export class GroupReader {
   readonly #cursor = new RecordCursor()
   readonly #group = new Group()
 
-  /** Calls `visit` with each group of an entry of kind RECORDS or IMAGE, in order. Errors: E_LOG_DAMAGED if the body is not whole groups. */
+  /**
+   * Calls `visit` with each group of an entry of kind RECORDS or SNAPSHOT, in order. Errors: E_LOG_DAMAGED if the body
+   * is not whole groups.
+   */
   each({body, segment, offset}: LoggedEntry, visit: (group: Group) => void): void {
     const group = this.#group
     group.buf = body

@@ -1,4 +1,6 @@
-/** The file system calls that a data log needs. Tests replace them with ones that fail, lose data or end the process. */
+/**
+ * The file system calls that a data log needs. Tests replace them with ones that fail, lose data or end the process.
+ */
 import {writeSync, writevSync} from 'node:fs'
 import * as fsp from 'node:fs/promises'
 import {nodeFileSystem, type FileSystem, makeFolder} from '../disk/durable-file.ts'
@@ -30,8 +32,8 @@ export interface LogFileSystem extends FileSystem {
   makeFolder(path: string): Promise<void>
   openSegment(path: string): Promise<SegmentFile>
   /**
-   * Cuts a file to so many bytes (or leaves it) and makes all of it durable. What stands from `durable` on is written once more: if an earlier process
-   * saw a sync of it fail, the system holds it for written and would not do it again.
+   * Cuts a file to so many bytes (or leaves it) and makes all of it durable. What stands from `durable` on is written
+   * once more: if an earlier process saw a sync of it fail, the system holds it for written and would not do it again.
    */
   settle(path: string, bytes: number, durable: number): Promise<void>
   /** Keeps other writers out. Errors: FolderInUse. */

@@ -1,6 +1,7 @@
 /**
- * The file `stale.json` in a node's own log. It names the buckets of which the log has only a stale copy (core/cluster/stale-copies.ts). The log's entries cannot
- * say that: they are a correct history, which other nodes have continued. Without the file, no bucket is known to be stale.
+ * The file `stale.json` in a node's own log. It names the buckets of which the log has only a stale copy
+ * (core/cluster/stale-copies.ts). The log's entries cannot say that: they are a correct history, which other nodes have
+ * continued. Without the file, no bucket is known to be stale.
  *
  *   {"version": 1, "clusterId": "<40 hex>", "buckets": "0-99,200"}
  */

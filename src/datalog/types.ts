@@ -39,14 +39,23 @@ export interface LogPlace {
 }
 
 export interface ReadOptions {
-  /** Where to begin: with the first entry at or behind it (so an entry's offset + 1 means: after it). Default the beginning of the log. */
+  /**
+   * Where to begin: with the first entry at or behind it (so an entry's offset + 1 means: after it). Default the
+   * beginning of the log.
+   */
   readonly from?: LogPlace
-  /** Skip what has nothing for these buckets or this time, as far as the footers of segments say so. Entries for others may still come. */
+  /**
+   * Skip what has nothing for these buckets or this time, as far as the footers of segments say so. Entries for others
+   * may still come.
+   */
   readonly buckets?: ReadonlySet<number>
   /** Unix ms, of entries as they were written (`LoggedEntry.time`). */
   readonly since?: number
   readonly until?: number
-  /** Go on after damage: it is told, and reading begins again at the next entry or segment that is whole. Else damage is thrown as KvError E_LOG_DAMAGED. */
+  /**
+   * Go on after damage: it is told, and reading begins again at the next entry or segment that is whole. Else damage is
+   * thrown as KvError E_LOG_DAMAGED.
+   */
   readonly onDamage?: (damage: LogDamage) => void
   /** The body of an entry is valid only until the next is asked for, so that one buffer serves all. */
   readonly reusesBuffer?: boolean
@@ -70,9 +79,14 @@ export interface LogWriter {
   readonly identity: LogIdentity
   /** What the log had when it was opened, and what was appended since: kept up to date by `append`. */
   readonly positions: LogPositions
-  /** Appends in order; the body is copied unless it is large (LARGE_BODY_BYTES). Returns the number of the append: 1, 2, 3 ... */
+  /**
+   * Appends in order; the body is copied unless it is large (LARGE_BODY_BYTES). Returns the number of the append: 1, 2,
+   * 3 ...
+   */
   append(kind: number, body: Buffer, time: number): number
-  /** The number of the last append that is durable (group commit: a sync begins as soon as the one before has ended). */
+  /**
+   * The number of the last append that is durable (group commit: a sync begins as soon as the one before has ended).
+   */
   readonly durable: number
   /** Flushes, seals nothing, gives the lock back. */
   close(): Promise<void>

@@ -3,8 +3,9 @@
  *
  *   <path>.tmp-<pid>  write ... write, fsync, close  ->  rename to <path>  ->  fsync of the folder
  *
- * A crash before the rename leaves the old file unchanged, and a temp file that the next writer removes. After the rename the new file is complete. Failures
- * are thrown as Node.js reports them (`errno`, `code`), because only the caller knows what the file is for.
+ * A crash before the rename leaves the old file unchanged, and a temp file that the next writer removes. After the
+ * rename the new file is complete. Failures are thrown as Node.js reports them (`errno`, `code`), because only the
+ * caller knows what the file is for.
  */
 import {constants} from 'node:fs'
 import * as fsp from 'node:fs/promises'
@@ -61,7 +62,10 @@ export const nodeFileSystem: FileSystem = {
   },
 }
 
-/** Makes a folder and the missing ones above it, and syncs the parent of each: without that a power cut can take a new folder with all that is in it. True if it is new. */
+/**
+ * Makes a folder and the missing ones above it, and syncs the parent of each: without that a power cut can take a new
+ * folder with all that is in it. True if it is new.
+ */
 export async function makeFolder(path: string, fs: Pick<FileSystem, 'syncFolder'> = nodeFileSystem): Promise<boolean> {
   const first = await fsp.mkdir(resolve(path), {recursive: true})
   if (first === undefined) return false
@@ -120,8 +124,8 @@ function isAlive(pid: number): boolean {
 const ownTemps = new Set<string>()
 
 /**
- * Removes what writers of `target` left that are dead. Our own pid counts as dead: the caller has made sure that we are not
- * writing, so an earlier process had the same pid (in a container that is the rule).
+ * Removes what writers of `target` left that are dead. Our own pid counts as dead: the caller has made sure that we are
+ * not writing, so an earlier process had the same pid (in a container that is the rule).
  */
 async function removeStaleTemps(target: string, fs: FileSystem): Promise<void> {
   const folder = dirname(target)
@@ -135,7 +139,9 @@ async function removeStaleTemps(target: string, fs: FileSystem): Promise<void> {
   }
 }
 
-/** A file being written beside the one that it will replace. After a failure the temp is gone and the old file intact. */
+/**
+ * A file being written beside the one that it will replace. After a failure the temp is gone and the old file intact.
+ */
 export class DurableFile {
   /** Bytes written so far. */
   size = 0
@@ -154,8 +160,8 @@ export class DurableFile {
   }
 
   /**
-   * Begins to replace `path`, which need not exist; its folder must. Removes temps of dead processes. One writer of a path
-   * at a time in a process.
+   * Begins to replace `path`, which need not exist; its folder must. Removes temps of dead processes. One writer of a
+   * path at a time in a process.
    */
   static async create(path: string, fs: FileSystem = nodeFileSystem): Promise<DurableFile> {
     const target = await realTarget(path)
@@ -225,8 +231,8 @@ export class DurableFile {
   }
 
   /**
-   * Gives up and removes the temp; a call that is under way then fails. Without effect after `commit`. Never throws: what
-   * cannot be removed is stale later.
+   * Gives up and removes the temp; a call that is under way then fails. Without effect after `commit`. Never throws:
+   * what cannot be removed is stale later.
    */
   async abort(): Promise<void> {
     if (this.#isOpen) {
@@ -261,8 +267,8 @@ export async function replaceFile(path: string, bytes: Buffer, fs: FileSystem = 
 }
 
 /**
- * Renames in one durable step; a file that bears the new name is replaced. Both in one folder. After a failure the file has its old name, if the disk
- * still can do that.
+ * Renames in one durable step; a file that bears the new name is replaced. Both in one folder. After a failure the file
+ * has its old name, if the disk still can do that.
  */
 export async function renameDurably(from: string, to: string, fs: FileSystem = nodeFileSystem): Promise<void> {
   assert(dirname(from) === dirname(to), 'a rename over folders needs both to be synced')

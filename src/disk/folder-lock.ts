@@ -1,15 +1,18 @@
 /**
  * A lock that keeps a second process out of a folder.
  *
- *   <name>/<pid>-<start>-<random>   the owner. <start> is the process's start time, so that a reused pid is not mistaken for the owner.
- *                                   The file names the pid's scope (boot, pid namespace, host). Its time is renewed every second.
+ *   <name>/<pid>-<start>-<random>   the owner. <start> is the process's start time, so that a reused pid is not
+ *                                   mistaken for the owner. The file names the pid's scope (boot, pid namespace, host).
+ *                                   Its time is renewed every second.
  *
- * The lock is a folder, for two reasons. Renaming a folder over another succeeds only if that one is empty or missing, so exactly one of several starters wins.
- * And a crashed owner's entry can be removed by its name, so a slow starter cannot remove the lock that a faster one has already taken over.
+ * The lock is a folder, for two reasons. Renaming a folder over another succeeds only if that one is empty or missing,
+ * so exactly one of several starters wins. And a crashed owner's entry can be removed by its name, so a slow starter
+ * cannot remove the lock that a faster one has already taken over.
  *
- * A process in the owner's pid scope asks the system whether the owner is alive, and need not wait. In another container or on another machine the pid means
- * nothing. There the process watches the lock, and takes it over if it is not renewed for a while. An owner that was paused for that long finds out before it
- * writes again (`confirm`), or within a second (`lost`). Renewing only the time works on a full disk too.
+ * A process in the owner's pid scope asks the system whether the owner is alive, and need not wait. In another
+ * container or on another machine the pid means nothing. There the process watches the lock, and takes it over if it is
+ * not renewed for a while. An owner that was paused for that long finds out before it writes again (`confirm`), or
+ * within a second (`lost`). Renewing only the time works on a full disk too.
  *
  * Locks of older versions are not renewed and name no scope. They are judged by their pid, as those versions do.
  */
@@ -37,7 +40,10 @@ assert(
 )
 
 export interface FolderLock {
-  /** Resolves if the lock is surely still this process's; to be awaited before each write that must not meet another's. Errors: FolderLost. */
+  /**
+   * Resolves if the lock is surely still this process's; to be awaited before each write that must not meet another's.
+   * Errors: FolderLost.
+   */
   confirm(): Promise<void>
   /** As `confirm` without waiting; false: it takes asking. */
   isSure(): boolean

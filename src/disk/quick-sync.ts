@@ -1,6 +1,7 @@
 /**
- * Runs fdatasync(2) in a separate thread, while the caller blocks for a short moment. A fast disk finishes sooner than the event loop could turn and deliver
- * the result. A slow disk delays only the requests that wait for it, and while it is slow the caller does not block at all.
+ * Runs fdatasync(2) in a separate thread, while the caller blocks for a short moment. A fast disk finishes sooner than
+ * the event loop could turn and deliver the result. A slow disk delays only the requests that wait for it, and while it
+ * is slow the caller does not block at all.
  *
  * One file is synced at a time.
  */
@@ -12,7 +13,10 @@ import {ASKED, CELLS, ERRNO, FD, OVER} from './sync-cells.ts'
 const THREAD = new URL(`./sync-thread${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)
 /** How long the loop may stand still for a disk, ms. */
 const WAIT_MS = 2
-/** After a sync that took longer none is waited for during so many times as long: on a slow disk the loop hardly ever stands still in vain. */
+/**
+ * After a sync that took longer none is waited for during so many times as long: on a slow disk the loop hardly ever
+ * stands still in vain.
+ */
 const REST_SHARE = 10
 
 export class QuickSync {
@@ -35,7 +39,10 @@ export class QuickSync {
     return this.#isUp && !this.#isLate && performance.now() >= this.#restsUntil
   }
 
-  /** Null: what was written to the file is durable. A promise: that takes longer. Only while `isReady`. Errors: the disk's. */
+  /**
+   * Null: what was written to the file is durable. A promise: that takes longer. Only while `isReady`. Errors: the
+   * disk's.
+   */
   sync(fd: number): Promise<void> | null {
     const cells = this.#cells
     cells[FD] = fd
@@ -63,7 +70,9 @@ export class QuickSync {
     throw Object.assign(new Error(`${code}: fdatasync`), {code, errno, syscall: 'fdatasync'})
   }
 
-  /** The thread ends with the process, which it does not keep alive. If the system allows none, callers sync without it. */
+  /**
+   * The thread ends with the process, which it does not keep alive. If the system allows none, callers sync without it.
+   */
   #start(): void {
     this.#hasTried = true
     let worker: Worker

@@ -1,4 +1,7 @@
-/** A script's globals: the parts of Lua's standard library that have no outside effects, and the four libraries that Redis adds. */
+/**
+ * A script's globals: the parts of Lua's standard library that have no outside effects, and the four libraries that
+ * Redis adds.
+ */
 import {baseFunctions} from './lib/base.ts'
 import {BIT} from './lib/bit.ts'
 import {Cjson} from './lib/cjson.ts'

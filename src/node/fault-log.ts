@@ -1,4 +1,7 @@
-/** Logs the faults of a node (core/execution/faults/). The tests and `kv chaos` name a file in KV_FAULT_LOG, and fail if it gets a line. */
+/**
+ * Logs the faults of a node (core/execution/faults/). The tests and `kv chaos` name a file in KV_FAULT_LOG, and fail if
+ * it gets a line.
+ */
 import {appendFileSync} from 'node:fs'
 import {inspect} from 'node:util'
 import type {NodeLog} from './log.ts'

@@ -48,7 +48,10 @@ export async function clearSocketPath(path: string): Promise<void> {
   await rm(path, {force: true})
 }
 
-/** `isShared`: the cores of a machine all listen on it, and their supervisor has cleared it. Errors: E_PORT_IN_USE, E_ADDRESS, E_USAGE. */
+/**
+ * `isShared`: the cores of a machine all listen on it, and their supervisor has cleared it. Errors: E_PORT_IN_USE,
+ * E_ADDRESS, E_USAGE.
+ */
 export async function listenOnPath(server: Server, path: string, isShared: boolean, mode = SOCKET_MODE): Promise<void> {
   if (!isShared) await clearSocketPath(path)
   try {
@@ -60,7 +63,10 @@ export async function listenOnPath(server: Server, path: string, isShared: boole
   }
 }
 
-/** Whether the port can be had, before a start that may take long. It is free again when this resolves. Errors: E_PORT_IN_USE, E_ADDRESS. */
+/**
+ * Whether the port can be had, before a start that may take long. It is free again when this resolves. Errors:
+ * E_PORT_IN_USE, E_ADDRESS.
+ */
 export async function tryPort(host: string, port: number): Promise<void> {
   const server = createServer((socket) => socket.destroy())
   await listenOn(server, {host, port}, CLIENT_PORT)

@@ -1,4 +1,7 @@
-/** The interface of a node's logger. pino implements it, and tests pass a silent one. Keys, values and secrets are never logged. */
+/**
+ * The interface of a node's logger. pino implements it, and tests pass a silent one. Keys, values and secrets are never
+ * logged.
+ */
 export interface NodeLog {
   /** How much is logged, in pino's words; absent: that is not up to the node. */
   level?: string

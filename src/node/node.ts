@@ -1,12 +1,13 @@
 /**
- * A running node: connects the engine to sockets, the clock and the disk. This file makes no decisions. It wires the parts together, and starts them in this
- * order:
+ * A running node: connects the engine to sockets, the clock and the disk. This file makes no decisions. It wires the
+ * parts together, and starts them in this order:
  *
- *   data dir (lock, id) -> engine -> configuration -> ports taken -> the wait of --bootstrap-expect -> data read: the node's own log, --load or a savefile
+ *   data dir (lock, id) -> engine -> configuration -> ports taken -> the wait of --bootstrap-expect -> data read: the
+ *   node's own log, --load or a savefile
  *   -> cluster -> what was loaded is in the log -> savefile marked used -> clients served
  *
- * The savefile is marked only after the port is open, so that a failed start leaves it for the next one. While data is loading, clients and other nodes are
- * told so and try elsewhere, and the admin port reports that the node is starting.
+ * The savefile is marked only after the port is open, so that a failed start leaves it for the next one. While data is
+ * loading, clients and other nodes are told so and try elsewhere, and the admin port reports that the node is starting.
  */
 import {randomBytes} from 'node:crypto'
 import {join} from 'node:path'
@@ -67,7 +68,10 @@ const LOOPBACK = '127.0.0.1'
 const CLUSTER_STOP: ShutdownOptions = {mode: 'default', isNow: false, isForced: false, kind: 'cluster'}
 const ERR_STARTING = 'ERR the node is still starting and has nothing to hand over or save: end its process with SIGTERM'
 
-/** Starts a node; resolves when it serves. `supervisor`: of one that is a core. Errors: KvError of the data dir, the savefile, the port. */
+/**
+ * Starts a node; resolves when it serves. `supervisor`: of one that is a core. Errors: KvError of the data dir, the
+ * savefile, the port.
+ */
 export async function startNode(
   options: NodeOptions,
   log: NodeLog = SILENT_LOG,

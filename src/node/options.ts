@@ -49,11 +49,16 @@ export interface NodeOptions extends SettingOptions {
   readonly isSentinelOpen?: boolean
   /** Host (or host:port) that clients and peers are told instead of the listening address. */
   readonly announce?: string
-  /** Folder that keeps the node id and a lock; made if missing. Without it the node keeps nothing on disk and draws a new id. */
+  /**
+   * Folder that keeps the node id and a lock; made if missing. Without it the node keeps nothing on disk and draws a
+   * new id.
+   */
   readonly dataDir?: string
   /** Injected at start if it exists, written on a graceful stop. */
   readonly saveFile?: string
-  /** Backups, logs, data dirs or savefiles of one cluster, whose content the node begins with. They stay as they are. */
+  /**
+   * Backups, logs, data dirs or savefiles of one cluster, whose content the node begins with. They stay as they are.
+   */
   readonly load?: readonly string[]
   /** For files of Redis among those: keys keep their names; what kv cannot hold is left out. */
   readonly hasClusterKeys?: boolean
@@ -66,9 +71,14 @@ export interface NodeOptions extends SettingOptions {
   readonly redirectMs?: number
   /** Port for other nodes; default the client port + 10,000, or any free one if that is taken or there is none. */
   readonly peerPort?: number
-  /** Client addresses of nodes of a cluster to join; without it the node founds one, or returns to the one it was in. */
+  /**
+   * Client addresses of nodes of a cluster to join; without it the node founds one, or returns to the one it was in.
+   */
   readonly join?: readonly NodeAddress[]
-  /** A node that is no member waits for a cluster among `join`, or creates one once so many nodes wait (bootstrap-rule.ts). */
+  /**
+   * A node that is no member waits for a cluster among `join`, or creates one once so many nodes wait
+   * (bootstrap-rule.ts).
+   */
   readonly bootstrapExpect?: number
   /** Copies besides the master, in a cluster that is founded; default 1. */
   readonly replicas?: number
@@ -192,8 +202,9 @@ export interface RunningNode {
   /** Where those who watch it ask; absent without --admin-port. */
   readonly admin?: NodeAddress
   /**
-   * Fires the one shutdown event; a second call skips the handover. Resolves when everything has stopped.
-   * In such a forced stop the savefile is not written (unless it is nearly done) and clients are cut off; `reason` says what was lost.
+   * Fires the one shutdown event; a second call skips the handover. Resolves when everything has stopped. In such a
+   * forced stop the savefile is not written (unless it is nearly done) and clients are cut off; `reason` says what was
+   * lost.
    */
   stop(cause: string): Promise<NodeExit>
   /** Names the nodes that this one still waits for after its start, and says why. Null: it is ready. */

@@ -1,5 +1,6 @@
 /**
- * The settings of the running process, under their Redis names, for CONFIG GET and SET. The engine's settings are in src/core/commands/server/config/config-live.ts.
+ * The settings of the running process, under their Redis names, for CONFIG GET and SET. The engine's settings are in
+ * src/core/commands/server/config/config-live.ts.
  */
 import {basename} from 'node:path'
 import {fieldOf, named, notOneOf} from '../core/commands/server/config/setting-value.ts'
@@ -62,7 +63,10 @@ interface SettingsParts {
   readonly address: () => NodeAddress
 }
 
-/** The settings below that CONFIG SET can change and that no flag covers, so that a configuration file can name them before a node exists. */
+/**
+ * The settings below that CONFIG SET can change and that no flag covers, so that a configuration file can name them
+ * before a node exists.
+ */
 export const PROCESS_SETTINGS = ['client-output-buffer-limit', 'maxmemory-clients'] as const
 
 export function processSettings({options, log, server, saveFile, address}: SettingsParts): Map<string, Setting> {

@@ -1,6 +1,7 @@
 /**
- * The header that a sender puts before a batch: requests of one client connection for one bucket, which run once however often they are sent. A request is
- * named by its retry session, batch number, bucket and position. A transaction takes one position. Little-endian:
+ * The header that a sender puts before a batch: requests of one client connection for one bucket, which run once
+ * however often they are sent. A request is named by its retry session, batch number, bucket and position. A
+ * transaction takes one position. Little-endian:
  *
  *   off  size  field            off  size  field
  *     0   12   session           30    2   first
@@ -11,8 +12,9 @@
  *    28    2   database          42    1   flags     1 isWatchLost, 2 isRecalled
  *                                43    2   bucket
  *
- * It names no user and no node. The master adds the user that it knows for the connection, so one user cannot read another's receipts. A sender that splits a
- * batch by bucket gives each bucket a header with the same session and batch number, and positions of its own.
+ * It names no user and no node. The master adds the user that it knows for the connection, so one user cannot read
+ * another's receipts. A sender that splits a batch by bucket gives each bucket a header with the same session and batch
+ * number, and positions of its own.
  */
 import {latin1, writeLatin1} from '../base/latin1.ts'
 import {SPREAD_TAG} from '../base/spread.ts'
@@ -35,7 +37,10 @@ export class BatchHeader {
   attempt = 0
   /** A Raft index at which the sender knew the bucket's master. */
   stamp = 0
-  /** The database's tag, and the bucket that has the receipts. Both stay when the batch is sent again. Only nodes fill in the bucket. */
+  /**
+   * The database's tag, and the bucket that has the receipts. Both stay when the batch is sent again. Only nodes fill
+   * in the bucket.
+   */
   tag = 0
   bucket = 0
   /** The index that the client has selected. Requests run only while this index has that tag. */

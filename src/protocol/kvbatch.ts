@@ -1,19 +1,25 @@
 /**
- * KVBATCH, with which a sender outside the cluster has its requests run once: `kv proxy` and the client library (client/routing/sent-batch.ts). Both client
- * ports have it. A node before 0.8 would refuse the header and run the requests behind it, so a sender asks HELLO first, on every connection.
+ * KVBATCH, with which a sender outside the cluster has its requests run once: `kv proxy` and the client library
+ * (client/routing/sent-batch.ts). Both client ports have it. A node before 0.8 would refuse the header and run the
+ * requests behind it, so a sender asks HELLO first, on every connection.
  *
- *   KVBATCH HELLO          `+<state> <stamp> <error or close>`; see `Hello`. It needs no login, and a node that is loading or has no cluster map answers LOADING
- *   KVBATCH NODES          an array with `[id, host, standalone port, state, [databases that it is master of]]` for each node; see `NodeState`
+ *   KVBATCH HELLO          `+<state> <stamp> <error or close>`; see `Hello`. It needs no login, and a node that is
+ *                          loading or has no cluster map answers LOADING
+ *   KVBATCH NODES          an array with `[id, host, standalone port, state, [databases that it is master of]]` for
+ *                          each node; see `NodeState`
  *   KVBATCH NODES BUCKETS  since 0.9: each row ends with the ranges of the buckets that the node is master of
  *   KVBATCH RUN <header>   no reply, also inside MULTI. The next `end - first` requests are the batch (batch-header.ts)
  *
- * The node ignores the header's `database` and `bucket`. On the cluster port it ignores `tag` too, and takes the bucket from the keys of the first request.
+ * The node ignores the header's `database` and `bucket`. On the cluster port it ignores `tag` too, and takes the bucket
+ * from the keys of the first request.
  *
- * Every request of a batch gets one reply: its own, or the error KVAGAIN (`HandBack`). Once one has got KVAGAIN, all the others get it too.
+ * Every request of a batch gets one reply: its own, or the error KVAGAIN (`HandBack`). Once one has got KVAGAIN, all
+ * the others get it too.
  *
- * A batch has requests for one database, or on the cluster port for one bucket. A blocking command and WATCH travel alone. So does a transaction: its header
- * comes right before EXEC, and it is sent again from MULTI on. Any other request, such as PUBLISH, MOVE or SELECT, ends the batch behind it and has no
- * receipt. In a later attempt than the first it gets `outcome unknown`, unless it is harmless.
+ * A batch has requests for one database, or on the cluster port for one bucket. A blocking command and WATCH travel
+ * alone. So does a transaction: its header comes right before EXEC, and it is sent again from MULTI on. Any other
+ * request, such as PUBLISH, MOVE or SELECT, ends the batch behind it and has no receipt. In a later attempt than the
+ * first it gets `outcome unknown`, unless it is harmless.
  */
 import {BATCH_HEADER_BYTES, type BatchHeader} from './batch-header.ts'
 
@@ -28,7 +34,10 @@ export const ERR_SPENT = 'CLUSTERDOWN The request may be what took its masters d
 export type OnUnknownOutcome = 'error' | 'close'
 
 export interface Hello {
-  /** `older`: the cluster is below feature level 8. `passing`: requests go to the old server of a migration. Only `on` allows batches. */
+  /**
+   * `older`: the cluster is below feature level 8. `passing`: requests go to the old server of a migration. Only `on`
+   * allows batches.
+   */
   readonly state: 'on' | 'older' | 'passing'
   /** For the batches that begin on this connection, until a `HandBack` has another. */
   readonly stamp: number
@@ -54,9 +63,15 @@ export interface HandBack {
   readonly stamp: number
   /** The tag that the request's database has now. */
   readonly tag: number
-  /** With `unserved`: the request to send in its place, in RESP. It is XREAD with ids in place of `$`, which would mean later entries on each attempt. */
+  /**
+   * With `unserved`: the request to send in its place, in RESP. It is XREAD with ids in place of `$`, which would mean
+   * later entries on each attempt.
+   */
   readonly rephrased?: Buffer
-  /** In the spread database: this attempt may have run a part of the request, or requests behind it. The reason ends with `+`. */
+  /**
+   * In the spread database: this attempt may have run a part of the request, or requests behind it. The reason ends
+   * with `+`.
+   */
   readonly isPartial?: boolean
 }
 

@@ -7,7 +7,8 @@
  * Its *id* is the same each time that its request runs. A request runs again after a failover, and its message then has
  * a second place. The messages of a request that no sender repeats have no id.
  *
- * A message that a proxy's client publishes also names its *publisher*, so that subscribers' proxies can keep its order.
+ * A message that a proxy's client publishes also names its *publisher*, so that subscribers' proxies can keep its
+ * order.
  */
 import {shortHash} from '../base/sha1.ts'
 

@@ -1,12 +1,14 @@
 /**
- * A migration from Redis or Valkey, as the cluster has agreed on it, and what `kv migrate` and the nodes tell each other (core/commands/internal/follow/).
+ * A migration from Redis or Valkey, as the cluster has agreed on it, and what `kv migrate` and the nodes tell each
+ * other (core/commands/internal/follow/).
  *
  *   copying <-> following -> holding -> done
  *      |           |  ^         |
  *      |           |  +------ lifting      a cutover that was given up
  *      +-----------+-> aborting -> aborted
  *
- * Until `done` the old server, the *source*, has the only data that counts. A new full copy leads from `following` back to `copying`.
+ * Until `done` the old server, the *source*, has the only data that counts. A new full copy leads from `following` back
+ * to `copying`.
  */
 import {parseBuckets} from '../base/bucket-ranges.ts'
 import {keyBucket} from '../base/crc16.ts'
@@ -57,7 +59,10 @@ export interface Migration {
   readonly hold?: {readonly id: string; readonly ms: number}
   /** Of `done`: the marks are gone, and the source's clients were disconnected. */
   readonly isTidy?: boolean
-  /** Counts the times when messages of the source may have been lost. Each time the nodes disconnect their subscribers, so that those know. */
+  /**
+   * Counts the times when messages of the source may have been lost. Each time the nodes disconnect their subscribers,
+   * so that those know.
+   */
   readonly gaps?: number
 }
 
@@ -104,7 +109,10 @@ export interface FollowerReport {
   readonly failure?: string
 }
 
-/** `kv migrate verify` keeps the follower from applying more than `offset` of the master with these slots. It has to repeat that. */
+/**
+ * `kv migrate verify` keeps the follower from applying more than `offset` of the master with these slots. It has to
+ * repeat that.
+ */
 export interface ApplyLimit {
   readonly token: string
   readonly slots: string

@@ -1,14 +1,16 @@
 /**
- * The subcommands of KVBATCH (kvbatch.ts) that only `kv proxy` uses, and the notices that a node sends to it. Nodes have
- * them since 0.9. Only TUNNEL needs a login and a permission.
+ * The subcommands of KVBATCH (kvbatch.ts) that only `kv proxy` uses, and the notices that a node sends to it. Nodes
+ * have them since 0.9. Only TUNNEL needs a login and a permission.
  *
  *   STATUS                      the reply of HELLO, a space, and a `NodeStatus` in JSON
  *   ATTACH token previous user isMove
  *                               marks the connection as that of one client of a proxy. The reply is an `Entry`
  *   MESSAGE name attempt publisher generation
- *                               no reply. Names the next request, so that its messages arrive once however often it runs
+ *                               no reply. Names the next request, so that its messages arrive once however often it
+ *                               runs
  *   REPLAY cursor ageMs         sends the messages that the subscriber has missed. The reply is a `Replay`
- *   TUNNEL                      after its reply the connection is a tunnel (tunnel/). Each stream begins with an `Opening`
+ *   TUNNEL                      after its reply the connection is a tunnel (tunnel/). Each stream begins with an
+ *                               `Opening`
  *   ACTIVE command              no reply. The client has run this command on a lane
  *
  * `token` is a secret name of the connection, and `previous` that of the client's last connection. `isMove` is 1 if the

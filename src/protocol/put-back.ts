@@ -1,7 +1,8 @@
 /**
- * Undoes a blocking pop whose client has disconnected. The master learns of the disconnect one hop late and may pop for that client meanwhile. The sender, an
- * entry node or `kv proxy`, then has a reply that it cannot deliver, and turns it into a command that puts the elements back where they were. BLMOVE and
- * XREADGROUP lose nothing, so they need none. Asking the sender before each pop would cost every job a round trip.
+ * Undoes a blocking pop whose client has disconnected. The master learns of the disconnect one hop late and may pop for
+ * that client meanwhile. The sender, an entry node or `kv proxy`, then has a reply that it cannot deliver, and turns it
+ * into a command that puts the elements back where they were. BLMOVE and XREADGROUP lose nothing, so they need none.
+ * Asking the sender before each pop would cost every job a round trip.
  */
 
 export type PutBack = 'LPUSH' | 'RPUSH' | 'ZADD'
@@ -14,7 +15,9 @@ const BY_COMMAND: Readonly<Record<string, PutBack>> = {
   bzmpop: 'ZADD',
 }
 
-/** The command that undoes the one of this name; null: it needs none. `side`: of BLMPOP, its argument behind the keys. */
+/**
+ * The command that undoes the one of this name; null: it needs none. `side`: of BLMPOP, its argument behind the keys.
+ */
 export function putBackFor(name: string, side: string): PutBack | null {
   if (name !== 'blmpop') return BY_COMMAND[name] ?? null
   return side.toUpperCase() === 'LEFT' ? 'LPUSH' : 'RPUSH'

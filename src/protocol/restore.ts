@@ -1,7 +1,9 @@
 /**
- * A restore into a running cluster, as the cluster has agreed on it, and what `kv restore` and the nodes tell each other (core/commands/internal/restore/).
+ * A restore into a running cluster, as the cluster has agreed on it, and what `kv restore` and the nodes tell each
+ * other (core/commands/internal/restore/).
  *
- *   none -> fenced -> writing -> none      finished: one entry installs users, functions and settings, and lifts the fence
+ *   none -> fenced -> writing -> none      finished: one entry installs users, functions and settings, and lifts the
+ *                                          fence
  *             |          +-----> none      aborted: what was written is deleted first
  *             +----------------> none      the target was not empty
  */
@@ -17,7 +19,10 @@ export const CACHE_EXCESS = 0.1
 export interface Restore {
   /** Another one after each change. */
   readonly token: string
-  /** The catalog's version after the last change. Every request names it, so the requests of an earlier step or process are refused. */
+  /**
+   * The catalog's version after the last change. Every request names it, so the requests of an earlier step or process
+   * are refused.
+   */
   readonly revision: number
   /** Identifies the data. Only a restore of the same data may continue this one. */
   readonly source: string

@@ -1,6 +1,6 @@
 /**
- * The retry sessions of one sender (batch-header.ts). A connection borrows a session for one batch, so the masters know only as many sessions as there were
- * batches in flight at once, however many connections come and go.
+ * The retry sessions of one sender (batch-header.ts). A connection borrows a session for one batch, so the masters know
+ * only as many sessions as there were batches in flight at once, however many connections come and go.
  */
 import {SESSION_ID_BYTES, markOutside} from '../record/receipt.ts'
 

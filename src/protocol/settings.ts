@@ -5,7 +5,10 @@ export interface SettingReport {
   readonly name: string
   /** For a secret: whether there is one. */
   readonly value: string
-  /** `cluster`: the cluster stores the value. `node`: CONFIG SET changed it on this node alone. `start`: it has an `origin`. */
+  /**
+   * `cluster`: the cluster stores the value. `node`: CONFIG SET changed it on this node alone. `start`: it has an
+   * `origin`.
+   */
   readonly source: 'cluster' | 'node' | 'start' | 'default'
   /** The flag, variable or line that gave the node a value at its start. */
   readonly origin?: string

@@ -1,4 +1,7 @@
-/** What a spread database (base/spread.ts) does with requests for several buckets. Nodes enforce it, and `kv database check` and `kv migrate` foretell it. */
+/**
+ * What a spread database (base/spread.ts) does with requests for several buckets. Nodes enforce it, and `kv database
+ * check` and `kv migrate` foretell it.
+ */
 
 /** They are split by bucket, and so are not atomic. */
 export const SPLIT_COMMANDS: ReadonlySet<string> = new Set([

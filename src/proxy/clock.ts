@@ -1,4 +1,7 @@
-/** The proxy's time. A frozen process sees no progress, which says nothing about the nodes, so timeouts count only the time in which it ran. */
+/**
+ * The proxy's time. A frozen process sees no progress, which says nothing about the nodes, so timeouts count only the
+ * time in which it ran.
+ */
 
 /** The proxy reads its clock several times within this, unless it is frozen. */
 const STEP_MS_MAX = 250

@@ -1,4 +1,7 @@
-/** What a session and the watch over the nodes need from outside. proxy.ts gives them sockets and time; tests give them neither. */
+/**
+ * What a session and the watch over the nodes need from outside. proxy.ts gives them sockets and time; tests give them
+ * neither.
+ */
 import type {OnUnknownOutcome} from '../protocol/kvbatch.ts'
 import type {GenerationStart, Place, RecentIds} from '../protocol/message-ids.ts'
 import type {RetrySessions} from '../protocol/retry-sessions.ts'

@@ -11,7 +11,10 @@ export const KEPT_REPLY_BYTES_MAX = 1024 * 1024
 /** From dialling a node to the end of the handshake. */
 export const CONNECT_MS = 2_000
 
-/** How long a write that may have run waits for a master. No application can repair `outcome unknown`, so it is long enough for two outages in a row. */
+/**
+ * How long a write that may have run waits for a master. No application can repair `outcome unknown`, so it is long
+ * enough for two outages in a row.
+ */
 export const DOUBT_PATIENCE_MS = 10_000
 /** How long a request waits for a silent node when no other node can say whether that one is only busy. */
 export const SILENT_PATIENCE_MS = 15_000

@@ -1,6 +1,6 @@
 /**
- * `kv proxy` without its listeners: it takes connected clients, gives their sessions sockets and time, and drains them at the end. cli/proxy/ adds the ports,
- * TLS toward the clients, and the admin port.
+ * `kv proxy` without its listeners: it takes connected clients, gives their sessions sockets and time, and drains them
+ * at the end. cli/proxy/ adds the ports, TLS toward the clients, and the admin port.
  *
  * The proxy is a client of the cluster and not a member. It holds no data and no cluster secret.
  * Each client has its own connection or stream to a node, and its own lanes, all under its own login.

@@ -1,7 +1,8 @@
 /**
- * A `Channel` over a socket, to a client or to a node. All sockets read into one buffer. What one read causes collects in another, and each socket then gets one
- * write. Only what the kernel does not take is copied and kept. A node waits for the end of the turn before it writes; here that costs more than it saves,
- * because one read concerns only one session.
+ * A `Channel` over a socket, to a client or to a node. All sockets read into one buffer. What one read causes collects
+ * in another, and each socket then gets one write. Only what the kernel does not take is copied and kept. A node waits
+ * for the end of the turn before it writes; here that costs more than it saves, because one read concerns only one
+ * session.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -101,7 +102,10 @@ export class Wire implements Channel {
   #listener: ChannelListener | null = null
   /** -1: writes must go through the stream, because the socket is encrypted or not connected yet. */
   #fd = -1
-  /** The backlog: first what the stream has, then these chunks, then the outbox. The stream gets one chunk at a time, so that progress shows. */
+  /**
+   * The backlog: first what the stream has, then these chunks, then the outbox. The stream gets one chunk at a time, so
+   * that progress shows.
+   */
   #chunks: Buffer[] = []
   #outbox: Outbox | null = null
   #isPaused = false

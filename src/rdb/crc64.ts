@@ -1,7 +1,8 @@
 /**
  * CRC-64 with Jones' polynomial, reflected and without a final XOR, as RDB has it. It takes eight bytes at a time.
  *
- * Hot path: `npm run bench -- rdb`. V8 keeps a BigInt in a register only on its way from one typed array to another, so the sum lives in one.
+ * Hot path: `npm run bench -- rdb`. V8 keeps a BigInt in a register only on its way from one typed array to another, so
+ * the sum lives in one.
  */
 import {viewOf} from '../base/bytes.ts'
 import {CRC_BYTES} from './format.ts'

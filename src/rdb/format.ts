@@ -5,8 +5,8 @@
  *   key:      [expiry] [idle or frequency] type name value
  *   payload:  type value | version u16 | CRC-64
  *
- * Both servers wrote the same up to version 11. Since then Redis counts on from 12 and Valkey from 80, and they give different meanings to type 22 and
- * opcode 243.
+ * Both servers wrote the same up to version 11. Since then Redis counts on from 12 and Valkey from 80, and they give
+ * different meanings to type 22 and opcode 243.
  */
 
 export const TYPE_STRING = 0

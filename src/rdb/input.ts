@@ -1,6 +1,7 @@
 /**
- * Reads RDB's lengths, numbers and strings from a payload in memory, or from a file through a window of 1 MB. The size is always known, so a length
- * is checked against what is left before anything is allocated. Every method throws an RdbError on bad bytes.
+ * Reads RDB's lengths, numbers and strings from a payload in memory, or from a file through a window of 1 MB. The size
+ * is always known, so a length is checked against what is left before anything is allocated. Every method throws an
+ * RdbError on bad bytes.
  */
 import {VALUE_BYTES_MAX} from '../constants.ts'
 import {Crc64} from './crc64.ts'

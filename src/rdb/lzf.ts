@@ -1,6 +1,7 @@
 /**
- * Decompresses LZF, in which Redis stores strings of more than 20 bytes. A control byte below 32 is followed by that many literal bytes and one more. Any other
- * has a length in its upper 3 bits (7: add the next byte) and the upper part of a distance in its lower 5, and repeats earlier output.
+ * Decompresses LZF, in which Redis stores strings of more than 20 bytes. A control byte below 32 is followed by that
+ * many literal bytes and one more. Any other has a length in its upper 3 bits (7: add the next byte) and the upper part
+ * of a distance in its lower 5, and repeats earlier output.
  */
 import {damaged} from './format.ts'
 import type {Span} from './span.ts'

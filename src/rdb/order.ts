@@ -1,4 +1,7 @@
-/** What a node tells the process that makes an RDB for `redis-cli --rdb` (node/clients/rdb-transfers.ts). It is one line of JSON on standard input. */
+/**
+ * What a node tells the process that makes an RDB for `redis-cli --rdb` (node/clients/rdb-transfers.ts). It is one line
+ * of JSON on standard input.
+ */
 import type {Address} from '../base/address.ts'
 
 /** What the client has asked for. */

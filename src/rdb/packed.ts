@@ -1,12 +1,14 @@
 /**
- * Reads the four forms in which Redis has packed small values into one string. Each is a row of entries, which are strings or integers:
+ * Reads the four forms in which Redis has packed small values into one string. Each is a row of entries, which are
+ * strings or integers:
  *
  *   listpack   size u32, count u16, {encoding, data, own length}..., 255
  *   ziplist    size u32, offset of the last u32, count u16, {length of the one before, encoding, data}..., 255
  *   zipmap     count u8, {length, name, length, free u8, value, free bytes}..., 255
  *   intset     bytes of each u32, count u32, integers...
  *
- * The stated counts are not trusted, since they stop at their field's limit. Every method throws an RdbError on bad bytes.
+ * The stated counts are not trusted, since they stop at their field's limit. Every method throws an RdbError on bad
+ * bytes.
  */
 import {damaged} from './format.ts'
 import type {Span} from './span.ts'

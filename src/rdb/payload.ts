@@ -16,7 +16,10 @@ export function footOf(version: number, crc: Crc64): Buffer {
   return Buffer.concat([bytes, crc.add(bytes).digest()])
 }
 
-/** Yields the number of bytes that each step has checked. Returns the payload's version; 0 if that is unknown or the checksum is wrong. */
+/**
+ * Yields the number of bytes that each step has checked. Returns the payload's version; 0 if that is unknown or the
+ * checksum is wrong.
+ */
 export function* checkFoot(payload: Buffer): Generator<number, number, void> {
   const end = payload.length - FOOT_BYTES
   const version = end < 0 ? 0 : payload.readUInt16LE(end)
@@ -39,7 +42,10 @@ export function librariesPayload(sources: readonly Buffer[]): Buffer {
   return Buffer.concat([body, footOf(VERSION_PORTABLE, new Crc64().add(body))])
 }
 
-/** The sources in a payload of FUNCTION DUMP; null if its foot is wrong. Throws an RdbError, also if they have more than `bytesMax`. */
+/**
+ * The sources in a payload of FUNCTION DUMP; null if its foot is wrong. Throws an RdbError, also if they have more than
+ * `bytesMax`.
+ */
 export function librariesIn(payload: Buffer, bytesMax: number): Buffer[] | null {
   const check = checkFoot(payload)
   let step = check.next()

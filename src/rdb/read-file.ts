@@ -1,4 +1,7 @@
-/** Reads an RDB file from its magic to its checksum, in steps and in the memory of its largest string. What follows the checksum stays unread. */
+/**
+ * Reads an RDB file from its magic to its checksum, in steps and in the memory of its largest string. What follows the
+ * checksum stays unread.
+ */
 import {KEY_BYTES_MAX, SCRIPT_BYTES_MAX} from '../constants.ts'
 import * as rdb from './format.ts'
 import {openValue} from './read-value.ts'

@@ -2,9 +2,11 @@
  * Reads a stream. Its entries are in listpacks, each behind the id from which theirs are counted:
  *
  *   live entries, deleted entries, number of fields, those fields, 0
- *   for each entry: flags, ms and sequence as differences, [number of fields], its values or its fields and values, its own number of items
+ *   for each entry: flags, ms and sequence as differences, [number of fields], its values or its fields and values, its
+ *   own number of items
  *
- * Revision 2 adds the counts from which a group's lag follows, 3 a consumer's last delivery, 4 idempotent producers, and 5 pending entries without a consumer.
+ * Revision 2 adds the counts from which a group's lag follows, 3 a consumer's last delivery, 4 idempotent producers,
+ * and 5 pending entries without a consumer.
  */
 import {VALUE_BYTES_MAX} from '../constants.ts'
 import {RdbError, damaged} from './format.ts'

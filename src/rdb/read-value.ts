@@ -1,4 +1,6 @@
-/** Reads one value of any core type and encoding into a sink, in steps. Everything here throws an RdbError on bad bytes. */
+/**
+ * Reads one value of any core type and encoding into a sink, in steps. Everything here throws an RdbError on bad bytes.
+ */
 import {KEY_BYTES_MAX} from '../constants.ts'
 import * as rdb from './format.ts'
 import {PackedReader, type Packing} from './packed.ts'
@@ -179,7 +181,10 @@ const FORMS: Readonly<Record<number, ValueForm>> = {
   [rdb.TYPE_STREAM_5]: streamForm(5),
 }
 
-/** How the value after this type byte is read. If kv has no such values, it skips this one and returns its type in words. */
+/**
+ * How the value after this type byte is read. If kv has no such values, it skips this one and returns its type in
+ * words.
+ */
 export function openValue(input: RdbInput, type: number, version: number): ValueForm | string {
   if (type === rdb.TYPE_MODULE) return openModuleValue(input)
   const form = version >= rdb.VERSION_VALKEY && type > rdb.TYPE_HASH_EXPIRING_22 ? undefined : FORMS[type]

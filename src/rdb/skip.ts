@@ -1,4 +1,6 @@
-/** Passes over what kv cannot hold: data of modules, and Redis' arrays. Each function throws an RdbError on bad bytes. */
+/**
+ * Passes over what kv cannot hold: data of modules, and Redis' arrays. Each function throws an RdbError on bad bytes.
+ */
 import {RdbError, TYPE_ARRAY, TYPE_MODULE_OPAQUE, VERSION_VALKEY, damaged} from './format.ts'
 import {readModuleId, readUnsigned, skipItems} from './module-items.ts'
 import type {RdbInput} from './input.ts'

@@ -1,4 +1,7 @@
-/** Some bytes that a reader has found: in its input, or in the span's own buffer. Readers reuse their spans, so that a value costs no allocation. */
+/**
+ * Some bytes that a reader has found: in its input, or in the span's own buffer. Readers reuse their spans, so that a
+ * value costs no allocation.
+ */
 
 /** Room for any integer. */
 const OWN_BYTES_FIRST = 32

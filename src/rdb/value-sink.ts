@@ -1,4 +1,7 @@
-/** What a value consists of, whatever its encoding. A reader calls these in the value's order; spans are valid during the call only. */
+/**
+ * What a value consists of, whatever its encoding. A reader calls these in the value's order; spans are valid during
+ * the call only.
+ */
 import type {Span} from './span.ts'
 import type {BloomHead} from './bloom-head.ts'
 import type {RdbInput} from './input.ts'
@@ -45,7 +48,10 @@ export interface ValueSink {
   scored(name: Span, score: number): void
   /** Of a hash. `expireAt`: unix ms, or Infinity. */
   field(name: Span, value: Span, expireAt: number): void
-  /** A stream has its entries, then its facts, then its groups. Each group is followed by its consumers, and each consumer by its pending entries. */
+  /**
+   * A stream has its entries, then its facts, then its groups. Each group is followed by its consumers, and each
+   * consumer by its pending entries.
+   */
   entry(id: StreamId, fieldsAndValues: readonly Buffer[]): void
   streamFacts(facts: StreamFacts): void
   group(group: StreamGroup): void

@@ -1,12 +1,14 @@
 /**
- * Collects encoded records in one reused buffer and cuts them into frames. `RecordWriter` writes the records, and this class decides where frames begin and
- * end. Between two calls of `take()` the buffer holds a sequence of frames, of which the last is open:
+ * Collects encoded records in one reused buffer and cuts them into frames. `RecordWriter` writes the records, and this
+ * class decides where frames begin and end. Between two calls of `take()` the buffer holds a sequence of frames, of
+ * which the last is open:
  *
  *   | head | records ..... | head | records .... | group so far ... |
  *   0     sealed           start                 group      last    end
  *
- * A record that would push the open frame over the limit closes it first. In the middle of a group, the frame is cut before the group, and the group shifts by
- * the size of one head. Only a group that fills the frame alone is split (`continued`).
+ * A record that would push the open frame over the limit closes it first. In the middle of a group, the frame is cut
+ * before the group, and the group shifts by the size of one head. Only a group that fills the frame alone is split
+ * (`continued`).
  */
 import {RECORD_BATCH_BYTES_MAX, RECORD_BYTES_MAX, RECORD_WRITER_KEEP_BYTES_MAX} from '../constants.ts'
 import {assert} from '../base/assert.ts'
@@ -162,7 +164,9 @@ export class BatchBuilder {
     }
   }
 
-  /** Makes room for the next record and counts it. Returns where its `size` bytes belong; all of them must be written. */
+  /**
+   * Makes room for the next record and counts it. Returns where its `size` bytes belong; all of them must be written.
+   */
   reserve(size: number): number {
     assert(size <= RECORD_BYTES_MAX, 'a record exceeds its limit')
     if (this.#end === 0) this.#begin(size)
@@ -206,7 +210,9 @@ export class BatchBuilder {
     return row
   }
 
-  /** Gives the frames that are sealed already, also in the middle of a group; the open one stays. They are the taker's. */
+  /**
+   * Gives the frames that are sealed already, also in the middle of a group; the open one stays. They are the taker's.
+   */
   takeSealed(): Buffer {
     assert(
       this.#previous === null && this.#adopted.length === 0,

@@ -13,15 +13,15 @@
  *    24    4   crc         CRC32 of the records, seeded with headCrc: the CRC32 of bytes 0..19 and the records as one
  *    28        records
  *
- * The head has its own CRC, so that its length can be trusted before the records arrive. A file reader can then tell a torn tail from a damaged length, and a
- * socket reader does not wait for half a gigabyte because of one flipped bit.
+ * The head has its own CRC, so that its length can be trusted before the records arrive. A file reader can then tell a
+ * torn tail from a damaged length, and a socket reader does not wait for half a gigabyte because of one flipped bit.
  *
- * A chained frame names the frame before it. That name is a field, not the seed of the CRC. So each frame can be checked alone, as when a log is read from the
- * middle, and "damaged" can be told from "out of place".
+ * A chained frame names the frame before it. That name is a field, not the seed of the CRC. So each frame can be
+ * checked alone, as when a log is read from the middle, and "damaged" can be told from "out of place".
  *
- * A batch holds complete groups. Only a group that alone exceeds the batch limit is split. Its frames are flagged `continued` (the last record's group
- * continues in the next frame) and `continuation` (the first record's group began in an earlier one). So a reader knows that a group is incomplete without
- * parsing any record.
+ * A batch holds complete groups. Only a group that alone exceeds the batch limit is split. Its frames are flagged
+ * `continued` (the last record's group continues in the next frame) and `continuation` (the first record's group began
+ * in an earlier one). So a reader knows that a group is incomplete without parsing any record.
  */
 import {crc32Of} from './crc32.ts'
 import {joinCrc32} from './crc32-join.ts'
@@ -70,7 +70,8 @@ export type FrameVerdict =
 
 /**
  * Writes the head of the frame at `start`, whose records already lie at `start + FRAME_HEAD_BYTES` up to `end`.
- * `previous`: crc of the frame before, or null for a frame that stands alone. `recordsCrc`: of the records, if it is known. Returns the frame's crc.
+ * `previous`: crc of the frame before, or null for a frame that stands alone. `recordsCrc`: of the records, if it is
+ * known. Returns the frame's crc.
  */
 export function sealFrame(
   buf: Buffer,
@@ -122,7 +123,10 @@ export function sumFrame(frame: Buffer, before: number): number {
   return joinCrc32(seeds, frame.readUInt32LE(CRC_OFF), frame.length - FRAME_HEAD_BYTES)
 }
 
-/** Makes frames that lie back to back in `row`, sealed without a chain, name each other from `previous` on; returns the last crc. */
+/**
+ * Makes frames that lie back to back in `row`, sealed without a chain, name each other from `previous` on; returns the
+ * last crc.
+ */
 export function chainFrames(row: Buffer, previous: number): number {
   let crc = previous
   for (let at = 0; at < row.length;) {

@@ -1,6 +1,6 @@
 /**
- * The stored form of scripts, function libraries and users: JSON in which a string has one character for each byte. The cluster map, savefiles and data logs
- * all use it, from feature level 5 on.
+ * The stored form of scripts, function libraries and users: JSON in which a string has one character for each byte. The
+ * cluster map, savefiles and data logs all use it, from feature level 5 on.
  */
 import {FSYNC_MODES, type FsyncMode} from '../base/fsync-mode.ts'
 import {databaseOfTag, isSpread, type Spread} from '../base/spread.ts'
@@ -135,8 +135,8 @@ export function isRecordedConfig(value: unknown): value is RecordedConfig {
 }
 
 /**
- * How many databases clients must be able to select, to reach the keys with these tags. A key of the cluster port may look as if it had a tag, so only the
- * databases count that the cluster had.
+ * How many databases clients must be able to select, to reach the keys with these tags. A key of the cluster port may
+ * look as if it had a tag, so only the databases count that the cluster had.
  */
 export function databasesInUse(catalog: RecordedCatalog | undefined, tags: Iterable<number>): number {
   const databases = catalog?.spread?.databases ?? catalog?.config?.databases ?? DATABASES_DEFAULT
@@ -164,7 +164,10 @@ export function decodeCatalog(bytes: Buffer): RecordedCatalog | null {
   }
 }
 
-/** True for the entry of a log that says which libraries and users there are, and which tags databases have, from then on. */
+/**
+ * True for the entry of a log that says which libraries and users there are, and which tags databases have, from then
+ * on.
+ */
 export function isCatalogNote(kind: number, body: Buffer): boolean {
   return kind === LOG_NOTE && body.subarray(0, NOTE_HEAD.length).equals(NOTE_HEAD)
 }

@@ -1,10 +1,11 @@
 /**
- * One change of one key, as an object with the fields of a record (op.ts). A serving node fills and applies it, and `RecordWriter` encodes it. Replay fills it
- * from a record and applies it in the same way.
+ * One change of one key, as an object with the fields of a record (op.ts). A serving node fills and applies it, and
+ * `RecordWriter` encodes it. Replay fills it from a record and applies it in the same way.
  *
- * Hot path: these objects are reused, so that a change allocates nothing. The code that fills one owns it, and nothing else runs until `apply` ends. Only the
- * fields that the op uses are read, and the others may hold anything. The constructor gives each field its final kind of value (small integer, double, Buffer),
- * so that V8 never changes the hidden class: `npm run bench`.
+ * Hot path: these objects are reused, so that a change allocates nothing. The code that fills one owns it, and nothing
+ * else runs until `apply` ends. Only the fields that the op uses are read, and the others may hold anything. The
+ * constructor gives each field its final kind of value (small integer, double, Buffer), so that V8 never changes the
+ * hidden class: `npm run bench`.
  */
 import {NO_EXPIRY} from './layout.ts'
 import type {RecordCursor} from './cursor.ts'
@@ -39,7 +40,9 @@ export class Change {
   /** When the key or part expires, Unix ms; or NO_EXPIRY. */
   at = NO_EXPIRY
 
-  /** These store a buffer only if it is another one, which it seldom is: V8 keeps book of each pointer that is stored. */
+  /**
+   * These store a buffer only if it is another one, which it seldom is: V8 keeps book of each pointer that is stored.
+   */
   setKey(bytes: Buffer, off: number, len: number): void {
     if (this.key !== bytes) this.key = bytes
     this.keyOff = off

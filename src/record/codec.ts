@@ -1,6 +1,7 @@
 /**
- * The entry point of the record codec. layout.ts describes a record's bytes, batch.ts a frame's bytes, and op.ts what a record does. To write, use `Change` and
- * `RecordWriter`. To read, use `readFrame`, then `FrameChain` and `checkFrame`, then `RecordCursor`. `walkFrames` does all of these.
+ * The entry point of the record codec. layout.ts describes a record's bytes, batch.ts a frame's bytes, and op.ts what a
+ * record does. To write, use `Change` and `RecordWriter`. To read, use `readFrame`, then `FrameChain` and `checkFrame`,
+ * then `RecordCursor`. `walkFrames` does all of these.
  */
 export {FRAME_HEAD_BYTES, readFrame, sealFrame, type Frame, type FrameVerdict} from './batch.ts'
 export {Change} from './change.ts'

@@ -1,6 +1,7 @@
 /**
- * Combines the CRC32s of two pieces into the CRC32 of both. So no byte is summed twice, and a sum can start before the bytes in front of it are known.
- * Appending n zero bytes multiplies a CRC by x^8n, modulo the polynomial. That takes one multiplication for each byte of n.
+ * Combines the CRC32s of two pieces into the CRC32 of both. So no byte is summed twice, and a sum can start before the
+ * bytes in front of it are known. Appending n zero bytes multiplies a CRC by x^8n, modulo the polynomial. That takes
+ * one multiplication for each byte of n.
  */
 
 /** The polynomial of CRC32, its highest power (x^32) left out. As in the CRC itself the highest bit is x^0. */

@@ -1,4 +1,7 @@
-/** CRC32 of a range of bytes. For a head or a short record the call into zlib, and the view that it needs, cost more than the sum. */
+/**
+ * CRC32 of a range of bytes. For a head or a short record the call into zlib, and the view that it needs, cost more
+ * than the sum.
+ */
 import {crc32} from 'node:zlib'
 
 const LOOP_BYTES_MAX = 256

@@ -1,9 +1,9 @@
 /**
- * Reads records in place. Hot path: one cursor is reused for all batches, its numeric fields describe the current record,
- * and no object is made per record. The layout is in layout.ts.
+ * Reads records in place. Hot path: one cursor is reused for all batches, its numeric fields describe the current
+ * record, and no object is made per record. The layout is in layout.ts.
  *
- * The bytes may be hostile even if their CRC is correct. Every length is checked against its limit and against the end before it is used. A fault ends the
- * reading and is stored in `fault`, never thrown.
+ * The bytes may be hostile even if their CRC is correct. Every length is checked against its limit and against the end
+ * before it is used. A fault ends the reading and is stored in `fault`, never thrown.
  */
 import {BUCKET_COUNT, KEY_BYTES_MAX, VALUE_BYTES_MAX} from '../constants.ts'
 import {assert} from '../base/assert.ts'
@@ -116,7 +116,10 @@ export class RecordCursor {
     this.open(NOTHING, 0, 0)
   }
 
-  /** Moves to the next record. False: there is none, or `fault` says what is wrong; the numeric fields then mean nothing. */
+  /**
+   * Moves to the next record. False: there is none, or `fault` says what is wrong; the numeric fields then mean
+   * nothing.
+   */
   next(): boolean {
     const off = this.#next
     const end = this.#end
@@ -195,7 +198,9 @@ export class RecordCursor {
     return true
   }
 
-  /** The seq of the record's first change. It means nothing in a snapshot, whose records carry the bucket's position. */
+  /**
+   * The seq of the record's first change. It means nothing in a snapshot, whose records carry the bucket's position.
+   */
   get firstSeq(): number {
     return this.seq - this.changes + 1
   }

@@ -1,14 +1,15 @@
 /**
- * Validates complete frames: whether a frame's records are well-formed, and whether it follows the previous frame. `readFrame` has already checked that the
- * bytes are those that were written. Both checks run before anything is applied.
+ * Validates complete frames: whether a frame's records are well-formed, and whether it follows the previous frame.
+ * `readFrame` has already checked that the bytes are those that were written. Both checks run before anything is
+ * applied.
  */
 import type {Frame, FrameFaultCode} from './batch.ts'
 import type {RecordCursor} from './cursor.ts'
 import type {Fault} from './layout.ts'
 
 /**
- * Checks every record of a frame before any is applied: a batch with a right CRC can still come from a faulty or hostile
- * writer. Returns what is wrong, or null. Costs one pass of the cursor.
+ * Checks every record of a frame before any is applied: a batch with a right CRC can still come from a faulty or
+ * hostile writer. Returns what is wrong, or null. Costs one pass of the cursor.
  */
 export function checkFrame(cursor: RecordCursor, buf: Buffer, frame: Frame): Fault | null {
   cursor.openFrame(buf, frame)

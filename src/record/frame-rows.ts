@@ -1,6 +1,7 @@
 /**
- * A row is a buffer of whole frames that this process sealed or checked. A large group is kept as a list of rows, because joining
- * them would copy up to 1 GB in one turn. The functions here read frame heads, and as few records as they can.
+ * A row is a buffer of whole frames that this process sealed or checked. A large group is kept as a list of rows,
+ * because joining them would copy up to 1 GB in one turn. The functions here read frame heads, and as few records as
+ * they can.
  */
 import {FRAME_CONTINUED, FRAME_HEAD_BYTES, frameEnd, frameFlags} from './batch.ts'
 import type {RecordCursor} from './cursor.ts'
@@ -35,11 +36,12 @@ export function runsOf(rows: readonly Buffer[]): Buffer[][] {
 }
 
 /**
- * Visits the changes in a run. A bucket's seqs have no gaps. So if a frame of n records begins at seq s, and the next frame begins
- * at s + n of the same bucket, all n records belong to that bucket and one call covers them. Returns what is wrong, or null.
+ * Visits the changes in a run. A bucket's seqs have no gaps. So if a frame of n records begins at seq s, and the next
+ * frame begins at s + n of the same bucket, all n records belong to that bucket and one call covers them. Returns what
+ * is wrong, or null.
  *
- * A record of PARTS takes several seqs, and could hide records of another bucket. So a group over several buckets never has one
- * (`RecordFeed.beginParts`).
+ * A record of PARTS takes several seqs, and could hide records of another bucket. So a group over several buckets never
+ * has one (`RecordFeed.beginParts`).
  */
 export function walkSpans(run: readonly Buffer[], cursor: RecordCursor, visit: SpanVisitor): string | null {
   for (const [i, frame] of run.entries()) {

@@ -1,13 +1,16 @@
 /**
- * Iterates over the records of a body that consists of complete frames and groups, such as a message between nodes or a log entry. A caller that must validate
- * everything before it applies anything uses `checkFrame` instead.
+ * Iterates over the records of a body that consists of complete frames and groups, such as a message between nodes or a
+ * log entry. A caller that must validate everything before it applies anything uses `checkFrame` instead.
  */
 import {FRAME_HEAD_BYTES, frameEnd, readFrame} from './batch.ts'
 import type {RecordCursor} from './cursor.ts'
 
 const GROUP_CUT = 'a group of records is incomplete'
 
-/** Calls `visit` at each record, in order. Returns what is wrong with the body, in words, or null; what stands before the fault was visited. */
+/**
+ * Calls `visit` at each record, in order. Returns what is wrong with the body, in words, or null; what stands before
+ * the fault was visited.
+ */
 export function walkFrames(body: Buffer, cursor: RecordCursor, visit: (cursor: RecordCursor) => void): string | null {
   let isGroupOpen = false
   for (let off = 0; off < body.length;) {
@@ -30,7 +33,10 @@ export function walkFrames(body: Buffer, cursor: RecordCursor, visit: (cursor: R
   return isGroupOpen ? GROUP_CUT : null
 }
 
-/** As `walkFrames`, of frames `from` one place `to` another that this process sealed or has checked itself: their CRCs are not looked at once more. */
+/**
+ * As `walkFrames`, of frames `from` one place `to` another that this process sealed or has checked itself: their CRCs
+ * are not looked at once more.
+ */
 export function walkSealed(
   row: Buffer,
   cursor: RecordCursor,

@@ -3,7 +3,8 @@
  *
  *   off  size  field
  *     0    1   op          OP_* of op.ts
- *     1    1   flags       bit 0 field, 1 value, 2 expireAt, 3 more in group; 4..7 type of the key, only in records of parts
+ *     1    1   flags       bit 0 field, 1 value, 2 expireAt, 3 more in group; 4..7 type of the key, only in records of
+ *                          parts
  *     2    2   bucket      0..16383
  *     4    4   epoch       of the bucket
  *     8    6   seq         of the bucket
@@ -14,8 +15,9 @@
  *   [      8   expireAt ]  if flag expireAt: unix ms, two's complement; any safe integer, the past too
  *              key, then field (or part), then value (or end of a cut): raw bytes
  *
- * A record has only one encoding: the op (`OP_SHAPE_*`) determines which of field, value and expireAt are present, so equal records are equal bytes. Lengths
- * are fixed u32, not varints. Varints would save 6 bytes and no time, and fixed lengths can be checked all at once.
+ * A record has only one encoding: the op (`OP_SHAPE_*`) determines which of field, value and expireAt are present, so
+ * equal records are equal bytes. Lengths are fixed u32, not varints. Varints would save 6 bytes and no time, and fixed
+ * lengths can be checked all at once.
  *
  * Records have no checksum of their own; batches do (batch.ts).
  */
@@ -55,7 +57,10 @@ export const TYPE_SHIFT = 4
 export const TYPE_MAX = 15
 const FLAGS_OF_TYPE = TYPE_MAX << TYPE_SHIFT
 
-/** Stands for "has no expiry" where an expireAt is wanted. No safe integer, so every real time stays usable; later than all. */
+/**
+ * Stands for "has no expiry" where an expireAt is wanted. No safe integer, so every real time stays usable; later than
+ * all.
+ */
 export const NO_EXPIRY = Infinity
 
 /** Flags that a record of each op must have. */
@@ -85,8 +90,8 @@ shape(OP_PARTS, FLAG_VALUE, FLAG_EXPIRE_AT | FLAGS_OF_TYPE)
 shape(OP_RECEIPT, FLAG_VALUE, 0)
 
 /**
- * What is wrong with bytes that came from outside: a value, never thrown. `offset` counts from the start of the buffer that
- * was read; `words` is the middle of a sentence a person can read, without the offset.
+ * What is wrong with bytes that came from outside: a value, never thrown. `offset` counts from the start of the buffer
+ * that was read; `words` is the middle of a sentence a person can read, without the offset.
  */
 export interface Fault<Code extends string = string> {
   readonly code: Code

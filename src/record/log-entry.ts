@@ -1,18 +1,23 @@
 /**
- * The entries of a data log, which are stored in the order in which the node received them. An entry is a kind and a body:
+ * The entries of a data log, which are stored in the order in which the node received them. An entry is a kind and a
+ * body:
  *
  *   RECORDS      frames (batch.ts) of complete groups: changes of any buckets, as their masters sent them
- *   IMAGE        frames of complete groups that are part of buckets' snapshots
- *   IMAGE_BEGIN  lines: the bucket starts over here, empty, at this position; earlier entries are not continued. `code` gives the reason
- *   IMAGE_END    lines: the snapshot is complete, together with the bucket's RECORDS since it began
+ *   SNAPSHOT        frames of complete groups that are part of buckets' snapshots
+ *   SNAPSHOT_BEGIN  lines: the bucket starts over here, empty, at this position; earlier entries are not continued.
+ *                   `code`
+ *                gives the reason
+ *   SNAPSHOT_END    lines: the snapshot is complete, together with the bucket's RECORDS since it began
  *   EPOCH        lines: the bucket continues from this seq in this epoch, under a new master that has the same content
- *   NOTE         JSON about the writing process (start time, incarnation, version), or the libraries and users from here on (catalog.ts)
+ *   NOTE         JSON about the writing process (start time, incarnation, version), or the libraries and users from
+ *                here on (catalog.ts)
  *
  * All lines are the same 15 bytes, little-endian: bucket u16, epoch u32, seq f64, code u8.
  *
- * A bucket is complete (*whole* in the code) from IMAGE_END until its next IMAGE_BEGIN. Once a bucket has had an IMAGE_BEGIN, each of its records in RECORDS
- * has its epoch and begins at its seq + 1 (log-position.ts). To get a bucket's content at any point of the log, start empty at the last IMAGE_BEGIN that has an
- * IMAGE_END, and apply all its later records from IMAGE and RECORDS in order.
+ * A bucket is complete (*whole* in the code) from SNAPSHOT_END until its next SNAPSHOT_BEGIN. Once a bucket has had an
+ * SNAPSHOT_BEGIN, each of its records in RECORDS has its epoch and begins at its seq + 1 (log-position.ts). To get a
+ * bucket's content at any point of the log, start empty at the last SNAPSHOT_BEGIN that has an SNAPSHOT_END, and apply
+ * all its later records from SNAPSHOT and RECORDS in order.
  */
 import {BUCKET_COUNT} from '../constants.ts'
 import {bytesOf} from './frame-rows.ts'
@@ -28,7 +33,10 @@ export function hasFrames(kind: number): boolean {
   return kind === LOG_RECORDS || kind === LOG_SNAPSHOT
 }
 
-/** Why an image begins. The first: the log knew nothing of the bucket. A gap: it knew something that its master could not go on from. */
+/**
+ * Why an image begins. The first: the log knew nothing of the bucket. A gap: it knew something that its master could
+ * not go on from.
+ */
 export const SNAPSHOT_FIRST = 0
 export const SNAPSHOT_GAP = 1
 /** Made by compaction: no node sent it. */
@@ -42,7 +50,7 @@ export interface LogLine {
   readonly bucket: number
   readonly epoch: number
   readonly seq: number
-  /** Of IMAGE_BEGIN: IMAGE_*. Else 0. */
+  /** Of SNAPSHOT_BEGIN: IMAGE_*. Else 0. */
   readonly code: number
 }
 
@@ -79,7 +87,10 @@ export function decodeLogLines(body: Buffer): LogLine[] | null {
   return lines
 }
 
-/** A sink copies a body up to this size, so that the caller can use the bytes again. A larger one must not change afterwards. */
+/**
+ * A sink copies a body up to this size, so that the caller can use the bytes again. A larger one must not change
+ * afterwards.
+ */
 export const LARGE_BODY_BYTES = 8 * 1024 * 1024
 
 /** For a sink that cannot write the body at once. */
@@ -90,7 +101,10 @@ export function keptRows(body: Buffer | readonly Buffer[]): readonly Buffer[] {
 
 /** Where a data log is kept. */
 export interface LogSink {
-  /** Writes an entry (LOG_*) behind all others; returns its number, from 1, by which it is said to be durable (`Cluster.logged`). */
+  /**
+   * Writes an entry (LOG_*) behind all others; returns its number, from 1, by which it is said to be durable
+   * (`Cluster.logged`).
+   */
   append(kind: number, body: Buffer): number
 }
 

@@ -1,6 +1,6 @@
 /**
- * A data log's position in each bucket: where its entries (log-entry.ts) lead, and whether they follow each other without a gap. Writers, readers and checkers
- * all keep this table. It can be stored and loaded.
+ * A data log's position in each bucket: where its entries (log-entry.ts) lead, and whether they follow each other
+ * without a gap. Writers, readers and checkers all keep this table. It can be stored and loaded.
  */
 import {BUCKET_COUNT} from '../constants.ts'
 import {SNAPSHOT_DROPPED, SNAPSHOT_RENEWED, LOG_EPOCH, LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END} from './log-entry.ts'
@@ -19,14 +19,16 @@ export class LogPositions {
   readonly epoch = new Uint32Array(BUCKET_COUNT)
   readonly seq = new Float64Array(BUCKET_COUNT)
 
-  /** A record of RECORDS, or all from `seq` to `lastSeq`. False: it does not follow what is there, and changes nothing. */
+  /**
+   * A record of RECORDS, or all from `seq` to `lastSeq`. False: it does not follow what is there, and changes nothing.
+   */
   record(bucket: number, epoch: number, seq: number, lastSeq = seq): boolean {
     if (this.state[bucket] === LOG_NONE || epoch !== this.epoch[bucket] || seq !== this.seq[bucket]! + 1) return false
     this.seq[bucket] = lastSeq
     return true
   }
 
-  /** A line of IMAGE_BEGIN, IMAGE_END or EPOCH. False: it does not follow what is there, and changes nothing. */
+  /** A line of SNAPSHOT_BEGIN, SNAPSHOT_END or EPOCH. False: it does not follow what is there, and changes nothing. */
   line(kind: number, {bucket, epoch, seq, code}: LogLine): boolean {
     const state = this.state[bucket]
     const isHere = epoch === this.epoch[bucket] && seq === this.seq[bucket]

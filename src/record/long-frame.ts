@@ -1,6 +1,7 @@
 /**
- * Builds a frame in steps, for one record whose value is too large to copy and checksum at once. The value is the last field of a record (layout.ts), so the
- * fields before it can be filled in last. They carry the seq of the moment when the value is complete.
+ * Builds a frame in steps, for one record whose value is too large to copy and checksum at once. The value is the last
+ * field of a record (layout.ts), so the fields before it can be filled in last. They carry the seq of the moment when
+ * the value is complete.
  */
 import {crc32} from 'node:zlib'
 import {assert} from '../base/assert.ts'
@@ -52,7 +53,10 @@ export class LongFrame {
     this.#crc = joinCrc32(crc32(this.#buf.subarray(FRAME_HEAD_BYTES, this.#valueOff)), this.#crc, valueBytes)
   }
 
-  /** The frame, when it is finished, behind the one with the crc `previous`, or in no chain (null); and its own crc. `flags`: FRAME_* of batch.ts. */
+  /**
+   * The frame, when it is finished, behind the one with the crc `previous`, or in no chain (null); and its own crc.
+   * `flags`: FRAME_* of batch.ts.
+   */
   seal(previous: number | null, flags = 0): {readonly frame: Buffer; readonly crc: number} {
     return {frame: this.#buf, crc: sealFrame(this.#buf, 0, this.#end, 1, flags, previous, this.#crc)}
   }

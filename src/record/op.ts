@@ -1,30 +1,38 @@
 /**
- * The ops of a record. Each is an absolute effect on one key, or on one field of a hash. Applying a record twice changes nothing, and no op depends on the
- * value that it finds. Only effects are replicated, never commands.
+ * The ops of a record. Each is an absolute effect on one key, or on one field of a hash. Applying a record twice
+ * changes nothing, and no op depends on the value that it finds. Only effects are replicated, never commands.
  *
  * | op          | uses                     | effect                                                              |
  * |-------------|--------------------------|---------------------------------------------------------------------|
  * | SET         | key, value, [expireAt]   | key becomes this string; its expiry becomes expireAt, or none       |
  * | DELETE      | key                      | key is gone                                                         |
- * | MAP_SET     | key, field, value, [expireAt] | sets the field and its expiry, or none; creates the hash if missing; the key's own expiry stays |
+ * | MAP_SET     | key, field, value, [expireAt] | sets the field and its expiry, or none; creates the hash if missing;
+ *               the key's own expiry stays |
  * | MAP_DELETE  | key, field               | field is gone; a hash without fields is gone                        |
  * | EXPIRE_AT   | key, expireAt            | key expires then                                                    |
  * | PERSIST     | key                      | key does not expire                                                 |
  * | FIELD_EXPIRE_AT | key, field, expireAt | field expires then                                                  |
  * | FIELD_PERSIST | key, field             | field does not expire                                               |
  * | CLEAR       |                          | the bucket is empty                                                 |
- * | PART_SET    | type, key, part, value, [expireAt] | part of a key of this type becomes value; the key is made, in place of one of another type; its own expiry stays |
+ * | PART_SET    | type, key, part, value, [expireAt] | part of a key of this type becomes value; the key is made, in
+ *               place of one of another type; its own expiry stays |
  * | PART_DELETE | type, key, part          | part is gone                                                        |
- * | PART_CUT    | type, key, [part], [end] | all parts from `part` up to but without `end` are gone; absent: from the first, to the last |
- * | SET_RANGE   | key, offset, value       | writes the bytes at the offset, padding with zeros; replaces a missing or non-string key; the expiry stays |
- * | PARTS       | type, key, pairs, [expireAt] | one MAP_SET (type 0) or PART_SET for each pair, in order; then EXPIRE_AT, if the record has an expiry |
- * | RECEIPT     | key, value               | no key changes: the bucket keeps the replies of a forwarded batch (receipt.ts) |
+ * | PART_CUT    | type, key, [part], [end] | all parts from `part` up to but without `end` are gone; absent: from the
+ *               first, to the last |
+ * | SET_RANGE   | key, offset, value       | writes the bytes at the offset, padding with zeros; replaces a missing or
+ *                                          non-string key; the expiry stays |
+ * | PARTS       | type, key, pairs, [expireAt] | one MAP_SET (type 0) or PART_SET for each pair, in order; then
+ *               EXPIRE_AT, if the record has an expiry |
+ * | RECEIPT     | key, value               | no key changes: the bucket keeps the replies of a forwarded batch
+ *                                          (receipt.ts) |
  *
- * SET_RANGE exists from feature level 5 on, PARTS from level 7 on, RECEIPT from level 8 on. As a change, PARTS takes one seq for each pair and carries the last of them.
+ * SET_RANGE exists from feature level 5 on, PARTS from level 7 on, RECEIPT from level 8 on. As a change, PARTS takes
+ * one seq for each pair and carries the last of them.
  *
- * The PART ops are for types whose values consist of parts, ordered by their bytes. A list's parts are order labels, which leave room between two elements. The
- * parts of a set or sorted set are members, and a sorted set's values are scores. A stream's parts are entries by id, and its groups and consumers. Removing
- * the last part is a DELETE of the key. These ops exist from feature level 2 on, so that files of that level can hold every later type.
+ * The PART ops are for types whose values consist of parts, ordered by their bytes. A list's parts are order labels,
+ * which leave room between two elements. The parts of a set or sorted set are members, and a sorted set's values are
+ * scores. A stream's parts are entries by id, and its groups and consumers. Removing the last part is a DELETE of the
+ * key. These ops exist from feature level 2 on, so that files of that level can hold every later type.
  */
 
 export const OP_SET = 1
@@ -80,5 +88,8 @@ export const PART_TYPES: readonly string[] = ['none', 'list', 'set', 'sorted-set
 /** The parts of these types are described in json/text/pieces.ts and core/storage/types/bloom/bloom-parts.ts. */
 export const PART_OF_JSON = 5
 export const PART_OF_BLOOM = 6
-/** The last of them that this version has: it knows the form of all their records, and refuses those of the others in words. */
+/**
+ * The last of them that this version has: it knows the form of all their records, and refuses those of the others in
+ * words.
+ */
 export const PART_TYPE_KNOWN = PART_OF_BLOOM

@@ -1,4 +1,7 @@
-/** Joins the changes of one key into records of PARTS (op.ts), and splits such records again. pairs.ts describes their bytes. */
+/**
+ * Joins the changes of one key into records of PARTS (op.ts), and splits such records again. pairs.ts describes their
+ * bytes.
+ */
 import {assert} from '../base/assert.ts'
 import {copyBytes} from '../base/bytes.ts'
 import {Change} from './change.ts'
@@ -24,7 +27,10 @@ export class PartsPacker {
   #used = 0
   #count = 0
 
-  /** As `writer.write(change)`, but the record may wait for `end`. Until then all changes are of one key, whose bytes stay, and for one writer. */
+  /**
+   * As `writer.write(change)`, but the record may wait for `end`. Until then all changes are of one key, whose bytes
+   * stay, and for one writer.
+   */
   write(writer: ChangeWriter, change: Change): void {
     const {op, partLen, valueLen} = change
     const size = partLen + valueLen
@@ -56,7 +62,10 @@ export class PartsPacker {
     this.#used = this.#count = 0
   }
 
-  /** Writes what waits. `at`: the key's expiry, for a snapshot. False: nothing waited, so the expiry was not written either. */
+  /**
+   * Writes what waits. `at`: the key's expiry, for a snapshot. False: nothing waited, so the expiry was not written
+   * either.
+   */
   end(at = NO_EXPIRY): boolean {
     if (this.#count === 0) return false
     const record = this.#record
@@ -99,7 +108,10 @@ export class PartsReader {
     return this
   }
 
-  /** Makes `change` the next one; its key and position stay. The key's expiry, if the record has one, comes last. False: there is none. */
+  /**
+   * Makes `change` the next one; its key and position stay. The key's expiry, if the record has one, comes last. False:
+   * there is none.
+   */
   next(change: Change): boolean {
     if (this.#next === this.#end) return this.#nextExpiry(change)
     const bytes = this.#bytes

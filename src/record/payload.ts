@@ -1,5 +1,6 @@
 /**
- * kv's own form of a dumped value. RESTORE takes it beside Redis' form (rdb/payload.ts). Frames of records (batch.ts), then
+ * kv's own form of a dumped value. RESTORE takes it beside Redis' form (rdb/payload.ts). Frames of records (batch.ts),
+ * then
  *
  *   2  version, 1
  *   4  CRC32 of all bytes before

@@ -1,17 +1,19 @@
 /**
- * The record RECEIPT: the replies that a batch of forwarded requests has had in one bucket. It is the last record of the group that has the batch's changes.
- * Its key is the id of the retry session, followed by the name of the user (nothing for `default`). Its value, little-endian:
+ * The record RECEIPT: the replies that a batch of forwarded requests has had in one bucket. It is the last record of
+ * the group that has the batch's changes. Its key is the id of the retry session, followed by the name of the user
+ * (nothing for `default`). Its value, little-endian:
  *
  *   off  size  field
  *     0    4   batch     the batch's number in its session
  *     4    2   from      position of the first reply
  *     6    2   end       the position behind the last
  *     8    4   age       seconds since the batch ran; zero except in snapshots
- *    12        replies   each a u32 length and so many bytes of RESP. Length zero: the reply was too large to keep. No replies at all: they were discarded.
+ *    12        replies   each a u32 length and so many bytes of RESP. Length zero: the reply was too large to keep. No
+ *                        replies at all: they were discarded.
  *                         A length of 2^31 + n has no bytes, and stands for n positions of other buckets
  *
- * From feature level 9 on, a snapshot may have a record with the key LOSS_KEY. It says that the bucket has lost receipts,
- * the newest of which had this age.
+ * From feature level 9 on, a snapshot may have a record with the key LOSS_KEY. It says that the bucket has lost
+ * receipts, the newest of which had this age.
  */
 import {isReceiptKey} from '../base/receipt-key.ts'
 import {OP_RECEIPT} from './op.ts'
@@ -22,7 +24,10 @@ export const RECEIPT_HEAD_BYTES = 12
 export const REPLY_LENGTH_BYTES = 4
 /** No sender has this session id: it is not an outside one, and no node counts its sessions so far. */
 export const LOSS_KEY = 'kv:forgotten'
-/** In the last byte of a session's id: its sender is no node. Such senders cannot name the sessions of nodes, nor use up their share of the table. */
+/**
+ * In the last byte of a session's id: its sender is no node. Such senders cannot name the sessions of nodes, nor use up
+ * their share of the table.
+ */
 const OUTSIDE = 0x80
 const GAP = 2 ** 31
 const POSITION_MAX = 0xffff
@@ -74,7 +79,10 @@ export function gapWord(positions: number): number {
   return GAP + positions
 }
 
-/** `replies`: as a record has them, in Latin-1. An empty string stands for a reply that was not kept, and for each position of a gap. */
+/**
+ * `replies`: as a record has them, in Latin-1. An empty string stands for a reply that was not kept, and for each
+ * position of a gap.
+ */
 export function splitReplies(replies: string): string[] {
   const bytes = Buffer.from(replies, 'latin1')
   const all: string[] = []
@@ -116,7 +124,10 @@ export function repliesUpTo(replies: Buffer, bytesMax: number): Buffer[] {
   return [...pieces, replies.subarray(from)]
 }
 
-/** True if the record is no user data: a RECEIPT, or a change of a receipt key (base/receipt-key.ts). Backups and tools skip it. */
+/**
+ * True if the record is no user data: a RECEIPT, or a change of a receipt key (base/receipt-key.ts). Backups and tools
+ * skip it.
+ */
 export function isReceipt(record: {op: number; buf: Buffer; keyOff: number; keyLen: number}): boolean {
   return record.op === OP_RECEIPT || isReceiptKey(record.buf, record.keyOff, record.keyLen)
 }

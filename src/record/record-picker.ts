@@ -1,6 +1,6 @@
 /**
- * Copies selected records out of rows of frames, and keeps groups together. A group belongs to one bucket, so selecting by bucket and seq yields complete
- * groups.
+ * Copies selected records out of rows of frames, and keeps groups together. A group belongs to one bucket, so selecting
+ * by bucket and seq yields complete groups.
  */
 import {RecordWriter} from './writer.ts'
 import type {RecordCursor} from './cursor.ts'

@@ -1,6 +1,7 @@
 /**
- * Separates the large groups of a turn from its other records, so that a master can send them in parts while other buckets go on.
- * Once a bucket has a large group, its later records are set aside too, because they must arrive behind it.
+ * Separates the large groups of a turn from its other records, so that a master can send them in parts while other
+ * buckets go on. Once a bucket has a large group, its later records are set aside too, because they must arrive behind
+ * it.
  *
  * A large group that fills its frames alone, as the group of a job does, is not copied.
  */
@@ -43,7 +44,10 @@ export class RecordSorter {
   #portions: Portion[] = []
   #largeBytes = 0
 
-  /** `aside`: buckets whose records are set aside from the start. A group above `largeBytes` is large. The rows must not change afterwards. */
+  /**
+   * `aside`: buckets whose records are set aside from the start. A group above `largeBytes` is large. The rows must not
+   * change afterwards.
+   */
   sort(rows: readonly Buffer[], aside: Iterable<number>, largeBytes: number): SortedRecords {
     this.#aside = new Set(aside)
     this.#largeBytes = largeBytes
@@ -94,7 +98,10 @@ export class RecordSorter {
     }
   }
 
-  /** A group over several buckets (FLUSHALL in a transaction) stays atomic for each bucket, which is the unit of failover. */
+  /**
+   * A group over several buckets (FLUSHALL in a transaction) stays atomic for each bucket, which is the unit of
+   * failover.
+   */
   #takeGroup(group: readonly Found[]): void {
     const rest: Found[] = []
     for (const [bucket, own] of Map.groupBy(group, (found) => found.bucket)) {

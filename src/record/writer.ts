@@ -1,8 +1,10 @@
 /**
- * Encodes records. Hot path: every write command ends here, so a record is built from the fields of a reused change (change.ts), with no object or view per
- * record. `node test/record/bench.ts` measures it. layout.ts describes the bytes, and batch-builder.ts the batches and groups.
+ * Encodes records. Hot path: every write command ends here, so a record is built from the fields of a reused change
+ * (change.ts), with no object or view per record. `node test/record/bench.ts` measures it. layout.ts describes the
+ * bytes, and batch-builder.ts the batches and groups.
  *
- * Invalid input, such as a range outside its buffer or a number too large for its field, is a bug in kv and throws AssertionError.
+ * Invalid input, such as a range outside its buffer or a number too large for its field, is a bug in kv and throws
+ * AssertionError.
  */
 import {
   BUCKET_COUNT,
@@ -63,7 +65,9 @@ export class RecordWriter {
     this.#batch = new BatchBuilder(batchBytesMax)
   }
 
-  /** Frames from now on name the one before them; the first names `previous` (a file header's CRC, the last frame's). */
+  /**
+   * Frames from now on name the one before them; the first names `previous` (a file header's CRC, the last frame's).
+   */
   chain(previous: number): void {
     this.#batch.chain(previous)
   }
@@ -78,12 +82,17 @@ export class RecordWriter {
     return this.#batch.recordCount
   }
 
-  /** Bytes that `frame()` would give now, 0 if nothing is pending. Past RECORD_BATCH_BYTES_MAX it is time to take them. */
+  /**
+   * Bytes that `frame()` would give now, 0 if nothing is pending. Past RECORD_BATCH_BYTES_MAX it is time to take them.
+   */
   get pendingBytes(): number {
     return this.#batch.pendingBytes
   }
 
-  /** All records up to the matching `endGroup()` are applied as a whole or not at all. Groups nest; the outermost counts. */
+  /**
+   * All records up to the matching `endGroup()` are applied as a whole or not at all. Groups nest; the outermost
+   * counts.
+   */
   beginGroup(): void {
     this.#batch.beginGroup()
   }
@@ -121,17 +130,24 @@ export class RecordWriter {
     return this.#batch.take()
   }
 
-  /** As `frame()`, in several pieces if there is much: nothing large is copied, and the bytes are the caller's for good. */
+  /**
+   * As `frame()`, in several pieces if there is much: nothing large is copied, and the bytes are the caller's for good.
+   */
   frames(): Buffer[] {
     return this.#batch.takeAll()
   }
 
-  /** Gives what is sealed already, in the middle of a group too, and forgets it. The caller's for good. Not on a chain. */
+  /**
+   * Gives what is sealed already, in the middle of a group too, and forgets it. The caller's for good. Not on a chain.
+   */
   takeSealed(): Buffer {
     return this.#batch.takeSealed()
   }
 
-  /** Appends frames that an unchained writer sealed; on a chain they become links of it. Not within a group. They are ours now. */
+  /**
+   * Appends frames that an unchained writer sealed; on a chain they become links of it. Not within a group. They are
+   * ours now.
+   */
   adopt(frames: readonly Buffer[]): void {
     this.#batch.adopt(frames)
   }
@@ -141,7 +157,10 @@ export class RecordWriter {
     this.#batch.adoptLong(frame)
   }
 
-  /** As `write`, of a change whose value is already in `frame`. It may begin a group, and then another record must follow in that. Later in a group the frame is of no use, and the value is copied again. */
+  /**
+   * As `write`, of a change whose value is already in `frame`. It may begin a group, and then another record must
+   * follow in that. Later in a group the frame is of no use, and the value is copied again.
+   */
   writeLong(change: Change, frame: LongFrame): void {
     const {isInGroup, isAtGroupStart} = this.#batch
     if (isInGroup && !isAtGroupStart) return this.write(change)
@@ -161,7 +180,10 @@ export class RecordWriter {
     this.#batch.reset()
   }
 
-  /** Appends the record of a change: its op says which of its fields are read. Of a cut, an end without bytes is left out. */
+  /**
+   * Appends the record of a change: its op says which of its fields are read. Of a cut, an end without bytes is left
+   * out.
+   */
   write(change: Change): void {
     const {op, at} = change
     const flags = flagsOf(change)
@@ -213,7 +235,10 @@ export class RecordWriter {
     this.write(change)
   }
 
-  /** Appends the record at which a cursor stands, as it is but for its epoch. Whether it is part of a group is decided here, not there. */
+  /**
+   * Appends the record at which a cursor stands, as it is but for its epoch. Whether it is part of a group is decided
+   * here, not there.
+   */
   copy(cursor: RecordCursor, epoch = cursor.epoch): void {
     const at = this.append(cursor.buf, cursor.recordOff, cursor.recordEnd)
     this.#batch.view.setUint32(at + 4, epoch, true)
@@ -228,7 +253,10 @@ export class RecordWriter {
     return at
   }
 
-  /** Writes the head of a record of `size` bytes that begins with `opAndFlags`; returns where the optional lengths belong. */
+  /**
+   * Writes the head of a record of `size` bytes that begins with `opAndFlags`; returns where the optional lengths
+   * belong.
+   */
   #head({bucket, epoch, seq, time}: Change, opAndFlags: number, keyLen: number, size: number): number {
     assert(isIntegerUpTo(bucket, BUCKET_COUNT - 1), 'no such bucket')
     assert(isIntegerUpTo(epoch, EPOCH_MAX), 'an epoch has 32 bits')

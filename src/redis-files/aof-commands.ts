@@ -21,8 +21,8 @@ export function argumentText({buf, off, len}: Request, i: number): string {
 }
 
 /**
- * Visits each complete command with its name in lower case. Yields its position after each step. Returns where the last command ends that is complete and in no
- * open transaction. Errors: E_REDIS_FILE.
+ * Visits each complete command with its name in lower case. Yields its position after each step. Returns where the last
+ * command ends that is complete and in no open transaction. Errors: E_REDIS_FILE.
  */
 export function* readCommands(
   {file, from, end}: CommandRange,

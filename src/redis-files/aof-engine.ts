@@ -1,6 +1,7 @@
 /**
- * An engine of its own for the commands of an append-only file. In it nothing expires: a later command may prolong a key whose first expiry has long passed.
- * It holds the keys that the commands name, and gives them out when all have run.
+ * An engine of its own for the commands of an append-only file. In it nothing expires: a later command may prolong a
+ * key whose first expiry has long passed. It holds the keys that the commands name, and gives them out when all have
+ * run.
  */
 import {prefixLength, tagOf} from '../base/database-tag.ts'
 import {DATABASES_MAX} from '../constants.ts'

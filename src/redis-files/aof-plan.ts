@@ -1,6 +1,7 @@
 /**
- * A first pass over the commands of an append-only file. It finds where they end, and which keys of the base they may use. Only those need to be in memory while the
- * commands run. The others stay as they are, unless their database is flushed or swapped.
+ * A first pass over the commands of an append-only file. It finds where they end, and which keys of the base they may
+ * use. Only those need to be in memory while the commands run. The others stay as they are, unless their database is
+ * flushed or swapped.
  */
 import {DATABASES_MAX} from '../constants.ts'
 import {hashBytes} from '../core/storage/keyspace/hash.ts'

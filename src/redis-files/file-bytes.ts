@@ -1,6 +1,6 @@
 /**
- * The bytes of a file of Redis, which readers may go through more than once. A pipe, standard input and a gzipped file are first copied into a
- * temporary file, which has no name and so goes with the process.
+ * The bytes of a file of Redis, which readers may go through more than once. A pipe, standard input and a gzipped file
+ * are first copied into a temporary file, which has no name and so goes with the process.
  */
 import {closeSync, createReadStream, fstatSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync} from 'node:fs'
 import {tmpdir} from 'node:os'

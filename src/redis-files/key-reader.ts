@@ -1,4 +1,7 @@
-/** Gives each key of Redis' data its name and bucket in kv, and passes it on as the changes that build it. Keys that are expired or empty are left out. */
+/**
+ * Gives each key of Redis' data its name and bucket in kv, and passes it on as the changes that build it. Keys that are
+ * expired or empty are left out.
+ */
 import {keyBucket} from '../base/crc16.ts'
 import {tagBucket, tagPrefix} from '../base/database-tag.ts'
 import {isReceiptKey} from '../base/receipt-key.ts'
@@ -16,8 +19,8 @@ const AUX_FIELDS_MAX = 100
 
 export interface KeySink {
   /**
-   * Gets the changes of one key after the other, each with its key and bucket, and may alter them. They are one SET; or MAP_SET, PART_SET and PARTS, and perhaps
-   * an EXPIRE_AT. `isFirst`: another key begins.
+   * Gets the changes of one key after the other, each with its key and bucket, and may alter them. They are one SET; or
+   * MAP_SET, PART_SET and PARTS, and perhaps an EXPIRE_AT. `isFirst`: another key begins.
    */
   write(change: Change, isFirst: boolean): void
   /** About so many keys of this bucket follow. */

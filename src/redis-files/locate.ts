@@ -1,4 +1,7 @@
-/** Which files a path stands for: one RDB or append-only file, or those that the manifest of an append-only folder lists. */
+/**
+ * Which files a path stands for: one RDB or append-only file, or those that the manifest of an append-only folder
+ * lists.
+ */
 import {closeSync, existsSync, openSync, readFileSync, readSync, readdirSync, statSync} from 'node:fs'
 import {basename, dirname, join} from 'node:path'
 import {savedText} from '../base/saved-text.ts'
@@ -77,7 +80,10 @@ function filesOfFolder(folder: string): string[] {
   throw new KvError('E_USAGE', `${folder} has several sets of data: ${choices.join(', ')}.`, hint)
 }
 
-/** Each line is `file NAME seq N type T`. The type is b for the base, i for an increment, and h for a file that is no longer needed. */
+/**
+ * Each line is `file NAME seq N type T`. The type is b for the base, i for an increment, and h for a file that is no
+ * longer needed.
+ */
 function listedIn(manifest: string): string[] {
   const refuse = (why: string): never => {
     throw new KvError('E_REDIS_FILE', `The manifest ${manifest} ${why}.`, 'Copy the whole folder again.')

@@ -21,7 +21,10 @@ export function rulesOf({name, rules}: StoredUser): UserRules {
   return UserRules.of({name, rules: hasChannels ? rules : ['&*', ...rules]}, '')
 }
 
-/** True if `own` allows nothing that `old` does not, but for the `ignored` commands. Patterns are compared as text, so it errs towards false. */
+/**
+ * True if `own` allows nothing that `old` does not, but for the `ignored` commands. Patterns are compared as text, so
+ * it errs towards false.
+ */
 export function isWithin(own: UserRules, old: UserRules, ignored = OF_REPLICAS): boolean {
   return own.selectors.every((selector) => old.selectors.some((wider) => isSelectorWithin(selector, wider, ignored)))
 }
@@ -49,7 +52,10 @@ export function mayRun({selectors}: UserRules, name: string): boolean {
   return selectors.some((one) => family.some((command) => allowsCommand(one, command, table())))
 }
 
-/** The commands of kv that every Redis and Valkey of this major version has. kv's own, and those that only one of the two has, are younger than 7.0. */
+/**
+ * The commands of kv that every Redis and Valkey of this major version has. kv's own, and those that only one of the
+ * two has, are younger than 7.0.
+ */
 export function commandsOf(major: number): string[] {
   // The `since` of a module's command is a version of that module.
   const ofServer = ALL_COMMANDS.filter(({group}) => !MODULES.some((module) => module.group === group))

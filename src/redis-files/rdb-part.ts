@@ -14,7 +14,10 @@ const WORDS: Readonly<Record<RdbFault, readonly [verdict: string, hint: string]>
   unsupported: ['cannot be loaded', 'Delete that on its server, and have it write a new file.'],
 }
 
-/** Yields its position after each step, and returns where the RDB ends. `checks`: it compares the checksum. Errors: E_REDIS_FILE, E_UNSUPPORTED. */
+/**
+ * Yields its position after each step, and returns where the RDB ends. `checks`: it compares the checksum. Errors:
+ * E_REDIS_FILE, E_UNSUPPORTED.
+ */
 export function* readRdb(
   file: ByteSource & {readonly name: string},
   sink: FileSink,

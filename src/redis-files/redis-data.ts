@@ -1,8 +1,9 @@
 /**
- * The data of one Redis or Valkey server, from its RDB file or its append-only files, as keys for kv. Each file is an RDB, commands, or an RDB that commands follow.
+ * The data of one Redis or Valkey server, from its RDB file or its append-only files, as keys for kv. Each file is an
+ * RDB, commands, or an RDB that commands follow.
  *
- * Keys of the RDB that no command names go straight to the reader. The others pass through an engine that runs the commands (aof-engine.ts). So the memory
- * that a reading takes is that of the keys which the commands use.
+ * Keys of the RDB that no command names go straight to the reader. The others pass through an engine that runs the
+ * commands (aof-engine.ts). So the memory that a reading takes is that of the keys which the commands use.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {DATABASES_MAX} from '../constants.ts'
@@ -46,7 +47,10 @@ export class RedisData {
     this.size = files.reduce((sum, {size}) => sum + size, 0)
   }
 
-  /** `path`: a file, an append-only folder, or `-`. `close` it in the end. Errors: E_USAGE, E_REDIS_FILE, E_TEMP_FILE, E_INTERRUPTED. */
+  /**
+   * `path`: a file, an append-only folder, or `-`. `close` it in the end. Errors: E_USAGE, E_REDIS_FILE, E_TEMP_FILE,
+   * E_INTERRUPTED.
+   */
   static async open(path: string, signal?: AbortSignal): Promise<RedisData> {
     const files: FileBytes[] = []
     try {
@@ -59,7 +63,10 @@ export class RedisData {
     }
   }
 
-  /** Gives every key to the sink. With the same options, each reading gives the same in the same order. Errors: E_REDIS_FILE, E_UNSUPPORTED, E_INTERRUPTED. */
+  /**
+   * Gives every key to the sink. With the same options, each reading gives the same in the same order. Errors:
+   * E_REDIS_FILE, E_UNSUPPORTED, E_INTERRUPTED.
+   */
   async read(options: ReadOptions, sink: KeySink): Promise<Findings> {
     const reader = new KeyReader(options, sink)
     let [done, turnAt] = [0, performance.now() + TURN_MS]
@@ -154,7 +161,10 @@ function isRdb(file: FileBytes): boolean {
   return versionOfMagic(file.head(HEAD_BYTES)) !== null
 }
 
-/** An RDB says among its first fields whether it begins an append-only file. Only then commands may follow, and it is read to find them. */
+/**
+ * An RDB says among its first fields whether it begins an append-only file. Only then commands may follow, and it is
+ * read to find them.
+ */
 function* endOfRdb(file: FileBytes): Steps<number> {
   const reader = new KeyReader({isOfCluster: false, expiredAt: Infinity}, NOWHERE)
   const steps = readRdb(file, reader, false)

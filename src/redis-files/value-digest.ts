@@ -109,7 +109,10 @@ export class ValueDigest implements rdb.ValueSink {
   loss(): void {}
 }
 
-/** A CRC is linear, so it is mixed after each piece. Otherwise two fields that exchange their values could give the same sum. */
+/**
+ * A CRC is linear, so it is mixed after each piece. Otherwise two fields that exchange their values could give the same
+ * sum.
+ */
 function hashOf(seed: number, ...pieces: (Buffer | string)[]): number {
   let hash = seed
   for (const piece of pieces) {

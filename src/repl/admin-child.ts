@@ -1,9 +1,10 @@
 /**
- * Runs a kv command that was typed into the console as a child process, so that it behaves as in the shell. It uses the console's node unless told otherwise.
- * Secrets are passed in the environment.
+ * Runs a kv command that was typed into the console as a child process, so that it behaves as in the shell. It uses the
+ * console's node unless told otherwise. Secrets are passed in the environment.
  *
- * That costs a quarter of a second, and gives the same prompts, colours, exit codes and Ctrl-C as the shell. Meanwhile the terminal is in normal mode and the
- * console reads nothing. A child also reads the answers to the console's own questions, because node:repl would take them as commands.
+ * That costs a quarter of a second, and gives the same prompts, colours, exit codes and Ctrl-C as the shell. Meanwhile
+ * the terminal is in normal mode and the console reads nothing. A child also reads the answers to the console's own
+ * questions, because node:repl would take them as commands.
  */
 import {spawn} from 'node:child_process'
 import {launcher} from '../cli/framework/launcher.ts'

@@ -1,6 +1,6 @@
 /**
- * Asks the user a question while the console has released the terminal. A child process reads the answer, because the console's key reader is attached to this
- * process' standard input and would read it too.
+ * Asks the user a question while the console has released the terminal. A child process reads the answer, because the
+ * console's key reader is attached to this process' standard input and would read it too.
  */
 import {spawn} from 'node:child_process'
 

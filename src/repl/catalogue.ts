@@ -1,9 +1,10 @@
 /**
- * Everything that can be typed into the console: its own words, the commands of `kv` (from the same registry as the shell's),
- * and the data commands of the cluster. Where a name is both (`cluster`), the longer one wins: `cluster status` is kv's,
- * `cluster info` the data command. Pure.
+ * Everything that can be typed into the console: its own words, the commands of `kv` (from the same registry as the
+ * shell's), and the data commands of the cluster. Where a name is both (`cluster`), the longer one wins: `cluster
+ * status` is kv's, `cluster info` the data command. Pure.
  *
- * `watch` has two meanings: `watch 1 node list` repeats a command, and `watch balance` is Redis' WATCH. It is the first if seconds and a known command follow.
+ * `watch` has two meanings: `watch 1 node list` repeats a command, and `watch balance` is Redis' WATCH. It is the first
+ * if seconds and a known command follow.
  */
 import {parseDurationMs} from '../tools/text/units.ts'
 import type {CommandDocs, Docs} from './command-docs.ts'
@@ -45,7 +46,10 @@ export const OWN_WORDS: readonly OwnWord[] = [
   {name: 'exit', syntax: '', summary: 'Exits the console, as do quit and Ctrl-D.'},
 ]
 
-/** Commands of kv that make no sense in here, or that would hide a data command. `kv exec`, `kv config` and `kv keys` work with `kv` before them. */
+/**
+ * Commands of kv that make no sense in here, or that would hide a data command. `kv exec`, `kv config` and `kv keys`
+ * work with `kv` before them.
+ */
 const NOT_HERE: ReadonlySet<string> = new Set(['exec', 'keys', 'repl', 'config get', 'config set'])
 
 /** Only nodes and tools send these. They can be typed, but help and completion do not offer them. */
@@ -90,7 +94,9 @@ export class Catalogue {
     return words.length > 2 && parseDurationMs(words[1]!) !== undefined && this.find(words.slice(2)) !== undefined
   }
 
-  /** Names that may follow these whole words: commands at the beginning, subcommands and topics' commands behind one. */
+  /**
+   * Names that may follow these whole words: commands at the beginning, subcommands and topics' commands behind one.
+   */
   namesAfter(words: readonly string[]): readonly string[] {
     const typed = words.map((word) => word.toLowerCase())
     const names = [...OWN_WORDS.map(({name}) => name), ...this.admin.keys(), ...this.offered.map(({name}) => name)]

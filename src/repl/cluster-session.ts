@@ -1,10 +1,13 @@
 /**
- * The console's connections to the cluster. One node is its *home*, and requests with keys go to the node that has them. If the home fails, another node
- * replaces it. A request that certainly did not run is retried for a while. One that may have run is reported to the user and never repeated.
+ * The console's connections to the cluster. One node is its *home*, and requests with keys go to the node that has
+ * them. If the home fails, another node replaces it. A request that certainly did not run is retried for a while. One
+ * that may have run is reported to the user and never repeated.
  *
- * MULTI, WATCH and the commands after them use a dedicated connection to the node that has the keys. MULTI is sent with the first command that has a key.
+ * MULTI, WATCH and the commands after them use a dedicated connection to the node that has the keys. MULTI is sent with
+ * the first command that has a key.
  *
- * On a standalone port all requests go to the home. After SELECT every connection is reopened, so that all use that database.
+ * On a standalone port all requests go to the home. After SELECT every connection is reopened, so that all use that
+ * database.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../base/address.ts'
@@ -49,7 +52,9 @@ export class ClusterSession {
   /** MULTI was typed, and no command with a key since. */
   #isMultiPending = false
 
-  /** `named`: the addresses by which the seeds were found. Errors: E_CONNECT and its kin if none of the seeds answers. */
+  /**
+   * `named`: the addresses by which the seeds were found. Errors: E_CONNECT and its kin if none of the seeds answers.
+   */
   static async connect(
     seeds: readonly Address[],
     options: ConnectionOptions,
@@ -140,8 +145,8 @@ export class ClusterSession {
   }
 
   /**
-   * Sends a request that waits for a key to have something, wherever that goes meanwhile, and holds up no other. Errors: E_INTERRUPTED when the signal ends it; as
-   * `send`.
+   * Sends a request that waits for a key to have something, wherever that goes meanwhile, and holds up no other.
+   * Errors: E_INTERRUPTED when the signal ends it; as `send`.
    */
   async wait(command: Command<unknown>, signal: AbortSignal): Promise<RoutedReply> {
     const {user, password, tls, db} = this.#options
@@ -173,8 +178,8 @@ export class ClusterSession {
   }
 
   /**
-   * As `sendTo`, for a request that waits: it has a connection of its own, and as long as it asks for. The signal cuts that connection, which ends the wait at the
-   * node. Errors: as `Connection.send`.
+   * As `sendTo`, for a request that waits: it has a connection of its own, and as long as it asks for. The signal cuts
+   * that connection, which ends the wait at the node. Errors: as `Connection.send`.
    */
   async waitAt(address: Address, words: readonly Argument[], signal: AbortSignal): Promise<RoutedReply> {
     const connection = await Connection.connect(address, {...this.#options, replyTimeoutMs: 0})

@@ -1,6 +1,6 @@
 /**
- * Builds the catalogue of data commands from the server's `COMMAND` and `COMMAND DOCS`: names, arguments and key positions. So hints and completion fit
- * whichever server is connected. It is pure.
+ * Builds the catalogue of data commands from the server's `COMMAND` and `COMMAND DOCS`: names, arguments and key
+ * positions. So hints and completion fit whichever server is connected. It is pure.
  */
 import {isList, replyEntries, replyText, type Reply} from '../client/protocol/reply.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Tab completion: commands and subcommands, flags and their values, nodes, tokens (`NX`), and existing keys and fields. The sources of the words are passed in,
- * so that it can be tested without a terminal or a cluster.
+ * Tab completion: commands and subcommands, flags and their values, nodes, tokens (`NX`), and existing keys and fields.
+ * The sources of the words are passed in, so that it can be tested without a terminal or a cluster.
  */
 import {isNamed} from './hints.ts'
 import {nextArgument, openTokens} from './syntax.ts'
@@ -20,11 +20,17 @@ export interface Sources {
   nodes(): readonly string[]
   /** Some keys that begin with these bytes; `type`: only those that hold this, as SCAN names it. */
   keys(prefix: Buffer, type?: string): Promise<Names>
-  /** Some fields of a map, or members of a set or sorted set, that begin with these bytes; `group`: what the command is for. */
+  /**
+   * Some fields of a map, or members of a set or sorted set, that begin with these bytes; `group`: what the command is
+   * for.
+   */
   fields(key: Buffer, prefix: Buffer, group: string): Promise<Names>
 }
 
-/** Stands behind names that are not all. It begins like none of them, so the line is not completed to what only those have in common. */
+/**
+ * Stands behind names that are not all. It begins like none of them, so the line is not completed to what only those
+ * have in common.
+ */
 const MORE = '…'
 /** What the keys of a group of commands hold. */
 const TYPES: Readonly<Record<string, string>> = {

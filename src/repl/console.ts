@@ -1,6 +1,6 @@
 /**
- * Executes one console line, typed by a user or read from a script: a built-in word, a kv command or a data command. A kv command runs as a child process, so
- * that it behaves as in the shell and Ctrl-C ends only that command.
+ * Executes one console line, typed by a user or read from a script: a built-in word, a kv command or a data command. A
+ * kv command runs as a child process, so that it behaves as in the shell and Ctrl-C ends only that command.
  *
  *   line -> command-line.ts -> catalogue.ts -> own word | admin-child.ts | cluster-session.ts -> show.ts -> output.ts
  */
@@ -161,7 +161,8 @@ export class Console {
       throw new KvError('E_USAGE', 'watch wants seconds and a command.', 'For example: watch 1 buckets list')
     const command = rest.slice(1)
     const found = this.#o.catalogue.find(command.map(({text}) => text))
-    // It draws in place, and goes on where it is, while a new process each time would leave the screen empty for a moment.
+    // It draws in place, and goes on where it is, while a new process each time would leave the screen empty for a
+    // moment.
     if (found?.kind === 'admin' && found.command.flags.some(({name}) => name === 'watch'))
       return this.#child([...command.map(({text}) => text), '--watch', '--interval', rest[0]!.text], running)
     const title = command.map(({text}) => text).join(' ')

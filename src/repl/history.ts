@@ -1,4 +1,7 @@
-/** The command history of earlier sessions. It is a private file (mode 600), newest first as node:repl keeps it. Lines with passwords are never stored. */
+/**
+ * The command history of earlier sessions. It is a private file (mode 600), newest first as node:repl keeps it. Lines
+ * with passwords are never stored.
+ */
 import {accessSync, chmodSync, closeSync, constants, mkdirSync, openSync} from 'node:fs'
 import {dirname, join} from 'node:path'
 import {mayHavePassword} from '../cli/input/secret-words.ts'

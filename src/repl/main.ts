@@ -1,4 +1,6 @@
-/** Starts and runs the console: it connects, builds the catalogue of commands, and reads from a terminal or a script. */
+/**
+ * Starts and runs the console: it connects, builds the catalogue of commands, and reads from a terminal or a script.
+ */
 import type {ChalkInstance} from 'chalk'
 import {formatAddress, type Address} from '../base/address.ts'
 import {accessEnv, type AccessFlags} from '../cli/connection/connect.ts'
@@ -115,7 +117,9 @@ async function talk({session, catalogue, nodes, console, note, options}: Talk): 
   })
 }
 
-/** `demo1234 127.0.0.1:7379> `: which cluster, which of its nodes, which database, and whether a transaction is open. */
+/**
+ * `demo1234 127.0.0.1:7379> `: which cluster, which of its nodes, which database, and whether a transaction is open.
+ */
 function promptOf(session: ClusterSession, nodes: Nodes, style: ChalkInstance): string {
   const columns = process.stdout.columns || 80
   const address = formatAddress(session.home)

@@ -1,6 +1,7 @@
 /**
- * Bracketed paste. The terminal marks the start and end of a paste, so that its newlines do not count as Enter. The pasted text stays in the line as one block
- * until Enter, as in a shell. This runs before node:repl, which would execute each line and treat each tab as a completion request.
+ * Bracketed paste. The terminal marks the start and end of a paste, so that its newlines do not count as Enter. The
+ * pasted text stays in the line as one block until Enter, as in a shell. This runs before node:repl, which would
+ * execute each line and treat each tab as a completion request.
  */
 import type {REPLServer} from 'node:repl'
 import type {Key} from 'node:readline'

@@ -53,7 +53,10 @@ export async function runScript(options: ScriptOptions): Promise<boolean> {
   return false
 }
 
-/** Lines without their ends, as they come: who writes into the pipe may wait for the answers. An end is LF, CR LF, or CR alone. */
+/**
+ * Lines without their ends, as they come: who writes into the pipe may wait for the answers. An end is LF, CR LF, or CR
+ * alone.
+ */
 async function* linesOf(input: AsyncIterable<Buffer | string>): AsyncGenerator<Buffer, void, void> {
   const saved = new SavedBytes()
   let begun: Buffer[] = []

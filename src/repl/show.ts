@@ -1,6 +1,7 @@
 /**
- * Formats replies for a person. Hashes, members with scores, and streams become tables, and the rest looks as in redis-cli. Text in any language is shown as
- * text. Output that is too long for a screen is cut, with a note on how to see all of it. It is pure.
+ * Formats replies for a person. Hashes, members with scores, and streams become tables, and the rest looks as in
+ * redis-cli. Text in any language is shown as text. Output that is too long for a screen is cut, with a note on how to
+ * see all of it. It is pure.
  */
 import type {ChalkInstance} from 'chalk'
 import {doubleText, formatReply, isScored} from '../cli/output/format-reply.ts'

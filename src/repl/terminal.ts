@@ -1,8 +1,9 @@
 /**
- * The console on a terminal. It uses node:repl for editing, history, Ctrl-R and Tab, and draws hints after the cursor. It only displays and reads, and a
- * callback executes the lines.
+ * The console on a terminal. It uses node:repl for editing, history, Ctrl-R and Tab, and draws hints after the cursor.
+ * It only displays and reads, and a callback executes the lines.
  *
- * While a command runs, the terminal is back in normal mode. So Ctrl-C is a signal for both this process and a child, and a child may prompt the user.
+ * While a command runs, the terminal is back in normal mode. So Ctrl-C is a signal for both this process and a child,
+ * and a child may prompt the user.
  */
 import {start, Recoverable, type REPLServer} from 'node:repl'
 import {emitKeypressEvents, type Key} from 'node:readline'

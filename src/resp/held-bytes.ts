@@ -1,8 +1,9 @@
 /**
  * The bytes of an incomplete request, in one buffer that grows with what arrives.
  *
- * When a large buffer is outgrown, its bytes move to the next one a piece at a time, along with the bytes that arrive. Moving them at
- * once would stop the node for hundreds of ms. The decoder has already read them, so they are needed again only when the request is complete.
+ * When a large buffer is outgrown, its bytes move to the next one a piece at a time, along with the bytes that arrive.
+ * Moving them at once would stop the node for hundreds of ms. The decoder has already read them, so they are needed
+ * again only when the request is complete.
  */
 import {REQUEST_BYTES_MAX, SHARED_READ_BYTES} from '../constants.ts'
 
@@ -11,7 +12,10 @@ const BYTES_MIN = 1024
 const MOVE_NOW_BYTES_MAX = 1024 * 1024
 /** Bytes that move for each byte that arrives. */
 const MOVE_FACTOR = 2
-/** A client that has sent this much gets room for the whole argument. The system provides those pages only as they are written. */
+/**
+ * A client that has sent this much gets room for the whole argument. The system provides those pages only as they are
+ * written.
+ */
 const TRUSTED_BYTES = 32 * 1024 * 1024
 /** Room behind a large argument, for the arguments that follow it and for the rest of the last read. */
 const SLACK_BYTES = 2 * SHARED_READ_BYTES
@@ -24,8 +28,8 @@ export class HeldBytes {
   #unmoved: Buffer = NOTHING
 
   /**
-   * False if the request has too many bytes, for kv or for the available memory. `readBytes`: the decoder will not look at this many
-   * bytes again. `announced`: where the argument that is being read ends, or 0.
+   * False if the request has too many bytes, for kv or for the available memory. `readBytes`: the decoder will not look
+   * at this many bytes again. `announced`: where the argument that is being read ends, or 0.
    */
   append(bytes: Buffer, from: number, end: number, readBytes: number, announced: number): boolean {
     const size = this.length + end - from

@@ -1,7 +1,7 @@
 /**
- * Parses inline requests: a line of words, as typed into telnet. Words may be quoted. "..." supports \n \r \t \b \a \xHH and \c, and '...' supports \'. It
- * follows Redis' sdssplitargs, including the oddity that a vertical tab or form feed separates words only where spaces are skipped. Unlike in Redis, a zero
- * byte does not end the line.
+ * Parses inline requests: a line of words, as typed into telnet. Words may be quoted. "..." supports \n \r \t \b \a
+ * \xHH and \c, and '...' supports \'. It follows Redis' sdssplitargs, including the oddity that a vertical tab or form
+ * feed separates words only where spaces are skipped. Unlike in Redis, a zero byte does not end the line.
  */
 import type {Request} from './request.ts'
 
@@ -10,7 +10,10 @@ const APOSTROPHE = 39
 const BACKSLASH = 92
 const ESCAPES: Readonly<Record<number, number>> = {110: 10, 114: 13, 116: 9, 98: 8, 97: 7}
 
-/** Splits `bytes[from, to)` into `request`'s arguments (copied); false if the quotes do not match. An empty line has no arguments. */
+/**
+ * Splits `bytes[from, to)` into `request`'s arguments (copied); false if the quotes do not match. An empty line has no
+ * arguments.
+ */
 export function splitInline(bytes: Buffer, from: number, to: number, request: Request): boolean {
   const out = Buffer.allocUnsafe(to - from)
   let length = 0

@@ -1,4 +1,7 @@
-/** A queue of bytes that wait to be sent, copied together. Its room never exceeds twice what is in it, but for the first chunk. */
+/**
+ * A queue of bytes that wait to be sent, copied together. Its room never exceeds twice what is in it, but for the first
+ * chunk.
+ */
 
 const CHUNK_BYTES_MIN = 4 * 1024
 const CHUNK_BYTES_MAX = 256 * 1024

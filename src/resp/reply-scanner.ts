@@ -1,6 +1,6 @@
 /**
- * Finds where replies end, without decoding them. Bytes may be cut anywhere. It needs no stack: it counts the values that are still due, and an aggregate of
- * n elements subtracts one and adds n. It checks nothing; a `LineWatcher` may.
+ * Finds where replies end, without decoding them. Bytes may be cut anywhere. It needs no stack: it counts the values
+ * that are still due, and an aggregate of n elements subtracts one and adds n. It checks nothing; a `LineWatcher` may.
  *
  * Hot path: `npm run bench -- standalone`, and every run of `kv bench`.
  */
@@ -9,7 +9,10 @@ const LF = 10
 const MINUS = 45
 const ZERO = 48
 const ATTRIBUTE = 124
-/** By the first byte of a line: how many values follow it for each that its number counts; BULK: so many bytes do. `&` begins a note in a tunnel. */
+/**
+ * By the first byte of a line: how many values follow it for each that its number counts; BULK: so many bytes do. `&`
+ * begins a note in a tunnel.
+ */
 const FOLLOWERS = new Uint8Array(256)
 const BULK = 3
 for (const [types, followers] of Object.entries({'*~>': 1, '%|': 2, '$=!&': BULK}))

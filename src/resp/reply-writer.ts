@@ -1,6 +1,7 @@
 /**
- * Writes RESP2 and RESP3 replies into one growing, reused buffer, with no object or string per reply. Types that RESP2 lacks are written as its clients expect
- * (a map as a flat array, a double as a bulk string ...), so a command needs only one code path.
+ * Writes RESP2 and RESP3 replies into one growing, reused buffer, with no object or string per reply. Types that RESP2
+ * lacks are written as its clients expect (a map as a flat array, a double as a bulk string ...), so a command needs
+ * only one code path.
  *
  * `count`-taking methods announce elements; the caller then writes that many (for `map`, that many pairs).
  *
@@ -121,7 +122,9 @@ export class ReplyWriter {
     this.#line('+', oneLine(text))
   }
 
-  /** An error, in Latin-1: its first word is its code. Line breaks become spaces, what Latin-1 lacks a question mark. */
+  /**
+   * An error, in Latin-1: its first word is its code. Line breaks become spaces, what Latin-1 lacks a question mark.
+   */
   error(text: string): void {
     this.#line('-', oneLine(text))
   }

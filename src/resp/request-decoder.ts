@@ -1,8 +1,9 @@
 /**
  * Decodes the requests of one connection, incrementally and in place.
  *
- * `next` reads from the buffer that all connections share. A complete request is described by `request.buf / off / len / argc`, without a copy. An incomplete
- * one is kept at offset 0 of the connection's own buffer, with the position reached, so that no byte is read twice however the request is split.
+ * `next` reads from the buffer that all connections share. A complete request is described by `request.buf / off / len
+ * / argc`, without a copy. An incomplete one is kept at offset 0 of the connection's own buffer, with the position
+ * reached, so that no byte is read twice however the request is split.
  *
  * Texts of protocol errors are Redis' own (networking.c). Everything is bounded: see constants.ts.
  *
@@ -70,7 +71,8 @@ export class RequestDecoder {
 
   /**
    * Reads one request from `bytes[from, end)`, after what is held. COMPLETE: `request` is valid until the next call;
-   * `used` says where to go on. NEED_MORE: all bytes were taken. BAD: `error` says why, and the connection is to be closed.
+   * `used` says where to go on. NEED_MORE: all bytes were taken. BAD: `error` says why, and the connection is to be
+   * closed.
    */
   next(bytes: Buffer, from: number, end: number): number {
     if (this.#held.length > 0) return this.#nextHeld(bytes, from, end)
@@ -83,7 +85,10 @@ export class RequestDecoder {
     return result
   }
 
-  /** Most requests are all there, with fewer than 100 arguments of less than 1,000 bytes: each head is one word then. False: it is another. */
+  /**
+   * Most requests are all there, with fewer than 100 arguments of less than 1,000 bytes: each head is one word then.
+   * False: it is another.
+   */
   #readShort(bytes: Buffer, from: number, end: number): boolean {
     if (from + 4 > end) return false
     const view = viewOf(bytes)
@@ -333,8 +338,8 @@ function isDigit(byte: number): boolean {
 }
 
 /**
- * A decimal integer as Redis' string2ll takes it: 64 bits, no sign but `-`, no leading zero, no blank. NaN = not one. Beyond
- * 2^53 it is not exact, and as a length out of any range.
+ * A decimal integer as Redis' string2ll takes it: 64 bits, no sign but `-`, no leading zero, no blank. NaN = not one.
+ * Beyond 2^53 it is not exact, and as a length out of any range.
  */
 function parseLength(bytes: Buffer, from: number, to: number): number {
   let i = from

@@ -21,8 +21,8 @@ export class Request {
 }
 
 /**
- * The request was executed: lets go of its bytes, and of the room that very many arguments took. The object goes on to the next connection that
- * reads something, which may then be silent for days.
+ * The request was executed: lets go of its bytes, and of the room that very many arguments took. The object goes on to
+ * the next connection that reads something, which may then be silent for days.
  */
 export function releaseRequest(request: Request): void {
   request.buf = NO_BYTES

@@ -22,20 +22,24 @@
  *   104   20   zero
  *   124    4   CRC32 of bytes 0..123
  *
- * The batches are chained frames of src/record/batch.ts: the first names the header's CRC, each later one the previous batch, and the footer the last. So a
- * batch that is missing, duplicated, swapped or from another savefile is detected, even if its own CRC is correct.
+ * The batches are chained frames of src/record/batch.ts: the first names the header's CRC, each later one the previous
+ * batch, and the footer the last. So a batch that is missing, duplicated, swapped or from another savefile is detected,
+ * even if its own CRC is correct.
  *
- * A file that lists its buckets begins each of them, even an empty one, with a CLEAR in the epoch of the node's copy. A bucket without a CLEAR was lost or
- * belonged to another node, and its content is unknown. Files of an older kv lack that flag, and count as the content of all buckets.
+ * A file that lists its buckets begins each of them, even an empty one, with a CLEAR in the epoch of the node's copy. A
+ * bucket without a CLEAR was lost or belonged to another node, and its content is unknown. Files of an older kv lack
+ * that flag, and count as the content of all buckets.
  *
- * Format 2 is for files with records of parts (record/op.ts), which format 1 cannot hold. This version reads it but does not write it.
+ * Format 2 is for files with records of parts (record/op.ts), which format 1 cannot hold. This version reads it but
+ * does not write it.
  *
- * Format 3 is for files with scripts or functions. Their catalog (record/catalog.ts) is between the header and the first batch.
- * Format 4 adds users to the catalog. An older kv, which would serve the data without them, refuses it.
- * Format 5 is written from feature level 7 on, and may have PARTS records. A catalog of 0 bytes means that there is none.
- * Format 6 is written from feature level 8 on, and may have RECEIPT records.
+ * Format 3 is for files with scripts or functions. Their catalog (record/catalog.ts) is between the header and the
+ * first batch. Format 4 adds users to the catalog. An older kv, which would serve the data without them, refuses it.
+ * Format 5 is written from feature level 7 on, and may have PARTS records. A catalog of 0 bytes means that there is
+ * none. Format 6 is written from feature level 8 on, and may have RECEIPT records.
  *
- * The header's 128 bytes and their CRC keep their position in all later formats, so that an older kv can reliably report "newer" instead of "damaged".
+ * The header's 128 bytes and their CRC keep their position in all later formats, so that an older kv can reliably
+ * report "newer" instead of "damaged".
  */
 import {crc32} from 'node:zlib'
 import {encodeCatalog, type CatalogContent} from '../record/catalog.ts'
@@ -54,7 +58,9 @@ const FORMAT_WITH_RECEIPTS = 6
 export const SAVEFILE_HEADER_BYTES = 128
 export const SAVEFILE_FOOTER_BYTES = 56
 
-/** `final`: the content of a cluster that ended with this node. `snapshot`: what one node had, and its cluster went on. */
+/**
+ * `final`: the content of a cluster that ended with this node. `snapshot`: what one node had, and its cluster went on.
+ */
 export type SavefileKind = 'final' | 'snapshot'
 
 export interface SavefileMeta {
@@ -65,7 +71,9 @@ export interface SavefileMeta {
   readonly clusterId?: string
   /** Each bucket that it has begins with a CLEAR. */
   readonly listsBuckets?: boolean
-  /** A snapshot that was written when the node stopped: it changed nothing any more. After SAVE and BGSAVE it may have. */
+  /**
+   * A snapshot that was written when the node stopped: it changed nothing any more. After SAVE and BGSAVE it may have.
+   */
   readonly isOfStop?: boolean
   /** That of its cluster: one that begins again from the file does not rise by itself. Absent: the first. */
   readonly level?: number
@@ -213,7 +221,10 @@ export function decodeHeader(buf: Buffer, off: number): SavefileHeader | Fault<S
   }
 }
 
-/** `offset`: where in the file the footer will lie. `previous`: crc of the last batch, or of the header if there is none. */
+/**
+ * `offset`: where in the file the footer will lie. `previous`: crc of the last batch, or of the header if there is
+ * none.
+ */
 export function encodeFooter(totals: SavefileTotals, offset: number, previous: number): Buffer {
   const footer = Buffer.alloc(SAVEFILE_FOOTER_BYTES)
   FOOTER_MAGIC.copy(footer, 0)
@@ -234,8 +245,8 @@ export function isFooter(buf: Buffer, off: number): boolean {
 }
 
 /**
- * Reads the footer at `off`, all of whose bytes must be there, and holds it against what was read before it. `offset` is
- * that of the footer in the file.
+ * Reads the footer at `off`, all of whose bytes must be there, and holds it against what was read before it. `offset`
+ * is that of the footer in the file.
  */
 export function decodeFooter(
   buf: Buffer,

@@ -1,9 +1,11 @@
 /**
- * Writes and reads savefiles. A new file is written beside the old one and replaces it atomically (disk/durable-file.ts). A file is loaded only after all of it
- * has been checked. format.ts describes the bytes, and scan.ts validates them.
+ * Writes and reads savefiles. A new file is written beside the old one and replaces it atomically
+ * (disk/durable-file.ts). A file is loaded only after all of it has been checked. format.ts describes the bytes, and
+ * scan.ts validates them.
  *
  * Writing:  open -> append(frames) ... -> commit | abort
- * Loading:  verifySavefile(path), then readSavefile(path, apply), then markUsed(path); or the first two as loadSavefile.
+ * Loading:  verifySavefile(path), then readSavefile(path, apply), then markUsed(path); or the first two as
+ *           loadSavefile.
  *
  * Every failure is a KvError E_SAVEFILE that names the file, what is wrong, at which byte, and what to do.
  */
@@ -122,8 +124,8 @@ export class SavefileWriter {
   }
 
   /**
-   * Appends what `RecordWriter.frame()` gave: whole frames, chained on from `previous`. The bytes are the caller's again when
-   * it resolves; memory stays bounded as long as each call is awaited, and one that is not is a bug.
+   * Appends what `RecordWriter.frame()` gave: whole frames, chained on from `previous`. The bytes are the caller's
+   * again when it resolves; memory stays bounded as long as each call is awaited, and one that is not is a bug.
    */
   async append(frames: Buffer): Promise<void> {
     await this.#exclusive(async () => {
@@ -134,7 +136,10 @@ export class SavefileWriter {
     })
   }
 
-  /** Writes the footer, makes all of it durable and puts it in the place of the old file. `keys`: how many it holds; `succeeds`: see the footer, 0 = none. */
+  /**
+   * Writes the footer, makes all of it durable and puts it in the place of the old file. `keys`: how many it holds;
+   * `succeeds`: see the footer, 0 = none.
+   */
   async commit(keys: number, succeeds = 0): Promise<SavefileSummary> {
     assert(!this.#chain.isGroupOpen, 'a savefile ends with a whole group')
     const totals = {records: this.#records, keys, batches: this.#batches, ...(succeeds !== 0 && {succeeds})}
@@ -153,7 +158,10 @@ export class SavefileWriter {
     await this.#file.abort()
   }
 
-  /** A frame that a reader would refuse must not reach the disk: it is our bug, and better met while the data still exists. */
+  /**
+   * A frame that a reader would refuse must not reach the disk: it is our bug, and better met while the data still
+   * exists.
+   */
   async #accept(frames: Buffer): Promise<void> {
     for (let off = 0; off < frames.length;) {
       const verdict = readFrame(frames, off, frames.length, await longCrc(frames, off))
@@ -233,8 +241,8 @@ export function verifySavefile(path: string, fs: FileSystem = nodeFileSystem): P
 }
 
 /**
- * Reads a savefile in bounded memory and gives each batch to `apply`, checked once more. It finds damage only when it gets
- * there, with a part already applied: verify first, unless a half-applied file does no harm.
+ * Reads a savefile in bounded memory and gives each batch to `apply`, checked once more. It finds damage only when it
+ * gets there, with a part already applied: verify first, unless a half-applied file does no harm.
  */
 export function readSavefile(
   path: string,
@@ -244,7 +252,9 @@ export function readSavefile(
   return withSource(path, fs, (source) => scanOrThrow(path, source, apply))
 }
 
-/** Verifies all of it, then reads it, through one open file: what is applied is what was verified, whatever is renamed. */
+/**
+ * Verifies all of it, then reads it, through one open file: what is applied is what was verified, whatever is renamed.
+ */
 export function loadSavefile(
   path: string,
   apply: ApplyFrame,
@@ -257,8 +267,8 @@ export function loadSavefile(
 }
 
 /**
- * Renames a savefile that was loaded to `<path>.used`, where it lies (an older one is replaced) and returns that name: a later crash cannot
- * bring its data back.
+ * Renames a savefile that was loaded to `<path>.used`, where it lies (an older one is replaced) and returns that name:
+ * a later crash cannot bring its data back.
  */
 export async function markUsed(path: string, fs: FileSystem = nodeFileSystem): Promise<string> {
   let used = `${path}.used`

@@ -1,5 +1,6 @@
 /**
- * Validates a savefile incrementally. It is a state machine without I/O, which gets one window of the file's bytes at a time.
+ * Validates a savefile incrementally. It is a state machine without I/O, which gets one window of the file's bytes at a
+ * time.
  *
  *   header --> batches --> done
  *      \          \
@@ -57,7 +58,10 @@ export class SavefileScanner {
     this.#size = size
   }
 
-  /** Takes the next piece; the window `off..end` of `buf` must begin at `this.offset` in the file. Never throws on bytes. */
+  /**
+   * Takes the next piece; the window `off..end` of `buf` must begin at `this.offset` in the file. Never throws on
+   * bytes.
+   */
   step(buf: Buffer, off: number, end: number): ScanStep {
     assert(end - off <= this.#size - this.offset, 'a window cannot be longer than the file')
     const result = this.#header === null ? this.#readHeader(buf, off, end) : this.#readNext(buf, off, end, this.#header)

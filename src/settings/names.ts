@@ -1,7 +1,10 @@
 /** Which flag of `kv node start` belongs to which of Redis' names. */
 import {SETTINGS} from './table.ts'
 
-/** By name. The first name for a flag is the one that CONFIG GET uses. The flags that table.ts lacks are listed here if their names differ. */
+/**
+ * By name. The first name for a flag is the one that CONFIG GET uses. The flags that table.ts lacks are listed here if
+ * their names differ.
+ */
 export const FLAG_OF: ReadonlyMap<string, string> = new Map([
   ...Object.values(SETTINGS).flatMap(({names, flags: [flag]}) => names.map((name) => [name, flag] as const)),
   ...Object.entries({

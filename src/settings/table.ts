@@ -1,14 +1,16 @@
 /**
- * The settings that have a flag of `kv node start` and that CONFIG SET can change, one row for each. A row's key is its field in the node's options. The
- * cluster stores values under these names and older nodes read them, so a name and its unit never change.
+ * The settings that have a flag of `kv node start` and that CONFIG SET can change, one row for each. A row's key is its
+ * field in the node's options. The cluster stores values under these names and older nodes read them, so a name and its
+ * unit never change.
  */
 import {AWAY_MS, REPLICAS_MAX, TCP_KEEPALIVE_S} from '../constants.ts'
 
 export const INT32_MAX = 2_147_483_647
 
 /**
- * `memory` is in bytes. The flag of a time takes any unit, and CONFIG takes whole seconds; the kind is the unit of the option. `flagMax` and `flagWords` are
- * the flag's limit and the order of its help. `max` and `words` are those of CONFIG SET, which follows Redis.
+ * `memory` is in bytes. The flag of a time takes any unit, and CONFIG takes whole seconds; the kind is the unit of the
+ * option. `flagMax` and `flagWords` are the flag's limit and the order of its help. `max` and `words` are those of
+ * CONFIG SET, which follows Redis.
  */
 type Value =
   | {kind: 'memory' | 'seconds' | 'milliseconds'; default: number}

@@ -7,7 +7,10 @@ const LINGER_MS = 2000
 /** How long a client that was turned away may take to read why, ms. */
 const TURN_AWAY_MS = 1000
 
-/** Says why and closes. What the client sent is read and dropped: unread, it would make the kernel drop our words instead. */
+/**
+ * Says why and closes. What the client sent is read and dropped: unread, it would make the kernel drop our words
+ * instead.
+ */
 export function turnAway(socket: Socket, words: string | Buffer): void {
   socket.on('error', () => socket.destroy())
   socket.end(words)
@@ -17,7 +20,10 @@ export function turnAway(socket: Socket, words: string | Buffer): void {
   socket.on('close', () => clearTimeout(timer))
 }
 
-/** Cuts the socket, which is not closed yet, once it makes no progress any more: all is sent, or the client reads nothing. */
+/**
+ * Cuts the socket, which is not closed yet, once it makes no progress any more: all is sent, or the client reads
+ * nothing.
+ */
 export function linger(socket: Socket): void {
   let unsent = socket.writableLength
   const timer = setInterval(() => {

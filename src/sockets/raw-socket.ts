@@ -1,6 +1,7 @@
 /**
- * Reads and writes a socket without its stream, for clients and peers alike. The stream allocates a buffer for each read, and a plain write(2)
- * costs half of what its write does. Both need fields that are not public in Node.js. If a later version hides them, the stream serves.
+ * Reads and writes a socket without its stream, for clients and peers alike. The stream allocates a buffer for each
+ * read, and a plain write(2) costs half of what its write does. Both need fields that are not public in Node.js. If a
+ * later version hides them, the stream serves.
  */
 import {writeSync} from 'node:fs'
 import type {Socket} from 'node:net'
@@ -17,8 +18,8 @@ export function handleOf(socket: Socket): Handle | null {
 }
 
 /**
- * Gives an existing socket what the option `onread` gives a new one: from now on it reads into `buffer`, and calls `take` instead of emitting
- * 'data'. `take` returns false to pause. Where that is not possible, 'data' events go on.
+ * Gives an existing socket what the option `onread` gives a new one: from now on it reads into `buffer`, and calls
+ * `take` instead of emitting 'data'. `take` returns false to pause. Where that is not possible, 'data' events go on.
  */
 export function readInto(socket: Socket, buffer: Buffer, take: (length: number, buffer: Buffer) => boolean): void {
   const handle = handleOf(socket)
@@ -32,8 +33,8 @@ export function readInto(socket: Socket, buffer: Buffer, take: (length: number, 
 }
 
 /**
- * Writes to the descriptor of an unencrypted socket whose stream has nothing queued. Returns the bytes written: 0 if the kernel's buffer is full or
- * the connection is broken. The stream will find out which it is.
+ * Writes to the descriptor of an unencrypted socket whose stream has nothing queued. Returns the bytes written: 0 if
+ * the kernel's buffer is full or the connection is broken. The stream will find out which it is.
  */
 export function writeDirectly(socket: Socket, fd: number, bytes: Buffer, offset: number, length: number): number {
   // A socket that is closed has no handle, and its descriptor may be another's by now.

@@ -1,4 +1,7 @@
-/** The process of one core. It takes orders only from its supervisor, and node:cluster ends it at once when the supervisor is gone. */
+/**
+ * The process of one core. It takes orders only from its supervisor, and node:cluster ends it at once when the
+ * supervisor is gone.
+ */
 import {rmSync} from 'node:fs'
 import {KvError} from '../errors.ts'
 import {startNode} from '../node/node.ts'

@@ -1,4 +1,7 @@
-/** One data dir for all cores: the first uses the folder itself, so that a plain node can grow, and core 1 uses `core-1` in it. */
+/**
+ * One data dir for all cores: the first uses the folder itself, so that a plain node can grow, and core 1 uses `core-1`
+ * in it.
+ */
 import {readdir} from 'node:fs/promises'
 import {join} from 'node:path'
 

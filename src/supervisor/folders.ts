@@ -43,7 +43,10 @@ export async function clearAway(folder: string, log: NodeLog): Promise<void> {
   log.warn({folder: aside}, 'the folder of a core that is in no cluster was put aside')
 }
 
-/** Without --data-dir cores keep ids and votes here: one that came back as a stranger could leave the others without a majority. Errors: E_TEMP_FILE. */
+/**
+ * Without --data-dir cores keep ids and votes here: one that came back as a stranger could leave the others without a
+ * majority. Errors: E_TEMP_FILE.
+ */
 export function makeScratchDir(): Promise<string> {
   return mkdtemp(join(tmpdir(), 'kv-cores-')).catch((error: unknown) => {
     const text = `The cores need a folder for their ids, and ${tmpdir()} takes none: ${describeErrno(error)}.`

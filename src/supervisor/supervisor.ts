@@ -1,12 +1,14 @@
 /**
- * Runs several nodes as one. Each core is a process and an ordinary member of the cluster. This process holds no data. It accepts the standalone port's
- * connections and hands them to the cores (node:cluster), so no request passes through it.
+ * Runs several nodes as one. Each core is a process and an ordinary member of the cluster. This process holds no data.
+ * It accepts the standalone port's connections and hands them to the cores (node:cluster), so no request passes through
+ * it.
  *
  *   start   the cores that are members, all at once, since they need each other's votes; if there are none, the first
  *           --> the others join them --> those beyond --cores leave
- *   stop    another node could take the buckets: all leave, or go away for a restart; in a cluster stop, each follows the cluster
- *           none could: all stay members and stop in place, and the next start resumes from their disks
- *           none could, and they keep no data on disk (--fsync no): all but one leave, and that one ends the cluster, or its buckets would count as lost
+ *   stop    another node could take the buckets: all leave, or go away for a restart; in a cluster stop, each follows
+ *           the cluster none could: all stay members and stop in place, and the next start resumes from their disks
+ *           none could, and they keep no data on disk (--fsync no): all but one leave, and that one ends the cluster,
+ *           or its buckets would count as lost
  */
 import {rm} from 'node:fs/promises'
 import {setTimeout as sleep} from 'node:timers/promises'
@@ -188,7 +190,9 @@ class Supervisor {
     for (let waited = 0; waited < ms && !this.#isStopping; waited += POLL_MS) await sleep(POLL_MS)
   }
 
-  /** Not before the buckets are spread: a core that begins with all of them would evict what the others have room for. */
+  /**
+   * Not before the buckets are spread: a core that begins with all of them would evict what the others have room for.
+   */
   async #divideMemory(): Promise<void> {
     while (!(await this.#statuses()).every((status) => status?.isBalancing === false)) {
       if (this.#isStopping) return
@@ -246,7 +250,10 @@ class Supervisor {
     return Promise.all([...this.#cores.values()].map(({ended}) => ended))
   }
 
-  /** A core that is dead, or dies over it, gets one more life: the others may need its vote, and the cluster its buckets. */
+  /**
+   * A core that is dead, or dies over it, gets one more life: the others may need its vote, and the cluster its
+   * buckets.
+   */
   async #leave(seat: Seat, cause: string, order: StopOrder): Promise<NodeExit> {
     const end = async (core: CoreProcess): Promise<NodeExit> => {
       await core.started.catch(() => undefined)

@@ -1,5 +1,6 @@
 /**
- * A base host for an engine that is not part of a node: in the simulator, in tests, and for replaying an append-only file. Its script threads run in lockstep.
+ * A base host for an engine that is not part of a node: in the simulator, in tests, and for replaying an append-only
+ * file. Its script threads run in lockstep.
  */
 import {Threads} from './threads.ts'
 import type {HostFacts, ServerCall, ServerReplies} from '../core/execution/host.ts'

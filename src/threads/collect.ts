@@ -14,7 +14,10 @@ export function collectGarbage(): void {
   collect()
 }
 
-/** Starts a collection that leaves the thread to its other work in between. V8 offers that only as a side effect of measuring the heap. */
+/**
+ * Starts a collection that leaves the thread to its other work in between. V8 offers that only as a side effect of
+ * measuring the heap.
+ */
 export function collectInSteps(): void {
   // Node warns on stderr that the function is experimental, and stderr is a node's log.
   const emitWarning = process.emitWarning.bind(process)

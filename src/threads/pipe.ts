@@ -1,6 +1,6 @@
 /**
- * Shared memory through which the engine's thread and a script's thread exchange messages. They take turns, so one buffer serves both directions. A message that
- * does not fit travels in parts, and each part is answered by MORE.
+ * Shared memory through which the engine's thread and a script's thread exchange messages. They take turns, so one
+ * buffer serves both directions. A message that does not fit travels in parts, and each part is answered by MORE.
  *
  * Hot path: each command of a long script is two messages. `npm run bench -- long` measures it.
  */
@@ -14,8 +14,9 @@ const CELLS_BYTES = 64
 const PART_BYTES = 256 * 1024
 const MORE = 0
 /**
- * Waking a sleeping thread takes several times as long as a command, so a thread first looks at the turn so many times, about 50 µs. Where cores are scarce
- * that only delays the other side: each vain attempt halves the next, and every so many waits it is tried again in full.
+ * Waking a sleeping thread takes several times as long as a command, so a thread first looks at the turn so many times,
+ * about 50 µs. Where cores are scarce that only delays the other side: each vain attempt halves the next, and every so
+ * many waits it is tried again in full.
  */
 const SPINS_MAX = 8192
 const SPIN_AGAIN_WAITS = 64

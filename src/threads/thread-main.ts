@@ -11,10 +11,16 @@ import {Pipe, THREAD} from './pipe.ts'
 import type {ThreadPort} from '../core/execution/script/thread-run.ts'
 import type {Message} from '../core/execution/script-threads.ts'
 
-/** The heap is measured after so many slices of steps. V8's own limit is no guard: a large allocation beyond it ends the whole process. */
+/**
+ * The heap is measured after so many slices of steps. V8's own limit is no guard: a large allocation beyond it ends the
+ * whole process.
+ */
 const SLICES_PER_LOOK = 8
 const LARGE_SLICE_STEPS = 100_000
-/** The limit is for all that the thread takes. Some of it is for V8 itself. Some is for garbage, or a script near the limit would be collected all the time. */
+/**
+ * The limit is for all that the thread takes. Some of it is for V8 itself. Some is for garbage, or a script near the
+ * limit would be collected all the time.
+ */
 const HEAP_BYTES_MAX = SCRIPT_MEMORY_BYTES_MAX * 0.88
 const LIVE_BYTES_MAX = SCRIPT_MEMORY_BYTES_MAX * 0.78
 /** In lockstep the engine gets a turn after so many steps. */

@@ -1,7 +1,9 @@
 /**
- * The threads in which long scripts run. A thread starts when a script needs one, and ends when it has been idle for a while.
+ * The threads in which long scripts run. A thread starts when a script needs one, and ends when it has been idle for a
+ * while.
  *
- * In lockstep the engine waits for each message of a thread. What happens then does not depend on time, so the simulator and tests of the engine can use it.
+ * In lockstep the engine waits for each message of a thread. What happens then does not depend on time, so the
+ * simulator and tests of the engine can use it.
  */
 import {readFileSync} from 'node:fs'
 import {Worker} from 'node:worker_threads'

@@ -1,4 +1,7 @@
-/** Time and scheduling, as the host gives them to forwarding. The engine's tick is too coarse for it: a request that was handed back goes on after 3 ms. */
+/**
+ * Time and scheduling, as the host gives them to forwarding. The engine's tick is too coarse for it: a request that was
+ * handed back goes on after 3 ms.
+ */
 export interface EventLoop {
   /** Monotonic ms. */
   now(): number

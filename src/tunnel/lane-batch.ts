@@ -1,7 +1,7 @@
 /**
  * Sends one client's plain requests to the masters of the spread database, and collects their replies. Entry nodes and
- * `kv proxy` share it. A *lane* is the client's stream to one master, and carries the requests for all its buckets under
- * one header. The lanes of all clients share a tunnel, so a master gets one packet a turn.
+ * `kv proxy` share it. A *lane* is the client's stream to one master, and carries the requests for all its buckets
+ * under one header. The lanes of all clients share a tunnel, so a master gets one packet a turn.
  *
  * Lanes carry first attempts only. Their writes leave ordinary receipts, so the batch's owner repeats what is lost or
  * handed back as it does with any other batch.

@@ -1,4 +1,7 @@
-/** Splits the bytes of a stream into whole replies and notes, without decoding them. Hot path: `npm run bench -- standalone`. */
+/**
+ * Splits the bytes of a stream into whole replies and notes, without decoding them. Hot path: `npm run bench --
+ * standalone`.
+ */
 import {ReplyScanner} from '../resp/reply-scanner.ts'
 import {bytesOf} from '../record/frame-rows.ts'
 

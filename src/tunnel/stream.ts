@@ -1,4 +1,7 @@
-/** One session's bytes in a tunnel, both ways. Either end may close it. On the master it takes the place of a client's socket. */
+/**
+ * One session's bytes in a tunnel, both ways. Either end may close it. On the master it takes the place of a client's
+ * socket.
+ */
 import {Outbox} from '../resp/outbox.ts'
 import type {TurnLoop} from './event-loop.ts'
 

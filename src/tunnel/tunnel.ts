@@ -4,8 +4,8 @@
  *
  *   u32 LE stream | u8 type | u24 LE length | payload
  *
- * Only the end that dialled opens streams. At most one window of data is in flight. The rest waits in its stream, and waiting streams take turns, so that a
- * large reply does not delay the others. Hot path: `npm run bench -- standalone`.
+ * Only the end that dialled opens streams. At most one window of data is in flight. The rest waits in its stream, and
+ * waiting streams take turns, so that a large reply does not delay the others. Hot path: `npm run bench -- standalone`.
  */
 import {SHARED_READ_BYTES, BUSY_MS_MAX} from '../constants.ts'
 import {Stream, type Signal} from './stream.ts'
@@ -14,7 +14,9 @@ import type {TurnLoop} from './event-loop.ts'
 
 /** What a tunnel may have sent that its other end has not taken. Beyond it sessions take turns. */
 export const TUNNEL_WINDOW_BYTES = 1024 * 1024
-/** A tunnel whose other end is silent for so long is given up. Up to BUSY_MS_MAX in which that end is busy do not count. */
+/**
+ * A tunnel whose other end is silent for so long is given up. Up to BUSY_MS_MAX in which that end is busy do not count.
+ */
 export const TUNNEL_SILENCE_MS = 3_000
 /** With the client's address. */
 const OPEN = 1
@@ -180,7 +182,10 @@ export class Tunnel {
     } else this.destroy()
   }
 
-  /** Every TUNNEL_HEARTBEAT_MS. Silence is counted in these, since time in which this process stood still says nothing of the other. */
+  /**
+   * Every TUNNEL_HEARTBEAT_MS. Silence is counted in these, since time in which this process stood still says nothing
+   * of the other.
+   */
   beat(isPeerBusy = false): void {
     if (isPeerBusy && this.#busyBeats * TUNNEL_HEARTBEAT_MS < BUSY_MS_MAX) this.#busyBeats++
     else this.#silentBeats++
@@ -225,7 +230,10 @@ export class Tunnel {
     this.#planFlush()
   }
 
-  /** Returns where the payload belongs. Data joins the stream's previous frame if it can, because the other end pays for each frame. */
+  /**
+   * Returns where the payload belongs. Data joins the stream's previous frame if it can, because the other end pays for
+   * each frame.
+   */
   #head(id: number, type: number, length: number): number {
     const block = this.#block
     const last = this.#lastData

@@ -1,4 +1,6 @@
-/** Whatever the length and the place, bytes are copied and compared as one by one, and nothing beside them is touched. */
+/**
+ * Whatever the length and the place, bytes are copied and compared as one by one, and nothing beside them is touched.
+ */
 import {expect, test} from 'vitest'
 import {copyBytes, equalBytes, knownView, viewOf} from '../../src/base/bytes.ts'
 import {Prng} from '../../src/base/prng.ts'

@@ -1,6 +1,6 @@
 /**
- * Writes keys as fast as a server takes them. The requests are encoded once, and only their keys are replaced before each send, so that the server is the
- * bottleneck.
+ * Writes keys as fast as a server takes them. The requests are encoded once, and only their keys are replaced before
+ * each send, so that the server is the bottleneck.
  */
 import {once} from 'node:events'
 import {connect} from 'node:net'
@@ -9,7 +9,10 @@ import {encodeRequest} from '../../src/client/protocol/encoder.ts'
 
 const CONNECTIONS = 8
 const PIPELINE = 100
-/** The requests of all connections together. That is more than a compressor looks back, so it gains nothing when they repeat. */
+/**
+ * The requests of all connections together. That is more than a compressor looks back, so it gains nothing when they
+ * repeat.
+ */
 const POOL_BYTES = 8_000_000
 
 /** The command, and the arguments after the key. Each call may give other values. */
@@ -36,8 +39,8 @@ function encodePipeline(make: MakeRequest, keyLength: number): Pipeline {
 }
 
 /**
- * Sends a request for each key that `nextKey` gives, until it gives null. All keys must have the same length. Resolves when all are acknowledged.
- * Errors: an error reply, or a lost connection.
+ * Sends a request for each key that `nextKey` gives, until it gives null. All keys must have the same length. Resolves
+ * when all are acknowledged. Errors: an error reply, or a lost connection.
  */
 export async function bulkLoad(port: number, make: MakeRequest, nextKey: () => string | null): Promise<void> {
   await Promise.all(Array.from({length: CONNECTIONS}, () => runConnection(port, make, nextKey)))

@@ -1,4 +1,7 @@
-/** What the main table leaves out about hashes, lists, sets, sorted sets and streams: CPU of reads and pops, and memory for each element. */
+/**
+ * What the main table leaves out about hashes, lists, sets, sorted sets and streams: CPU of reads and pops, and memory
+ * for each element.
+ */
 import {spawnSync} from 'node:child_process'
 import {rssBytes} from '../support/process-memory.ts'
 import {sleep} from '../support/wait.ts'

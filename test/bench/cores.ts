@@ -1,6 +1,7 @@
 /**
- * What cluster clients get from `kv node start --cores N`. The load is redis-benchmark, a thread for each core.
- * Where it shares the machine's cores with the server, op/s cannot grow: the last column is the rate at which the busiest core would be fully used.
+ * What cluster clients get from `kv node start --cores N`. The load is redis-benchmark, a thread for each core. Where
+ * it shares the machine's cores with the server, op/s cannot grow: the last column is the rate at which the busiest
+ * core would be fully used.
  */
 import {execFile} from 'node:child_process'
 import {availableParallelism} from 'node:os'

@@ -2,9 +2,10 @@
  * The hit rate of a full cache on three nodes with one replica, beside one Valkey that holds the same
  * number of keys. It exits 1 if kv is more than 3 points behind, or refuses a write.
  *
- * A client reads keys by a Zipf distribution, and sets each key that it misses. Every tenth key is in database 1, and the others are in database 0. The
- * master of database 1 has the replica of database 0, so it can keep its hot keys only if the other master evicts for it. The client connects to the
- * third node. Both servers get the same requests at the same rate, because LRU measures time in seconds.
+ * A client reads keys by a Zipf distribution, and sets each key that it misses. Every tenth key is in database 1, and
+ * the others are in database 0. The master of database 1 has the replica of database 0, so it can keep its hot keys
+ * only if the other master evicts for it. The client connects to the third node. Both servers get the same requests at
+ * the same rate, because LRU measures time in seconds.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {tagPrefix} from '../../src/base/database-tag.ts'

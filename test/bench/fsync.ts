@@ -1,4 +1,7 @@
-/** What `--fsync always` costs: CPU beside `appendfsync always`, and the latency of a write with one replica beside the disk's own. */
+/**
+ * What `--fsync always` costs: CPU beside `appendfsync always`, and the latency of a write with one replica beside the
+ * disk's own.
+ */
 import {closeSync, fdatasyncSync, openSync, writeSync} from 'node:fs'
 import {join} from 'node:path'
 import {withConnection, type RawConnection} from '../support/raw-connection.ts'

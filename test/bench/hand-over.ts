@@ -1,6 +1,6 @@
 /**
- * The time from a push until a blocked client has the element, with 1,000 clients in BLPOP on one key. One element is in flight at a time, and the client
- * that got it blocks again.
+ * The time from a push until a blocked client has the element, with 1,000 clients in BLPOP on one key. One element is
+ * in flight at a time, and the client that got it blocks again.
  */
 import {once} from 'node:events'
 import {connect, type Socket} from 'node:net'

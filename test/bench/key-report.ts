@@ -1,6 +1,6 @@
 /**
- * `kv keys` on 5 M keys: how close its total is to `used_memory`, and what it costs other clients. Their latency is measured at a fixed rate, in turn without
- * the command and while it runs.
+ * `kv keys` on 5 M keys: how close its total is to `used_memory`, and what it costs other clients. Their latency is
+ * measured at a fixed rate, in turn without the command and while it runs.
  */
 import {execFile} from 'node:child_process'
 import {setTimeout as sleep} from 'node:timers/promises'

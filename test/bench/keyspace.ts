@@ -1,6 +1,7 @@
 /**
- * The keyspace alone: `node test/bench/keyspace.ts [keys] [folder of another checkout]`. CPU for each key of filling, of finding and overwriting at random
- * behind the look-ahead, and the bytes that a key takes. With another checkout both take turns, each in a process of its own; medians.
+ * The keyspace alone: `node test/bench/keyspace.ts [keys] [folder of another checkout]`. CPU for each key of filling,
+ * of finding and overwriting at random behind the look-ahead, and the bytes that a key takes. With another checkout
+ * both take turns, each in a process of its own; medians.
  */
 import {spawnSync} from 'node:child_process'
 import {join} from 'node:path'

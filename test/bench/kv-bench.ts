@@ -1,4 +1,6 @@
-/** `kv bench` as the load generator of the benchmarks here: it works against every server alike, and can hold a rate. */
+/**
+ * `kv bench` as the load generator of the benchmarks here: it works against every server alike, and can hold a rate.
+ */
 import {spawnSync} from 'node:child_process'
 import {join} from 'node:path'
 import {LOAD_CORE} from './processes.ts'

@@ -1,6 +1,6 @@
 /**
- * Tail latency with 5 M keys at half of the load that Redis can take. The rate is held whatever the server does, and latency counts from when a request
- * was due.
+ * Tail latency with 5 M keys at half of the load that Redis can take. The rate is held whatever the server does, and
+ * latency counts from when a request was due.
  */
 import {kvBench} from './kv-bench.ts'
 import {median} from './processes.ts'

@@ -1,4 +1,7 @@
-/** `npm run bench -- [PART] [flags]`; `--list` shows the parts and the flags. Exits 2 on a usage error, and 1 if a part fails. */
+/**
+ * `npm run bench -- [PART] [flags]`; `--list` shows the parts and the flags. Exits 2 on a usage error, and 1 if a part
+ * fails.
+ */
 import freshBuild from '../support/runner/fresh-build.ts'
 import {FLAGS, parseCommandLine, UsageError} from './options.ts'
 import {PARTS, selectParts} from './parts.ts'

@@ -1,6 +1,6 @@
 /**
- * Overwrites strings of 500 B at full speed with the journal on, while a probe sends 1,000 requests a second. It exits 1 if kv's memory or disk keeps growing.
- * One peer follows, for a fifth of the time.
+ * Overwrites strings of 500 B at full speed with the journal on, while a probe sends 1,000 requests a second. It exits
+ * 1 if kv's memory or disk keeps growing. One peer follows, for a fifth of the time.
  */
 import {writeFileSync} from 'node:fs'
 import {Prng} from '../../src/base/prng.ts'
@@ -23,7 +23,9 @@ const PROBE_RATE = 1_000
 const PROBE_KEYS = 100
 const MB = 1e6
 
-/** Memory and disk are the peaks of the slice: a journal grows until it is rewritten, so a single sample says little. */
+/**
+ * Memory and disk are the peaks of the slice: a journal grows until it is rewritten, so a single sample says little.
+ */
 interface Slice {
   readonly writesPerSecond: number
   readonly rssMb: number

@@ -285,7 +285,10 @@ export const PARTS: Readonly<Record<string, Part>> = {
   },
 }
 
-/** The names of the parts that these words ask for: `long requests`, `standalone large crowd`, `eviction`. Errors: UsageError. */
+/**
+ * The names of the parts that these words ask for: `long requests`, `standalone large crowd`, `eviction`. Errors:
+ * UsageError.
+ */
 export function selectParts([first = 'table', ...rest]: readonly string[]): string[] {
   const all = Object.keys(PARTS)
   const group = all.filter((name) => name.split(' ')[0] === first)

@@ -21,7 +21,8 @@ export function cpuUs(pid: number): number {
     .split(' ')
     .map(Number)
   const threadsUs = sum(threadFiles(pid, 'schedstat').map((text) => Number.parseInt(text) / 1000))
-  // schedstat counts nanoseconds, but forgets a thread that has ended. The ticks keep it, but two of them may be rounded away.
+  // schedstat counts nanoseconds, but forgets a thread that has ended. The ticks keep it, but two of them may be
+  // rounded away.
   const gapUs = (ticks[11]! + ticks[12]!) * TICK_US - threadsUs
   if (gapUs > (endedThreadsUs.get(pid) ?? -Infinity) + 2 * TICK_US) endedThreadsUs.set(pid, gapUs)
   return threadsUs + endedThreadsUs.get(pid)! + (ticks[13]! + ticks[14]!) * TICK_US
@@ -52,7 +53,10 @@ export async function onLoadCore<T>(work: () => Promise<T>): Promise<T> {
   return work().finally(() => pin(process.pid, allowed))
 }
 
-/** redis-benchmark, pinned to the other core. `command`: words of a command, with __rand_int__ for a number below `keys`. */
+/**
+ * redis-benchmark, pinned to the other core. `command`: words of a command, with __rand_int__ for a number below
+ * `keys`.
+ */
 export function redisBenchmark(
   port: number,
   requests: number,
@@ -70,7 +74,10 @@ export function redisBenchmark(
   if (status !== 0) throw new Error(`${program} failed: ${stderr}`)
 }
 
-/** Of an even number the mean of the two in the middle: the larger one alone would be the worst of two rounds. NaN for none. */
+/**
+ * Of an even number the mean of the two in the middle: the larger one alone would be the worst of two rounds. NaN for
+ * none.
+ */
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b)
   const half = sorted.length / 2

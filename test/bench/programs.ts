@@ -33,7 +33,10 @@ export function kvProgram(root = REPO_ROOT, name = 'kv'): Program {
   return {name, isKv: true, path: join(root, 'bin/kv'), version: commit === '' ? version : `${version} (${commit})`}
 }
 
-/** The program that the peer's setting names, or else its newest version on the PATH. Errors: UsageError, if the setting names something else. */
+/**
+ * The program that the peer's setting names, or else its newest version on the PATH. Errors: UsageError, if the setting
+ * names something else.
+ */
 export function findPeer(name: PeerName): Program | undefined {
   const {file, setting} = PEERS[name]
   const named = process.env[setting]

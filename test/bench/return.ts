@@ -1,6 +1,6 @@
 /**
- * What a node of three gets over the network when it comes back with its disk, after it was away while 1 % of the keys changed.
- * One replica, values of 100 bytes. Beside it what it got when it joined with nothing.
+ * What a node of three gets over the network when it comes back with its disk, after it was away while 1 % of the keys
+ * changed. One replica, values of 100 bytes. Beside it what it got when it joined with nothing.
  */
 import {mkdtempSync, rmSync} from 'node:fs'
 import {tmpdir} from 'node:os'

@@ -1,6 +1,7 @@
 /**
- * The manual's rolling restart of three nearly full nodes under writes: how long it takes, what the nodes send, and what it costs clients.
- * Half of the data is in database 0 and half in cluster keys. A version without `--on-stop` gets a plain stop.
+ * The manual's rolling restart of three nearly full nodes under writes: how long it takes, what the nodes send, and
+ * what it costs clients. Half of the data is in database 0 and half in cluster keys. A version without `--on-stop` gets
+ * a plain stop.
  */
 import {mkdtempSync, rmSync} from 'node:fs'
 import {tmpdir} from 'node:os'

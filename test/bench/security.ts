@@ -1,4 +1,7 @@
-/** What users and TLS cost, in CPU for each operation. Users are compared on one process, so that only the login differs. */
+/**
+ * What users and TLS cost, in CPU for each operation. Users are compared on one process, so that only the login
+ * differs.
+ */
 import {Authority, tlsFlags} from '../support/certificates.ts'
 import {freePort} from '../support/ports.ts'
 import {kvProgram, requirePeer} from './programs.ts'

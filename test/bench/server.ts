@@ -1,4 +1,6 @@
-/** Starts the servers of benchmarks: kv through `kv node start`, Valkey and Redis. None of them outlives this process. */
+/**
+ * Starts the servers of benchmarks: kv through `kv node start`, Valkey and Redis. None of them outlives this process.
+ */
 import {spawn, type ChildProcess} from 'node:child_process'
 import {once} from 'node:events'
 import {closeSync, openSync, readFileSync, readdirSync, statSync} from 'node:fs'
@@ -105,7 +107,10 @@ export class Server {
     await once(this.#child, 'exit')
   }
 
-  /** Kills the server and starts it again. Returns the seconds from the start until it answers this read without an error. */
+  /**
+   * Kills the server and starts it again. Returns the seconds from the start until it answers this read without an
+   * error.
+   */
   async restart(read: readonly Arg[]): Promise<number> {
     await this.#kill()
     const startedMs = performance.now()

@@ -1,4 +1,7 @@
-/** How long commands take from Enter to the prompt, beside a bare Node.js; medians. Goals on a quiet machine: `--version` 250 ms, `buckets list` 400 ms. */
+/**
+ * How long commands take from Enter to the prompt, beside a bare Node.js; medians. Goals on a quiet machine:
+ * `--version` 250 ms, `buckets list` 400 ms.
+ */
 import {spawnSync} from 'node:child_process'
 import {median, BOTH_CORES} from './processes.ts'
 import {kvProgram} from './programs.ts'

@@ -65,7 +65,9 @@ export async function batchNodes(): Promise<BatchNodes> {
   return nodes
 }
 
-/** By connection, in order: null for a request that the test has yet to answer, or a reply that waits behind such a one. */
+/**
+ * By connection, in order: null for a request that the test has yet to answer, or a reply that waits behind such a one.
+ */
 const DUE = new WeakMap<Socket, (string | null)[]>()
 
 function dueOn(socket: Socket): (string | null)[] {

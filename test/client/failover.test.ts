@@ -1,5 +1,6 @@
 /**
- * The library on three real processes, as a limited user on both ports, while a master is killed and while one hangs: no error, and every count is exact.
+ * The library on three real processes, as a limited user on both ports, while a master is killed and while one hangs:
+ * no error, and every count is exact.
  *
  * @module-tag release
  */

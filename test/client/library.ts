@@ -1,4 +1,6 @@
-/** What the tests of the client library share: a scripted cluster of two nodes, and clients that are closed at the end. */
+/**
+ * What the tests of the client library share: a scripted cluster of two nodes, and clients that are closed at the end.
+ */
 import {formatAddress, type Address} from '../../src/base/address.ts'
 import {keyBucket} from '../../src/base/crc16.ts'
 import {connect, type ConnectOptions, type KvClient} from '../../src/client/index.ts'

@@ -1,6 +1,7 @@
 /**
- * Operations of every kind through the client library, many at a time, on a node in a process of its own; shows how the heap does. `npm run soak:client [operations]`
- * (20 M by default) exits 1 if it grew. The client lives in this process, so run it with --expose-gc.
+ * Operations of every kind through the client library, many at a time, on a node in a process of its own; shows how the
+ * heap does. `npm run soak:client [operations]` (20 M by default) exits 1 if it grew. The client lives in this process,
+ * so run it with --expose-gc.
  */
 import {connect, type KvClient} from '../../src/client/index.ts'
 import {startKvChild} from '../support/kv.ts'
@@ -13,7 +14,10 @@ export interface Soaked {
   readonly errors: number
 }
 
-/** Does so many operations; every tenth part of them the heap is measured. A few calls time out and are aborted on purpose: these paths leak most easily. */
+/**
+ * Does so many operations; every tenth part of them the heap is measured. A few calls time out and are aborted on
+ * purpose: these paths leak most easily.
+ */
 export async function soak(operations: number, say: (text: string) => void = () => undefined): Promise<Soaked> {
   const node = await startKvChild()
   const kv = await connect(`127.0.0.1:${node.port}`)

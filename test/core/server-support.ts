@@ -1,6 +1,6 @@
 /**
- * An engine with a made-up driver, for tests of the server commands: it keeps a parked request and tries it again when it is woken,
- * as src/node does, and writes down what it was asked for. Time stands still until a test moves it.
+ * An engine with a made-up driver, for tests of the server commands: it keeps a parked request and tries it again when
+ * it is woken, as src/node does, and writes down what it was asked for. Time stands still until a test moves it.
  */
 import {DONE, PARKED, WAITING} from '../../src/core/execution/context.ts'
 import {Engine} from '../../src/core/engine.ts'

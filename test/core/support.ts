@@ -1,6 +1,6 @@
 /**
- * An engine on a made-up host: no socket, no clock. Requests go through the real decoder and replies through an independent
- * reader, so that what a test sees is what a client sees.
+ * An engine on a made-up host: no socket, no clock. Requests go through the real decoder and replies through an
+ * independent reader, so that what a test sees is what a client sees.
  */
 import {SPREAD_PHASES, type SpreadPhase} from '../../src/base/spread.ts'
 import {NO_DATABASE} from '../../src/core/execution/command/database-indexes.ts'

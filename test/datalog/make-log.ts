@@ -1,4 +1,7 @@
-/** Logs for tests: random entries that follow each other as a data-log node would write them, and what a reader gives back. */
+/**
+ * Logs for tests: random entries that follow each other as a data-log node would write them, and what a reader gives
+ * back.
+ */
 import {
   encodeLogLines,
   SNAPSHOT_FIRST,

@@ -1,6 +1,6 @@
 /**
- * A disk in memory that forgets what was not synced, fails or stops at any call, and can be copied. Paths are flat: one folder of files. Contents are never
- * changed in place, so copies are cheap.
+ * A disk in memory that forgets what was not synced, fails or stops at any call, and can be copied. Paths are flat: one
+ * folder of files. Contents are never changed in place, so copies are cheap.
  */
 import {FolderInUse} from '../../src/disk/folder-lock.ts'
 import type {OpenFile} from '../../src/disk/durable-file.ts'
@@ -51,7 +51,9 @@ export class MemoryDisk {
     return Object.fromEntries([...this.entries].map(([path, {data}]) => [path, data]))
   }
 
-  /** As the process left it: the system lives on and so does what it was given, but what was not synced still is not. */
+  /**
+   * As the process left it: the system lives on and so does what it was given, but what was not synced still is not.
+   */
   afterKill(): MemoryDisk {
     const disk = new MemoryDisk()
     disk.entries = new Map(this.entries)

@@ -1,6 +1,7 @@
 /**
- * An engine whose changes are written down in a log, as a data-log node does it: image first, records after, and now and then the
- * connection is lost, so that an image stays unfinished or a new one must begin. It keeps in mind what the log should give back.
+ * An engine whose changes are written down in a log, as a data-log node does it: image first, records after, and now
+ * and then the connection is lost, so that an image stays unfinished or a new one must begin. It keeps in mind what the
+ * log should give back.
  */
 import fc from 'fast-check'
 import {BucketSnapshot} from '../../src/core/storage/keyspace/bucket-snapshot.ts'

@@ -1,4 +1,7 @@
-/** The Compose file, the systemd unit and the Dockerfile: their own tools accept them, and their start lines run as processes. */
+/**
+ * The Compose file, the systemd unit and the Dockerfile: their own tools accept them, and their start lines run as
+ * processes.
+ */
 import {writeFileSync} from 'node:fs'
 import {expect, test} from 'vitest'
 import {KV_VERSION} from '../../src/constants.ts'

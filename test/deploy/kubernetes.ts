@@ -65,7 +65,10 @@ export async function parseYaml(text: string): Promise<Resource[]> {
   return JSON.parse(stdout) as Resource[]
 }
 
-/** `contents`: the keys of each Secret and ConfigMap, by `secret/NAME` and `config/NAME`. `fields`: the values of the downward API. */
+/**
+ * `contents`: the keys of each Secret and ConfigMap, by `secret/NAME` and `config/NAME`. `fields`: the values of the
+ * downward API.
+ */
 export function lineOf(
   pod: Pod,
   container: Container,

@@ -1,6 +1,6 @@
 /**
- * Runs the start lines of the deployment files as plain processes. Each machine's paths move into a temporary folder, its name becomes 127.0.0.1, and flags replace
- * its ports with free ones. Everything else is as the file has it.
+ * Runs the start lines of the deployment files as plain processes. Each machine's paths move into a temporary folder,
+ * its name becomes 127.0.0.1, and flags replace its ports with free ones. Everything else is as the file has it.
  */
 import {mkdirSync, readFileSync, writeFileSync} from 'node:fs'
 import {dirname} from 'node:path'

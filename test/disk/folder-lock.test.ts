@@ -1,5 +1,6 @@
 /**
- * One process at a time in a folder, also if the other runs where its pid means nothing here: in another container, or on another machine.
+ * One process at a time in a folder, also if the other runs where its pid means nothing here: in another container, or
+ * on another machine.
  *
  * @module-tag release
  */

@@ -1,5 +1,6 @@
 /**
- * The examples of src/docs/client.md, run as they stand there: what they print is what their comments say. And its tables, against the code.
+ * The examples of src/docs/client.md, run as they stand there: what they print is what their comments say. And its
+ * tables, against the code.
  *
  * @module-tag release
  */

@@ -1,4 +1,7 @@
-/** Makes the client library's table of key positions from the server's specs. `npm run docs` writes it, and a test compares. */
+/**
+ * Makes the client library's table of key positions from the server's specs. `npm run docs` writes it, and a test
+ * compares.
+ */
 import {ALL_COMMANDS} from '../../src/core/commands/all.ts'
 import {keyPlaces, type KeyPlaces} from '../../src/client/commands/key-positions.ts'
 import type {CommandSpec, KeySpec} from '../../src/core/execution/command/command.ts'

@@ -1,4 +1,7 @@
-/** The pages of the manual that are made from the code: commands.md and errors.md whole, and the tables of others. `npm run docs` writes them, a test compares. */
+/**
+ * The pages of the manual that are made from the code: commands.md and errors.md whole, and the tables of others. `npm
+ * run docs` writes them, a test compares.
+ */
 import {readFileSync} from 'node:fs'
 import {ALL_COMMANDS} from '../../src/core/commands/all.ts'
 import {ERROR_KINDS, EXIT} from '../../src/errors.ts'

@@ -1,5 +1,6 @@
 /**
- * Every command of the README, in its order, on real nodes; what is left out or done with other figures is listed with its reason.
+ * Every command of the README, in its order, on real nodes; what is left out or done with other figures is listed with
+ * its reason.
  *
  * @module-tag ci
  */

@@ -1,6 +1,7 @@
 /**
- * The commands of a page of the manual, run as a person would who types them one after the other: what serves goes on in the background, everything
- * else must end with exit code 0. Only ports are others (those of the page may be taken), and paths: the page's `./` is a folder of the test's own.
+ * The commands of a page of the manual, run as a person would who types them one after the other: what serves goes on
+ * in the background, everything else must end with exit code 0. Only ports are others (those of the page may be taken),
+ * and paths: the page's `./` is a folder of the test's own.
  */
 import {readFileSync} from 'node:fs'
 import {join} from 'node:path'
@@ -61,7 +62,10 @@ export class Typist {
     this.#folder = folder
   }
 
-  /** Runs one line; throws what it printed if it does not do what it should. Returns the output of a command that ends by itself. */
+  /**
+   * Runs one line; throws what it printed if it does not do what it should. Returns the output of a command that ends
+   * by itself.
+   */
   async type(line: string): Promise<string> {
     const text = await this.#withOurPorts(line)
     if (SERVING.test(line)) await this.#serve(text)

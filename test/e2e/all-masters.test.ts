@@ -1,6 +1,6 @@
 /**
- * Cluster clients on three nodes, each of which is master of some buckets and replica of others. A client must find all three masters, reach all keys
- * with its commands for all masters, and never be redirected.
+ * Cluster clients on three nodes, each of which is master of some buckets and replica of others. A client must find all
+ * three masters, reach all keys with its commands for all masters, and never be redirected.
  *
  * @module-tag release
  */

@@ -1,5 +1,6 @@
 /**
- * Three processes with the same `--bootstrap-expect 3` line: whatever the order, the crashes and the wiped disks, there is one cluster.
+ * Three processes with the same `--bootstrap-expect 3` line: whatever the order, the crashes and the wiped disks, there
+ * is one cluster.
  *
  * @module-tag release
  */

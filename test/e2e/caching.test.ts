@@ -1,5 +1,6 @@
 /**
- * What clients keep stays true while buckets move and nodes die; who listens to a sharded channel is told when it moves; events of keys.
+ * What clients keep stays true while buckets move and nodes die; who listens to a sharded channel is told when it
+ * moves; events of keys.
  *
  * @module-tag release
  */

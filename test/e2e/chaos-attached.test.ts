@@ -1,5 +1,6 @@
 /**
- * `kv chaos --attach` as a person uses it: nodes that were started by hand, and a shell script that stops, kills, pauses and starts them.
+ * `kv chaos --attach` as a person uses it: nodes that were started by hand, and a shell script that stops, kills,
+ * pauses and starts them.
  *
  * @module-tag release
  */
@@ -73,7 +74,8 @@ test('a cluster that runs already is tested, and left whole', async () => {
     mkdirSync(join(folder, String(port)))
     const clock = `const now = Date.now; Date.now = () => now() + ${CLOCKS_AHEAD_MS[i]}`
     writeFileSync(join(folder, String(port), 'options'), `--import data:text/javascript,${encodeURIComponent(clock)}`)
-    writeFileSync(join(folder, 'seeds'), ports.slice(0, Math.max(1, i)).map((seed) => `127.0.0.1:${seed}`).join()) // prettier-ignore
+    // prettier-ignore
+    writeFileSync(join(folder, 'seeds'), ports.slice(0, Math.max(1, i)).map((seed) => `127.0.0.1:${seed}`).join())
     if (i === 0) writeFileSync(join(folder, 'start.sh'), START.replace(/ --join "\S+ \S+"/, ''))
     pidFiles.push(join(folder, String(port), 'pid'))
     const started = await run('sh', [join(folder, 'start.sh'), String(port)], {timeoutMs: 40_000, env})
@@ -85,7 +87,8 @@ test('a cluster that runs already is tested, and left whole', async () => {
   await waitFor('the cluster is healthy', check, {timeoutMs: 60_000, intervalMs: 500})
 
   const report = join(folder, 'report')
-  const flags = ['--seconds', '45', '--every', '3s', '--rate', '500', '--clients', '20', '--seed', '3', '--report', report] // prettier-ignore
+  // prettier-ignore
+  const flags = ['--seconds', '45', '--every', '3s', '--rate', '500', '--clients', '20', '--seed', '3', '--report', report]
   const tested = await run(KV, ['chaos', '--attach', node, '--on-fault', join(folder, 'on-fault.sh'), ...flags], {
     timeoutMs: 200_000,
     env,

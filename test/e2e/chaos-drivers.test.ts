@@ -1,5 +1,6 @@
 /**
- * The drivers of kv chaos with real processes: what they say that they do happens, what they must not do they refuse, and nothing survives them.
+ * The drivers of kv chaos with real processes: what they say that they do happens, what they must not do they refuse,
+ * and nothing survives them.
  *
  * @module-tag release
  */
@@ -240,7 +241,8 @@ test(
     expect(driver.addresses()).toHaveLength(3)
     // Not before it is calm.
     const paused = await injected(driver, 'pause')
-    const pid = inner.places.find(({address}) => driver.places.find(({name}) => name === paused.places[0])?.address.port === address.port)!.pid! // prettier-ignore
+    // prettier-ignore
+    const pid = inner.places.find(({address}) => driver.places.find(({name}) => name === paused.places[0])?.address.port === address.port)!.pid!
     // A process stops when it next has a processor.
     await expect.poll(() => readFileSync(`/proc/${pid}/stat`, 'utf8'), {timeout: 10_000}).toMatch(/^\d+ \(.*\) T/)
     await driver.heal()

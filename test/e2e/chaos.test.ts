@@ -1,5 +1,6 @@
 /**
- * `kv chaos` as a person runs it, on real processes: a right cluster passes, planted bugs are found, and nothing that it started survives it.
+ * `kv chaos` as a person runs it, on real processes: a right cluster passes, planted bugs are found, and nothing that
+ * it started survives it.
  *
  * @module-tag release
  */

@@ -1,5 +1,6 @@
 /**
- * The client library's subscriptions on a real cluster: every node's messages arrive, and a sharded channel follows its bucket over a move, a stop and a crash.
+ * The client library's subscriptions on a real cluster: every node's messages arrive, and a sharded channel follows its
+ * bucket over a move, a stop and a crash.
  *
  * @module-tag release
  */

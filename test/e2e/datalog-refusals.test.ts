@@ -1,5 +1,6 @@
 /**
- * What `kv log start` and `kv log replay` refuse, or cannot go on with: each says what is wrong in its last line, and ends with its own exit code.
+ * What `kv log start` and `kv log replay` refuse, or cannot go on with: each says what is wrong in its last line, and
+ * ends with its own exit code.
  *
  * @module-tag release
  */

@@ -1,6 +1,6 @@
 /**
- * The data log with real processes: whatever happens to the nodes of a cluster and to the log node while clients write, what the files give back
- * is what the cluster had. And what is left of a cluster of which all data nodes die at once.
+ * The data log with real processes: whatever happens to the nodes of a cluster and to the log node while clients write,
+ * what the files give back is what the cluster had. And what is left of a cluster of which all data nodes die at once.
  *
  * @module-tag release
  */
@@ -56,7 +56,10 @@ function lastSegment(dir: string): {readonly name: string; readonly bytes: numbe
   return {name, bytes: statSync(join(dir, name)).size}
 }
 
-/** Everything that may happen to the nodes and to the log node, one after the other and some of it at once, while the load goes on. */
+/**
+ * Everything that may happen to the nodes and to the log node, one after the other and some of it at once, while the
+ * load goes on.
+ */
 async function disturb(
   nodes: ProcessCluster,
   data: readonly NodeProcess[],

@@ -1,5 +1,6 @@
 /**
- * Causes each kind of event in a cluster of real processes. It must then be in `kv events`, in a node's log and in that node's metrics.
+ * Causes each kind of event in a cluster of real processes. It must then be in `kv events`, in a node's log and in that
+ * node's metrics.
  *
  * @module-tag release
  */
@@ -14,7 +15,10 @@ import {waitFor} from '../support/wait.ts'
 import {isAtRest} from '../node/live-node.ts'
 import type {Child} from '../support/child.ts'
 
-/** A migration needs a Redis server, a lack of memory needs full nodes, and a fault needs a bug. They have tests of their own. */
+/**
+ * A migration needs a Redis server, a lack of memory needs full nodes, and a fault needs a bug. They have tests of
+ * their own.
+ */
 const KINDS = Object.keys(EVENT_KINDS).filter((kind) => !['migration', 'memory', 'fault'].includes(kind))
 const WAIT = {timeoutMs: 60_000, intervalMs: 200}
 

@@ -1,5 +1,6 @@
 /**
- * The history after real crashes: `kv chaos` kills nodes, then all of them are restarted, and `kv events` must have every kill.
+ * The history after real crashes: `kv chaos` kills nodes, then all of them are restarted, and `kv events` must have
+ * every kill.
  *
  * @module-tag release
  */
@@ -15,7 +16,10 @@ import {ProcessCluster, type NodeProcess} from './support/processes.ts'
 import type {HistoryEvent} from '../../src/base/monitoring/cluster-event.ts'
 import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
-/** The tester's hook only asks, by the name of a file. The test owns the processes; it carries the request out, and deletes the file. */
+/**
+ * The tester's hook only asks, by the name of a file. The test owns the processes; it carries the request out, and
+ * deletes the file.
+ */
 const ON_FAULT = `#!/bin/sh
 request="$(dirname "$0")/$2-\${3##*:}.request"
 touch "$request"

@@ -1,4 +1,7 @@
-/** The smallest real proof: three node processes with data dirs, one of them killed under load. faults.test.ts has longer runs. */
+/**
+ * The smallest real proof: three node processes with data dirs, one of them killed under load. faults.test.ts has
+ * longer runs.
+ */
 import {expect, onTestFinished, test} from 'vitest'
 import {waitFor} from '../support/wait.ts'
 import {Load} from './support/load.ts'

@@ -1,6 +1,7 @@
 /**
- * Real processes under load that is checked for linearizability: what kill -9 and SIGSTOP may cost; planned.test.ts has what costs nothing. Stock clients
- * work beside it; of them only wrong reads are judged, since a fault may cost an error.
+ * Real processes under load that is checked for linearizability: what kill -9 and SIGSTOP may cost; planned.test.ts has
+ * what costs nothing. Stock clients work beside it; of them only wrong reads are judged, since a fault may cost an
+ * error.
  *
  * @module-tag release
  */

@@ -1,6 +1,7 @@
 /**
- * kv as somebody has it who never saw this checkout: packed, and from a git URL, each installed into an empty folder. There it runs a cluster, the demo, the proxy and the tester, and
- * programs in TypeScript, as ES module and as CommonJS use the client library.
+ * kv as somebody has it who never saw this checkout: packed, and from a git URL, each installed into an empty folder.
+ * There it runs a cluster, the demo, the proxy and the tester, and programs in TypeScript, as ES module and as CommonJS
+ * use the client library.
  *
  * @module-tag release
  */

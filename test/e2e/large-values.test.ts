@@ -46,7 +46,8 @@ test(
     const before = await revision()
     expect(String(await ask(entry, 'SET', 'model', VALUE))).toBe('+OK\r\n')
     await expectValue(entry)
-    // The only change may be the entry that records the bucket's weight. Losing and restoring a copy takes at least two.
+    // The only change may be the entry that records the bucket's weight. Losing and restoring a copy takes at least
+    // two.
     await nodes.settled(2, PATIENCE_MS)
     expect(await revision()).toBeLessThanOrEqual(before + 1)
 

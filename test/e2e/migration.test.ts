@@ -1,6 +1,6 @@
 /**
- * `kv migrate` as it is deployed: applications keep working while the follower is killed, a kv node is killed and the source fails over. The source is the
- * server that VALKEY_SERVER names, or else Redis.
+ * `kv migrate` as it is deployed: applications keep working while the follower is killed, a kv node is killed and the
+ * source fails over. The source is the server that VALKEY_SERVER names, or else Redis.
  *
  * @module-tag release
  */

@@ -1,5 +1,6 @@
 /**
- * The manual's procedures for stopping nodes, on three processes with data dirs: restart, stop of the cluster, and what a lost disk costs after each.
+ * The manual's procedures for stopping nodes, on three processes with data dirs: restart, stop of the cluster, and what
+ * a lost disk costs after each.
  *
  * @module-tag release
  */

@@ -1,6 +1,7 @@
 /**
- * Planned work under load, which must not notice: stock clients see no error and no wrong read, and what kv's own client was told is linearizable. A node joins, an
- * operator moves buckets and has them spread again, and each node in turn is stopped with SIGTERM and started again.
+ * Planned work under load, which must not notice: stock clients see no error and no wrong read, and what kv's own
+ * client was told is linearizable. A node joins, an operator moves buckets and has them spread again, and each node in
+ * turn is stopped with SIGTERM and started again.
  *
  * @module-tag release
  */
@@ -13,7 +14,10 @@ import {ProcessCluster} from './support/processes.ts'
 
 const NODES = 3
 const COPIES = 2
-/** What each client must have done between one piece of work and the next, and in all: a client that stands still sees no error. */
+/**
+ * What each client must have done between one piece of work and the next, and in all: a client that stands still sees
+ * no error.
+ */
 const STEP_OPERATIONS = 20
 const OPERATIONS_MIN = 500
 const CHECK_TIMEOUT_MS = 60_000

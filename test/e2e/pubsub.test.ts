@@ -1,5 +1,6 @@
 /**
- * Messages between real nodes: whoever is subscribed anywhere hears what is published anywhere, with stock clients and without.
+ * Messages between real nodes: whoever is subscribed anywhere hears what is published anywhere, with stock clients and
+ * without.
  *
  * @module-tag ci
  */

@@ -1,6 +1,7 @@
 /**
- * A cluster of a release is upgraded node by node while stock clients and the tester's work, and in the end the feature level rises:
- * no stock client sees an error, no answer is wrong, and who is older then is turned away with words. In the release tier one node also goes back and forth.
+ * A cluster of a release is upgraded node by node while stock clients and the tester's work, and in the end the feature
+ * level rises: no stock client sees an error, no answer is wrong, and who is older then is turned away with words. In
+ * the release tier one node also goes back and forth.
  *
  * @module-tag release
  * @module-tag scaled
@@ -47,7 +48,10 @@ async function askMasters(nodes: readonly VersionedNode[], requests: readonly st
   return requests.map((_, i) => replies.map((all) => all[i]!).find((reply) => !reply.startsWith('-MOVED')) ?? 'nobody')
 }
 
-/** Stores every type in the old version. In the end the new one writes snapshots of it in its own format, and restarts from them. */
+/**
+ * Stores every type in the old version. In the end the new one writes snapshots of it in its own format, and restarts
+ * from them.
+ */
 async function writeTypes(nodes: readonly VersionedNode[]): Promise<{checkAfterRestart(): Promise<void>}> {
   const reads = [
     ...TYPE_READS.filter(([name]) => !/^(DBSIZE|FCALL|FUNCTION)$/.test(name!)),

@@ -1,6 +1,7 @@
 /**
- * The way of src/docs/security.md, with stock clients at work all the time: a cluster of the last release without TLS is upgraded, encrypted, given users,
- * closed to plain text and to `default`, and has its certificate renewed. No client sees an error.
+ * The way of src/docs/security.md, with stock clients at work all the time: a cluster of the last release without TLS
+ * is upgraded, encrypted, given users, closed to plain text and to `default`, and has its certificate renewed. No
+ * client sees an error.
  *
  * @module-tag release
  */

@@ -1,5 +1,6 @@
 /**
- * Eight Sentinel clients on the sentinel ports of one cluster, across SENTINEL FAILOVER, a graceful stop and a kill of the master.
+ * Eight Sentinel clients on the sentinel ports of one cluster, across SENTINEL FAILOVER, a graceful stop and a kill of
+ * the master.
  *
  * @module-tag ci
  */

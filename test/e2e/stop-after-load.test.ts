@@ -1,5 +1,6 @@
 /**
- * A node is stopped or killed at a random moment after `--load`, or after a change of the fsync mode, while a client writes.
+ * A node is stopped or killed at a random moment after `--load`, or after a change of the fsync mode, while a client
+ * writes.
  *
  * @module-tag ci
  * @module-tag scaled

@@ -1,6 +1,6 @@
 /**
- * Two data nodes and a third member that only votes survive the crash of one data node: the two that are left agree that it is gone, and the
- * other copy of each bucket becomes its master.
+ * Two data nodes and a third member that only votes survive the crash of one data node: the two that are left agree
+ * that it is gone, and the other copy of each bucket becomes its master.
  *
  * @module-tag release
  */

@@ -1,4 +1,6 @@
-/** Random scripts on redis-server and on an engine: conversions both ways, errors, and the libraries that Redis adds. */
+/**
+ * Random scripts on redis-server and on an engine: conversions both ways, errors, and the libraries that Redis adds.
+ */
 import {TestEngine, encode} from '../core/support.ts'
 import {seededRandom} from '../support/random.ts'
 import {withConnection} from '../support/raw-connection.ts'

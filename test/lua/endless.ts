@@ -1,4 +1,7 @@
-/** Scripts that would take a node's time, memory or stack, and how the error begins that ends each under a `script-time-limit` of 10 ms. */
+/**
+ * Scripts that would take a node's time, memory or stack, and how the error begins that ends each under a
+ * `script-time-limit` of 10 ms.
+ */
 const [TIME, MEMORY, STACK] = [/^BUSY /, /^ERR not enough memory/, /stack overflow|^BUSY /]
 
 export const ENDLESS: Readonly<Record<string, readonly [source: string, error: RegExp]>> = {

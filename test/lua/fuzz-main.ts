@@ -1,4 +1,7 @@
-/** `npm run fuzz:scripts [count] [first seed]`: so many random programs beside lua5.1, and as many scripts beside redis-server. */
+/**
+ * `npm run fuzz:scripts [count] [first seed]`: so many random programs beside lua5.1, and as many scripts beside
+ * redis-server.
+ */
 import {startRedis} from '../support/redis.ts'
 import {differencesFromLua} from './beside-lua.ts'
 import {differencesFromRedis} from './beside-redis.ts'

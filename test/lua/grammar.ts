@@ -1,4 +1,7 @@
-/** Random text from rules: in an alternative, `<name>` stands for one of that rule's. The deeper it gets, the more it takes the first ones, which must end. */
+/**
+ * Random text from rules: in an alternative, `<name>` stands for one of that rule's. The deeper it gets, the more it
+ * takes the first ones, which must end.
+ */
 import type {Random} from '../support/random.ts'
 
 export type Rules = Readonly<Record<string, readonly string[] | ((random: Random) => string)>>

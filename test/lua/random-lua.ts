@@ -1,6 +1,6 @@
 /**
- * Random Lua that ends. It stays clear of what Lua leaves open: the length of a table with holes, addresses, the last digit of a sine, and a local that
- * changes in the middle of an expression.
+ * Random Lua that ends. It stays clear of what Lua leaves open: the length of a table with holes, addresses, the last
+ * digit of a sine, and a local that changes in the middle of an expression.
  */
 import {BYTES, expand, lines, literalOf, words} from './grammar.ts'
 import type {Random} from '../support/random.ts'

@@ -19,7 +19,10 @@ const DEFAULTS: NodeOptions = {
   clientIdleTimeoutS: 0,
 }
 
-/** Starts a node in this process; it is stopped at the end of the test. Such nodes all stall together, so they need no watchdog. */
+/**
+ * Starts a node in this process; it is stopped at the end of the test. Such nodes all stall together, so they need no
+ * watchdog.
+ */
 export async function liveNode(options: Partial<NodeOptions> = {}, log?: NodeLog): Promise<RunningNode> {
   const node = await startNode({...DEFAULTS, hasWatchdog: false, ...options}, log)
   onTestFinished(async () => {
@@ -74,7 +77,10 @@ export interface NodeChild extends Child {
   exit(): NodeExit | null
 }
 
-/** Starts a node in a process of its own, which is killed at the end of the test. `before`: what stands before its script, and its environment. Throws if it does not start. */
+/**
+ * Starts a node in a process of its own, which is killed at the end of the test. `before`: what stands before its
+ * script, and its environment. Throws if it does not start.
+ */
 export async function nodeChild(
   options: Partial<NodeOptions> = {},
   before: {readonly args: readonly string[]; readonly env: Readonly<Record<string, string>>} = {args: [], env: {}},

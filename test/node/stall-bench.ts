@@ -1,7 +1,8 @@
 /**
- * How long the loop of a node stalls while it saves, rewrites its log and loads, by hand: `node test/node/stall-bench.ts [keys] [bytes]`.
- * The node runs in this process; a client of it only polls. Prints the longest turns of the loop, in ms of the clock and in
- * ms of CPU time of this thread: on a machine that is busy with other work the clock counts what others take.
+ * How long the loop of a node stalls while it saves, rewrites its log and loads, by hand: `node
+ * test/node/stall-bench.ts [keys] [bytes]`. The node runs in this process; a client of it only polls. Prints the
+ * longest turns of the loop, in ms of the clock and in ms of CPU time of this thread: on a machine that is busy with
+ * other work the clock counts what others take.
  */
 import {mkdtempSync, rmSync, statSync} from 'node:fs'
 import {tmpdir} from 'node:os'

@@ -1,5 +1,6 @@
 /**
- * `kv proxy` under the worst conditions: nothing runs twice, no reply reaches another user, and its memory stays bounded.
+ * `kv proxy` under the worst conditions: nothing runs twice, no reply reaches another user, and its memory stays
+ * bounded.
  *
  * @module-tag release
  */

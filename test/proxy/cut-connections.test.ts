@@ -1,6 +1,6 @@
 /**
- * Random pipelines go to one node directly, and to another through the proxy, whose connections are cut at random bytes in both directions. The replies must be
- * the same.
+ * Random pipelines go to one node directly, and to another through the proxy, whose connections are cut at random bytes
+ * in both directions. The replies must be the same.
  *
  * @module-tag scaled
  */

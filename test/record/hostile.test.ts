@@ -33,7 +33,9 @@ function makeCorpus(prng: Prng, count: number): Buffer[] {
   return Array.from({length: count}, () => goodFrame(prng, writer))
 }
 
-/** Reads all there is and holds it to what a cursor promises of any bytes. Returns the records that it took for good. */
+/**
+ * Reads all there is and holds it to what a cursor promises of any bytes. Returns the records that it took for good.
+ */
 function exhaust(cursor: RecordCursor, off: number, end: number): number {
   let records = 0
   let last = off
@@ -123,7 +125,9 @@ test('frame: hostile bytes are refused, wait for a bounded rest, or are what a C
   for (const count of Object.values(verdicts)) expect(count).toBeGreaterThan(CASES / 50)
 })
 
-/** Makes length (mostly) and CRCs right again, as far as there are bytes: damage that only a hostile writer can make. */
+/**
+ * Makes length (mostly) and CRCs right again, as far as there are bytes: damage that only a hostile writer can make.
+ */
 function reseal(bytes: Buffer): void {
   if (bytes.length < FRAME_HEAD_BYTES) return
   bytes.write('KVB\x01', 0, 'latin1')

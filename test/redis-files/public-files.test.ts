@@ -1,6 +1,7 @@
 /**
- * Every RDB and append-only file below the folder that KV_TESTS_RDB_FILES names gives the keys that a real server gives from it, or a refusal that names a module or
- * a type. Such files are in the test folders of Valkey and of redis-rdb-tools. Files that Redis 7.0 cannot read also need REDIS_SERVER or VALKEY_SERVER.
+ * Every RDB and append-only file below the folder that KV_TESTS_RDB_FILES names gives the keys that a real server gives
+ * from it, or a refusal that names a module or a type. Such files are in the test folders of Valkey and of
+ * redis-rdb-tools. Files that Redis 7.0 cannot read also need REDIS_SERVER or VALKEY_SERVER.
  *
  * @module-tag release
  */

@@ -1,5 +1,6 @@
 /**
- * Random data goes from real servers into kv, and out to each of them: by files, by payloads and by MIGRATE. REDIS_SERVER and VALKEY_SERVER name newer servers.
+ * Random data goes from real servers into kv, and out to each of them: by files, by payloads and by MIGRATE.
+ * REDIS_SERVER and VALKEY_SERVER name newer servers.
  *
  * @module-tag release
  * @module-tag scaled

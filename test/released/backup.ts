@@ -1,4 +1,6 @@
-/** Format 1 of backups. `node test/released/backup.ts` made format-1.backup; it has what types.ts writes, and a user. */
+/**
+ * Format 1 of backups. `node test/released/backup.ts` made format-1.backup; it has what types.ts writes, and a user.
+ */
 import {join} from 'node:path'
 import {backUp} from '../tools/backup/support.ts'
 import {startKv} from '../support/kv.ts'

@@ -1,4 +1,7 @@
-/** What was stored when the fixtures of a release were made: every kind of key that it had. Times lie so far ahead that they never come. */
+/**
+ * What was stored when the fixtures of a release were made: every kind of key that it had. Times lie so far ahead that
+ * they never come.
+ */
 import {withConnection, type Arg} from '../support/raw-connection.ts'
 
 export const EXPIRES_AT = 4_102_444_800_000

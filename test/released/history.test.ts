@@ -1,4 +1,7 @@
-/** The history as feature level 7 stores it: stamped entries of the Raft log, and the snapshot of the map that they lead to. */
+/**
+ * The history as feature level 7 stores it: stamped entries of the Raft log, and the snapshot of the map that they lead
+ * to.
+ */
 import {readFileSync} from 'node:fs'
 import {expect, test} from 'vitest'
 import {ClusterMap} from '../../src/core/cluster/map/cluster-map.ts'

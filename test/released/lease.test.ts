@@ -1,4 +1,6 @@
-/** The entries that change the lease, and a snapshot of the cluster map with its terms, as feature level 8 stores them. */
+/**
+ * The entries that change the lease, and a snapshot of the cluster map with its terms, as feature level 8 stores them.
+ */
 import {readFileSync} from 'node:fs'
 import {expect, test} from 'vitest'
 import {ClusterMap} from '../../src/core/cluster/map/cluster-map.ts'

@@ -1,4 +1,7 @@
-/** A migration in the middle of its cutover, as feature level 7 stores it: entries of the Raft log, and the snapshot of the map that they lead to. */
+/**
+ * A migration in the middle of its cutover, as feature level 7 stores it: entries of the Raft log, and the snapshot of
+ * the map that they lead to.
+ */
 import {readFileSync} from 'node:fs'
 import {expect, test} from 'vitest'
 import {ClusterMap} from '../../src/core/cluster/map/cluster-map.ts'

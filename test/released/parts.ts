@@ -1,6 +1,6 @@
 /**
- * Format 3 of logs and format 5 of savefiles. `node test/released/parts.ts` made parts.json.zst: a node's log with a compressed snapshot and
- * changes behind it, its savefile, and what clients read from it.
+ * Format 3 of logs and format 5 of savefiles. `node test/released/parts.ts` made parts.json.zst: a node's log with a
+ * compressed snapshot and changes behind it, its savefile, and what clients read from it.
  */
 import {cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync} from 'node:fs'
 import {tmpdir} from 'node:os'

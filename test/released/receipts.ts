@@ -1,6 +1,6 @@
 /**
- * Format 4 of logs and format 6 of savefiles. `node test/released/receipts.ts` made receipts.json.zst: the log and the savefile of a master that has run
- * forwarded writes before and after a snapshot, and what clients read from it.
+ * Format 4 of logs and format 6 of savefiles. `node test/released/receipts.ts` made receipts.json.zst: the log and the
+ * savefile of a master that has run forwarded writes before and after a snapshot, and what clients read from it.
  */
 import {cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync} from 'node:fs'
 import {tmpdir} from 'node:os'

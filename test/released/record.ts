@@ -1,10 +1,12 @@
 /**
- * `node test/released/record.ts DIR`: writes down what a release promises to all later ones, from the checkout that it is run in. Run once for a release with a new
- * format or feature level; the tests beside this file then open it for ever.
+ * `node test/released/record.ts DIR`: writes down what a release promises to all later ones, from the checkout that it
+ * is run in. Run once for a release with a new format or feature level; the tests beside this file then open it for
+ * ever.
  *
  *   program.json.zst        the program itself, for rolling upgrades: dist, bin, package.json
  *   map-entries.json.zst    entries of the agreed log, whether each changed the map, and the map in the end
- *   stored.json.zst         savefiles, a data log (compressed, sealed and open segments, a torn tail), data dirs, contexts
+ *   stored.json.zst         savefiles, a data log (compressed, sealed and open segments, a torn tail), data dirs,
+ *                           contexts
  *   content.json            what clients read from it
  */
 import {execFileSync} from 'node:child_process'
@@ -71,7 +73,8 @@ function recordEntries(): void {
     applied.get(this)?.push([result.changed, structuredClone(entry)])
     return result
   }
-  const runs = [{}, {nodes: 5, replicas: 2, log: 'sync'}, {log: 'async'}, {nodes: 6}, {buckets: 16_384, seconds: 6}, {isMixed: false, isStandalone: true, isSpread: true}] as const // prettier-ignore
+  // prettier-ignore
+  const runs = [{}, {nodes: 5, replicas: 2, log: 'sync'}, {log: 'async'}, {nodes: 6}, {buckets: 16_384, seconds: 6}, {isMixed: false, isStandalone: true, isSpread: true}] as const
   const records = runs.map((options, i) => {
     applied.clear()
     runSeed(11 + i, {seconds: 25, ...options})

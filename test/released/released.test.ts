@@ -1,4 +1,6 @@
-/** What each release stored, and what its nodes agree on, means the same to this version. `record.ts` made the folders. */
+/**
+ * What each release stored, and what its nodes agree on, means the same to this version. `record.ts` made the folders.
+ */
 import {existsSync, readFileSync, truncateSync} from 'node:fs'
 import {join} from 'node:path'
 import {fileURLToPath} from 'node:url'

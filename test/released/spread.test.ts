@@ -1,4 +1,7 @@
-/** What feature level 8 stores of a spread database: the entries of its phases, a snapshot of the cluster map, the catalog of files, and a receipt with a gap. */
+/**
+ * What feature level 8 stores of a spread database: the entries of its phases, a snapshot of the cluster map, the
+ * catalog of files, and a receipt with a gap.
+ */
 import {readFileSync} from 'node:fs'
 import {expect, test} from 'vitest'
 import {ClusterMap} from '../../src/core/cluster/map/cluster-map.ts'

@@ -1,6 +1,6 @@
 /**
- * The records and functions that feature level 5 brought, as version 0.5 stores them. `node test/released/types.ts` made types.json.zst: a node's log, its savefile, and
- * what clients read from it.
+ * The records and functions that feature level 5 brought, as version 0.5 stores them. `node test/released/types.ts`
+ * made types.json.zst: a node's log, its savefile, and what clients read from it.
  */
 import {cpSync, mkdtempSync, rmSync, writeFileSync} from 'node:fs'
 import {tmpdir} from 'node:os'

@@ -1,4 +1,7 @@
-/** Users as version 0.6 stores them. `node test/released/users.ts` made users.json.zst: a data dir, and a savefile of format 4. */
+/**
+ * Users as version 0.6 stores them. `node test/released/users.ts` made users.json.zst: a data dir, and a savefile of
+ * format 4.
+ */
 import {join} from 'node:path'
 import {startKv} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'

@@ -2,7 +2,10 @@
 import {assert} from '../../src/base/assert.ts'
 import {BAD, COMPLETE, RequestDecoder} from '../../src/resp/request-decoder.ts'
 
-/** What a decoder says to an input: the requests it found, each as its arguments in Latin-1, and the error that ended it. */
+/**
+ * What a decoder says to an input: the requests it found, each as its arguments in Latin-1, and the error that ended
+ * it.
+ */
 export interface Verdict {
   readonly requests: readonly (readonly string[])[]
   readonly error: string | null
@@ -15,8 +18,8 @@ export const whole: Pieces = () => Infinity
 export const byteByByte: Pieces = () => 1
 
 /**
- * Every piece arrives in the middle of a shared buffer that holds other bytes around it and is overwritten afterwards, as the
- * read buffer of a server is: a decoder that keeps a view instead of a copy, or looks too far, shows.
+ * Every piece arrives in the middle of a shared buffer that holds other bytes around it and is overwritten afterwards,
+ * as the read buffer of a server is: a decoder that keeps a view instead of a copy, or looks too far, shows.
  */
 export function feed(bytes: Buffer, pieces: Pieces = whole, decoder = new RequestDecoder()): Verdict {
   const requests: string[][] = []

@@ -1,7 +1,7 @@
 /**
- * Hostile bytes into the request decoder: 700,000 cases from a seeded generator in plain loops, each fed whole, byte by byte and
- * in pieces. The verdict is always the same, nothing throws or turns in circles, and nothing is kept beyond what came.
- * `KV_FUZZ_SEED` repeats a run.
+ * Hostile bytes into the request decoder: 700,000 cases from a seeded generator in plain loops, each fed whole, byte by
+ * byte and in pieces. The verdict is always the same, nothing throws or turns in circles, and nothing is kept beyond
+ * what came. `KV_FUZZ_SEED` repeats a run.
  *
  * @module-tag scaled
  */

@@ -1,6 +1,6 @@
 /**
- * What a request decoder must make of bytes that are all there, said as plainly as possible and independently of src/resp:
- * after Redis' networking.c (processMultibulkBuffer, processInlineBuffer) and sds.c (sdssplitargs).
+ * What a request decoder must make of bytes that are all there, said as plainly as possible and independently of
+ * src/resp: after Redis' networking.c (processMultibulkBuffer, processInlineBuffer) and sds.c (sdssplitargs).
  */
 import type {Verdict} from './feed.ts'
 

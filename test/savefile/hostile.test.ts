@@ -1,5 +1,6 @@
 /**
- * Hostile bytes into the savefile reader: never a crash, a hang or unbounded memory, and nothing but a good file is taken.
+ * Hostile bytes into the savefile reader: never a crash, a hang or unbounded memory, and nothing but a good file is
+ * taken.
  *
  * @module-tag release
  */
@@ -27,7 +28,10 @@ function makeCorpus(prng: Prng, count: number): Buffer[] {
   )
 }
 
-/** Makes CRCs, chain and footer right again as far as the file can be followed: damage that only a hostile writer can make. */
+/**
+ * Makes CRCs, chain and footer right again as far as the file can be followed: damage that only a hostile writer can
+ * make.
+ */
 function reseal(bytes: Buffer): void {
   if (bytes.length < 128) return
   bytes.write('KVSAVE\x01\x00', 0, 'latin1')

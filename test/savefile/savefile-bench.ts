@@ -1,4 +1,7 @@
-/** Speed of the savefile: `node_modules/.bin/node test/savefile/savefile-bench.ts [folder]`. Two million keys of 64 bytes. */
+/**
+ * Speed of the savefile: `node_modules/.bin/node test/savefile/savefile-bench.ts [folder]`. Two million keys of 64
+ * bytes.
+ */
 import {mkdtempSync, rmSync} from 'node:fs'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'

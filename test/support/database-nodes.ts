@@ -44,7 +44,9 @@ export class DatabaseNodes {
     })
   }
 
-  /** The master is told to keep the database, as by an operator: else that would follow its clients to the other node. */
+  /**
+   * The master is told to keep the database, as by an operator: else that would follow its clients to the other node.
+   */
   async otherThanMasterOf(tag: number): Promise<RunningNode> {
     const master = await this.masterOf(tag)
     const order = JSON.stringify({type: 'target', node: master.nodeId, buckets: String(tagBucket(tag))})

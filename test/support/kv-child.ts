@@ -1,8 +1,8 @@
 /**
- * Runs one node in a process of its own, without the CLI: `node kv-child.ts '<NodeOptions as JSON>'`.
- * Says `{"port":n}` on stdout when it serves, and `{"exitCode":n,"reason":...}` when it has stopped. SIGTERM and SIGINT stop it
- * gracefully, a second one forces the stop; why it did not start or stop is said on stderr. With KV_TEST_LOG, the name of a folder, the node's log, debug
- * lines and all, goes to a file there that is named after its port.
+ * Runs one node in a process of its own, without the CLI: `node kv-child.ts '<NodeOptions as JSON>'`. Says `{"port":n}`
+ * on stdout when it serves, and `{"exitCode":n,"reason":...}` when it has stopped. SIGTERM and SIGINT stop it
+ * gracefully, a second one forces the stop; why it did not start or stop is said on stderr. With KV_TEST_LOG, the name
+ * of a folder, the node's log, debug lines and all, goes to a file there that is named after its port.
  */
 import {appendFileSync} from 'node:fs'
 import {join} from 'node:path'

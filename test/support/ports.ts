@@ -1,6 +1,6 @@
 /**
- * Free TCP ports, below those that the kernel gives to outgoing connections: a port of that range may be taken by any client between being drawn and being listened on.
- * Each process draws from a place of its own.
+ * Free TCP ports, below those that the kernel gives to outgoing connections: a port of that range may be taken by any
+ * client between being drawn and being listened on. Each process draws from a place of its own.
  */
 import {createServer} from 'node:net'
 

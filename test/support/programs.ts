@@ -1,9 +1,9 @@
 /**
- * Programs that only some tests need. Where one is missing these tests are left out, and the end of the run says which program brings them back (left-out.ts);
- * with KV_TESTS_ALL=1 they fail instead.
+ * Programs that only some tests need. Where one is missing these tests are left out, and the end of the run says which
+ * program brings them back (left-out.ts); with KV_TESTS_ALL=1 they fail instead.
  *
- * `startChild`, `startRedis` and `onScreen` ask by themselves. A test asks on its own where a shell line or a library needs something; a hook that starts a
- * server for a whole file is written `beforeAllWith`.
+ * `startChild`, `startRedis` and `onScreen` ask by themselves. A test asks on its own where a shell line or a library
+ * needs something; a hook that starts a server for a whole file is written `beforeAllWith`.
  */
 import {execFileSync} from 'node:child_process'
 import {accessSync, constants, existsSync} from 'node:fs'

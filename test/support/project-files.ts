@@ -12,7 +12,9 @@ export const ROOT_ENTRIES = [
   ...['.dependency-cruiser.json', '.gitignore', '.npmrc', '.prettierignore', '.prettierrc.json'],
 ]
 
-/** The files that git tracks, by their paths from the root. Without git, all that are under the root's known entries. */
+/**
+ * The files that git tracks, by their paths from the root. Without git, all that are under the root's known entries.
+ */
 export function projectFiles(): string[] {
   const isCheckout = existsSync(`${REPO_ROOT}.git`) && hasProgram('git')
   const patterns = ROOT_ENTRIES.flatMap((entry) => [entry, `${entry}/**`])

@@ -32,7 +32,10 @@ const WANTED = process.env['KV_TEST_SEED'] ?? '1'
 /** One for all tests of a file. */
 const SEED = WANTED === 'random' ? Math.floor(Math.random() * 2 ** 31) : Number(WANTED)
 
-/** The same in every run, so that a failure is the change's. `KV_TEST_SEED=n` takes another, `KV_TEST_SEED=random` draws one. */
+/**
+ * The same in every run, so that a failure is the change's. `KV_TEST_SEED=n` takes another, `KV_TEST_SEED=random` draws
+ * one.
+ */
 export function runSeed(): number {
   return SEED
 }

@@ -22,7 +22,10 @@ export function encodeCommand(args: readonly Arg[]): Buffer {
 /** Splits bytes for sending: each call gives the size of the next chunk. */
 export type Chunker = () => number
 
-/** Bytes that came and were not yet taken: one buffer that doubles, so that large replies are copied a few times at most. */
+/**
+ * Bytes that came and were not yet taken: one buffer that doubles, so that large replies are copied a few times at
+ * most.
+ */
 class Inbox {
   #bytes = Buffer.allocUnsafe(4096)
   #start = 0
@@ -91,7 +94,9 @@ export class RawConnection {
     if (!this.socket.destroyed) this.socket.write(bytes)
   }
 
-  /** Sends in chunks, each in a turn of the event loop of its own, so that even an in-process server reads them apart. */
+  /**
+   * Sends in chunks, each in a turn of the event loop of its own, so that even an in-process server reads them apart.
+   */
   async writeChunked(bytes: Buffer, nextSize: Chunker): Promise<void> {
     for (let at = 0; at < bytes.length;) {
       const end = Math.min(bytes.length, at + Math.max(1, nextSize()))

@@ -42,7 +42,9 @@ function length(line: Line): number {
   return Number(line.text)
 }
 
-/** Nodes that follow the header: a map and an attribute count pairs; an attribute is followed by the reply it adorns. */
+/**
+ * Nodes that follow the header: a map and an attribute count pairs; an attribute is followed by the reply it adorns.
+ */
 function childCount(line: Line): number {
   const n = Math.max(0, length(line))
   if (line.type === '%') return n * 2

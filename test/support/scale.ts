@@ -1,4 +1,7 @@
-/** Random and repeated tests do a few rounds while a change waits for them, and many in the release tier. Their files have the tag `scaled`. */
+/**
+ * Random and repeated tests do a few rounds while a change waits for them, and many in the release tier. Their files
+ * have the tag `scaled`.
+ */
 import {currentTier} from './runner/tiers.ts'
 
 export const IS_FULL_SIZE = currentTier() === 'release'

@@ -1,4 +1,6 @@
-/** What tests know about a server under test, whoever it is: redis-server, or kv in this process or in one of its own. */
+/**
+ * What tests know about a server under test, whoever it is: redis-server, or kv in this process or in one of its own.
+ */
 export interface TestServer {
   readonly kind: 'redis' | 'kv'
   readonly host: string

@@ -1,4 +1,7 @@
-/** Random requests for any command, built from the arguments that the command table documents, so that every option occurs. */
+/**
+ * Random requests for any command, built from the arguments that the command table documents, so that every option
+ * occurs.
+ */
 import type {ArgumentSpec, Command} from '../../src/core/execution/command/command.ts'
 import type {Random} from './random.ts'
 

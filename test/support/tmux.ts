@@ -1,4 +1,7 @@
-/** A program on a real terminal: tmux runs it, types what it is told to, and says what is on the screen. One server for each, gone with the test. */
+/**
+ * A program on a real terminal: tmux runs it, types what it is told to, and says what is on the screen. One server for
+ * each, gone with the test.
+ */
 import {execFileSync} from 'node:child_process'
 import {randomBytes} from 'node:crypto'
 import {onTestFinished} from 'vitest'
@@ -49,7 +52,8 @@ export function onScreen(command: readonly string[], {columns = 100, rows = 30, 
   const variables = Object.entries({KV_NODE: '', KV_PASSWORD: '', NO_COLOR: '', KV_COMMAND: '', ...env})
   const line = ['env', ...variables.map(([name, value]) => `${name}=${value}`), ...command].map(quoted).join(' ')
   const size = ['-x', String(columns), '-y', String(rows)]
-  // tmux sometimes forgets how a program ended; a shell around it does not. It outlives Ctrl-C, and keeps the last screen.
+  // tmux sometimes forgets how a program ended; a shell around it does not. It outlives Ctrl-C, and keeps the last
+  // screen.
   const wrapped = `trap : INT; ${line}; echo "[exit $?]"; exec sleep 600`
   tmux('new-session', '-d', '-s', 't', ...size, '-c', REPO_ROOT, wrapped)
   onTestFinished(() => void tmux('kill-server'))

@@ -1,4 +1,7 @@
-/** An event of the cluster's history: what nodes store (core/cluster/events/) and what `kv events` and the dashboard show. */
+/**
+ * An event of the cluster's history: what nodes store (core/cluster/events/) and what `kv events` and the dashboard
+ * show.
+ */
 
 /** Each kind, and whether it means trouble. Trouble is logged as a warning. */
 export const EVENT_KINDS = {

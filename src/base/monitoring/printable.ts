@@ -1,6 +1,9 @@
 /** Text from users, made safe for a terminal or a log line. */
 
-/** Control characters, line separators and changes of the writing direction become escapes such as `\x1b`. Longer text is cut, and ends with `...`. */
+/**
+ * Control characters, line separators and changes of the writing direction become escapes such as `\x1b`. Longer text
+ * is cut, and ends with `...`.
+ */
 export function printable(text: string, charsMax = Infinity): string {
   const safe = text.replace(/[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu, (char) => {
     const code = char.charCodeAt(0)

@@ -1,6 +1,7 @@
 /**
- * One run of the load generator. It finds the masters, loads the keys that the reads will ask for, and then measures. Each lane talks to one master and uses
- * only its keys, so no request is redirected. While buckets move, a cluster client follows the redirected requests, and its map tells the lanes where to go.
+ * One run of the load generator. It finds the masters, loads the keys that the reads will ask for, and then measures.
+ * Each lane talks to one master and uses only its keys, so no request is redirected. While buckets move, a cluster
+ * client follows the redirected requests, and its map tells the lanes where to go.
  */
 import type {Address} from '../../base/address.ts'
 import {Router} from '../../client/routing/router.ts'

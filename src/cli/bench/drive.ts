@@ -7,8 +7,8 @@
  *
  *   running --limit reached, or told to stop--> draining --all answered, or too long--> over
  *
- * A lane that loses its connection reconnects while the run lasts, and its requests in flight count as lost. A lane whose master has changed switches once its
- * requests are answered.
+ * A lane that loses its connection reconnects while the run lasts, and its requests in flight count as lost. A lane
+ * whose master has changed switches once its requests are answered.
  */
 import type {Address} from '../../base/address.ts'
 import {CLIENT_REPLY_TIMEOUT_MS} from '../../constants.ts'

@@ -1,9 +1,10 @@
 /**
- * One connection of the load generator. Hot path (`kv bench` itself is its benchmark): requests are copied from templates into one buffer, replies are counted
- * but not built, and the socket always reads into the same buffer.
+ * One connection of the load generator. Hot path (`kv bench` itself is its benchmark): requests are copied from
+ * templates into one buffer, replies are counted but not built, and the socket always reads into the same buffer.
  *
- * A ring holds the due time and the operation of each request in flight. Replies arrive in order, so n replies end the n oldest. It uses "due" rather than
- * "sent", because at a fixed rate a request that waits for its turn is already late (no coordinated omission).
+ * A ring holds the due time and the operation of each request in flight. Replies arrive in order, so n replies end the
+ * n oldest. It uses "due" rather than "sent", because at a fixed rate a request that waits for its turn is already late
+ * (no coordinated omission).
  *
  * A request that gets `MOVED` is sent to the new master, and its latency covers both trips.
  */

@@ -11,8 +11,8 @@ export interface BenchScript {
 }
 
 /**
- * An element of the run's key space is a number; each operation says which key it is. Maps, lists and sorted sets hold ten
- * elements each, so that element 42 is the field `f2` of the map 4.
+ * An element of the run's key space is a number; each operation says which key it is. Maps, lists and sorted sets hold
+ * ten elements each, so that element 42 is the field `f2` of the map 4.
  */
 export interface Operation {
   /** Part of the key's name, so that strings, maps, counters, lists and sorted sets never meet. */

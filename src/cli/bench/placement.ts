@@ -1,6 +1,6 @@
 /**
- * Decides which master each lane talks to, and which elements it requests. It is a pure function of the cluster map. When buckets move or nodes change, the
- * lanes follow, and as few as possible change their connection.
+ * Decides which master each lane talks to, and which elements it requests. It is a pure function of the cluster map.
+ * When buckets move or nodes change, the lanes follow, and as few as possible change their connection.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {keyBucket} from '../../base/crc16.ts'
@@ -48,7 +48,9 @@ export class Placement {
     return {first: this.#homes.slice(0, lane).filter(isPeer).length, step: this.#homes.filter(isPeer).length}
   }
 
-  /** Takes the newest map; true if it is another one. Masters that hold none of the keys are left out, unless all do. */
+  /**
+   * Takes the newest map; true if it is another one. Masters that hold none of the keys are left out, unless all do.
+   */
   update(map: SlotMap): boolean {
     if (map === this.#map || !this.#choose(map)) return false
     this.#map = map
@@ -92,7 +94,9 @@ export class Placement {
   }
 }
 
-/** The elements of one operation in the order of their keys' buckets, so that what a master holds is a few stretches. */
+/**
+ * The elements of one operation in the order of their keys' buckets, so that what a master holds is a few stretches.
+ */
 class ElementIndex {
   readonly #elements: Uint32Array
   /** Where each bucket begins in `#elements`; one more for the end. */

@@ -20,7 +20,10 @@ export interface MoveFlags extends ConnectFlags {
   readonly 'dry-run': boolean
 }
 
-/** What was given, or is answered. Errors: E_USAGE if something is missing and nobody can be asked; E_REFUSED, E_INTERRUPTED. */
+/**
+ * What was given, or is answered. Errors: E_USAGE if something is missing and nobody can be asked; E_REFUSED,
+ * E_INTERRUPTED.
+ */
 export async function whatAndWhere(
   given: string | undefined,
   flags: MoveFlags,

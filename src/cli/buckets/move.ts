@@ -1,10 +1,11 @@
 /**
- * Moves masters by hand. The cluster does the work, and this file issues the orders in batches and repeats lost ones. A node without a copy of the bucket is
- * assigned one, and the intended master becomes the bucket's target. If the command stops midway, ordered moves still complete and the other buckets stay, so
- * there is nothing to undo.
+ * Moves masters by hand. The cluster does the work, and this file issues the orders in batches and repeats lost ones. A
+ * node without a copy of the bucket is assigned one, and the intended master becomes the bucket's target. If the
+ * command stops midway, ordered moves still complete and the other buckets stay, so there is nothing to undo.
  *
- * During a rebalance, the leader takes buckets from a node that has more than its share, unless it knows that an operator wants them there
- * (core/cluster/planner/operator-orders.ts). So it is also told about buckets that are already in place, and each new leader is told again.
+ * During a rebalance, the leader takes buckets from a node that has more than its share, unless it knows that an
+ * operator wants them there (core/cluster/planner/operator-orders.ts). So it is also told about buckets that are
+ * already in place, and each new leader is told again.
  */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {COPIES_MAX, PLAN_BUCKETS_MAX} from '../../constants.ts'
@@ -126,7 +127,10 @@ export interface MoveResult {
   readonly blocked: readonly Blocked[]
 }
 
-/** Resolves when the node is master of all that can go there. Errors: as `planBuckets`, E_TIMEOUT, E_INTERRUPTED, E_REPLY. */
+/**
+ * Resolves when the node is master of all that can go there. Errors: as `planBuckets`, E_TIMEOUT, E_INTERRUPTED,
+ * E_REPLY.
+ */
 export async function moveBuckets(options: MoveOptions): Promise<MoveResult> {
   const {link, buckets, toId, onProgress} = options
   let total = -1
@@ -169,7 +173,10 @@ export async function moveBuckets(options: MoveOptions): Promise<MoveResult> {
   })
 }
 
-/** Each look costs the node some milliseconds. So a long move is looked at seldom, but well before the buckets under way can have arrived. */
+/**
+ * Each look costs the node some milliseconds. So a long move is looked at seldom, but well before the buckets under way
+ * can have arrived.
+ */
 export function pauseAfter(elapsedMs: number, done: number, left: number): number {
   const expectedMs = elapsedMs * (done === 0 ? 1 : Math.min(left, PLAN_BUCKETS_MAX) / done)
   return Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, Math.min(expectedMs, 2 * elapsedMs) / 4))
@@ -180,7 +187,10 @@ function isAwaited(state: ClusterState, id: string): boolean {
   return memberById(state, id)?.isDown === true && state.moves.some(({to}) => to === id)
 }
 
-/** Tells the leader that what is there is to stay there: an order that changes nothing in the map. False: there is no leader to hear it. */
+/**
+ * Tells the leader that what is there is to stay there: an order that changes nothing in the map. False: there is no
+ * leader to hear it.
+ */
 async function claim(link: ClusterLink, {to, there}: MovePlan): Promise<boolean> {
   return there.length === 0 || link.change({type: 'target', node: to.id, buckets: formatBuckets(there)})
 }

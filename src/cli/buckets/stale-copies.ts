@@ -1,4 +1,7 @@
-/** Finds the stale copies of lost buckets, and orders them served. Each node reports only its own (core/cluster/stale-copies.ts). */
+/**
+ * Finds the stale copies of lost buckets, and orders them served. Each node reports only its own
+ * (core/cluster/stale-copies.ts).
+ */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {askMembers} from '../../tools/cluster/witnesses.ts'
 import {addressOf, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'

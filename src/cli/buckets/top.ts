@@ -1,6 +1,7 @@
 /**
- * Finds the busy buckets. It reads CLUSTER SLOT-STATS from every node twice and takes the difference. A bucket's operations are summed over all its copies,
- * because READONLY clients read from replicas. Its key count is its master's.
+ * Finds the busy buckets. It reads CLUSTER SLOT-STATS from every node twice and takes the difference. A bucket's
+ * operations are summed over all its copies, because READONLY clients read from replicas. Its key count is its
+ * master's.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {ChalkInstance} from 'chalk'
@@ -94,7 +95,10 @@ export class BucketSampler {
     this.#table = new BucketTable(state)
   }
 
-  /** Errors: none, who cannot be reached is among the `silent`. `alone`: where the node was found if it is in no cluster. */
+  /**
+   * Errors: none, who cannot be reached is among the `silent`. `alone`: where the node was found if it is in no
+   * cluster.
+   */
   static async open(state: ClusterState, access: Access, alone: Address | null): Promise<BucketSampler> {
     const sampler = new BucketSampler(state)
     const options = {...access, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}

@@ -1,4 +1,7 @@
-/** Nodes that are away on purpose, or are getting their buckets back. Neither needs a repair, but no other node should stop meanwhile. */
+/**
+ * Nodes that are away on purpose, or are getting their buckets back. Neither needs a repair, but no other node should
+ * stop meanwhile.
+ */
 import {memberName, shortId, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Asked, Problem} from './problem.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Checks that the nodes' wall clocks agree. Keys expire by their master's clock, so they expire early if a node whose clock is ahead takes over. etcd warns of
- * the same difference.
+ * Checks that the nodes' wall clocks agree. Keys expire by their master's clock, so they expire early if a node whose
+ * clock is ahead takes over. etcd warns of the same difference.
  */
 import {memberName} from '../../tools/cluster/cluster-state.ts'
 import {shellAddress} from '../../tools/text/shell-quote.ts'

@@ -1,6 +1,6 @@
 /**
- * Finds a cluster's problems, from the cluster's state and from each node's report on itself. Each problem comes with the command that fixes it. An `outage`
- * keeps clients from some of their data now, and a `risk` does not yet.
+ * Finds a cluster's problems, from the cluster's state and from each node's report on itself. Each problem comes with
+ * the command that fixes it. An `outage` keeps clients from some of their data now, and a `risk` does not yet.
  */
 import {absenceProblems} from './absence-check.ts'
 import {clockProblems} from './clock-check.ts'
@@ -147,7 +147,9 @@ function redundancyProblems(state: ClusterState, {address}: Asked): Problem[] {
   ]
 }
 
-/** Of these problems those that a table of nodes does not show: of buckets, and whatever keeps clients from their data. */
+/**
+ * Of these problems those that a table of nodes does not show: of buckets, and whatever keeps clients from their data.
+ */
 export function hiddenProblems(problems: readonly Problem[]): Problem[] {
   return problems.filter(({severity, buckets}) => severity === 'outage' || buckets !== undefined)
 }
@@ -173,7 +175,10 @@ export function lacksNotes(witnesses: readonly Witness[]): string[] {
   })
 }
 
-/** What the members' own words add: who cannot be reached from here, who belongs elsewhere, who sees another leader, whose clock is wrong. */
+/**
+ * What the members' own words add: who cannot be reached from here, who belongs elsewhere, who sees another leader,
+ * whose clock is wrong.
+ */
 export function disagreements(state: ClusterState, witnesses: readonly Witness[]): Problem[] {
   const files = witnesses.flatMap(({member, state: own}) =>
     own?.hasOtherUsersFile ? [usersFileProblem(member, own)] : [],

@@ -1,4 +1,7 @@
-/** Collects all problems of a cluster, from one node's view of it and from every node's own report. It checks once, or until there are none. */
+/**
+ * Collects all problems of a cluster, from one node's view of it and from every node's own report. It checks once, or
+ * until there are none.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {disagreements, lacksNotes} from './cluster-check.ts'
 import {askMembers} from '../../tools/cluster/witnesses.ts'
@@ -56,7 +59,10 @@ export async function checkMembers(
   return {problems, notes: [...lacksNotes(witnesses), ...settingsNotes(settings)]}
 }
 
-/** What was seen last, and E_TIMEOUT as `late` if it was not well in time. Errors: those of the first look, E_INTERRUPTED. */
+/**
+ * What was seen last, and E_TIMEOUT as `late` if it was not well in time. Errors: those of the first look,
+ * E_INTERRUPTED.
+ */
 export async function whenWell(
   link: ClusterLink,
   flags: ConnectFlags,
@@ -112,7 +118,10 @@ function countText(problems: readonly Problem[]): string {
   return `there ${problems.length === 1 ? 'is' : 'are'} still ${count}`
 }
 
-/** A node that was just started does not know its cluster before its data is read: who asks for its health then is not told that nobody is there. */
+/**
+ * A node that was just started does not know its cluster before its data is read: who asks for its health then is not
+ * told that nobody is there.
+ */
 export async function onceUp<T>(ask: () => Promise<T>, readingMs = READING_MS): Promise<T> {
   const beganMs = performance.now()
   const progress = new Progress()

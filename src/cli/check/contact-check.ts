@@ -1,6 +1,6 @@
 /**
- * Checks whether the queried node is in contact with its cluster. If not, it reports what the node waits for and which node to start. The node then knows
- * nothing about the rest of the cluster.
+ * Checks whether the queried node is in contact with its cluster. If not, it reports what the node waits for and which
+ * node to start. The node then knows nothing about the rest of the cluster.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {addressOf, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'

@@ -1,6 +1,6 @@
 /**
- * Warns of what the loss of one node would do. These are notes and not problems: the cluster works, and may be meant to be that small or that full. A cluster of
- * one node gets none, because its operator knows.
+ * Warns of what the loss of one node would do. These are notes and not problems: the cluster works, and may be meant to
+ * be that small or that full. A cluster of one node gets none, because its operator knows.
  */
 import {memberById, memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {MORE_ROOM} from '../cluster/room.ts'

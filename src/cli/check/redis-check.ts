@@ -1,4 +1,7 @@
-/** Finds the problems of a Redis or Valkey cluster. kv changes nothing there, so each suggested command is one of that server's own. */
+/**
+ * Finds the problems of a Redis or Valkey cluster. kv changes nothing there, so each suggested command is one of that
+ * server's own.
+ */
 import {addressOf, countOf, memberById, memberName} from '../../tools/cluster/cluster-state.ts'
 import {counted} from '../../tools/text/units.ts'
 import {shellAddress, shellQuote} from '../../tools/text/shell-quote.ts'

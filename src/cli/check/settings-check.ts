@@ -1,6 +1,6 @@
 /**
- * Settings that differ between nodes, and stored values that override a node's own. They are notes and not problems: nodes differ for a while whenever a change
- * is rolled out, and `kv cluster check --wait` must let that go on.
+ * Settings that differ between nodes, and stored values that override a node's own. They are notes and not problems:
+ * nodes differ for a while whenever a change is rolled out, and `kv cluster check --wait` must let that go on.
  */
 import {cellText} from '../output/cell-text.ts'
 import {rowsOf, type NodeSettings, type SettingRow} from '../config/cluster-settings.ts'

@@ -1,4 +1,7 @@
-/** Finds buckets whose copies share a zone although the cluster has several zones, and reports how many, why, and what helps. */
+/**
+ * Finds buckets whose copies share a zone although the cluster has several zones, and reports how many, why, and what
+ * helps.
+ */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {isAlone} from '../../tools/cluster/cluster-state.ts'
 import {shellAddress, shellQuote} from '../../tools/text/shell-quote.ts'

@@ -75,7 +75,10 @@ function levelText(state: ClusterState): string {
   return `${now}; ${who} ${newest}`
 }
 
-/** Buckets whose master lives. The node that was asked knows that only while it has a lease; the map alone tells of a cluster that was. */
+/**
+ * Buckets whose master lives. The node that was asked knows that only while it has a lease; the map alone tells of a
+ * cluster that was.
+ */
 function servedCount(state: ClusterState): number {
   const {revision, lost, down, isAdmitted, hasLease} = state
   if (revision === 0 || (!isAlone(state) && !(isAdmitted && hasLease))) return 0

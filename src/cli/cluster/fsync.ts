@@ -34,7 +34,10 @@ export function requireFsync({level = 1}: ClusterState): void {
   )
 }
 
-/** Resolves when the cluster has agreed, and every node's log has all its buckets. Errors: E_TIMEOUT, E_INTERRUPTED, E_REPLY. */
+/**
+ * Resolves when the cluster has agreed, and every node's log has all its buckets. Errors: E_TIMEOUT, E_INTERRUPTED,
+ * E_REPLY.
+ */
 export function setFsync({link, mode, timeoutMs, signal}: FsyncOptions): Promise<ClusterState> {
   let behind: readonly string[] = []
   const standing = (): {text: string; hint: string} => ({

@@ -1,4 +1,7 @@
-/** Tells a running node to join a cluster. It sends CLUSTER MEET, which replies once the node is a member, and then reads the cluster's state. */
+/**
+ * Tells a running node to join a cluster. It sends CLUSTER MEET, which replies once the node is a member, and then
+ * reads the cluster's state.
+ */
 import {lookup} from 'node:dns/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
@@ -29,8 +32,8 @@ export interface JoinResult {
 }
 
 /**
- * Resolves when the node is a member. Errors: E_JOIN (what is in the way, in the node's words), E_ADDRESS (`to` has no such name),
- * E_TIMEOUT, and those of `Connection.connect`.
+ * Resolves when the node is a member. Errors: E_JOIN (what is in the way, in the node's words), E_ADDRESS (`to` has no
+ * such name), E_TIMEOUT, and those of `Connection.connect`.
  */
 export async function joinCluster({address, to, access, timeoutMs}: JoinOptions): Promise<JoinResult> {
   const host = await resolveHost(to.host)

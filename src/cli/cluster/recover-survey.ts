@@ -1,4 +1,7 @@
-/** Finds the remaining members of a cluster without a majority. It asks each member that any of them knows for its own state. */
+/**
+ * Finds the remaining members of a cluster without a majority. It asks each member that any of them knows for its own
+ * state.
+ */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
@@ -30,7 +33,10 @@ export interface Survivor {
   readonly whole: string
 }
 
-/** All that answer, the one that was named first. Errors: E_CONNECT and its kin if that one does not; E_REPLY, E_AUTH of any that is there and says no. */
+/**
+ * All that answer, the one that was named first. Errors: E_CONNECT and its kin if that one does not; E_REPLY, E_AUTH of
+ * any that is there and says no.
+ */
 export async function survey(seeds: readonly Address[], access: Access): Promise<Survivor[]> {
   const first = await firstOf(seeds, access)
   const survivors = [first]

@@ -1,6 +1,6 @@
 /**
- * `kv cluster recover`: decides which members continue, which are given up, and what that loses. It decides from the survivors' reports, and the survivor with
- * the most advanced log carries it out (core/cluster/survivor.ts).
+ * `kv cluster recover`: decides which members continue, which are given up, and what that loses. It decides from the
+ * survivors' reports, and the survivor with the most advanced log carries it out (core/cluster/survivor.ts).
  */
 import {randomBytes} from 'node:crypto'
 import {formatAddress} from '../../base/address.ts'

@@ -25,7 +25,10 @@ export interface NodeLine extends Address {
 
 const LINE = /^([0-9a-f]{40}) ([\w.:%-]*):(\d+)(?:@(\d+))?\S* (\S+) (\S+) \d+ \d+ (\d+) (\w+)(.*)$/
 
-/** It passes over lines that describe no node. A node that has met no other does not know its own host, and gets `askedHost`. */
+/**
+ * It passes over lines that describe no node. A node that has met no other does not know its own host, and gets
+ * `askedHost`.
+ */
 export function parseNodes(text: string, askedHost = ''): NodeLine[] {
   return text.split('\n').flatMap((line) => {
     const [, id, host, port, busPort = 0, flags, masterId, epoch, link, rest] = LINE.exec(line.trim()) ?? []

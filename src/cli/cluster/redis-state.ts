@@ -1,4 +1,7 @@
-/** A Redis or Valkey cluster, described as kv describes its own, for the commands that only look. Every node is asked, since only it knows its open slots and its link. */
+/**
+ * A Redis or Valkey cluster, described as kv describes its own, for the commands that only look. Every node is asked,
+ * since only it knows its open slots and its link.
+ */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {Connection} from '../../client/connection/connection.ts'
 import {replyText} from '../../client/protocol/reply.ts'

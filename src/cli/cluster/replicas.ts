@@ -15,7 +15,10 @@ export interface ReplicasOptions {
   readonly onProgress: (state: ClusterState) => void
 }
 
-/** With fewer replicas than a node's `--min-replicas`, that node would refuse all writes. Errors: E_REFUSED, those of a connection. */
+/**
+ * With fewer replicas than a node's `--min-replicas`, that node would refuse all writes. Errors: E_REFUSED, those of a
+ * connection.
+ */
 export async function requireMinReplicas({access}: ClusterLink, state: ClusterState, count: number): Promise<void> {
   for (const member of state.members.filter(({isDown}) => !isDown)) {
     const connection = await Connection.connect(member, access)
@@ -26,7 +29,10 @@ export async function requireMinReplicas({access}: ClusterLink, state: ClusterSt
   }
 }
 
-/** Resolves when every bucket has as many replicas as there are nodes and memory for. Errors: E_TIMEOUT, E_INTERRUPTED, E_REPLY. */
+/**
+ * Resolves when every bucket has as many replicas as there are nodes and memory for. Errors: E_TIMEOUT, E_INTERRUPTED,
+ * E_REPLY.
+ */
 export function setReplicas({link, count, onProgress, ...limits}: ReplicasOptions): Promise<ClusterState> {
   let isAgreed = false
   const standing = (): {text: string; hint: string} => ({

@@ -1,4 +1,7 @@
-/** Asks a node whether the cluster has the memory for a move, or for the loss of a node. A node that cannot say, such as one of 0.7, objects to nothing. */
+/**
+ * Asks a node whether the cluster has the memory for a move, or for the loss of a node. A node that cannot say, such as
+ * one of 0.7, objects to nothing.
+ */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {replyText, type Reply} from '../../client/protocol/reply.ts'

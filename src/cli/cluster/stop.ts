@@ -1,4 +1,7 @@
-/** Stops all nodes of a cluster in place. One request would do that; each node gets its own, so that the command sees each of them stop. */
+/**
+ * Stops all nodes of a cluster in place. One request would do that; each node gets its own, so that the command sees
+ * each of them stop.
+ */
 import {Connection} from '../../client/connection/connection.ts'
 import {NoAnswer} from '../../client/connection/socket.ts'
 import {CLIENT_CONNECT_TIMEOUT_MS} from '../../client/limits.ts'
@@ -71,8 +74,8 @@ function isUnreachable(attempt: Connection | Error): boolean {
 }
 
 /**
- * Resolves to an error for each node that may still run. A node that counts as down or is cut off misses the stop, and refuses because it finds no
- * leader. It is forced only when another node has reported that the cluster stopped.
+ * Resolves to an error for each node that may still run. A node that counts as down or is cut off misses the stop, and
+ * refuses because it finds no leader. It is forced only when another node has reported that the cluster stopped.
  */
 async function stopAll(connections: readonly (Connection | Error)[], deadlineMs: number): Promise<(Error | null)[]> {
   const ask = async (one: Connection | Error, ...options: string[]): Promise<Departure | Error | null> =>

@@ -1,6 +1,6 @@
 /**
- * Shows the cluster's feature level and the level that each node supports, and raises it. The level never rises automatically, because that prevents a
- * downgrade (base/feature-level.ts).
+ * Shows the cluster's feature level and the level that each node supports, and raises it. The level never rises
+ * automatically, because that prevents a downgrade (base/feature-level.ts).
  */
 import {LEVEL_FIRST, levelOf} from '../../base/feature-level.ts'
 import {KvError} from '../../errors.ts'
@@ -38,7 +38,9 @@ export function requireLevel({newest, late}: Levels): void {
   throw new KvError('E_LEVEL', `Feature level ${newest} needs a newer kv on: ${names.join('; ')}.`, hint)
 }
 
-/** Where an upgrade stands, and the next step of it; null: nowhere. It is no problem: a cluster of two versions is well. */
+/**
+ * Where an upgrade stands, and the next step of it; null: nowhere. It is no problem: a cluster of two versions is well.
+ */
 export function levelNote(state: ClusterState): string | null {
   const {now, newest, late} = levelsOf(state)
   if (newest === now) return null
@@ -58,7 +60,10 @@ export interface RaiseOptions {
   readonly signal: AbortSignal
 }
 
-/** Resolves when the cluster has agreed. Errors: E_LEVEL if a node that does not reach it came meanwhile, E_TIMEOUT, E_INTERRUPTED, E_REPLY. */
+/**
+ * Resolves when the cluster has agreed. Errors: E_LEVEL if a node that does not reach it came meanwhile, E_TIMEOUT,
+ * E_INTERRUPTED, E_REPLY.
+ */
 export function raiseLevel({link, level, timeoutMs, signal}: RaiseOptions): Promise<ClusterState> {
   const standing = (): {text: string; hint: string} => ({
     text: `The cluster has not agreed on feature level ${level}.`,

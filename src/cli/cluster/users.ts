@@ -42,7 +42,9 @@ export interface PasswordFlags {
   readonly 'generate-password': boolean
 }
 
-/** Resolves when it holds on every living node; `password`: the one that was made. Errors: E_USAGE, and as `listUsers`. */
+/**
+ * Resolves when it holds on every living node; `password`: the one that was made. Errors: E_USAGE, and as `listUsers`.
+ */
 export async function setUser(
   link: ClusterLink,
   name: string,

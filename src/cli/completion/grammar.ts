@@ -1,5 +1,6 @@
 /**
- * What can be typed after `kv`, taken from oclif's manifest: the one source of all three completion files. Pure: manifest in, words out.
+ * What can be typed after `kv`, taken from oclif's manifest: the one source of all three completion files. Pure:
+ * manifest in, words out.
  */
 
 export const SHELLS = ['bash', 'zsh', 'fish'] as const

@@ -1,6 +1,6 @@
 /**
- * Lists the names that completion can only know at run time, one per line: `kv __names contexts`, `kv __names nodes`. The completion files call it when Tab is
- * pressed, so it is quick and ignores all errors.
+ * Lists the names that completion can only know at run time, one per line: `kv __names contexts`, `kv __names nodes`.
+ * The completion files call it when Tab is pressed, so it is quick and ignores all errors.
  */
 import {formatAddress} from '../../base/address.ts'
 import {nodeAddresses} from '../../tools/text/addresses.ts'

@@ -1,6 +1,6 @@
 /**
- * The completion files for bash, zsh and fish. Each is a set of tables and a few lines of lookup code. They start kv only for the names of nodes and contexts,
- * because that costs a tenth of a second per Tab.
+ * The completion files for bash, zsh and fish. Each is a set of tables and a few lines of lookup code. They start kv
+ * only for the names of nodes and contexts, because that costs a tenth of a second per Tab.
  */
 import type {CommandGrammar, FlagGrammar, Grammar, Shell, Word} from './grammar.ts'
 

@@ -1,4 +1,7 @@
-/** What `kv node start --check-config` prints: each value that the node would start with, and its origin. It shows no password, hash or secret. */
+/**
+ * What `kv node start --check-config` prints: each value that the node would start with, and its origin. It shows no
+ * password, hash or secret.
+ */
 import type {ChalkInstance} from 'chalk'
 import {cellText} from '../output/cell-text.ts'
 import {renderTable} from '../output/table.ts'
@@ -15,7 +18,10 @@ export interface ConfigReport {
   readonly notes: readonly string[]
 }
 
-/** Checks what only a node or a supervisor of cores can check. It takes no port and writes no file. Errors: E_CONFIG, E_USAGE, E_TLS. */
+/**
+ * Checks what only a node or a supervisor of cores can check. It takes no port and writes no file. Errors: E_CONFIG,
+ * E_USAGE, E_TLS.
+ */
 export async function checkStart(options: NodeOptions, cores: number): Promise<void> {
   if (cores > 1) (await import('../../supervisor/layout.ts')).requireFitFlags(options, cores)
   const {checkOptions} = await import('../../node/node.ts')

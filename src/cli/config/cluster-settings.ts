@@ -1,4 +1,7 @@
-/** The settings of all nodes of a running cluster, for `kv config` and `kv cluster check`. core/commands/server/config/config-operator.ts is the nodes' half. */
+/**
+ * The settings of all nodes of a running cluster, for `kv config` and `kv cluster check`.
+ * core/commands/server/config/config-operator.ts is the nodes' half.
+ */
 import {matchesGlob} from '../../base/glob.ts'
 import {nearest} from '../../base/suggest.ts'
 import {Connection} from '../../client/connection/connection.ts'
@@ -84,7 +87,10 @@ export function noSuchSetting(typed: string, nodes: readonly NodeSettings[]): Kv
   return new KvError('E_NOT_FOUND', `There is no setting ${JSON.stringify(typed)}.`, hint)
 }
 
-/** Sets or unsets values on all nodes, or on none. Resolves with the nodes' settings afterwards. Errors: E_LEVEL, E_NOT_FOUND, E_REPLY. */
+/**
+ * Sets or unsets values on all nodes, or on none. Resolves with the nodes' settings afterwards. Errors: E_LEVEL,
+ * E_NOT_FOUND, E_REPLY.
+ */
 export async function changeSettings(
   link: ClusterLink,
   verb: 'SET' | 'UNSET',

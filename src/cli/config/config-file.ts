@@ -1,5 +1,6 @@
 /**
- * Reads a file in redis.conf syntax, and the files that it includes, into a list of directives. directives.ts gives them their meaning.
+ * Reads a file in redis.conf syntax, and the files that it includes, into a list of directives. directives.ts gives
+ * them their meaning.
  *
  * No error quotes a line, because a line may hold a password.
  */

@@ -1,6 +1,7 @@
 /**
- * A node must not be less protected than Redis would be with the same file. Where kv cannot do what a directive asks for, the start stops. Where kv opens more than
- * Redis does (the cluster port, the peer port), the file's protection has to cover that too.
+ * A node must not be less protected than Redis would be with the same file. Where kv cannot do what a directive asks
+ * for, the start stops. Where kv opens more than Redis does (the cluster port, the peer port), the file's protection
+ * has to cover that too.
  */
 import {randomBytes} from 'node:crypto'
 import {mayDisable} from '../../protocol/settings.ts'
@@ -103,10 +104,12 @@ function removedBy(directive: Directive): string {
 }
 
 /**
- * Redis' password also guards replication. In kv the cluster secret does that: without one, anybody who reaches the peer port can join and copy the data. With
- * TLS alone that takes a certificate, which an application may have. A node that joins no other gets a random secret, so a single Redis' file works unchanged.
+ * Redis' password also guards replication. In kv the cluster secret does that: without one, anybody who reaches the
+ * peer port can join and copy the data. With TLS alone that takes a certificate, which an application may have. A node
+ * that joins no other gets a random secret, so a single Redis' file works unchanged.
  *
- * A secret cannot be added node by node. So a cluster that has been relying on certificates goes on with a warning. Returns the secret to use. Errors: E_CONFIG.
+ * A secret cannot be added node by node. So a cluster that has been relying on certificates goes on with a warning.
+ * Returns the secret to use. Errors: E_CONFIG.
  */
 export async function guardPeerPort(values: FileValues, options: NodeOptions): Promise<string | undefined> {
   const guard =

@@ -35,8 +35,8 @@ function ruleOf(word: string, directive: Directive): string {
 }
 
 /**
- * CONFIG REWRITE appends a line for `default` that repeats requirepass, or says `nopass`. Without that line the user keeps following the node's password, and a
- * requirepass that was added later takes effect.
+ * CONFIG REWRITE appends a line for `default` that repeats requirepass, or says `nopass`. Without that line the user
+ * keeps following the node's password, and a requirepass that was added later takes effect.
  */
 function isStock(rules: readonly string[], password: string | undefined): boolean {
   const logins = ['nopass', ...(password === undefined ? [] : [`#${passwordHash(password)}`])]

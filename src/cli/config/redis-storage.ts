@@ -1,7 +1,8 @@
 /**
  * Redis' directives about disks, as kv's flags. The node is never less durable than Redis would be with the same file.
  *
- * `dir` may be the folder of a real Redis. kv's files have other names than Redis' files, and kv neither reads nor changes those.
+ * `dir` may be the folder of a real Redis. kv's files have other names than Redis' files, and kv neither reads nor
+ * changes those.
  */
 import {accessSync, constants, existsSync, globSync} from 'node:fs'
 import {dirname, join, resolve} from 'node:path'
@@ -36,8 +37,8 @@ export function readStorage(values: FileValues): void {
 }
 
 /**
- * With no word about disks, Redis saves into its working directory. kv then takes a folder there that is named after the port, so that several nodes can start
- * from one place.
+ * With no word about disks, Redis saves into its working directory. kv then takes a folder there that is named after
+ * the port, so that several nodes can start from one place.
  */
 export function withUsualFolder(values: FileValues, options: NodeOptions): NodeOptions {
   const {dataDir, saveFile, fsync, isVoterOnly, standalonePort, port} = options
@@ -61,7 +62,10 @@ function isWritable(folder: string): boolean {
   }
 }
 
-/** Until a node has run in the data dir: refuses a folder that kv would take for its own, and points out Redis' data. Errors: E_CONFIG. */
+/**
+ * Until a node has run in the data dir: refuses a folder that kv would take for its own, and points out Redis' data.
+ * Errors: E_CONFIG.
+ */
 export function inspectFolder(values: FileValues, dataDir: string | undefined, isLoading: boolean): void {
   const isKnown = dataDir !== undefined && existsSync(join(dataDir, NODE_FILE))
   // A start that failed, as it does while Redis still has the port, leaves NODE_FILE but no log.

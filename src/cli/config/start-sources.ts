@@ -1,7 +1,9 @@
 /**
- * Joins the three sources of `kv node start`: flags win over KV_* variables, and variables win over the configuration file.
+ * Joins the three sources of `kv node start`: flags win over KV_* variables, and variables win over the configuration
+ * file.
  *
- * Variables and directives become command-line arguments, so one parser checks every value. An error about a flag then says where that flag's value came from.
+ * Variables and directives become command-line arguments, so one parser checks every value. An error about a flag then
+ * says where that flag's value came from.
  */
 import {KvError} from '../../errors.ts'
 import {nameOfFlag} from '../../settings/names.ts'

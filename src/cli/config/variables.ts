@@ -5,7 +5,10 @@ import {parseSwitch} from './config-file.ts'
 import type {FlagShapes, Given} from './file-values.ts'
 
 const PREFIX = 'KV_'
-/** For a service named kv, Kubernetes sets KV_PORT=tcp://10.0.0.1:7379 in every pod. For kv-sentinel it sets KV_SENTINEL_PORT. */
+/**
+ * For a service named kv, Kubernetes sets KV_PORT=tcp://10.0.0.1:7379 in every pod. For kv-sentinel it sets
+ * KV_SENTINEL_PORT.
+ */
 const SERVICE_LINK = /^(tcp|udp|sctp):\/\//
 /** The variables that configure no node, and that the nodes of the demo and the tester inherit. */
 const INHERITED = /^KV_(COMMAND|DEBUG|PLANT|ALLOW_PLANTS|FAULTS|FAULT_LOG|CHAOS_\w+|TESTS?_\w+)$/
@@ -50,7 +53,9 @@ export function misspelledVariables(shapes: FlagShapes, env: NodeJS.ProcessEnv):
   })
 }
 
-/** The environment for a throw-away node. With the user's KV_JOIN or KV_CONFIG it would become part of a real cluster. */
+/**
+ * The environment for a throw-away node. With the user's KV_JOIN or KV_CONFIG it would become part of a real cluster.
+ */
 export function withoutNodeVariables(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith(PREFIX) || INHERITED.test(name)))
 }

@@ -40,7 +40,10 @@ export function problemsFor(state: ClusterState, flags: ConnectFlags, address: A
   return byCause(problemsOf(state, askedOf(flags, address))).map((problem) => withAccess(problem, flags))
 }
 
-/** Its command is given the user, password file and certificates that it would not find in the environment or in a context. */
+/**
+ * Its command is given the user, password file and certificates that it would not find in the environment or in a
+ * context.
+ */
 export function withAccess(problem: Problem, flags: ConnectFlags): Problem {
   const {command} = problem
   if (/^kv \w+ start /.test(command) || !command.startsWith('kv ')) return problem

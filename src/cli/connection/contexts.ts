@@ -1,6 +1,6 @@
 /**
- * Contexts are names for clusters, so that users need not type addresses. They are stored in one file that only the user can read. It has no passwords or keys,
- * only the names of the files that hold them.
+ * Contexts are names for clusters, so that users need not type addresses. They are stored in one file that only the
+ * user can read. It has no passwords or keys, only the names of the files that hold them.
  *
  * A command picks its node in this order: --node, --context, KV_NODE, KV_CONTEXT, the current context, 127.0.0.1:7379.
  */
@@ -173,7 +173,10 @@ function requireContext({byName}: Contexts, name: string): Context {
   throw new KvError('E_NOT_FOUND', `There is no context "${name}".`, hint)
 }
 
-/** The context that decides where no node is named: the one of this name, else the current one; null: none. Errors: E_NOT_FOUND, E_CONTEXT. */
+/**
+ * The context that decides where no node is named: the one of this name, else the current one; null: none. Errors:
+ * E_NOT_FOUND, E_CONTEXT.
+ */
 export function chosenContext(name: string | undefined): Context | null {
   const contexts = readContexts()
   if (name !== undefined && name !== '') return requireContext(contexts, name)

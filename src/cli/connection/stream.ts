@@ -1,4 +1,7 @@
-/** Commands without a single reply (MONITOR, SUBSCRIBE and related commands). Each gets its own connection, which is read until the user stops it. */
+/**
+ * Commands without a single reply (MONITOR, SUBSCRIBE and related commands). Each gets its own connection, which is
+ * read until the user stops it.
+ */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {ReplyDecoder} from '../../client/protocol/decoder.ts'
 import {encodeRequest, type Argument} from '../../client/protocol/encoder.ts'

@@ -1,9 +1,15 @@
-/** What the dashboard's server sends to the page, once a second. Both sides import this file, so it uses nothing of Node.js. */
+/**
+ * What the dashboard's server sends to the page, once a second. Both sides import this file, so it uses nothing of
+ * Node.js.
+ */
 import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 
 /** The charts reach 15 minutes back. */
 export const SAMPLES_MAX = 900
-/** A request for the keys must have this header. A browser lets no other site send it, so no other site can make the masters read all their keys. */
+/**
+ * A request for the keys must have this header. A browser lets no other site send it, so no other site can make the
+ * masters read all their keys.
+ */
 export const KEYS_HEADER = 'x-count-keys'
 
 export interface FrameNode {

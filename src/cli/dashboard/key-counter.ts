@@ -1,4 +1,7 @@
-/** The dashboard's view of `kv keys`. The masters read all their keys for it, so it runs only when somebody asks, and once for all who ask meanwhile. */
+/**
+ * The dashboard's view of `kv keys`. The masters read all their keys for it, so it runs only when somebody asks, and
+ * once for all who ask meanwhile.
+ */
 import {NO_PREFIX, type KeySum} from '../../base/monitoring/key-report.ts'
 import {KvError} from '../../errors.ts'
 import {countOf} from '../../tools/cluster/cluster-state.ts'

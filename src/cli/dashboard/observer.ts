@@ -1,8 +1,10 @@
 /**
- * Watches a cluster for the dashboard, and makes a frame each second. However many pages are open, the cluster is asked once.
+ * Watches a cluster for the dashboard, and makes a frame each second. However many pages are open, the cluster is asked
+ * once.
  *
- * Each look reads the cluster's state, the nodes' statistics and the new events. The *details* cost more, since they need new connections: the second half of
- * `kv cluster check`, the databases and the slow log. They are read in the background every few seconds, and at once when a node's status changes.
+ * Each look reads the cluster's state, the nodes' statistics and the new events. The *details* cost more, since they
+ * need new connections: the second half of `kv cluster check`, the databases and the slow log. They are read in the
+ * background every few seconds, and at once when a node's status changes.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'
@@ -167,7 +169,10 @@ function nameIn(state: ClusterState, id: string | null): string {
   return member ? addressOf(member) : 'none'
 }
 
-/** Only the numbers of keys come from the rows. Masters and replicas come from the newer state, so that they agree with the rest of the frame. */
+/**
+ * Only the numbers of keys come from the rows. Masters and replicas come from the newer state, so that they agree with
+ * the rest of the frame.
+ */
 function databasesOf(state: ClusterState, rows: Details['databases']): Frame['databases'] {
   if (!rows) return null
   const shown = rows.filter(({db, kind, keys}) => db === 0 || kind !== 'ordinary' || keys !== 0)

@@ -1,8 +1,9 @@
 /**
- * The dashboard's HTTP server: the page's files, a stream of frames (server-sent events), and the keys on request. It only reads, and listens only on 127.0.0.1.
+ * The dashboard's HTTP server: the page's files, a stream of frames (server-sent events), and the keys on request. It
+ * only reads, and listens only on 127.0.0.1.
  *
- * A web site can point its own name at 127.0.0.1 and then read what answers there (DNS rebinding). So a request must name this machine in its Host header. The
- * port is not compared, because an SSH tunnel changes it.
+ * A web site can point its own name at 127.0.0.1 and then read what answers there (DNS rebinding). So a request must
+ * name this machine in its Host header. The port is not compared, because an SSH tunnel changes it.
  */
 import {once} from 'node:events'
 import {readFile} from 'node:fs/promises'

@@ -1,6 +1,6 @@
 /**
- * Supervises the nodes of a demo. A killed node stays dead, to show that the others lose nothing. When the last one is killed, as in a power cut, all are
- * restarted from their disks.
+ * Supervises the nodes of a demo. A killed node stays dead, to show that the others lose nothing. When the last one is
+ * killed, as in a power cut, all are restarted from their disks.
  */
 import {once} from 'node:events'
 import type {ChildProcess} from 'node:child_process'
@@ -15,7 +15,10 @@ export interface Watch {
   isStopping(): boolean
   /** One has ended that nobody here has stopped. */
   onLost(index: number, how: Ending): void
-  /** Starts those with data again, all of which were killed; resolves to false if there is nothing to start them with, or they do not start. */
+  /**
+   * Starts those with data again, all of which were killed; resolves to false if there is nothing to start them with,
+   * or they do not start.
+   */
   revive(): Promise<boolean>
   /** Ends whoever is left: a data log alone is no cluster. */
   stop(): void

@@ -1,4 +1,7 @@
-/** The proxy of a demo. Like its dashboard it runs in the demo's own process, so it outlives every node and ends with the demo. */
+/**
+ * The proxy of a demo. Like its dashboard it runs in the demo's own process, so it outlives every node and ends with
+ * the demo.
+ */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {SILENT_LOG} from '../../node/log.ts'
 import {startProxy} from '../proxy/start-proxy.ts'

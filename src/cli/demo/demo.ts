@@ -1,9 +1,10 @@
 /**
- * A throwaway cluster for trying kv. It starts nodes as child processes of this program, waits until clients can use them, and removes them afterwards.
+ * A throwaway cluster for trying kv. It starts nodes as child processes of this program, waits until clients can use
+ * them, and removes them afterwards.
  *
- * Each child leads its own process group, because Ctrl-C in a terminal reaches every process of the group. The child would get one signal from the terminal and
- * one from us, and a second signal forces the stop. An IPC channel ties the child to us instead, so that it also stops if we are killed. A detached demo has no
- * such channel, and logs to a file.
+ * Each child leads its own process group, because Ctrl-C in a terminal reaches every process of the group. The child
+ * would get one signal from the terminal and one from us, and a second signal forces the stop. An IPC channel ties the
+ * child to us instead, so that it also stops if we are killed. A detached demo has no such channel, and logs to a file.
  */
 import {spawn, type ChildProcess} from 'node:child_process'
 import {openSync, rmSync} from 'node:fs'
@@ -69,15 +70,19 @@ export interface Demo {
   readonly readyMs: number
   /** Where a detached demo logs. */
   readonly logFile: string | undefined
-  /** Settles when the last node with data has ended, and all others; resolves to the worst exit code of those that were stopped from here. */
+  /**
+   * Settles when the last node with data has ended, and all others; resolves to the worst exit code of those that were
+   * stopped from here.
+   */
   readonly ended: Promise<number>
   /** Asks the nodes to stop; a second call skips the handover. */
   stop(): void
 }
 
 /**
- * Nothing of a throw-away cluster is worth handing over, and a second signal skips the handover; but a node takes a second one that comes at once for an echo, and one that is busy
- * sees several as one. So they are repeated, and at last it is killed.
+ * Nothing of a throw-away cluster is worth handing over, and a second signal skips the handover; but a node takes a
+ * second one that comes at once for an echo, and one that is busy sees several as one. So they are repeated, and at
+ * last it is killed.
  */
 const SIGNAL_INTERVAL_MS = 300
 const KILL_MS = 10_000
@@ -87,7 +92,10 @@ interface Started {
   readonly event: StartedEvent
 }
 
-/** Resolves when every bucket is served, by as many nodes as were asked for, and its changes go to the data log, if there is one. Errors: what a node printed (E_PORT_IN_USE...), or E_INTERNAL. */
+/**
+ * Resolves when every bucket is served, by as many nodes as were asked for, and its changes go to the data log, if
+ * there is one. Errors: what a node printed (E_PORT_IN_USE...), or E_INTERNAL.
+ */
 export async function startDemo(options: DemoOptions): Promise<Demo> {
   const startedMs = performance.now()
   const {onProgress = () => undefined} = options

@@ -1,6 +1,6 @@
 /**
- * Data commands that cover all keys. Each master has only its own share, so the masters are asked in turn and their replies are merged: numbers are added, and
- * lists joined.
+ * Data commands that cover all keys. Each master has only its own share, so the masters are asked in turn and their
+ * replies are merged: numbers are added, and lists joined.
  *
  * SCAN goes through the masters in the order of their addresses. Its cursor is the one of the node * 1,000 + the number
  * of that node, so that it stays one number, with 0 for the beginning and the end.
@@ -25,7 +25,10 @@ export interface Masters {
   readonly ask: (address: Address, words: readonly Argument[]) => Promise<Reply>
 }
 
-/** The cluster's answer; an error reply of one node is that of all. Errors: those of `ask`, E_PARTIAL if only some nodes are emptied or saved. */
+/**
+ * The cluster's answer; an error reply of one node is that of all. Errors: those of `ask`, E_PARTIAL if only some nodes
+ * are emptied or saved.
+ */
 export function askAllMasters(words: readonly Argument[], masters: Masters): Promise<Reply> {
   const name = String(words[0]).toUpperCase()
   if (name === 'SCAN') return scan(words, masters)

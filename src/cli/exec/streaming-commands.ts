@@ -1,4 +1,6 @@
-/** Data commands that have no single reply. A client that sends one request and waits for one reply would wait forever. */
+/**
+ * Data commands that have no single reply. A client that sends one request and waits for one reply would wait forever.
+ */
 import {KvError} from '../../errors.ts'
 
 const ENDLESS = new Set([

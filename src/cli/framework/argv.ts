@@ -1,8 +1,9 @@
 /**
  * Adjusts a command line before oclif parses it.
  *
- * The arguments of `kv exec` belong to the data command, even those that look like flags: `kv exec SET k --help` must store `--help`. oclif looks for `--help`
- * anywhere and reorders repeated arguments, unless they follow `--`. So a `--` is inserted.
+ * The arguments of `kv exec` belong to the data command, even those that look like flags: `kv exec SET k --help` must
+ * store `--help`. oclif looks for `--help` anywhere and reorders repeated arguments, unless they follow `--`. So a `--`
+ * is inserted.
  */
 
 /** `kv help node start` is `kv node start --help`. */
@@ -10,7 +11,10 @@ export function helpAsFlag(argv: readonly string[]): readonly string[] {
   return argv[0] === 'help' ? [...argv.slice(1), '--help'] : argv
 }
 
-/** `kv -n host:port node list` is `kv node list -n host:port`: flags that many commands have may stand before the command. */
+/**
+ * `kv -n host:port node list` is `kv node list -n host:port`: flags that many commands have may stand before the
+ * command.
+ */
 export function flagsBehind(argv: readonly string[]): readonly string[] {
   let at = 0
   while (argv[at]?.startsWith('-') && argv[at] !== '--') at += EXEC_VALUE_FLAGS.includes(argv[at]!) ? 2 : 1
@@ -21,7 +25,10 @@ export function flagsBehind(argv: readonly string[]): readonly string[] {
   return [...command.slice(0, end), ...flags, ...command.slice(end)]
 }
 
-/** Values of flags and arguments that have a list of them, as the list writes them: `--log-level INFO`, `--log-ack=Sync`, `completion ZSH`. */
+/**
+ * Values of flags and arguments that have a list of them, as the list writes them: `--log-level INFO`,
+ * `--log-ack=Sync`, `completion ZSH`.
+ */
 export function choicesAsListed(
   argv: readonly string[],
   flags: Readonly<Record<string, unknown>>,
@@ -73,7 +80,10 @@ export function misplacedExecFlags(argv: readonly string[]): string[] {
   return shielded.slice(shielded.indexOf('--') + 1).flatMap((word) => (isFlag(word) ? [word.split('=')[0]!] : []))
 }
 
-/** The same arguments with `--` before the name and the rules, if this is `user set`: `-@admin` and `-hset` are no flags. */
+/**
+ * The same arguments with `--` before the name and the rules, if this is `user set`: `-@admin` and `-hset` are no
+ * flags.
+ */
 export function shieldRules(argv: readonly string[]): string[] {
   if (argv[0] !== 'user' || argv[1] !== 'set' || argv.includes('--')) return [...argv]
   const flags: string[] = []

@@ -34,8 +34,8 @@ export abstract class BaseCommand extends Command {
   }
 
   /**
-   * As oclif does it; a node that nobody named is the context's. Errors: E_NOT_FOUND, E_CONTEXT if that cannot be used, E_USAGE
-   * for a flag with nothing behind it.
+   * As oclif does it; a node that nobody named is the context's. Errors: E_NOT_FOUND, E_CONTEXT if that cannot be used,
+   * E_USAGE for a flag with nothing behind it.
    */
   protected override async parse<F extends Named, B extends Named, A extends Named>(
     options?: Interfaces.Input<F, B, A>,

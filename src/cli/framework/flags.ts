@@ -1,6 +1,6 @@
 /**
- * Flags that several commands share. Amounts stay text until `amountOf` parses them, so that `--help` shows their defaults as a user would type them (`10s`,
- * `512mb`).
+ * Flags that several commands share. Amounts stay text until `amountOf` parses them, so that `--help` shows their
+ * defaults as a user would type them (`10s`, `512mb`).
  */
 import {Args, Flags} from '@oclif/core'
 import {DEFAULT_PORT} from '../../constants.ts'

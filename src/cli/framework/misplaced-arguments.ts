@@ -1,4 +1,6 @@
-/** Detects arguments that need a flag before them: `kv node list localhost:7380`, `kv buckets move 0-99 127.0.0.1:7380`. */
+/**
+ * Detects arguments that need a flag before them: `kv node list localhost:7380`, `kv buckets move 0-99 127.0.0.1:7380`.
+ */
 
 /** Smaller numbers are rather buckets or counts than ports. */
 const PORT_MIN = 1024

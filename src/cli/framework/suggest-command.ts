@@ -1,4 +1,7 @@
-/** Suggests a command for one that does not exist. It handles typos, two swapped words, a missing topic, and other programs' names for the same thing. */
+/**
+ * Suggests a command for one that does not exist. It handles typos, two swapped words, a missing topic, and other
+ * programs' names for the same thing.
+ */
 import {shellQuote} from '../../tools/text/shell-quote.ts'
 import {nearest} from '../../base/suggest.ts'
 
@@ -20,7 +23,9 @@ const SYNONYMS: Readonly<Record<string, string>> = {
   run: 'start',
 }
 
-/** Whole lines to type, without `kv`; none if nothing is near. `commands` and `topics` have blanks between their words. */
+/**
+ * Whole lines to type, without `kv`; none if nothing is near. `commands` and `topics` have blanks between their words.
+ */
 export function meantCommands(
   words: readonly string[],
   commands: readonly string[],

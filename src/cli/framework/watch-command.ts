@@ -1,9 +1,11 @@
 /**
- * The base of the commands that show a cluster once, or repeatedly with `--watch`. A command only produces one `View` at a time, and this class prints it:
- * redrawn in place on a terminal, as blocks of lines elsewhere, or as one object per line under `--json`.
+ * The base of the commands that show a cluster once, or repeatedly with `--watch`. A command only produces one `View`
+ * at a time, and this class prints it: redrawn in place on a terminal, as blocks of lines elsewhere, or as one object
+ * per line under `--json`.
  *
- * If a node fails during a watch, another is asked (ClusterLink). If none answers, that is shown and the watch continues. Only an error on the first attempt
- * ends it, because then the address is probably wrong. Ctrl-C is the normal way to end it, so the exit code is 0.
+ * If a node fails during a watch, another is asked (ClusterLink). If none answers, that is shown and the watch
+ * continues. Only an error on the first attempt ends it, because then the address is probably wrong. Ctrl-C is the
+ * normal way to end it, so the exit code is 0.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {Flags} from '@oclif/core'
@@ -143,7 +145,9 @@ async function lookOnce(link: ClusterLink, look: Look, isFirst: boolean): Promis
   }
 }
 
-/** Stable names: `time` and `error` beside what the command says without --watch; that is missing if no node answered. */
+/**
+ * Stable names: `time` and `error` beside what the command says without --watch; that is missing if no node answered.
+ */
 function documentOf({time, view, error}: Seen): object {
   return {time, error: error && {code: error.code, message: error.message}, ...view?.document}
 }

@@ -1,7 +1,7 @@
 /**
- * Splits one console line into words and an output redirection. Quoting follows redis-cli: in "..." backslashes escape (`\n`, `\xff`, `\"`), and in '...' only
- * `\'` does. A lone unquoted `|`, `>` or `>>` ends the words, unless `>` is an id of XREADGROUP. After `|`, the rest of
- * the line goes to the shell unchanged.
+ * Splits one console line into words and an output redirection. Quoting follows redis-cli: in "..." backslashes escape
+ * (`\n`, `\xff`, `\"`), and in '...' only `\'` does. A lone unquoted `|`, `>` or `>>` ends the words, unless `>` is an
+ * id of XREADGROUP. After `|`, the rest of the line goes to the shell unchanged.
  *
  *   set note "two\nlines"          hgetall user:1 | jq .          buckets list > buckets.txt
  *

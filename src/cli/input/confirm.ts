@@ -1,4 +1,7 @@
-/** Asks for confirmation before something that cannot be undone. It asks only at a terminal. Anywhere else the command needs --yes. */
+/**
+ * Asks for confirmation before something that cannot be undone. It asks only at a terminal. Anywhere else the command
+ * needs --yes.
+ */
 import {createInterface} from 'node:readline/promises'
 import {KvError} from '../../errors.ts'
 

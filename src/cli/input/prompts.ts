@@ -1,6 +1,6 @@
 /**
- * Prompts for values that a command needs and the user left out. It prompts only at a terminal, and elsewhere reports what is missing. Afterwards it shows the
- * equivalent command without prompts.
+ * Prompts for values that a command needs and the user left out. It prompts only at a terminal, and elsewhere reports
+ * what is missing. Afterwards it shows the equivalent command without prompts.
  */
 import {KvError} from '../../errors.ts'
 import {

@@ -1,6 +1,7 @@
 /**
- * `kv keys` on a running cluster. Each master sums up its own buckets in the background, some hundred for each request, so no key travels. A request counts
- * completely or not at all. Buckets that moved or failed over meanwhile are asked of their new master, so none is counted twice.
+ * `kv keys` on a running cluster. Each master sums up its own buckets in the background, some hundred for each request,
+ * so no key travels. A request counts completely or not at all. Buckets that moved or failed over meanwhile are asked
+ * of their new master, so none is counted twice.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
@@ -158,7 +159,10 @@ class Reading {
     )
   }
 
-  /** A large database may take minutes, so requests have no time limit. Instead, a node that the cluster declares down is given up. */
+  /**
+   * A large database may take minutes, so requests have no time limit. Instead, a node that the cluster declares down
+   * is given up.
+   */
   async #watch(): Promise<void> {
     while (await sleep(WATCH_MS, true, {signal: this.#signal}).catch(() => false)) {
       const state = await this.#state().catch(() => null)

@@ -3,8 +3,9 @@
  *
  *   2026-11-22T10:00:00.123Z  7365 3.51 map-set "user:1" "name" "ada"  expires 2026-11-22T11:00:00.000Z
  *
- * or one JSON object for a program. This is the hot path of `kv log tail` into a pipe, so one regular expression recognises plain text, and only other values
- * are escaped byte by byte. A value can never move a terminal's cursor or start a new line.
+ * or one JSON object for a program. This is the hot path of `kv log tail` into a pipe, so one regular expression
+ * recognises plain text, and only other values are escaped byte by byte. A value can never move a terminal's cursor or
+ * start a new line.
  */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {isPartOp, partFacts, type Fact} from '../../datalog/reader/part-facts.ts'
@@ -36,7 +37,10 @@ const SHOWN_BYTES = 64
 /** ... and names and values of the fields of a stream's entry. */
 const SHOWN_STRINGS = 16
 const PLAIN = /^[ !#-[\]-~]*$/
-/** What a terminal would not show, or not where it stands: controls, what is no UTF-8, and marks that turn the direction of writing. */
+/**
+ * What a terminal would not show, or not where it stands: controls, what is no UTF-8, and marks that turn the direction
+ * of writing.
+ */
 const UNSHOWABLE = /[\u0000-\u001f\u007f-\u009f\ufffd\u2028-\u202e\u2066-\u2069"\\]/
 
 const HAS_FIELD = OP_NAMES.map((_, op) =>
@@ -54,7 +58,10 @@ const REASONS: Readonly<Record<number, string>> = {
 /** Takes finished lines, without line ends. */
 export type TakeLine = (line: string) => void
 
-/** Unix ms in ISO; the last one is remembered, because neighbours share it. A time that no calendar has is shown as its number. */
+/**
+ * Unix ms in ISO; the last one is remembered, because neighbours share it. A time that no calendar has is shown as its
+ * number.
+ */
 class Times {
   #time = Number.NaN
   #text = ''

@@ -5,7 +5,10 @@ import type {LogDamage, LogPlace, ReadOptions} from '../../datalog/types.ts'
 
 /** Lines that come before those that follow. */
 const FOLLOW_LINES = 10
-/** The log node stamps entries, the masters their records: their clocks may differ by so much, and records wait on their way. */
+/**
+ * The log node stamps entries, the masters their records: their clocks may differ by so much, and records wait on their
+ * way.
+ */
 const CLOCK_SLACK_MS = 60_000
 
 export interface TailOptions {

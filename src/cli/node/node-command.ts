@@ -1,4 +1,7 @@
-/** The base of the commands that start a node. It keeps the node in the foreground and reports its address, to a person or as JSON events. */
+/**
+ * The base of the commands that start a node. It keeps the node in the foreground and reports its address, to a person
+ * or as JSON events.
+ */
 import {flushCompileCache} from 'node:module'
 import {BaseCommand} from '../framework/base-command.ts'
 import {makeLogger} from '../../node/logger.ts'
@@ -16,7 +19,10 @@ interface Extras {
 }
 
 export abstract class NodeCommand extends BaseCommand {
-  /** Resolves when the node has ended, and sets the exit code. `banner`: what a person sees when it is ready. Errors: those of `startNode`. */
+  /**
+   * Resolves when the node has ended, and sets the exit code. `banner`: what a person sees when it is ready. Errors:
+   * those of `startNode`.
+   */
   protected async keepRunning(
     node: NodeOptions,
     flags: Pick<NodeFlags, 'log-level' | 'stop-with-parent'>,
@@ -30,7 +36,8 @@ export abstract class NodeCommand extends BaseCommand {
     const isJson = this.jsonEnabled()
     // The node brings the whole engine, which no other command should load.
     const start = starter ?? (await import('../../node/node.ts')).startNode
-    // Node.js would write the compiled code only at a graceful exit, and a start after a crash is the one that must be fast.
+    // Node.js would write the compiled code only at a graceful exit, and a start after a crash is the one that must be
+    // fast.
     flushCompileCache()
     const ui = {
       banner: (running: RunningNode) => {

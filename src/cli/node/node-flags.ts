@@ -114,7 +114,10 @@ export function networkOptions(flags: NodeFlags): NetworkOptions & SecurityOptio
   }
 }
 
-/** Deliberate bugs, with which the testers are tested. They need a second variable, so that nobody turns them on by accident. */
+/**
+ * Deliberate bugs, with which the testers are tested. They need a second variable, so that nobody turns them on by
+ * accident.
+ */
 export function injectedBugsOf(env: NodeJS.ProcessEnv): ReadonlySet<string> {
   const names = (env['KV_PLANT'] ?? '').split(',').filter(Boolean)
   if (names.length === 0) return new Set()
@@ -130,8 +133,8 @@ export function injectedBugsOf(env: NodeJS.ProcessEnv): ReadonlySet<string> {
 }
 
 /**
- * KV_PEER_VIA="host:port=host:port,...": the peer at the first address is dialled at the second. Internal: `kv chaos` puts its proxies between
- * its nodes. Errors: E_USAGE.
+ * KV_PEER_VIA="host:port=host:port,...": the peer at the first address is dialled at the second. Internal: `kv chaos`
+ * puts its proxies between its nodes. Errors: E_USAGE.
  */
 export function peerViaOf(env: NodeJS.ProcessEnv): ReadonlyMap<string, Address> {
   const pairs = (env['KV_PEER_VIA'] ?? '').split(',').filter(Boolean)

@@ -66,7 +66,10 @@ export function lostAmong({lost}: ClusterState, buckets: readonly number[]): num
   return buckets.filter((bucket) => all.has(bucket))
 }
 
-/** Who shall have buckets that begin again: of those that may, the one with the fewest. Errors: E_REPLY if there is none. */
+/**
+ * Who shall have buckets that begin again: of those that may, the one with the fewest. Errors: E_REPLY if there is
+ * none.
+ */
 export function emptiestMember({members}: ClusterState): MemberState {
   const usable = members.filter(({isDown, isLeaving, isVoterOnly}) => !isDown && !isLeaving && !isVoterOnly)
   const [first, ...others] = usable

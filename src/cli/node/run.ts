@@ -3,10 +3,11 @@
  *
  *   start --> [waiting] --> ready --SIGINT/SIGTERM/SIGHUP--> stopping --second signal--> forced --> stopped
  *
- * `timeout` and other wrappers signal both the process and its group, so one signal arrives twice at once. That counts as one, and does not force the stop.
+ * `timeout` and other wrappers signal both the process and its group, so one signal arrives twice at once. That counts
+ * as one, and does not force the stop.
  *
- * stdout carries the banner for a person, or one event per line under `--json`, which is how a parent process learns the port. The log goes to stderr. A reader
- * that closes the pipe (`kv node start | head -1`) must not end the node.
+ * stdout carries the banner for a person, or one event per line under `--json`, which is how a parent process learns
+ * the port. The log goes to stderr. A reader that closes the pipe (`kv node start | head -1`) must not end the node.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {EXIT} from '../../errors.ts'
@@ -110,8 +111,8 @@ async function becomesReady(node: RunningNode): Promise<boolean> {
 }
 
 /**
- * A start can wait for other nodes without a limit. Meanwhile a signal ends the process by default, but not process 1 of a container, and neither does the end of
- * the parent. Returns a function that removes the listeners.
+ * A start can wait for other nodes without a limit. Meanwhile a signal ends the process by default, but not process 1
+ * of a container, and neither does the end of the parent. Returns a function that removes the listeners.
  */
 function exitWhileStarting({source, isBoundToParent}: RunOptions): () => void {
   const exit = (): void => process.exit(EXIT.interrupted)

@@ -1,4 +1,7 @@
-/** Sends SHUTDOWN to a node and waits for the end of its process. The node keeps this one connection open until its data dir is free. */
+/**
+ * Sends SHUTDOWN to a node and waits for the end of its process. The node keeps this one connection open until its data
+ * dir is free.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {ReplyError} from '../../client/errors.ts'
@@ -15,7 +18,10 @@ export const LEVEL_PLANNED_STOPS = 8
 export const LEVEL_RESPAWN = 9
 const REFUSED = 'REFUSED '
 
-/** Resolves to the node's report, its reason for refusing, or null if it only closed the connection. Errors: E_TIMEOUT, E_REPLY. */
+/**
+ * Resolves to the node's report, its reason for refusing, or null if it only closed the connection. Errors: E_TIMEOUT,
+ * E_REPLY.
+ */
 export async function requestShutdown(
   connection: Connection,
   options: readonly string[],

@@ -12,7 +12,10 @@ interface Stop {
   readonly isForced: boolean
 }
 
-/** True if some copies will find no room. Errors: E_REFUSED unless the stop is forced, if it would cost a last copy, or writes. */
+/**
+ * True if some copies will find no room. Errors: E_REFUSED unless the stop is forced, if it would cost a last copy, or
+ * writes.
+ */
 export async function checkRoomToStop(connection: Connection, stop: Stop, isLogged: boolean): Promise<boolean> {
   const {address, isRestart, isForced} = stop
   const {losses, minReplicas} = await askLosses(connection)

@@ -1,6 +1,6 @@
 /**
- * Stops a node remotely. It checks what would be lost, sends SHUTDOWN, and waits until the node's data dir is free. A node that can hand its buckets to
- * others writes no savefile.
+ * Stops a node remotely. It checks what would be lost, sends SHUTDOWN, and waits until the node's data dir is free. A
+ * node that can hand its buckets to others writes no savefile.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
@@ -59,8 +59,8 @@ interface Others {
 }
 
 /**
- * Resolves when the node has stopped. Errors: E_REFUSED (its keys would be lost, or its restart would stop service), E_TIMEOUT, E_REPLY (it
- * refused), and those of `Connection.connect`.
+ * Resolves when the node has stopped. Errors: E_REFUSED (its keys would be lost, or its restart would stop service),
+ * E_TIMEOUT, E_REPLY (it refused), and those of `Connection.connect`.
  */
 export async function stopNode(options: StopOptions): Promise<StopResult> {
   const {address, access, timeoutMs} = options
@@ -116,7 +116,10 @@ function explainAbsence(error: unknown): never {
   throw new KvError('E_CONNECT', error.message, 'Has it stopped already? `kv node list` shows the members.')
 }
 
-/** The other cores stop with the first, and each says when its own folder is free. Errors: E_REFUSED, and those of `requestShutdown`. */
+/**
+ * The other cores stop with the first, and each says when its own folder is free. Errors: E_REFUSED, and those of
+ * `requestShutdown`.
+ */
 async function shutDown(connection: Connection, others: Others, options: StopOptions): Promise<Departure | null> {
   const {address, access, timeoutMs, isRestart, isForced} = options
   const restart = isRestart ? ['RESTART', ...(isForced ? ['FORCE'] : [])] : []

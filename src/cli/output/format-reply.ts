@@ -1,10 +1,13 @@
 /**
- * Formats replies as redis-cli does, for users and scripts that know it: with types and indexes for a terminal, as raw bytes for a pipe, and as plain values
- * for JSON.
+ * Formats replies as redis-cli does, for users and scripts that know it: with types and indexes for a terminal, as raw
+ * bytes for a pipe, and as plain values for JSON.
  */
 import {isList, isTagged, replyPairs, replyText, type DoubleReply, type Reply} from '../../client/protocol/reply.ts'
 
-/** For a terminal: `(integer) 3`, `"quoted"`, numbered and indented elements. Without a line end. `quote` writes strings. */
+/**
+ * For a terminal: `(integer) 3`, `"quoted"`, numbered and indented elements. Without a line end. `quote` writes
+ * strings.
+ */
 export function formatReply(reply: Reply, quote: (bytes: Buffer) => string = quoteBytes, indent = ''): string {
   if (reply === null) return '(nil)'
   if (reply === true) return '(true)'
@@ -37,14 +40,20 @@ export function isScored(reply: Reply): reply is readonly [Buffer, DoubleReply] 
   return Buffer.isBuffer(member) && isTagged(score!) && score.kind === 'double'
 }
 
-/** How many words stand before the options of commands that take WITHSCORES; of those with a count of keys the keys come on top. */
+/**
+ * How many words stand before the options of commands that take WITHSCORES; of those with a count of keys the keys come
+ * on top.
+ */
 const WORDS_BEFORE_OPTIONS: ReadonlyMap<string, number> = new Map([
   ...['ZRANGE', 'ZREVRANGE', 'ZRANGEBYSCORE', 'ZREVRANGEBYSCORE'].map((name) => [name, 4] as const),
   ...['ZUNION', 'ZINTER', 'ZDIFF'].map((name) => [name, 2] as const),
   ['ZRANDMEMBER', 3],
 ])
 
-/** The answer to this command as RESP3 gives it: where RESP2 has one flat list of texts, each member stands with its score. */
+/**
+ * The answer to this command as RESP3 gives it: where RESP2 has one flat list of texts, each member stands with its
+ * score.
+ */
 export function pairedScores(words: readonly string[], reply: Reply): Reply {
   if (!isList(reply)) return reply
   const name = words[0]!.toUpperCase()

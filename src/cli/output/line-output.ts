@@ -1,6 +1,6 @@
 /**
- * Writes many lines to stdout in large batches, no faster than the reader takes them. Single lines (`tail -f`) are flushed at the end of their turn of the
- * loop.
+ * Writes many lines to stdout in large batches, no faster than the reader takes them. Single lines (`tail -f`) are
+ * flushed at the end of their turn of the loop.
  */
 import {once} from 'node:events'
 import type {Writable} from 'node:stream'

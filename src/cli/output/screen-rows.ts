@@ -1,4 +1,7 @@
-/** Coloured text cut to a screen: rows are as wide as it is and as many as it has, so that each frame covers the last one. Pure. */
+/**
+ * Coloured text cut to a screen: rows are as wide as it is and as many as it has, so that each frame covers the last
+ * one. Pure.
+ */
 
 const COLOUR = /(\x1b\[[\d;]*m)/
 const RESET = '\x1b[0m'

@@ -36,8 +36,8 @@ const NO_LINES = {
 }
 
 /**
- * The table without a line end after its last row; columns are two blanks apart. `bold` styles the titles. What does not fit `width` is left
- * out, whole columns at a time: a row that is broken by the edge of a terminal cannot be read.
+ * The table without a line end after its last row; columns are two blanks apart. `bold` styles the titles. What does
+ * not fit `width` is left out, whole columns at a time: a row that is broken by the edge of a terminal cannot be read.
  */
 export function renderTable(
   columns: readonly Column[],

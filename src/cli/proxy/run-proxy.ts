@@ -1,6 +1,6 @@
 /**
- * Runs `kv proxy` in the foreground. A signal makes it drain, and a second one cuts the connections. With `--json` it prints the same events as a node, which is
- * how a parent process learns the port.
+ * Runs `kv proxy` in the foreground. A signal makes it drain, and a second one cuts the connections. With `--json` it
+ * prints the same events as a node, which is how a parent process learns the port.
  */
 import {collectGarbage} from '../../threads/collect.ts'
 import {startProxy, type ProxyStart, type RunningProxy} from './start-proxy.ts'
@@ -23,7 +23,10 @@ export type ProxyEvent =
   | {readonly event: 'stopping'; readonly cause: string}
   | {readonly event: 'stopped'; readonly exitCode: 0}
 
-/** Resolves when the proxy has stopped. `isBoundToParent`: it also stops when its IPC channel closes. Errors: those of `startProxy`. */
+/**
+ * Resolves when the proxy has stopped. `isBoundToParent`: it also stops when its IPC channel closes. Errors: those of
+ * `startProxy`.
+ */
 export async function runProxy(
   options: ProxyStart,
   log: ProxyLog,

@@ -1,4 +1,7 @@
-/** Starts `kv proxy`: checks the given nodes, and opens the ports. It listens, accepts TLS and serves its admin port with a node's own code. */
+/**
+ * Starts `kv proxy`: checks the given nodes, and opens the ports. It listens, accepts TLS and serves its admin port
+ * with a node's own code.
+ */
 import {createServer, type Server, type Socket} from 'node:net'
 import {ONLY_TLS} from '../../base/tls-words.ts'
 import {TCP_KEEPALIVE_S} from '../../constants.ts'
@@ -38,7 +41,10 @@ export interface RunningProxy {
   close(): void
 }
 
-/** A proxy may start before its cluster, so nodes that do not answer are no error. Errors: E_USAGE, E_TLS, E_PORT_IN_USE, E_ADDRESS. */
+/**
+ * A proxy may start before its cluster, so nodes that do not answer are no error. Errors: E_USAGE, E_TLS,
+ * E_PORT_IN_USE, E_ADDRESS.
+ */
 export async function startProxy(options: ProxyStart, log: ProxyLog): Promise<RunningProxy> {
   const certificates = options.tls && Certificates.ofProxy(options.tls, log)
   const proxy = new Proxy({...options, maxClients: clientsAllowed(options, log)}, log)

@@ -1,6 +1,7 @@
 /**
- * The state of `kv top` across polls. It is pure: a snapshot goes in, and the data to show comes out. Rates are the growth between two polls. A counter that
- * fell (CONFIG RESETSTAT, a restarted node) starts from zero. Events are the differences between polls.
+ * The state of `kv top` across polls. It is pure: a snapshot goes in, and the data to show comes out. Rates are the
+ * growth between two polls. A counter that fell (CONFIG RESETSTAT, a restarted node) starts from zero. Events are the
+ * differences between polls.
  */
 import {addressOf, countOf, memberById, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {movesText, roleText} from '../cluster/cluster-report.ts'

@@ -1,4 +1,6 @@
-/** `kv top`: polls the cluster and shows the result, live on a terminal, and as blocks of lines or objects elsewhere. */
+/**
+ * `kv top`: polls the cluster and shows the result, live on a terminal, and as blocks of lines or objects elsewhere.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {ChalkInstance} from 'chalk'
 import {BucketSampler, busiest, type BucketSample} from '../buckets/top.ts'

@@ -30,7 +30,10 @@ export interface Snapshot {
   readonly nodes: ReadonlyMap<string, NodeWords | string>
 }
 
-/** Keeps a connection to each node, so that a look costs a round trip. A node that went is tried again with the next look. */
+/**
+ * Keeps a connection to each node, so that a look costs a round trip. A node that went is tried again with the next
+ * look.
+ */
 export class ClusterPoller {
   readonly #link: ClusterLink
   readonly #isTimed: CommandFilter | undefined
@@ -57,7 +60,10 @@ export class ClusterPoller {
     this.#connections.clear()
   }
 
-  /** Errors: none, they are part of the answer; the password's and the address' (E_AUTH, E_USAGE) are the user's to mend. */
+  /**
+   * Errors: none, they are part of the answer; the password's and the address' (E_AUTH, E_USAGE) are the user's to
+   * mend.
+   */
   async look(): Promise<Snapshot> {
     const time = Date.now()
     try {

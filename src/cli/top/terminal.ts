@@ -1,6 +1,6 @@
 /**
- * The terminal of `kv top`. It takes the terminal over, draws frames without flicker, and reports key presses. It restores the terminal however the process
- * ends: by a key, a signal or an uncaught error.
+ * The terminal of `kv top`. It takes the terminal over, draws frames without flicker, and reports key presses. It
+ * restores the terminal however the process ends: by a key, a signal or an uncaught error.
  */
 import {emitKeypressEvents} from 'node:readline'
 import type {ReadStream, WriteStream} from 'node:tty'
@@ -57,7 +57,8 @@ export class Terminal {
   draw(lines: readonly Line[]): void {
     if (!this.#isOpen) return
     const {width} = this.size
-    // Blanks instead of "clear the rest of the line", which would take the last column away: there the cursor waits after a full line.
+    // Blanks instead of "clear the rest of the line", which would take the last column away: there the cursor waits
+    // after a full line.
     this.drawRows(lines.map(({text: line, look}) => this.#looks[look](line.padEnd(width))))
   }
 

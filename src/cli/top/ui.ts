@@ -1,4 +1,7 @@
-/** The user's selections in `kv top`, and how each key changes them. It is pure: a key goes in, and the new selection comes out. */
+/**
+ * The user's selections in `kv top`, and how each key changes them. It is pure: a key goes in, and the new selection
+ * comes out.
+ */
 import type {TopModel, TopNode} from './model.ts'
 
 export type Screen = 'nodes' | 'node' | 'buckets' | 'help'

@@ -1,6 +1,7 @@
 /**
- * Renders `kv top` as lines of text for a terminal of any size. It is pure. The lines always fit the width and height, and no name of a node or client can move
- * the cursor. Each line carries the name of its colour, which is applied when it is written.
+ * Renders `kv top` as lines of text for a terminal of any size. It is pure. The lines always fit the width and height,
+ * and no name of a node or client can move the cursor. Each line carries the name of its colour, which is applied when
+ * it is written.
  */
 import {addressOf, memberById} from '../../tools/cluster/cluster-state.ts'
 import {keptColumns} from '../output/table.ts'

@@ -1,7 +1,7 @@
 /**
- * A batch of commands. Calls made in one turn are sent together anyway (connection/connection.ts), so a pipeline needs no connection of its own. It starts all
- * its commands at once, and each is routed, redirected and retried like any operation. It adds one promise for all of them, and one failure does not hide the
- * other replies.
+ * A batch of commands. Calls made in one turn are sent together anyway (connection/connection.ts), so a pipeline needs
+ * no connection of its own. It starts all its commands at once, and each is routed, redirected and retried like any
+ * operation. It adds one promise for all of them, and one failure does not hide the other replies.
  */
 import {typedCommand, type Command} from '../commands/command.ts'
 import * as commands from '../commands/commands.ts'
@@ -32,8 +32,9 @@ export type PipelineResult<T = unknown> =
   {readonly value: T; readonly error?: undefined} | {readonly value?: undefined; readonly error: ClientError}
 
 /**
- * Commands are added one by one and sent by `run`; the results are in the order of the commands. Commands of one bucket are carried out in their order,
- * also if the bucket moves or its node fails in the middle. Without `exactlyOnce`, those that must be repeated come later than others.
+ * Commands are added one by one and sent by `run`; the results are in the order of the commands. Commands of one bucket
+ * are carried out in their order, also if the bucket moves or its node fails in the middle. Without `exactlyOnce`,
+ * those that must be repeated come later than others.
  */
 export class Pipeline {
   readonly #router: Router
@@ -174,7 +175,10 @@ export class Pipeline {
     return this.#add(streamRange(key, options, AS_TEXT))
   }
 
-  /** Sends everything; resolves when the last answer is there; rejects only for wrong options. The pipeline is empty afterwards. */
+  /**
+   * Sends everything; resolves when the last answer is there; rejects only for wrong options. The pipeline is empty
+   * afterwards.
+   */
   run(options?: CallOptions): Promise<PipelineResult[]> {
     const batch = this.#commands.splice(0)
     const results = new Array<PipelineResult>(batch.length)

@@ -8,8 +8,9 @@
  *     |                                                                               '-> no answer: in doubt
  *     '---- pause, and the body once more <--- connection lost before EXEC: nothing was applied
  *
- * EXEC is a batch of its own (routing/attempts.ts). While it is in doubt, each try sends the same writes again from MULTI on, without WATCH or the body. The
- * master answers from the receipt, or with null because the watch is lost. On a node without batches a lost EXEC fails with `maybe`.
+ * EXEC is a batch of its own (routing/attempts.ts). While it is in doubt, each try sends the same writes again from
+ * MULTI on, without WATCH or the body. The master answers from the receipt, or with null because the watch is lost. On
+ * a node without batches a lost EXEC fails with `maybe`.
  *
  * A connection that answered goes back to its pool. If EXEC did not end the watch, UNWATCH precedes its next request.
  */
@@ -189,7 +190,10 @@ class Run {
     }
   }
 
-  /** What the body throws counts only if what it had read belongs together; else it may come of that, and the body runs again. */
+  /**
+   * What the body throws counts only if what it had read belongs together; else it may come of that, and the body runs
+   * again.
+   */
   async #runBody<T>(body: (tx: Transaction) => Promise<T> | T, tx: Transaction): Promise<T> {
     try {
       return await this.#deadline.race((async () => body(tx))())
@@ -260,7 +264,10 @@ class Run {
     }
   }
 
-  /** Ends the batch if EXEC has its own reply. A refusal of a queued command makes that EXECABORT, which says nothing of earlier attempts. */
+  /**
+   * Ends the batch if EXEC has its own reply. A refusal of a queued command makes that EXECABORT, which says nothing of
+   * earlier attempts.
+   */
   #settle(batch: Attempts, replies: readonly Reply[]): void {
     const last = replies.at(-1)!
     const errors = !isError(last) ? [] : last.text.startsWith('EXECABORT') ? replies.filter(isError) : [last]

@@ -25,8 +25,9 @@ import type {KvReply} from '../protocol/plain-reply.ts'
 export type ReadNow = <T>(command: Command<T>) => Promise<T>
 
 /**
- * One try of a transaction. Reads give what is stored (not what this transaction has gathered); writes are applied together at the end, or not at all. Every key must be in
- * the bucket of the keys that were named, unless the client uses a database.
+ * One try of a transaction. Reads give what is stored (not what this transaction has gathered); writes are applied
+ * together at the end, or not at all. Every key must be in the bucket of the keys that were named, unless the client
+ * uses a database.
  */
 export class Transaction {
   readonly #bucket: number

@@ -10,7 +10,10 @@ import type {Reply} from '../protocol/reply.ts'
 
 export interface Command<T> {
   readonly args: readonly Argument[]
-  /** Requests that are sent right before it, as MULTI is before EXEC; the first error among their replies counts instead of its own. */
+  /**
+   * Requests that are sent right before it, as MULTI is before EXEC; the first error among their replies counts instead
+   * of its own.
+   */
   readonly ahead?: readonly (readonly Argument[])[]
   /** Or ANY_BUCKET: any node will do; or MANY_BUCKETS. */
   readonly bucket: number
@@ -60,7 +63,8 @@ const REFUSED: Readonly<Record<string, string>> = {
 }
 
 /**
- * A command as typed by a caller. Errors: E_USAGE, before anything is sent, if there is none, or if it would change a shared connection.
+ * A command as typed by a caller. Errors: E_USAGE, before anything is sent, if there is none, or if it would change a
+ * shared connection.
  */
 export function typedCommand(args: readonly Argument[], isText: boolean): Command<KvReply> {
   const isList: boolean = Array.isArray(args)

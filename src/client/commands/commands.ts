@@ -1,4 +1,6 @@
-/** The commands behind the library's methods: arguments in, typed answer out. They are pure, and the caller sends them. */
+/**
+ * The commands behind the library's methods: arguments in, typed answer out. They are pure, and the caller sends them.
+ */
 import {usage, type Command} from './command.ts'
 import {bucketOf, type Key} from '../routing/key-bucket.ts'
 import {warnOfNearMisses} from '../known-options.ts'
@@ -53,7 +55,9 @@ export function write<T>(args: readonly Argument[], convert: Convert<T>, isText 
   return {args, bucket: bucketOf(args[1] as Key), isRead: false, isText, convert}
 }
 
-/** As `now`, but if there is nothing it waits for so long, with `args`, of which the one at `secondsAt` says how long. */
+/**
+ * As `now`, but if there is nothing it waits for so long, with `args`, of which the one at `secondsAt` says how long.
+ */
 export function waiting<T>(
   now: Command<T>,
   ms: number | undefined,

@@ -1,6 +1,7 @@
 /**
- * Describes the commands that a caller passes to `send`: where their keys are, whether they only read, and which argument is their timeout. An unknown command
- * is treated as a write whose first argument is its key. Mistaking a read for a write costs a retry, but the opposite could cost data.
+ * Describes the commands that a caller passes to `send`: where their keys are, whether they only read, and which
+ * argument is their timeout. An unknown command is treated as a write whose first argument is its key. Mistaking a read
+ * for a write costs a retry, but the opposite could cost data.
  *
  * The commands with keys come from the server's specs, by way of the generated key-table.ts.
  */
@@ -22,7 +23,9 @@ export interface KeyPlaces {
 }
 
 const WRITE: KeyPlaces = {first: 1, last: 1, step: 1, countAt: 0, isRead: false, secondsAt: 0}
-/** Any node can answer these. The specs cannot tell which are harmless to repeat: PING, for one, has no `readonly` flag. */
+/**
+ * Any node can answer these. The specs cannot tell which are harmless to repeat: PING, for one, has no `readonly` flag.
+ */
 const KEYLESS = [
   {
     names: 'ping echo info dbsize time cluster command randomkey keys scan role lastsave pubsub listbuckets',

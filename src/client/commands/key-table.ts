@@ -1,6 +1,6 @@
 /**
- * Generated from the server's specs by `npm run docs`; do not edit. Each row says how its commands differ from a write whose only key is its first argument.
- * key-positions.ts explains the fields.
+ * Generated from the server's specs by `npm run docs`; do not edit. Each row says how its commands differ from a write
+ * whose only key is its first argument. key-positions.ts explains the fields.
  */
 export const KEY_TABLE = [
   {names: 'bf.card bf.exists bf.info bf.mexists bf.scandump bitcount bitfield_ro bitpos digest dump', isRead: true},

@@ -15,7 +15,10 @@ export interface PushOptions extends CallOptions {
 }
 
 export interface FindOptions extends CallOptions {
-  /** Which of those that are equal is the first to count: 1 the first, 2 the second, -1 the last, -2 the one before. Default 1. */
+  /**
+   * Which of those that are equal is the first to count: 1 the first, 2 the second, -1 the last, -2 the one before.
+   * Default 1.
+   */
   readonly rank?: number
 }
 

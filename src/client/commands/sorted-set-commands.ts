@@ -55,7 +55,10 @@ export interface RangeOptions extends BoundOptions, RankOptions {
 export interface CombineOptions extends CallOptions {
   /** What the scores of each set are multiplied with, in the order of the sets. */
   readonly weights?: readonly number[]
-  /** What becomes of the scores of a member that is in several sets. Default `sum`. `count` adds up the weights of those sets. */
+  /**
+   * What becomes of the scores of a member that is in several sets. Default `sum`. `count` adds up the weights of those
+   * sets.
+   */
   readonly aggregate?: 'sum' | 'min' | 'max' | 'count'
 }
 

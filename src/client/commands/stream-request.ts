@@ -1,8 +1,8 @@
 /**
  * XREAD and XREADGROUP: the positions of their keys and timeout, and the meaning of `$`.
  *
- * `$` is the last id at the moment when a node gets the request. If it were sent again after a move or failover, it would skip the entries added in between. So
- * the client asks for the last id once, and waits for entries after it.
+ * `$` is the last id at the moment when a node gets the request. If it were sent again after a move or failover, it
+ * would skip the entries added in between. So the client asks for the last id once, and waits for entries after it.
  */
 
 export interface StreamPlaces {

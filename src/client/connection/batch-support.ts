@@ -1,8 +1,10 @@
 /**
  * What one connection knows of its node's KVBATCH (protocol/kvbatch.ts).
  *
- *   never     the server does not know the command, or was not asked. An upgrade ends the connection, so it is not asked again
- *   unknown   it could not tell yet, because it is loading. Writes wait, or they would lose their guarantee after each restart
+ *   never     the server does not know the command, or was not asked. An upgrade ends the connection, so it is not
+ *             asked again
+ *   unknown   it could not tell yet, because it is loading. Writes wait, or they would lose their guarantee after each
+ *             restart
  *   off       it takes no batches now, and is asked again now and then
  *   on        it takes batches
  */

@@ -1,6 +1,6 @@
 /**
- * Tracks every connection of one client, so that closing the client leaves none open. That includes shared connections, those of transactions and
- * subscriptions, abandoned ones that await a last reply, and those that are still opening.
+ * Tracks every connection of one client, so that closing the client leaves none open. That includes shared connections,
+ * those of transactions and subscriptions, abandoned ones that await a last reply, and those that are still opening.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection, type ConnectionOptions} from './connection.ts'
@@ -76,7 +76,10 @@ export class ConnectionSet {
     }
   }
 
-  /** Says goodbye on each, once what is in flight is answered, and cuts what is left. Never throws, and takes a bounded time. */
+  /**
+   * Says goodbye on each, once what is in flight is answered, and cuts what is left. Never throws, and takes a bounded
+   * time.
+   */
   async close(): Promise<void> {
     await Promise.all([...this.#all.keys()].map(async ({connection}) => connection?.goodbye()))
     this.cut()

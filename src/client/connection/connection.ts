@@ -3,13 +3,15 @@
  *
  *   connect --TCP--> --HELLO 3 (or AUTH)--> open --goodbye/close/peer closes/protocol error--> closed
  *
- * Nothing is sent twice or queued for later. When the connection ends, each unanswered request fails with a code that says whether it may have run (errors.ts).
- * A request counts as sent once its bytes are handed to the socket, because its outcome is unknown from then on. Requests of one turn of the event loop leave
- * in one write. So do those of callers that resume after a reply, because `nextTick` runs after all of them.
+ * Nothing is sent twice or queued for later. When the connection ends, each unanswered request fails with a code that
+ * says whether it may have run (errors.ts). A request counts as sent once its bytes are handed to the socket, because
+ * its outcome is unknown from then on. Requests of one turn of the event loop leave in one write. So do those of
+ * callers that resume after a reply, because `nextTick` runs after all of them.
  *
- * The caller bounds what is in flight: a request waits in memory until the socket takes it. A late reply fails its request but not the connection, because the
- * order still identifies it when it arrives. The timeout counts from the write. Before a request times out, the socket is read once more, and time in which
- * this process was stalled does not count against the server.
+ * The caller bounds what is in flight: a request waits in memory until the socket takes it. A late reply fails its
+ * request but not the connection, because the order still identifies it when it arrives. The timeout counts from the
+ * write. Before a request times out, the socket is read once more, and time in which this process was stalled does not
+ * count against the server.
  *
  * In RESP3, SUBSCRIBE and related commands are answered by pushes, one for each channel. `subscribe` waits for these.
  */
@@ -48,7 +50,10 @@ export interface ReplySink {
   /** The reply; an error reply is one. */
   onReply(reply: Reply, connection: Connection): void
   onLoss(error: ClientError, connection: Connection): void
-  /** Milliseconds that it is willing to wait if that is less than the connection's own limit; asked when the request leaves. */
+  /**
+   * Milliseconds that it is willing to wait if that is less than the connection's own limit; asked when the request
+   * leaves.
+   */
   patienceMs?(nowMs: number): number
   /** The node need not answer at once: the connection's own limit does not count. */
   readonly isWaiting?: boolean
@@ -149,7 +154,10 @@ export class Connection {
     return {local: this.#socket.localAddress ?? '', remote: this.#socket.remoteAddress ?? ''}
   }
 
-  /** How long the node has owed a reply without sending any byte, ms; also one that nobody waits for any more. 0 if it owes none. */
+  /**
+   * How long the node has owed a reply without sending any byte, ms; also one that nobody waits for any more. 0 if it
+   * owes none.
+   */
   silentMs(nowMs: number): number {
     const oldest = this.#head
     return !oldest?.sentMs ? 0 : nowMs - Math.max(oldest.sentMs, this.#lastChunkMs)
@@ -164,8 +172,8 @@ export class Connection {
   }
 
   /**
-   * As `send`, for many: whoever waits is called, without a promise between. Returns what `abandon` takes, unless the connection is
-   * over, of which the sink has heard then. Throws E_USAGE for an argument that cannot be sent.
+   * As `send`, for many: whoever waits is called, without a promise between. Returns what `abandon` takes, unless the
+   * connection is over, of which the sink has heard then. Throws E_USAGE for an argument that cannot be sent.
    */
   request(args: readonly Argument[], sink: ReplySink, isText = false, pushes = 0): Pending | undefined {
     if (this.#end) {
@@ -191,7 +199,10 @@ export class Connection {
     this.#writer.writeEncoded(request)
   }
 
-  /** Sends SUBSCRIBE or one of its kin; resolves when the node has confirmed every channel. Errors: as `call`. RESP3 only. */
+  /**
+   * Sends SUBSCRIBE or one of its kin; resolves when the node has confirmed every channel. Errors: as `call`. RESP3
+   * only.
+   */
   async subscribe(args: readonly Argument[]): Promise<void> {
     const reply = await new Promise<Reply>((resolve, reject) =>
       this.request(args, {onReply: resolve, onLoss: reject}, false, args.length - 1),
@@ -337,11 +348,15 @@ export class Connection {
 
   #onTimer(): void {
     const nowMs = performance.now()
-    // If it comes late, this process was held up: what has piled up in the socket is taken first, for as long as that was.
+    // If it comes late, this process was held up: what has piled up in the socket is taken first, for as long as that
+    // was.
     this.#judgeSoon(nowMs, 2 * nowMs - this.#dueMs)
   }
 
-  /** Calls who is late at `lateMs`, when the loop has been at the sockets; again after that while there is more to read, until `untilMs`. */
+  /**
+   * Calls who is late at `lateMs`, when the loop has been at the sockets; again after that while there is more to read,
+   * until `untilMs`.
+   */
   #judgeSoon(lateMs: number, untilMs: number): void {
     const chunks = this.#chunks
     setImmediate(() => {

@@ -1,4 +1,7 @@
-/** The handshake of a connection: `HELLO 3` with the user and password if there are any, the fallback to RESP2, and SELECT. */
+/**
+ * The handshake of a connection: `HELLO 3` with the user and password if there are any, the fallback to RESP2, and
+ * SELECT.
+ */
 import {GOODBYE} from '../../resp/goodbye.ts'
 import {CERTIFICATE_WANTED, ONLY_TLS} from '../../base/tls-words.ts'
 import {DEFAULT_USER} from '../../base/user-names.ts'
@@ -19,7 +22,10 @@ export interface HandshakeOptions extends Access {
 
 type Send = (args: readonly Argument[]) => Promise<Reply>
 
-/** Resolves to the protocol version agreed on. Errors: E_AUTH, E_TLS, E_REPLY, E_USAGE (no such database), and whatever `send` throws. */
+/**
+ * Resolves to the protocol version agreed on. Errors: E_AUTH, E_TLS, E_REPLY, E_USAGE (no such database), and whatever
+ * `send` throws.
+ */
 export async function shakeHands(send: Send, options: HandshakeOptions): Promise<2 | 3> {
   const hello = await greet(send, options)
   if (options.db !== undefined)

@@ -1,12 +1,13 @@
 /**
  * The client's state for one server: its one connection, and whether it may be tried.
  *
- *   idle --connect--> opening --> open --lost, closed by the server, silent--> failed (until `#retryAtMs`) --connect--> opening
+ *   idle --connect--> opening --> open --lost, closed by the server, silent--> failed (until `#retryAtMs`) --connect-->
+ *   opening
  *                        '---no answer---------------------------------------> failed
  *
- * A failed server is not tried until its retry time. Callers are refused at once, and try another server or wait. Each consecutive failure doubles the delay,
- * and a connection that lasts resets it. If a server is silent for a whole reply timeout, that connection gets no new requests. Pending requests keep waiting,
- * because the server may only be slow.
+ * A failed server is not tried until its retry time. Callers are refused at once, and try another server or wait. Each
+ * consecutive failure doubles the delay, and a connection that lasts resets it. If a server is silent for a whole reply
+ * timeout, that connection gets no new requests. Pending requests keep waiting, because the server may only be slow.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {KvError} from '../../errors.ts'
@@ -59,12 +60,18 @@ export class ServerLink {
     return performance.now() < this.#retryAtMs
   }
 
-  /** A connection is being made, or it is too early for one: a new link in place of this one would not know, and try at once. */
+  /**
+   * A connection is being made, or it is too early for one: a new link in place of this one would not know, and try at
+   * once.
+   */
   get isUnsettled(): boolean {
     return this.#opening !== undefined || this.isFailed
   }
 
-  /** The connection, which all who ask for it at a time share. Errors: ClientError with outcome none, at once if it is too early to try again. */
+  /**
+   * The connection, which all who ask for it at a time share. Errors: ClientError with outcome none, at once if it is
+   * too early to try again.
+   */
   connect(): Promise<Connection> {
     if (this.#connection) return Promise.resolve(this.#connection)
     return (this.#opening ??= this.#open().finally(() => {
@@ -72,7 +79,10 @@ export class ServerLink {
     }))
   }
 
-  /** A request was not answered in time: if nothing at all has come for that long, the connection is given up for new requests. */
+  /**
+   * A request was not answered in time: if nothing at all has come for that long, the connection is given up for new
+   * requests.
+   */
   suspect(connection: Connection): void {
     const {replyTimeoutMs} = this.#settings
     if (connection !== this.#connection || replyTimeoutMs === 0) return
@@ -102,7 +112,10 @@ export class ServerLink {
     else connection.close()
   }
 
-  /** As `giveBack`, of one that did not answer: those that lie idle are no better, and each would cost its next user a timeout. */
+  /**
+   * As `giveBack`, of one that did not answer: those that lie idle are no better, and each would cost its next user a
+   * timeout.
+   */
   discard(connection: Connection): void {
     connection.close()
     this.#closeIdle()

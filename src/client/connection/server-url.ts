@@ -1,6 +1,6 @@
 /**
- * Parses server URLs as hosting providers and configuration files write them: `redis://user:password@host:port/db`, `rediss://` for TLS, and
- * `unix:///path?db=3`.
+ * Parses server URLs as hosting providers and configuration files write them: `redis://user:password@host:port/db`,
+ * `rediss://` for TLS, and `unix:///path?db=3`.
  */
 import {parseAddress, type Address} from '../../base/address.ts'
 import {DEFAULT_USER} from '../../base/user-names.ts'
@@ -82,7 +82,10 @@ export function serversOf(servers: readonly ServerUrl[]): Servers {
   }
 }
 
-/** An option goes before an URL. `/0` chooses nothing: it is what a port has without SELECT, and on a cluster port that is the whole cluster. */
+/**
+ * An option goes before an URL. `/0` chooses nothing: it is what a port has without SELECT, and on a cluster port that
+ * is the whole cluster.
+ */
 export function chosenDatabase(option: number | undefined, {db}: Servers): number | undefined {
   return option ?? (db === 0 ? undefined : db)
 }

@@ -22,7 +22,8 @@ export function openSocket(address: Address, options: SocketOptions = {}): Promi
   return new Promise((resolve, reject) => {
     const socket = begin(address, options)
     let isSettled = false
-    // If this process was held up, the answer may be there already: the loop looks at its sockets before it is called late.
+    // If this process was held up, the answer may be there already: the loop looks at its sockets before it is called
+    // late.
     const late = (): void =>
       void (isSettled || fail(connectError(address, `no answer within ${timeoutMs} ms`, !socket.connecting)))
     const timer = setTimeout(() => setImmediate(late), timeoutMs)

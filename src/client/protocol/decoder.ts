@@ -5,12 +5,13 @@
  *                       |-> `$ = !` length -> #readBlob -> ...  --------^   ^
  *                       '-> `* % ~ > |` count -> frame on #stack -- full ---'
  *
- * It trusts no input. Depth, counts, line length, blob length and the size of an unfinished reply are bounded. Memory grows only with bytes that have arrived,
- * so a header that announces 512 MB allocates nothing. The first invalid byte throws E_PROTOCOL and closes the decoder for good, because RESP has no way to
- * find the next reply.
+ * It trusts no input. Depth, counts, line length, blob length and the size of an unfinished reply are bounded. Memory
+ * grows only with bytes that have arrived, so a header that announces 512 MB allocates nothing. The first invalid byte
+ * throws E_PROTOCOL and closes the decoder for good, because RESP has no way to find the next reply.
  *
- * Nearly all replies arrive complete, and `#readQuick` reads those in place, without a string or frame for each header. Anything split, rare or invalid falls
- * through to the slow path, which handles all cases. `npm run bench -- client` measures it.
+ * Nearly all replies arrive complete, and `#readQuick` reads those in place, without a string or frame for each header.
+ * Anything split, rare or invalid falls through to the slow path, which handles all cases. `npm run bench -- client`
+ * measures it.
  *
  * Attributes (`|`) are auxiliary data that the protocol allows a client to ignore: they are checked and dropped. The
  * spec's streamed kinds (`$?`, `*?`) are refused: no server sends them.
@@ -20,7 +21,10 @@ import {KvError} from '../../errors.ts'
 import {replyPairs, type Push, type Reply} from './reply.ts'
 import {REPLY_ITEMS_MAX} from '../limits.ts'
 
-/** Aggregates inside aggregates that a client accepts in one reply. No command of ours nests deeper than 5; hiredis stops at 9. */
+/**
+ * Aggregates inside aggregates that a client accepts in one reply. No command of ours nests deeper than 5; hiredis
+ * stops at 9.
+ */
 export const REPLY_DEPTH_MAX = 32
 
 export interface DecoderEvents {
@@ -93,8 +97,8 @@ export class ReplyDecoder {
   }
 
   /**
-   * Decodes what is complete and copies the rest; the chunk is the caller's again afterwards. Throws KvError E_PROTOCOL at the first byte
-   * that cannot be.
+   * Decodes what is complete and copies the rest; the chunk is the caller's again afterwards. Throws KvError E_PROTOCOL
+   * at the first byte that cannot be.
    */
   write(chunk: Buffer): void {
     if (this.#failure) throw this.#failure
@@ -113,7 +117,10 @@ export class ReplyDecoder {
     }
   }
 
-  /** Reads one whole value, or the header of an array, in place; returns where to go on, or 0 if it is for the careful path. */
+  /**
+   * Reads one whole value, or the header of an array, in place; returns where to go on, or 0 if it is for the careful
+   * path.
+   */
   #readQuick(chunk: Buffer, start: number): number {
     const type = chunk[start]!
     if (type === PLUS) {

@@ -3,8 +3,8 @@ import {ClientError, ReplyError} from '../errors.ts'
 import {isError, isList, isTagged, replyEntries, replyPairs, replyText, type Reply} from './reply.ts'
 
 /**
- * A reply in plain JavaScript: strings (buffers on demand), numbers (bigints past 2^53), null, arrays (sets are arrays as well), maps. An error inside an array, as
- * EXEC may have it, is a `ReplyError`.
+ * A reply in plain JavaScript: strings (buffers on demand), numbers (bigints past 2^53), null, arrays (sets are arrays
+ * as well), maps. An error inside an array, as EXEC may have it, is a `ReplyError`.
  */
 export type KvReply =
   null | boolean | number | bigint | string | Buffer | ReplyError | readonly KvReply[] | ReadonlyMap<KvReply, KvReply>

@@ -1,6 +1,6 @@
 /**
- * Counts replies without building them: for a load generator, whose own cost per reply must stay far below the server's. Bytes may be cut anywhere. Only the
- * framing is checked. Use ReplyDecoder for untrusted bytes.
+ * Counts replies without building them: for a load generator, whose own cost per reply must stay far below the
+ * server's. Bytes may be cut anywhere. Only the framing is checked. Use ReplyDecoder for untrusted bytes.
  *
  * Hot path: `kv bench` measures it with every run.
  */
@@ -20,7 +20,9 @@ const SIZE_MAX = new Float64Array(256).fill(-1)
 for (const [types, size] of Object.entries({'+-:_#,(': 0, '$=!': BULK_BYTES_MAX, '*~>%|': REPLY_ITEMS_MAX}))
   for (const type of Buffer.from(types)) SIZE_MAX[type] = size
 
-/** Is shown an error reply and its place among those of one `count`, from 0; true if it need not be counted as an error. */
+/**
+ * Is shown an error reply and its place among those of one `count`, from 0; true if it need not be counted as an error.
+ */
 type TakeError = (text: string, place: number) => boolean
 
 export class ReplyCounter implements LineWatcher {

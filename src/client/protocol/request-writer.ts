@@ -1,9 +1,11 @@
 /**
- * Encodes requests back to back, so that those of one turn leave in one write. Hot path; `npm run bench -- client` measures it.
+ * Encodes requests back to back, so that those of one turn leave in one write. Hot path; `npm run bench -- client`
+ * measures it.
  *
- * Bytes go into a slab and never move, so the socket can keep reading what `take` returned while later requests are appended. A full slab is left to the
- * garbage collector. Short strings are mostly ASCII, so their characters are copied one by one, which is faster than a call into C++. A string that turns out
- * not to be ASCII is then encoded properly.
+ * Bytes go into a slab and never move, so the socket can keep reading what `take` returned while later requests are
+ * appended. A full slab is left to the garbage collector. Short strings are mostly ASCII, so their characters are
+ * copied one by one, which is faster than a call into C++. A string that turns out not to be ASCII is then encoded
+ * properly.
  */
 import type {Argument} from './encoder.ts'
 import {ClientError} from '../errors.ts'
@@ -125,7 +127,10 @@ export class RequestWriter {
   }
 }
 
-/** Throws E_USAGE for an argument of a type that cannot be sent. Of requests that belong together all are checked before the first one is written. */
+/**
+ * Throws E_USAGE for an argument of a type that cannot be sent. Of requests that belong together all are checked before
+ * the first one is written.
+ */
 export function checkArguments(args: readonly Argument[]): void {
   for (const arg of args) if (typeof arg !== 'string' && !isSendable(arg)) throw wrongArgument(args, arg)
 }

@@ -1,10 +1,13 @@
 /**
- * A subscription to channels. The server keeps no messages for a disconnected client, so some may be missed when a connection is lost. The reader is told so.
+ * A subscription to channels. The server keeps no messages for a disconnected client, so some may be missed when a
+ * connection is lost. The reader is told so.
  *
- *   line: connect -> SUBSCRIBE confirmed -> listening --lost, hung, SUNSUBSCRIBE by the node--> backoff -> connect -> confirmed, `gap` -> listening
+ *   line: connect -> SUBSCRIBE confirmed -> listening --lost, hung, SUNSUBSCRIBE by the node--> backoff -> connect ->
+ *   confirmed, `gap` -> listening
  *
- * Sharded channels belong to their bucket's master, so each bucket has its own connection (`line`), which follows the bucket. All other channels work on any
- * node and share one. Unread messages wait in memory up to a limit. Beyond it the oldest are dropped, which is also reported as a gap.
+ * Sharded channels belong to their bucket's master, so each bucket has its own connection (`line`), which follows the
+ * bucket. All other channels work on any node and share one. Unread messages wait in memory up to a limit. Beyond it
+ * the oldest are dropped, which is also reported as a gap.
  */
 import {usage} from '../commands/command.ts'
 import {bucketOf} from '../routing/key-bucket.ts'
@@ -26,7 +29,8 @@ export interface SubscribeOptions extends Omit<CallOptions, 'idempotent'> {
 }
 
 /**
- * Iterate over it (`for await`) or give it a listener; either way until `close`, or until the client is closed, which ends the iteration.
+ * Iterate over it (`for await`) or give it a listener; either way until `close`, or until the client is closed, which
+ * ends the iteration.
  */
 export class Subscription implements AsyncIterableIterator<SubscriptionEvent>, AsyncDisposable {
   readonly #router: Router
@@ -41,7 +45,9 @@ export class Subscription implements AsyncIterableIterator<SubscriptionEvent>, A
   #listener: ((event: SubscriptionEvent) => void) | undefined
   #isClosed = false
 
-  /** Use `client.subscribe`. Errors: E_USAGE, E_TIMEOUT, E_INTERRUPTED, E_REPLY if the node refuses, E_CLOSED_UNSENT. */
+  /**
+   * Use `client.subscribe`. Errors: E_USAGE, E_TIMEOUT, E_INTERRUPTED, E_REPLY if the node refuses, E_CLOSED_UNSENT.
+   */
   static async open(router: Router, names: readonly string[], options: SubscribeOptions): Promise<Subscription> {
     if (names.length === 0) throw usage('There is no channel to listen to.', 'Name at least one.')
     if (options.patterns && options.sharded) {
@@ -68,7 +74,10 @@ export class Subscription implements AsyncIterableIterator<SubscriptionEvent>, A
     return this.#isClosed
   }
 
-  /** From now on, and for what waits, the listener is called; iterate no more then. What it throws is an uncaught exception, as of any event. */
+  /**
+   * From now on, and for what waits, the listener is called; iterate no more then. What it throws is an uncaught
+   * exception, as of any event.
+   */
   listen(listener: (event: SubscriptionEvent) => void): this {
     this.#listener = listener
     for (let event = this.#take(); event; event = this.#take()) this.#call(listener, event)
@@ -139,7 +148,10 @@ export class Subscription implements AsyncIterableIterator<SubscriptionEvent>, A
     this.#compact()
   }
 
-  /** What it throws is nobody's but the program's; here it would end the reading of a connection in the middle of an answer. */
+  /**
+   * What it throws is nobody's but the program's; here it would end the reading of a connection in the middle of an
+   * answer.
+   */
   #call(listener: (event: SubscriptionEvent) => void, event: SubscriptionEvent): void {
     try {
       listener(event)

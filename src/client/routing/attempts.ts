@@ -1,8 +1,10 @@
 /**
- * Sends a batch on the library's connections, attempt after attempt, and reads what the node says about it. sent-batch.ts keeps the numbers. Lanes,
- * blocking calls and transactions all use it, and differ only in the requests that they put behind the header.
+ * Sends a batch on the library's connections, attempt after attempt, and reads what the node says about it.
+ * sent-batch.ts keeps the numbers. Lanes, blocking calls and transactions all use it, and differ only in the requests
+ * that they put behind the header.
  *
- * A refusal such as MOVED or CLUSTERDOWN is about one attempt. A batch in doubt stays in doubt, and goes on under its number to a node that takes batches.
+ * A refusal such as MOVED or CLUSTERDOWN is about one attempt. A batch in doubt stays in doubt, and goes on under its
+ * number to a node that takes batches.
  */
 import {randomBytes} from 'node:crypto'
 import {formatAddress} from '../../base/address.ts'
@@ -91,7 +93,10 @@ export class Attempts {
     return this.#hasProgressed
   }
 
-  /** How the next attempt goes on this connection; an error if it cannot go there now. Errors: E_TIMEOUT if its receipt may be gone. */
+  /**
+   * How the next attempt goes on this connection; an error if it cannot go there now. Errors: E_TIMEOUT if its receipt
+   * may be gone.
+   */
   wayOn(connection: Connection, nowMs: number): 'batch' | 'plain' | ClientError {
     if (this.#batch.isTooOld(nowMs)) throw new ClientError('E_TIMEOUT', 'maybe', 'A write has had no reply for hours.')
     if (connection.batches.state === 'on') return 'batch'

@@ -9,12 +9,12 @@
  *     |     '-> lost: again if it is a batch, reads or is idempotent, else -----> fail (maybe)
  *     '-- pause, or a change of the map <-'
  *
- * A call that takes something is a batch of its own (attempts.ts), so a value that was popped just before a crash comes from the receipt. Each attempt has
- * the remaining time in its arguments, and so needs no `waitedMs`.
+ * A call that takes something is a batch of its own (attempts.ts), so a value that was popped just before a crash comes
+ * from the receipt. Each attempt has the remaining time in its arguments, and so needs no `waitedMs`.
  *
- * `timeoutMs` does not limit the wait, only the time in which no node can be reached. To cancel a batch, the client closes its connection and recalls it
- * (recall.ts). Without a batch it sends CLIENT UNBLOCK and reads the result on the blocked connection. If data was taken at the same moment, the call succeeds
- * with it, so nothing is lost.
+ * `timeoutMs` does not limit the wait, only the time in which no node can be reached. To cancel a batch, the client
+ * closes its connection and recalls it (recall.ts). Without a batch it sends CLIENT UNBLOCK and reads the result on the
+ * blocked connection. If data was taken at the same moment, the call succeeds with it, so nothing is lost.
  */
 import {nameOf, pinnedArgs, type Command, type Wait} from '../commands/command.ts'
 import {Attempts} from './attempts.ts'
@@ -151,7 +151,9 @@ export class WaitingCall<T> {
     }
   }
 
-  /** What a batch in doubt has taken, if the call was given up. Errors: `error` if that is nothing, or no node tells. */
+  /**
+   * What a batch in doubt has taken, if the call was given up. Errors: `error` if that is nothing, or no node tells.
+   */
   async #recall(error: unknown): Promise<T> {
     const attempts = this.#attempts
     if (!this.#end || !attempts?.isInDoubt) throw error
@@ -232,7 +234,9 @@ export class WaitingCall<T> {
     return this.#wait.isInMs ? String(Math.ceil(leftMs)) : (leftMs / 1_000).toFixed(3)
   }
 
-  /** Settles as the promise does, or ends with the call. Errors: those of which another try may know better are `Again`. */
+  /**
+   * Settles as the promise does, or ends with the call. Errors: those of which another try may know better are `Again`.
+   */
   #race<U>(promise: Promise<U>): Promise<U> {
     return new Promise((resolve, reject) => {
       this.#onEnd = () => reject(this.#end!)
@@ -248,7 +252,10 @@ export class WaitingCall<T> {
     })
   }
 
-  /** One request to its end. If the call is given up meanwhile, `end` may make the node answer, which has a moment for it. */
+  /**
+   * One request to its end. If the call is given up meanwhile, `end` may make the node answer, which has a moment for
+   * it.
+   */
   #request(connection: Connection, args: readonly Argument[], end: () => void, batch?: Attempts): Promise<Reply> {
     return new Promise((resolve, reject) => {
       if (this.#end) return reject(this.#end)
@@ -287,7 +294,10 @@ export class WaitingCall<T> {
     return ms > FOR_EVER_MS ? Infinity : ms
   }
 
-  /** A node that has given the bucket away sends on who waits there. One that is cut off or hangs does not, and is given up. */
+  /**
+   * A node that has given the bucket away sends on who waits there. One that is cut off or hangs does not, and is given
+   * up.
+   */
   #watch(link: ServerLink, connection: Connection): () => void {
     let timer: NodeJS.Timeout | undefined
     const {replyTimeoutMs} = this.#router.settings

@@ -1,6 +1,7 @@
 /**
- * Ends a call of several steps early: on timeout, when the caller's signal aborts, or when the client closes. All steps share one signal, whose reason is the
- * error to throw. A plain operation is one step, which its connection times (operation.ts).
+ * Ends a call of several steps early: on timeout, when the caller's signal aborts, or when the client closes. All steps
+ * share one signal, whose reason is the error to throw. A plain operation is one step, which its connection times
+ * (operation.ts).
  */
 import {ClientError, type Outcome} from '../errors.ts'
 import type {KvError} from '../../errors.ts'

@@ -1,9 +1,10 @@
 /**
- * Leaves a node that hangs as soon as its cluster has declared it down. Its sockets stay open, so the requests on them would wait for `replyTimeoutMs`, and
- * blocked calls for ever.
+ * Leaves a node that hangs as soon as its cluster has declared it down. Its sockets stay open, so the requests on them
+ * would wait for `replyTimeoutMs`, and blocked calls for ever.
  *
- * Silence alone proves nothing, because a command may be slow or blocked. So a silent dedicated connection only makes the client probe the shared one. When
- * that is silent too, the client asks other nodes. On the cluster port a master that has lost all its buckets is down. On a standalone port KVBATCH NODES tells.
+ * Silence alone proves nothing, because a command may be slow or blocked. So a silent dedicated connection only makes
+ * the client probe the shared one. When that is silent too, the client asks other nodes. On the cluster port a master
+ * that has lost all its buckets is down. On a standalone port KVBATCH NODES tells.
  *
  * It does nothing in a cluster without batches, where leaving a node fails the writes in flight.
  */
@@ -81,7 +82,10 @@ export class HungNodes implements Part {
   }
 }
 
-/** Of the reply to KVBATCH NODES. The cluster may know a node by another host than the client does; then its port must be unique. */
+/**
+ * Of the reply to KVBATCH NODES. The cluster may know a node by another host than the client does; then its port must
+ * be unique.
+ */
 function saysDown(nodes: Reply, {port}: Address, hosts: readonly (string | undefined)[]): boolean {
   const atPort = isList(nodes) ? nodes.filter(isList).filter((node) => replyText(node[2]) === String(port)) : []
   const matches = atPort.length === 1 ? atPort : atPort.filter((node) => hosts.includes(replyText(node[1])))

@@ -13,7 +13,10 @@ export function asKeys(keys: Key | readonly Key[]): readonly Key[] {
 
 const BRACE_OPEN = 0x7b
 
-/** The bucket of a key. Errors: E_USAGE if it is neither text nor bytes. Plain ASCII without a hash tag, which most keys are, is not copied into a buffer for it. */
+/**
+ * The bucket of a key. Errors: E_USAGE if it is neither text nor bytes. Plain ASCII without a hash tag, which most keys
+ * are, is not copied into a buffer for it.
+ */
 export function bucketOf(key: Key): number {
   if (typeof key !== 'string') {
     if (key instanceof Uint8Array) return keyBucket(key, 0, key.length)

@@ -1,13 +1,15 @@
 /**
- * The calls for one bucket, or for the database of a standalone port, while some of them write. They leave in their order, one batch at a time
- * (sent-batch.ts says why). Hot path; `npm run bench -- client` measures it.
+ * The calls for one bucket, or for the database of a standalone port, while some of them write. They leave in their
+ * order, one batch at a time (sent-batch.ts says why). Hot path; `npm run bench -- client` measures it.
  *
  *   queue -> front -> header and requests -> replies, in order
  *              ^  |                           '-> a setback or a loss: the unanswered calls stay in front
- *              |  '-> no write among them, no batch material, or the node takes no batches: each goes alone (operation.ts)
+ *              |  '-> no write among them, no batch material, or the node takes no batches: each goes alone
+ *                 (operation.ts)
  *              '---- at once, or after a backoff or a change of the map
  *
- * A call that is given up keeps its place while the batch is in doubt, and has been told `maybe`. Otherwise it is left out of the next batch.
+ * A call that is given up keeps its place while the batch is in doubt, and has been told `maybe`. Otherwise it is left
+ * out of the next batch.
  */
 import {ANY_BUCKET, isScript, type Command} from '../commands/command.ts'
 import {CLIENT_REDIRECTS_MAX} from '../limits.ts'
@@ -33,7 +35,9 @@ export interface LaneOwner {
   remove(lane: Lane): void
 }
 
-/** A group with `ahead` only reads, and a command without keys is about a node. A script of a database needs no keys. */
+/**
+ * A group with `ahead` only reads, and a command without keys is about a node. A script of a database needs no keys.
+ */
 export function isBatchMaterial(command: Command<unknown>): boolean {
   return !command.ahead && !command.leavesNoReceipt && (command.bucket !== ANY_BUCKET || isScript(command))
 }
@@ -161,7 +165,10 @@ export class Lane implements ReplySink, Waiter {
     if (--this.#owedCount === 0) this.#attemptEnded()
   }
 
-  /** The node went on behind what looked like a refusal, such as a script's own TRYAGAIN. Those calls have lost their place, and retry as lone calls do. */
+  /**
+   * The node went on behind what looked like a refusal, such as a script's own TRYAGAIN. Those calls have lost their
+   * place, and retry as lone calls do.
+   */
   #passOverHeld(connection: Connection): void {
     const error = withDoubt(this.#setback!.error, this.#attempts.isInDoubt)
     for (const call of this.#front.splice(0, this.#heldCount)) {

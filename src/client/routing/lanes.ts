@@ -1,9 +1,9 @@
 /**
  * Decides at the end of each turn how its calls leave. Hot path; `npm run bench -- client` measures it.
  *
- * A bucket has a lane (lane.ts) from the turn in which a call writes to it until all its calls are answered. Every call for that bucket goes through the lane,
- * also the reads before the write. Other calls go alone, and are only counted, because a batch must not begin before they are over. On a standalone port the
- * whole database is one bucket.
+ * A bucket has a lane (lane.ts) from the turn in which a call writes to it until all its calls are answered. Every call
+ * for that bucket goes through the lane, also the reads before the write. Other calls go alone, and are only counted,
+ * because a batch must not begin before they are over. On a standalone port the whole database is one bucket.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {lacksBatches, type Sender} from './attempts.ts'

@@ -1,18 +1,22 @@
 /**
  * Routes, retries and times one operation. Hot path; `npm run bench -- client` measures it.
  *
- * A write, and a read near one, travels in a batch: its lane (lane.ts) sends it and hands it the reply. Any other operation goes *alone*:
+ * A write, and a read near one, travels in a batch: its lane (lane.ts) sends it and hands it the reply. Any other
+ * operation goes *alone*:
  *
  *   start -> sent to the master as known -> reply --------------------------------------------------> succeed
  *     ^                                       |-> MOVED: at once, there
  *     |                                       |-> CLUSTERDOWN, LOADING ...: nothing was done, so later
  *     |                                       |-> any other error ----------------------------------> fail (none)
- *     |                                       '-> lost or late: outcome unknown; retry only if harmless, else ------> fail (maybe)
+ *     |                                       '-> lost or late: outcome unknown; retry only if harmless, else ------>
+ *                                             fail (maybe)
  *     '---- wait: backoff, or a change of the map, whichever is first <--- no connection to be had: nothing was done
- *                 '-> the time of the operation is over ---------------------------------------------> fail (none or maybe)
+ *                 '-> the time of the operation is over ---------------------------------------------> fail (none or
+ *                 maybe)
  *
- * The timeout starts at the write, not at the call. They differ by less than a turn, and this saves a clock read per operation. While a request is in flight,
- * its connection's timer is enough (`patienceMs`). Only a waiting operation has its own timer.
+ * The timeout starts at the write, not at the call. They differ by less than a turn, and this saves a clock read per
+ * operation. While a request is in flight, its connection's timer is enough (`patienceMs`). Only a waiting operation
+ * has its own timer.
  *
  * retry.ts says which failures are retried.
  */
@@ -264,7 +268,8 @@ export class Operation<T> implements Call {
     this.#end()
     if (pending && connection) {
       connection.abandon(pending)
-      // Who gives up by a signal sooner than the connection would must not keep one that hangs for ever. What the socket has is read first.
+      // Who gives up by a signal sooner than the connection would must not keep one that hangs for ever. What the
+      // socket has is read first.
       setImmediate(() => this.#router.suspect(connection))
     }
     this.#reject(withDoubt(error, this.#isDoubtful))

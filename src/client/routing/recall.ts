@@ -1,6 +1,7 @@
 /**
- * Ends a blocking pop that is in doubt and whose caller waits no longer. The request goes out once more with `isRecalled`. The master cancels the earlier
- * attempts, and answers at once with what they took or with `unserved`. So the shared connection will do.
+ * Ends a blocking pop that is in doubt and whose caller waits no longer. The request goes out once more with
+ * `isRecalled`. The master cancels the earlier attempts, and answers at once with what they took or with `unserved`. So
+ * the shared connection will do.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {nameOf, type Command} from '../commands/command.ts'
@@ -14,7 +15,10 @@ import type {Topology} from './topology.ts'
 
 const PAUSE_MS = 10
 
-/** The reply from the receipt. Undefined: nothing was taken, or `attempts` is still in doubt because no node has told in time. */
+/**
+ * The reply from the receipt. Undefined: nothing was taken, or `attempts` is still in doubt because no node has told in
+ * time.
+ */
 export async function recall(
   topology: Topology,
   attempts: Attempts,

@@ -1,12 +1,14 @@
 /**
- * The retry policy of the client library, the console and the tools: what a failed request means, and how long to pause before the next try.
+ * The retry policy of the client library, the console and the tools: what a failed request means, and how long to pause
+ * before the next try.
  *
  *   redirected     MOVED: the request did not run, and goes to the other node at once
  *   not-executed   the node cannot serve now, or the request never left: try again after a pause
  *   unknown        the request may have run: try again only if running it twice is harmless
  *   final          another try would fail in the same way
  *
- * Doubt lasts across tries. If a write was lost and the next try gets CLUSTERDOWN, the outcome of the call is still unknown.
+ * Doubt lasts across tries. If a write was lost and the next try gets CLUSTERDOWN, the outcome of the call is still
+ * unknown.
  */
 import {KvError, type ErrorCode} from '../../errors.ts'
 import {ERR_SPENT} from '../../protocol/kvbatch.ts'

@@ -1,8 +1,9 @@
 /**
- * The state that all operations of a client share: the servers, the settings, and the operations that wait for the cluster.
+ * The state that all operations of a client share: the servers, the settings, and the operations that wait for the
+ * cluster.
  *
- * `run` carries a command to its end, with retries. `send` and `sendTo` follow only `MOVED`, which sends nothing twice. The tools, the console and the
- * testers use those, because they must see every other failure.
+ * `run` carries a command to its end, with retries. `send` and `sendTo` follow only `MOVED`, which sends nothing twice.
+ * The tools, the console and the testers use those, because they must see every other failure.
  */
 import {crossSlot, MANY_BUCKETS, nameOf, type Command} from '../commands/command.ts'
 import {ClientError} from '../errors.ts'
@@ -44,7 +45,10 @@ export class Router implements Routes {
   #closed: ClientError | undefined
   #closing: Promise<void> | undefined
 
-  /** Knows no map yet: the first requests go to a seed, and `MOVED` teaches the rest. A failed node may be tried again at once. */
+  /**
+   * Knows no map yet: the first requests go to a seed, and `MOVED` teaches the rest. A failed node may be tried again
+   * at once.
+   */
   static forTool(seeds: readonly Address[], options: ToolOptions = {}): Router {
     const {
       connectTimeoutMs = CLIENT_CONNECT_TIMEOUT_MS,
@@ -82,7 +86,10 @@ export class Router implements Routes {
     return this.#closed
   }
 
-  /** Resolves when the map is known. Errors: those of the last node that was asked; E_TIMEOUT after `timeoutMs`; E_INTERRUPTED as soon as it is cut. */
+  /**
+   * Resolves when the map is known. Errors: those of the last node that was asked; E_TIMEOUT after `timeoutMs`;
+   * E_INTERRUPTED as soon as it is cut.
+   */
   async ready(): Promise<void> {
     const {timeoutMs} = this.settings
     const late = new ClientError('E_TIMEOUT', 'none', `No node was ready within ${timeoutMs} ms.`)
@@ -97,7 +104,10 @@ export class Router implements Routes {
     })
   }
 
-  /** Makes a command and carries it out. Errors: ClientError, never thrown but always in the promise, those of `make`, too. */
+  /**
+   * Makes a command and carries it out. Errors: ClientError, never thrown but always in the promise, those of `make`,
+   * too.
+   */
   run<T>(make: () => Command<T>, options?: CallOptions): Promise<T> {
     return new Promise((resolve, reject) => this.begin(this.checked(make()), options, resolve, reject))
   }
@@ -125,7 +135,10 @@ export class Router implements Routes {
     return this.#closed ? undefined : this.topology.linkFor(bucket)
   }
 
-  /** Sends a request to the master of `key`. Errors: those of `Connection.connect` and `send`; an error reply is a value. */
+  /**
+   * Sends a request to the master of `key`. Errors: those of `Connection.connect` and `send`; an error reply is a
+   * value.
+   */
   async send(args: readonly Argument[], key: Key): Promise<Reply> {
     // Without an owner any node will do: it knows better, or says CLUSTERDOWN.
     const {address} = this.topology.ownerOf(bucketOf(key)) ?? this.topology.anyone()

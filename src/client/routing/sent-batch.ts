@@ -1,12 +1,15 @@
 /**
- * What a sender outside the cluster knows of its batch in flight (protocol/kvbatch.ts). The client library and `kv proxy` share it. It does no I/O: its owner
- * keeps the requests, sends them behind `header`, and reports what came of them.
+ * What a sender outside the cluster knows of its batch in flight (protocol/kvbatch.ts). The client library and `kv
+ * proxy` share it. It does no I/O: its owner keeps the requests, sends them behind `header`, and reports what came of
+ * them.
  *
- * The owner must keep one rule: until the batch is answered, it sends no later request for that database or bucket. Nor does it begin a batch while reads
- * without a header are unanswered. Otherwise a read that is sent again could see a later write.
+ * The owner must keep one rule: until the batch is answered, it sends no later request for that database or bucket. Nor
+ * does it begin a batch while reads without a header are unanswered. Otherwise a read that is sent again could see a
+ * later write.
  *
- * A batch that may have run is *in doubt*. It is sent again under its number, with its tag and its stamp. Requests that are known not to have run begin a
- * new batch. A request may be what kills its masters, so one that has outlived two is *spent*: the next master only looks for its receipt.
+ * A batch that may have run is *in doubt*. It is sent again under its number, with its tag and its stamp. Requests that
+ * are known not to have run begin a new batch. A request may be what kills its masters, so one that has outlived two is
+ * *spent*: the next master only looks for its receipt.
  */
 import {RECEIPT_MS} from '../../constants.ts'
 import {BatchHeader} from '../../protocol/batch-header.ts'
@@ -63,7 +66,10 @@ export class SentBatch {
   #isBlocking = false
   #isInDoubt = false
   #wasCut = false
-  /** These count unanswered requests from the front: those of the last loss, those that have outlived a master, and those that must not run again. */
+  /**
+   * These count unanswered requests from the front: those of the last loss, those that have outlived a master, and
+   * those that must not run again.
+   */
   #lossCount = 0
   #outlivedCount = 0
   #spentCount = 0
@@ -77,7 +83,10 @@ export class SentBatch {
     return this.#session === null ? 0 : this.#end - this.#first
   }
 
-  /** The first so many unanswered requests may have run. If there are any, the batch can only be sent again as it is, or be given up. */
+  /**
+   * The first so many unanswered requests may have run. If there are any, the batch can only be sent again as it is, or
+   * be given up.
+   */
   get doubtCount(): number {
     return this.#isInDoubt ? Math.max(0, this.#writeEnd - this.#first) : 0
   }
@@ -88,8 +97,8 @@ export class SentBatch {
   }
 
   /**
-   * Begins a new batch with the unanswered requests and those behind them. `doubtCount` must be 0. `beside`: a batch for another bucket that was begun in this
-   * turn and is not sent yet; the two share a session.
+   * Begins a new batch with the unanswered requests and those behind them. `doubtCount` must be 0. `beside`: a batch
+   * for another bucket that was begun in this turn and is not sent yet; the two share a session.
    */
   begin({count, writeCount, stamp, tag, isBlocking = false}: BatchContent, nowMs: number, beside?: SentBatch): void {
     this.#release()
@@ -152,7 +161,10 @@ export class SentBatch {
     this.#lossCount = this.#isBlocking ? 0 : this.count
   }
 
-  /** For the first request of an attempt that was handed back. Each new master finds the stamp stale once, which tells a lost master from a lost connection. */
+  /**
+   * For the first request of an attempt that was handed back. Each new master finds the stamp stale once, which tells a
+   * lost master from a lost connection.
+   */
   handedBack({reason, stamp, isPartial}: HandBack): void {
     this.#wasCut = reason === 'back' && this.#first > 0
     if (this.#wasCut) this.countMax = this.#first

@@ -113,8 +113,8 @@ export interface MigratedBuckets {
 }
 
 /**
- * Reads `["SMIGRATED", seq, [[source, target, "123,456,789-1000"], ...]]`; undefined if the push is another one. An entry that cannot be read is
- * left out: `MOVED` will tell.
+ * Reads `["SMIGRATED", seq, [[source, target, "123,456,789-1000"], ...]]`; undefined if the push is another one. An
+ * entry that cannot be read is left out: `MOVED` will tell.
  */
 export function parseMigrated(push: Push): readonly MigratedBuckets[] | undefined {
   const [name, , moves] = push

@@ -1,5 +1,6 @@
 /**
- * Finds the addresses at which a database can be selected. A standalone server is its own answer, and a kv cluster port names its cluster's standalone ports.
+ * Finds the addresses at which a database can be selected. A standalone server is its own answer, and a kv cluster port
+ * names its cluster's standalone ports.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {SPREAD_TAG, tagOfDatabase, type DatabaseLayout} from '../../base/spread.ts'
@@ -23,7 +24,10 @@ interface State extends DatabaseLayout {
   readonly ranges: readonly (readonly [first: number, last: number, master: number, ...unknown[]])[]
 }
 
-/** Asks the first seed that answers. Errors: E_USAGE if its cluster has no standalone port; else those of the first seed. */
+/**
+ * Asks the first seed that answers. Errors: E_USAGE if its cluster has no standalone port; else those of the first
+ * seed.
+ */
 export async function findStandalonePorts(
   seeds: readonly Address[],
   db: number,
@@ -72,7 +76,10 @@ function parse(reply: Reply, asked: Address): State {
   throw new ClientError('E_PROTOCOL', 'none', `${formatAddress(asked)} describes its cluster in an unknown way.`)
 }
 
-/** That of the database's master first, which saves a hop; those of nodes that are down last. `asked`: where the state is from. */
+/**
+ * That of the database's master first, which saves a hop; those of nodes that are down last. `asked`: where the state
+ * is from.
+ */
 export function standalonePorts(state: State, asked: Address, db: number): Address[] {
   // The clients of the spread database share the work of forwarding among the nodes.
   const bucket = databaseBucket(state, db) ?? Math.floor(Math.random() * BUCKET_COUNT)

@@ -1,13 +1,15 @@
 /**
  * The client's current map from buckets to servers, and its links to them.
  *
- * It has three sources: `CLUSTER SLOTS` from any node that answers (at the start and after errors), `MOVED`, which corrects one bucket, and `SMIGRATED` pushes,
- * which live nodes send after a move or failover. Waiting operations are told of every change. A stale map only costs time, because the wrong node replies
- * `MOVED`.
+ * It has three sources: `CLUSTER SLOTS` from any node that answers (at the start and after errors), `MOVED`, which
+ * corrects one bucket, and `SMIGRATED` pushes, which live nodes send after a move or failover. Waiting operations are
+ * told of every change. A stale map only costs time, because the wrong node replies `MOVED`.
  *
- * A hung node may accept the request for the map and never answer. So after a moment the next node is asked too, and the first answer wins.
+ * A hung node may accept the request for the map and never answer. So after a moment the next node is asked too, and
+ * the first answer wins.
  *
- * Each standalone port claims all buckets. The client uses one until it fails or replies CLUSTERDOWN, so that calls stay in order.
+ * Each standalone port claims all buckets. The client uses one until it fails or replies CLUSTERDOWN, so that calls
+ * stay in order.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {ConnectionSet} from '../connection/connection-set.ts'
@@ -117,7 +119,10 @@ export class Topology {
     return this.follow(error.message, connection.address) ? failure : 'final'
   }
 
-  /** The server of this connection cannot serve now; a standalone port may be cut off from its cluster, so the next refresh prefers another one. */
+  /**
+   * The server of this connection cannot serve now; a standalone port may be cut off from its cluster, so the next
+   * refresh prefers another one.
+   */
   shun({address}: Connection): void {
     if (!this.isStandalone) return
     const link = this.linkTo(address)
@@ -144,7 +149,10 @@ export class Topology {
     }))
   }
 
-  /** Asks for the map in the background, now or as soon as it was not asked for too recently. A failure leaves the map as it is. */
+  /**
+   * Asks for the map in the background, now or as soon as it was not asked for too recently. A failure leaves the map
+   * as it is.
+   */
   refreshSoon(): void {
     if (this.#isClosed || this.#timer) return
     const waitMs = this.#refreshedMs + CLIENT_REFRESH_INTERVAL_MS - performance.now()

@@ -10,7 +10,10 @@ const UNBLOCK_PAUSE_MS = 10
 /** What a connection is called by its node. */
 const ids = new WeakMap<Connection, Promise<Reply>>()
 
-/** Must be asked before the connection blocks. Of a server that does not say it, the wait cannot be ended without a doubt. */
+/**
+ * Must be asked before the connection blocks. Of a server that does not say it, the wait cannot be ended without a
+ * doubt.
+ */
 export async function idOf(connection: Connection): Promise<Argument> {
   const known = ids.get(connection) ?? connection.send(['CLIENT', 'ID'])
   ids.set(connection, known)

@@ -7,8 +7,9 @@ import type {FindOptions, MoveOptions, PushOptions} from '../commands/list-comma
 import type {CallOptions, WaitOptions} from '../options.ts'
 
 /**
- * A list, with the words of a JavaScript array: `push` and `pop` at its end, `unshift` and `shift` at its beginning. An index counts from 0, or from the end: -1 is the last. It is made by
- * the first value and gone with the last one. The object holds nothing but the name. Errors of every method: `ClientError`, see there.
+ * A list, with the words of a JavaScript array: `push` and `pop` at its end, `unshift` and `shift` at its beginning. An
+ * index counts from 0, or from the end: -1 is the last. It is made by the first value and gone with the last one. The
+ * object holds nothing but the name. Errors of every method: `ClientError`, see there.
  */
 export class KvList extends KvValue {
   /** Puts one value or several at the end, in their order, all or none. Resolves to the size of the list. */
@@ -54,7 +55,8 @@ export class KvList extends KvValue {
   }
 
   /**
-   * Takes a value, the first one unless told otherwise, and puts it into another list of the same bucket, at its end; both or neither. Resolves to the value, null if there was none.
+   * Takes a value, the first one unless told otherwise, and puts it into another list of the same bucket, at its end;
+   * both or neither. Resolves to the value, null if there was none.
    */
   moveTo(list: Key, options: MoveOptions = {}): Promise<string | null> {
     return this.router.run(() => commands.listMove(this.key, list, options), options)
@@ -105,17 +107,26 @@ export class KvList extends KvValue {
     await this.router.run(() => commands.listSet(this.key, index, value), options)
   }
 
-  /** Puts a value before the first that equals `pivot`. Resolves to the size of the list; null if there is no such value. */
+  /**
+   * Puts a value before the first that equals `pivot`. Resolves to the size of the list; null if there is no such
+   * value.
+   */
   insertBefore(pivot: Value, value: Value, options?: CallOptions): Promise<number | null> {
     return this.router.run(() => commands.listInsert(this.key, 'BEFORE', pivot, value), options)
   }
 
-  /** Puts a value behind the first that equals `pivot`. Resolves to the size of the list; null if there is no such value. */
+  /**
+   * Puts a value behind the first that equals `pivot`. Resolves to the size of the list; null if there is no such
+   * value.
+   */
   insertAfter(pivot: Value, value: Value, options?: CallOptions): Promise<number | null> {
     return this.router.run(() => commands.listInsert(this.key, 'AFTER', pivot, value), options)
   }
 
-  /** Deletes what equals this value: all, or the first `count`, or with -2 the last two. Resolves to how many were there. */
+  /**
+   * Deletes what equals this value: all, or the first `count`, or with -2 the last two. Resolves to how many were
+   * there.
+   */
   delete(value: Value, options: CallOptions & {readonly count?: number} = {}): Promise<number> {
     return this.router.run(() => commands.listDelete(this.key, value, options.count ?? 0), options)
   }

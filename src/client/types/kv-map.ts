@@ -7,8 +7,9 @@ import type {CallOptions} from '../options.ts'
 import type {Router} from '../routing/router.ts'
 
 /**
- * A map: fields and their values under one key (a hash, in Redis' words). It is made by the first field that is set and gone with the last one.
- * The object holds nothing but the name; make as many as you like. Errors of every method: `ClientError`, see there.
+ * A map: fields and their values under one key (a hash, in Redis' words). It is made by the first field that is set and
+ * gone with the last one. The object holds nothing but the name; make as many as you like. Errors of every method:
+ * `ClientError`, see there.
  */
 export class KvMap {
   /** The key of the map. */
@@ -39,7 +40,9 @@ export class KvMap {
 
   /** Sets one field. Resolves to the number of fields that are new: 0 or 1. */
   set(field: Key, value: Value, options?: CallOptions): Promise<number>
-  /** Sets several fields at once, all or none: an object, a Map or pairs. Resolves to the number of those that are new. */
+  /**
+   * Sets several fields at once, all or none: an object, a Map or pairs. Resolves to the number of those that are new.
+   */
   set(entries: Entries, options?: CallOptions): Promise<number>
   set(first: Key | Entries, second?: Value | CallOptions, third?: CallOptions): Promise<number> {
     if (typeof first === 'string' || first instanceof Uint8Array) {
@@ -126,8 +129,8 @@ export class KvMap {
   }
 
   /**
-   * All fields with their values, some at a time. A field that is there from the beginning to the end comes once, whatever happens to the cluster
-   * meanwhile; one that is set or deleted meanwhile comes or not.
+   * All fields with their values, some at a time. A field that is there from the beginning to the end comes once,
+   * whatever happens to the cluster meanwhile; one that is set or deleted meanwhile comes or not.
    */
   iterate(options: IterateOptions = {}): AsyncGenerator<[string, string], void, void> {
     return iterateMap(this.#router, this.key, options)

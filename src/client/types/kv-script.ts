@@ -36,7 +36,10 @@ export class KvScript {
     this.sha = sha1(this.#source)
   }
 
-  /** Runs it with these KEYS, all of one bucket, and ARGV; resolves to what it returns. Its errors are thrown, with the outcome `maybe` if it may have written before. */
+  /**
+   * Runs it with these KEYS, all of one bucket, and ARGV; resolves to what it returns. Its errors are thrown, with the
+   * outcome `maybe` if it may have written before.
+   */
   async run(
     keys: Key | readonly Key[] = [],
     args: readonly Argument[] = [],

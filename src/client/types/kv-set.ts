@@ -8,8 +8,9 @@ import type {Key} from '../routing/key-bucket.ts'
 import type {CallOptions} from '../options.ts'
 
 /**
- * A set, with the words of a JavaScript one where it has them. It is made by the first member and gone with the last one. The object holds nothing but the name. Where several sets
- * come together their keys are in one bucket: give them a common hash tag. Errors of every method: `ClientError`, see there.
+ * A set, with the words of a JavaScript one where it has them. It is made by the first member and gone with the last
+ * one. The object holds nothing but the name. Where several sets come together their keys are in one bucket: give them
+ * a common hash tag. Errors of every method: `ClientError`, see there.
  */
 export class KvSet extends KvValue {
   /** Adds one member or several, all or none. Resolves to how many are new. */
@@ -126,8 +127,8 @@ export class KvSet extends KvValue {
   }
 
   /**
-   * All members, some at a time. One that is there from the beginning to the end comes once, whatever happens to the cluster meanwhile; one that comes or goes meanwhile comes
-   * or not.
+   * All members, some at a time. One that is there from the beginning to the end comes once, whatever happens to the
+   * cluster meanwhile; one that comes or goes meanwhile comes or not.
    */
   iterate(options: IterateOptions = {}): AsyncGenerator<string, void, void> {
     return iterateSet(this.router, this.key, options)

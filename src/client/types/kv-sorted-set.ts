@@ -14,13 +14,17 @@ import type {
 } from '../commands/sorted-set-commands.ts'
 
 /**
- * A sorted set: members in the order of their scores, those of one score in that of their bytes. Ranks count from 0, or from the end: -1 is the last. Answers with scores are Maps in that
- * order. It is made by the first member and gone with the last one. The object holds nothing but the name. Errors of every method: `ClientError`, see there.
+ * A sorted set: members in the order of their scores, those of one score in that of their bytes. Ranks count from 0, or
+ * from the end: -1 is the last. Answers with scores are Maps in that order. It is made by the first member and gone
+ * with the last one. The object holds nothing but the name. Errors of every method: `ClientError`, see there.
  */
 export class KvSortedSet extends KvValue {
   /** Gives a member its score. Resolves to the number of members that are new: 0 or 1. */
   set(member: Key, score: number, options?: ScoreOptions): Promise<number>
-  /** Gives several members their scores, all or none: an object, a Map or pairs. Resolves to the number of those that are new. */
+  /**
+   * Gives several members their scores, all or none: an object, a Map or pairs. Resolves to the number of those that
+   * are new.
+   */
   set(scores: Scores, options?: ScoreOptions): Promise<number>
   set(first: Key | Scores, second?: number | ScoreOptions, third?: ScoreOptions): Promise<number> {
     if (typeof first === 'string' || first instanceof Uint8Array) {
@@ -81,7 +85,10 @@ export class KvSortedSet extends KvValue {
     return this.router.run(() => commands.sortedSetRangeBuffers(this.key, first, last, options), options)
   }
 
-  /** The members whose scores lie between these, which may be infinite, with their scores. `min` comes first, also in reverse. */
+  /**
+   * The members whose scores lie between these, which may be infinite, with their scores. `min` comes first, also in
+   * reverse.
+   */
   rangeByScore(min: number, max: number, options: RangeOptions = {}): Promise<Map<string, number>> {
     return this.router.run(() => commands.sortedSetRangeByScore(this.key, min, max, options), options)
   }
@@ -91,7 +98,10 @@ export class KvSortedSet extends KvValue {
     return this.router.run(() => commands.sortedSetRangeByScoreBuffers(this.key, min, max, options), options)
   }
 
-  /** The members between these two, in the order of their bytes; null: from the first, or to the last. Means something only if all have one score. */
+  /**
+   * The members between these two, in the order of their bytes; null: from the first, or to the last. Means something
+   * only if all have one score.
+   */
   rangeByLex(min: Key | null, max: Key | null, options: RangeOptions = {}): Promise<string[]> {
     return this.router.run(() => commands.sortedSetRangeByLex(this.key, min, max, options), options)
   }
@@ -133,7 +143,9 @@ export class KvSortedSet extends KvValue {
     return this.router.run(() => commands.sortedSetDeleteBetween(this.key, {by: 'lex', min, max}, options), options)
   }
 
-  /** Takes the member with the lowest score: `[member, score]`; null if there is none, and none came within `waitMs`. */
+  /**
+   * Takes the member with the lowest score: `[member, score]`; null if there is none, and none came within `waitMs`.
+   */
   popMin(options: WaitOptions = {}): Promise<[string, number] | null> {
     return this.router.run(() => commands.sortedSetPop(this.key, 'min', options), options)
   }
@@ -143,7 +155,9 @@ export class KvSortedSet extends KvValue {
     return this.router.run(() => commands.sortedSetPopBuffer(this.key, 'min', options), options)
   }
 
-  /** Takes the member with the highest score: `[member, score]`; null if there is none, and none came within `waitMs`. */
+  /**
+   * Takes the member with the highest score: `[member, score]`; null if there is none, and none came within `waitMs`.
+   */
   popMax(options: WaitOptions = {}): Promise<[string, number] | null> {
     return this.router.run(() => commands.sortedSetPop(this.key, 'max', options), options)
   }
@@ -170,7 +184,10 @@ export class KvSortedSet extends KvValue {
     return this.router.run(() => commands.sortedSetRandom(this.key), options)
   }
 
-  /** What is in this sorted set or in one of the others, with the sums of the scores unless told otherwise. Plain sets count, too: each score is 1. */
+  /**
+   * What is in this sorted set or in one of the others, with the sums of the scores unless told otherwise. Plain sets
+   * count, too: each score is 1.
+   */
   union(others: Key | readonly Key[], options: CombineOptions = {}): Promise<Map<string, number>> {
     return this.router.run(() => commands.sortedSetCombine('UNION', [this.key, ...asKeys(others)], options), options)
   }
@@ -211,8 +228,8 @@ export class KvSortedSet extends KvValue {
   }
 
   /**
-   * All members with their scores, some at a time and in no order. One that is there from the beginning to the end comes once, whatever happens to the cluster meanwhile; one that
-   * comes or goes meanwhile comes or not.
+   * All members with their scores, some at a time and in no order. One that is there from the beginning to the end
+   * comes once, whatever happens to the cluster meanwhile; one that comes or goes meanwhile comes or not.
    */
   iterate(options: IterateOptions = {}): AsyncGenerator<[string, number], void, void> {
     return iterateSortedSet(this.router, this.key, options)

@@ -20,8 +20,8 @@ import type {
 } from '../commands/stream-commands.ts'
 
 /**
- * A group gives each entry of its stream to one of its consumers, and keeps it pending until it is acknowledged. A consumer is a name; its first read makes it. Errors
- * of every method: `ClientError`, see there.
+ * A group gives each entry of its stream to one of its consumers, and keeps it pending until it is acknowledged. A
+ * consumer is a name; its first read makes it. Errors of every method: `ClientError`, see there.
  */
 export class KvStreamGroup<V = string> {
   /** Of its stream. */
@@ -38,7 +38,10 @@ export class KvStreamGroup<V = string> {
     this.#as = as
   }
 
-  /** Makes the group, and the stream if it is not there. The group gets all entries, or those behind the id `after` (`$`: new ones). False if it was there already. */
+  /**
+   * Makes the group, and the stream if it is not there. The group gets all entries, or those behind the id `after`
+   * (`$`: new ones). False if it was there already.
+   */
   async create(options: CallOptions & {readonly after?: string} = {}): Promise<boolean> {
     try {
       return await this.#change('CREATE', [options.after ?? '0', 'MKSTREAM'], toIsDone, options)
@@ -58,7 +61,10 @@ export class KvStreamGroup<V = string> {
     await this.#change('SETID', [after], toIsDone, options)
   }
 
-  /** Gives the consumer entries that the group has not delivered yet; empty if there are none, and none came within `waitMs`. If the answer is lost they are pending all the same. */
+  /**
+   * Gives the consumer entries that the group has not delivered yet; empty if there are none, and none came within
+   * `waitMs`. If the answer is lost they are pending all the same.
+   */
   read(consumer: string, options: StreamReadOptions = {}): Promise<StreamEntry<V>[]> {
     return this.#read(consumer, '>', options)
   }
@@ -99,7 +105,9 @@ export class KvStreamGroup<V = string> {
     return this.#router.run(() => commands.streamConsumers(this.key, this.name), options)
   }
 
-  /** Deletes a consumer. Resolves to how many entries were pending with it: no other consumer can claim them any more. */
+  /**
+   * Deletes a consumer. Resolves to how many entries were pending with it: no other consumer can claim them any more.
+   */
   deleteConsumer(consumer: string, options?: CallOptions): Promise<number> {
     return this.#change('DELCONSUMER', [consumer], toInteger, options)
   }

@@ -19,8 +19,9 @@ import type {
 } from '../commands/stream-commands.ts'
 
 /**
- * A stream: entries with fields, under ids that rise. Reading takes nothing away. The first entry or group makes it, and it stays when it is empty. `V` is the type of
- * the values of fields. The object holds nothing but the name. Errors of every method: `ClientError`, see there.
+ * A stream: entries with fields, under ids that rise. Reading takes nothing away. The first entry or group makes it,
+ * and it stays when it is empty. `V` is the type of the values of fields. The object holds nothing but the name. Errors
+ * of every method: `ClientError`, see there.
  */
 export class KvStream<V = string> extends KvValue {
   readonly #as: Decoding<V>
@@ -57,8 +58,8 @@ export class KvStream<V = string> extends KvValue {
   }
 
   /**
-   * The next entries behind an id; empty if there are none, and none came within `waitMs`. `0` is the beginning, `$` the end at the time of the call. The call waits
-   * on through moves and failovers, and skips nothing.
+   * The next entries behind an id; empty if there are none, and none came within `waitMs`. `0` is the beginning, `$`
+   * the end at the time of the call. The call waits on through moves and failovers, and skips nothing.
    */
   async read(after: string, options: StreamReadOptions = {}): Promise<StreamEntry<V>[]> {
     return (
@@ -66,7 +67,10 @@ export class KvStream<V = string> extends KvValue {
     )
   }
 
-  /** Each entry behind an id once, in order, as they come. `$` is the end when the loop begins. With `waitMs` the loop ends when nothing came for so long. */
+  /**
+   * Each entry behind an id once, in order, as they come. `$` is the end when the loop begins. With `waitMs` the loop
+   * ends when nothing came for so long.
+   */
   async *follow(after = '$', options: StreamReadOptions = {}): AsyncGenerator<StreamEntry<V>, void, void> {
     for (let last = after; ;) {
       const entries = await this.read(last, {...options, waitMs: options.waitMs ?? 0})

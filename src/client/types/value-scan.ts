@@ -1,6 +1,6 @@
 /**
- * HSCAN, SSCAN and ZSCAN over one value. A cursor is valid only on the node that issued it. If the bucket has moved and another node answers, the scan starts
- * over there, and skips what it has already returned.
+ * HSCAN, SSCAN and ZSCAN over one value. A cursor is valid only on the node that issued it. If the bucket has moved and
+ * another node answers, the scan starts over there, and skips what it has already returned.
  */
 import {bucketOf, type Key} from '../routing/key-bucket.ts'
 import {toBuffer, toList, toScore, unexpected} from '../protocol/plain-reply.ts'

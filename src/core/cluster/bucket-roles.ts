@@ -1,6 +1,6 @@
 /**
- * Applies each bucket's line of the cluster map to this node: which node serves the bucket (roles.ts), when this node starts or stops being its master, and
- * when this node drops its copy.
+ * Applies each bucket's line of the cluster map to this node: which node serves the bucket (roles.ts), when this node
+ * starts or stops being its master, and when this node drops its copy.
  *
  *   line: master = us, recovering -> DOWN: the leader has not chosen the bucket's master yet (returning-members.ts)
  *         master = us -> Master.lead        another, alive -> FOREIGN        another that is down, or none -> DOWN

@@ -1,4 +1,7 @@
-/** What the cluster layer knows of clients and their requests. The execution layer implements it, and documents each member. */
+/**
+ * What the cluster layer knows of clients and their requests. The execution layer implements it, and documents each
+ * member.
+ */
 import type {Request} from '../../resp/request.ts'
 
 /** A session. The cluster layer keeps it for a while and gives it back as it is. */

@@ -1,6 +1,7 @@
 /**
- * The options of a cluster core, and the interface that its driver implements: `src/node` with sockets and disks, the simulator with simulated ones. The core
- * calls these functions in the middle of its work, so none of them may call back into it.
+ * The options of a cluster core, and the interface that its driver implements: `src/node` with sockets and disks, the
+ * simulator with simulated ones. The core calls these functions in the middle of its work, so none of them may call
+ * back into it.
  */
 import type {RaftState, RaftWrite} from './consensus/types.ts'
 import type {LogPositions} from '../../record/log-position.ts'

@@ -1,14 +1,15 @@
 /**
- * A node's part in its cluster. It connects Raft, the cluster map, the links and both sides of replication, and applies each change of the map to the local
- * buckets. Like the engine it is deterministic: time, packets and completed disk writes come in, and packets, writes and messages to sessions go out through
- * `ClusterHost`.
+ * A node's part in its cluster. It connects Raft, the cluster map, the links and both sides of replication, and applies
+ * each change of the map to the local buckets. Like the engine it is deterministic: time, packets and completed disk
+ * writes come in, and packets, writes and messages to sessions go out through `ClusterHost`.
  *
  *   packet -> link -> of the stream: inbox -> replica / master          loose: Raft, membership, proposals
  *   Raft commits an entry -> the map applies it -> `#changed`: members, links, roles of the buckets it changed
  *   tick -> membership (lease, join, leave), leader's duties, lagging peers
  *   flush (end of each turn) -> the turn's records and answers leave, one packet for each peer
  *
- * Until the cluster map lists this incarnation of the node, it serves nothing and executes nothing that peers send (rule R1).
+ * Until the cluster map lists this incarnation of the node, it serves nothing and executes nothing that peers send
+ * (rule R1).
  */
 import {levelOf} from '../../base/feature-level.ts'
 import {FAILURE_TIMEOUT_MS} from '../../constants.ts'
@@ -77,7 +78,9 @@ export class Cluster {
   #selfIndex = NO_NODE
   #wasAdmitted = false
   #appliedIndex = 0
-  /** A starting node replays its Raft log. It acts only on the last map: the earlier ones would make it drop its peers. */
+  /**
+   * A starting node replays its Raft log. It acts only on the last map: the earlier ones would make it drop its peers.
+   */
   #isReplaying = false
   readonly #notices: MoveListener
   readonly #older = new OlderPeers()
@@ -196,12 +199,18 @@ export class Cluster {
     return this.#now < this.gate.leaseUntil
   }
 
-  /** The leader has renewed the lease within the failure timeout. For reports only: a short lease runs out during an election, which is no outage. */
+  /**
+   * The leader has renewed the lease within the failure timeout. For reports only: a short lease runs out during an
+   * election, which is no outage.
+   */
   get isInTouch(): boolean {
     return this.#now < this.gate.leaseUntil + FAILURE_TIMEOUT_MS - this.map.lease.grantMs
   }
 
-  /** Begins a cluster of one; all buckets (or only `buckets`) are here, as they are. Only with `Raft.bootstrap` as the state. */
+  /**
+   * Begins a cluster of one; all buckets (or only `buckets`) are here, as they are. Only with `Raft.bootstrap` as the
+   * state.
+   */
   found(clusterId: string, replicas: number, founding: Founding = {}): void {
     this.#genesis = genesisOf(clusterId, replicas, this.self, founding)
     this.bucketRoles.isFounder = true
@@ -313,7 +322,10 @@ export class Cluster {
     this.flush(this.#now)
   }
 
-  /** Hands on what the turn has changed, so that the host can write it down before it answers. With `now`, group commit may keep what no reply depends on yet. */
+  /**
+   * Hands on what the turn has changed, so that the host can write it down before it answers. With `now`, group commit
+   * may keep what no reply depends on yet.
+   */
   record(now?: number): void {
     const bytes = now !== undefined && this.#engine.hasGroupCommit ? this.sets.delayableBytes : 0
     if (!this.gate.groupCommit.gathers(bytes, now ?? 0)) this.sets.flush()

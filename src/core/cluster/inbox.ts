@@ -1,6 +1,6 @@
 /**
- * Dispatches the stream messages of peers (peer/message.ts) to the master or replica side, and sends the answers. A refusal is appended before the refused
- * packet can be acknowledged, and link.ts keeps the two in that order.
+ * Dispatches the stream messages of peers (peer/message.ts) to the master or replica side, and sends the answers. A
+ * refusal is appended before the refused packet can be acknowledged, and link.ts keeps the two in that order.
  */
 import {assert} from '../../base/assert.ts'
 import {

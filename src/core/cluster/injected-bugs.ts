@@ -1,6 +1,6 @@
 /**
- * Injected bugs that the checkers must find (`KV_PLANT=<name>`, refused unless KV_ALLOW_PLANTS=1). A checker that never fails proves nothing. This file says
- * what each one breaks.
+ * Injected bugs that the checkers must find (`KV_PLANT=<name>`, refused unless KV_ALLOW_PLANTS=1). A checker that never
+ * fails proves nothing. This file says what each one breaks.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {PartsReader, type Change} from '../../record/codec.ts'
@@ -102,9 +102,10 @@ export const INJECTED_BUGS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft, `forward-twice` in the batch sender,
- * `forward-rereads` in the batch runner, `second-cluster` in the bootstrap rule, `promote-on-reset` in the leader, `failed-sync-counts` and
- * `unfinished-image-counts` in the simulator's disks, and those of lanes in the lane sender.
+ * Switches the named bugs on. `lease-before-read` and `sleep-unnoticed` are in the driver, `forget-vote` in Raft,
+ * `forward-twice` in the batch sender, `forward-rereads` in the batch runner, `second-cluster` in the bootstrap rule,
+ * `promote-on-reset` in the leader, `failed-sync-counts` and `unfinished-image-counts` in the simulator's disks, and
+ * those of lanes in the lane sender.
  */
 export function injectBugs(names: ReadonlySet<string>, cluster: BuggyCluster, engine: ClusterEngine): void {
   injectQueueBugs(names, engine)

@@ -1,8 +1,10 @@
 /**
- * The duties of a data-log node. A synchronous one proposes that masters wait for it, once it has been in sync with every bucket for a while. Masters stop
- * waiting when it is down, or after another entry of that kind. A master proposes that entry when the log node lags, and the log node does before it stops.
+ * The duties of a data-log node. A synchronous one proposes that masters wait for it, once it has been in sync with
+ * every bucket for a while. Masters stop waiting when it is down, or after another entry of that kind. A master
+ * proposes that entry when the log node lags, and the log node does before it stops.
  *
- * Every data-log node asks the masters for new snapshots when it needs to remove old segments. datalog/writer/log-upkeep.ts decides when.
+ * Every data-log node asks the masters for new snapshots when it needs to remove old segments.
+ * datalog/writer/log-upkeep.ts decides when.
  */
 import {BUCKET_COUNT, PROPOSAL_RETRY_MS} from '../../constants.ts'
 import {MESSAGE_LOG_RENEW, encodeEpochs} from './peer/message.ts'
@@ -43,7 +45,10 @@ export class LogDuty {
     return !this.#c.map().member(this.#c.self.id)?.isLogOn
   }
 
-  /** Asks the masters of these buckets for new images. What is lost on the way is wanted again when the next segment is sealed. */
+  /**
+   * Asks the masters of these buckets for new images. What is lost on the way is wanted again when the next segment is
+   * sealed.
+   */
   renew(buckets: Iterable<number>): void {
     const {master, epoch} = this.#c.map()
     const lines = new Map<number, BucketEpoch[]>()

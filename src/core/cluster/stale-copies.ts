@@ -1,11 +1,14 @@
 /**
- * Decides what happens to a local copy that has left the in-sync set. Such a *stale* copy is never promoted. It is kept for two reasons:
+ * Decides what happens to a local copy that has left the in-sync set. Such a *stale* copy is never promoted. It is kept
+ * for two reasons:
  *
  *   the node may get the bucket again   its master then sends only the missed changes (replication/catch-up.ts)
- *   the bucket has too few copies       if the others are lost, an operator can still order it served (`kv buckets use-stale`, or `--load`)
+ *   the bucket has too few copies       if the others are lost, an operator can still order it served (`kv buckets
+ *                                       use-stale`, or `--load`)
  *
- * A node that has loaded such a copy at its start keeps it in memory, and so in its log. A node that is stopping keeps it only in its log. That log
- * can have more than fits the memory limit. A node that has loaded so much gives up the stale copies of served buckets before it evicts a key or refuses a write.
+ * A node that has loaded such a copy at its start keeps it in memory, and so in its log. A node that is stopping keeps
+ * it only in its log. That log can have more than fits the memory limit. A node that has loaded so much gives up the
+ * stale copies of served buckets before it evicts a key or refuses a write.
  */
 import {bucketsWhere, parseBuckets} from '../../base/bucket-ranges.ts'
 import {COPY_STALE} from './replication/copy-state.ts'

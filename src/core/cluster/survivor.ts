@@ -1,12 +1,13 @@
 /**
- * Recovers a cluster after the disks of most voters are lost for good (`kv cluster recover`). An operator decides that the remaining members continue alone.
- * Raft cannot agree on that, so the command tells the survivor with the most advanced log, and that whole log counts as committed:
+ * Recovers a cluster after the disks of most voters are lost for good (`kv cluster recover`). An operator decides that
+ * the remaining members continue alone. Raft cannot agree on that, so the command tells the survivor with the most
+ * advanced log, and that whole log counts as committed:
  *
  *   its log ........ | config: it votes alone, the other survivors learn | `given-up` |     --> it elects itself; the others follow, rejoin, get a vote
  *
- * It receives the two entries in one message, as if from a leader of a much later term. So Raft's own rules hold, both are written atomically, and no lost
- * voter can have voted or led in that term. Every other survivor's log is a prefix of this one, or ends with entries that were never committed (Ongaro, 3.6.3),
- * which are replaced.
+ * It receives the two entries in one message, as if from a leader of a much later term. So Raft's own rules hold, both
+ * are written atomically, and no lost voter can have voted or led in that term. Every other survivor's log is a prefix
+ * of this one, or ends with entries that were never committed (Ongaro, 3.6.3), which are replaced.
  */
 import {levelOf} from '../../base/feature-level.ts'
 import {ClusterMap} from './map/cluster-map.ts'
@@ -29,7 +30,9 @@ export function furthestMap({map, raft, self}: Cluster): ClusterMap {
   return copy
 }
 
-/** This node and the others that are left go on without the given-up ones. Returns why not, or null: it is under way. */
+/**
+ * This node and the others that are left go on without the given-up ones. Returns why not, or null: it is under way.
+ */
 export function goOnWithout(cluster: Cluster, entry: Extract<MapEntry, {type: 'given-up'}>): string | null {
   const {raft, links, self, now} = cluster
   const isThere = (id: string): boolean => id === self.id || links.connectedTo(id) !== null

@@ -1,6 +1,6 @@
 /**
- * What a running command works with: its arguments in place, the keyspace to read, `effects` to write, and `out` to reply. One object serves all commands in
- * turn, so nothing in it outlives the call.
+ * What a running command works with: its arguments in place, the keyspace to read, `effects` to write, and `out` to
+ * reply. One object serves all commands in turn, so nothing in it outlives the call.
  *
  * The error texts that many commands share are also defined here.
  */
@@ -46,7 +46,10 @@ export const DONE = 0
 export const PARKED = 1
 /** Taken, and answered later through `Host.complete`; the session's next request must wait for that. */
 export const WAITING = 2
-/** Not executed: its database is not served here, and the driver passes it on. Of EXEC the whole transaction, which is still open. */
+/**
+ * Not executed: its database is not served here, and the driver passes it on. Of EXEC the whole transaction, which is
+ * still open.
+ */
 export const ELSEWHERE = 3
 
 /** How a master runs a request of an older entry node once. routing/older/receipt-keys.ts implements it. */
@@ -165,7 +168,10 @@ export class Context {
       : this.keyspace.hash(request.buf, request.off[i]!, request.len[i]!)
   }
 
-  /** The hash of argument `i`, for a command that looks up argument 1 and each `step`-th after it, in order. It warms the cache for the next ones. */
+  /**
+   * The hash of argument `i`, for a command that looks up argument 1 and each `step`-th after it, in order. It warms
+   * the cache for the next ones.
+   */
   hashAhead(i: number, step: number): number {
     const {prefetch} = this.keyspace
     const place = ((i - 1) / step) % PREFETCH_MAX
@@ -221,8 +227,8 @@ export class Context {
   }
 
   /**
-   * A change of the key that is argument `i`, which was looked up last; `node`: what it has now, or 0. The command adds the rest and
-   * applies it, and looks nothing up meanwhile.
+   * A change of the key that is argument `i`, which was looked up last; `node`: what it has now, or 0. The command adds
+   * the rest and applies it, and looks nothing up meanwhile.
    */
   changeOf(i: number, node: number, op: number): Change {
     const {request} = this

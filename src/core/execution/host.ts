@@ -1,6 +1,7 @@
 /**
- * The engine's only interface to the outside. `src/node` implements it with sockets and disks, the simulator with simulated ones. The engine calls these
- * functions during `execute`, `work` and `tick`, so none of them may call back into it.
+ * The engine's only interface to the outside. `src/node` implements it with sockets and disks, the simulator with
+ * simulated ones. The engine calls these functions during `execute`, `work` and `tick`, so none of them may call back
+ * into it.
  */
 import type {ClientLimits} from '../../protocol/client-limits.ts'
 import type {RdbWish} from '../../rdb/order.ts'
@@ -17,7 +18,10 @@ export interface OwnLogFacts {
   readonly pendingBytes: number
   /** False: old files could not be removed. */
   readonly isUpkeepOk: boolean
-  /** By BGREWRITEAOF: those that succeeded; whole seconds that the last one took and the running one has taken, -1: there is none. */
+  /**
+   * By BGREWRITEAOF: those that succeeded; whole seconds that the last one took and the running one has taken, -1:
+   * there is none.
+   */
   readonly rewrites: {readonly count: number; readonly lastS: number; readonly currentS: number}
 }
 
@@ -97,7 +101,10 @@ export interface ShutdownOptions {
   readonly mode: 'default' | 'save' | 'nosave'
   readonly isNow: boolean
   readonly isForced: boolean
-  /** `restart`: the node stays a member, and will return. `cluster`: all nodes stop in place. Absent: it leaves its cluster. */
+  /**
+   * `restart`: the node stays a member, and will return. `cluster`: all nodes stop in place. Absent: it leaves its
+   * cluster.
+   */
   readonly kind?: 'restart' | 'cluster'
   /** The client gets a reply at the end, which says what has become of the node's buckets. */
   readonly wantsReport?: boolean
@@ -148,9 +155,15 @@ interface LogPlace {
 
 /** The connections of clients. */
 export interface ConnectionHost {
-  /** Answers a request for which `execute` said WAITING; the session then goes on with its next one. Handlers use `Context.defer`. */
+  /**
+   * Answers a request for which `execute` said WAITING; the session then goes on with its next one. Handlers use
+   * `Context.defer`.
+   */
   complete(session: Session, write: (out: ReplyWriter) => void): void
-  /** As `complete`, for a reply too large to be copied at once: these bytes, one after the other, which are the host's now. */
+  /**
+   * As `complete`, for a reply too large to be copied at once: these bytes, one after the other, which are the host's
+   * now.
+   */
   completeWith(session: Session, pieces: readonly Buffer[]): void
   /** Answers a SYNC that is WAITING, and then calls `done`. */
   sendRdb(session: Session, wish: RdbWish, done: () => void): void
@@ -190,7 +203,10 @@ export interface ProcessHost {
   secretBytes(count: number): Buffer
   /** There is work for `Engine.work` beyond what ticks do. */
   requestWork(): void
-  /** Begins the orderly stop, or returns an error text. `done` gets the error if the node goes on; otherwise the session's connection ends after it. */
+  /**
+   * Begins the orderly stop, or returns an error text. `done` gets the error if the node goes on; otherwise the
+   * session's connection ends after it.
+   */
   shutdown(session: Session, options: ShutdownOptions, done: (result: ShutdownResult) => void): string | null
   /** This node, alone and empty, joins the cluster of the node at this address. */
   meet(host: string, port: number, done: (error: string | null) => void): void

@@ -1,4 +1,6 @@
-/** What the engine's lower parts tell the parts above them. The order of the calls matters, so there is no event bus. */
+/**
+ * What the engine's lower parts tell the parts above them. The order of the calls matters, so there is no event bus.
+ */
 import {NO_DATABASE} from './command/database-indexes.ts'
 import {movedError} from './admission/redirects.ts'
 import type {RoleListener} from '../cluster/replication/roles.ts'

@@ -1,7 +1,9 @@
 /**
- * Warms the cache (keyspace/prefetch.ts) for pipelined requests that are about to be executed: for their keys, and for the members of large values.
+ * Warms the cache (keyspace/prefetch.ts) for pipelined requests that are about to be executed: for their keys, and for
+ * the members of large values.
  *
- * The bucket and hash of argument 1 stay in the request, so that they are not computed twice. Measured by `npm run bench`.
+ * The bucket and hash of argument 1 stay in the request, so that they are not computed twice. Measured by `npm run
+ * bench`.
  */
 import {equalBytes, viewOf} from '../../base/bytes.ts'
 import {keyBucket} from '../../base/crc16.ts'
@@ -69,7 +71,10 @@ export class LookAhead {
     return keys
   }
 
-  /** The same in a database. Its prefix stands before a key only while that is hashed: the bytes may be read as a request once more. */
+  /**
+   * The same in a database. Its prefix stands before a key only while that is hashed: the bytes may be read as a
+   * request once more.
+   */
   #aimAtNames(requests: readonly Request[], count: number, {prefix, bucket, tag}: Database): number {
     const table = this.#keyspace.table(bucket)
     const {length} = prefix

@@ -1,6 +1,7 @@
 /**
- * The engine's interfaces for commands and jobs. engine.ts imports all parts, so none of them may import it. Code that needs less uses a narrower interface.
- * Parts other than commands declare what they need from the engine in their own files.
+ * The engine's interfaces for commands and jobs. engine.ts imports all parts, so none of them may import it. Code that
+ * needs less uses a narrower interface. Parts other than commands declare what they need from the engine in their own
+ * files.
  */
 import type {HandedLogins} from './session/handed-logins.ts'
 import type {Users} from './acl/users.ts'

@@ -1,13 +1,16 @@
 /**
- * Takes the batches of a sender outside the cluster (protocol/kvbatch.ts). It stands before a connection's usual router from KVBATCH HELLO on, so other
- * clients pay nothing for it.
+ * Takes the batches of a sender outside the cluster (protocol/kvbatch.ts). It stands before a connection's usual router
+ * from KVBATCH HELLO on, so other clients pay nothing for it.
  *
  *   this node is the master    the requests run here, as those from a tunnel do (master/batch-runner.ts)
- *   another node is            the standalone port passes them on under the sender's header (passed-attempts.ts); the cluster port answers MOVED
- *   the database is spread     a batch for several buckets is split, and its pieces are passed on (spread/passed-pieces.ts)
+ *   another node is            the standalone port passes them on under the sender's header (passed-attempts.ts); the
+ *                              cluster port answers MOVED
+ *   the database is spread     a batch for several buckets is split, and its pieces are passed on
+ *                              (spread/passed-pieces.ts)
  *
- * An attempt takes one of these ways. When anything else happens, the rest of it is handed back, and the sender decides. This node neither repeats a request
- * nor puts back what it has popped: the sender may get the same element from the receipt.
+ * An attempt takes one of these ways. When anything else happens, the rest of it is handed back, and the sender
+ * decides. This node neither repeats a request nor puts back what it has popped: the sender may get the same element
+ * from the receipt.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -259,7 +262,10 @@ export class BatchReceiver implements Router, BatchSource {
     return true
   }
 
-  /** The header says which master gets it. After SWAPDB that is not the master of the selected database, and it only looks for the receipt. */
+  /**
+   * The header says which master gets it. After SWAPDB that is not the master of the selected database, and it only
+   * looks for the receipt.
+   */
   #passOn(command: Command, request: Request, out: ReplyWriter): number {
     const session = this.#session
     const attempt = this.#attempt

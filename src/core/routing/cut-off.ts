@@ -1,7 +1,8 @@
 /**
- * Handles standalone clients of a master that has lost its majority. Such a master holds replies until it has a lease again, however long that takes. A cluster
- * client can ask other nodes, but a standalone client has only this one and must be told. So the node soon stops executing its requests, and the client waits
- * for a master as on any other node. If an executed request is never confirmed, the session's connection or tunnel stream is closed.
+ * Handles standalone clients of a master that has lost its majority. Such a master holds replies until it has a lease
+ * again, however long that takes. A cluster client can ask other nodes, but a standalone client has only this one and
+ * must be told. So the node soon stops executing its requests, and the client waits for a master as on any other node.
+ * If an executed request is never confirmed, the session's connection or tunnel stream is closed.
  */
 import {NO_DATABASE} from '../execution/command/database-indexes.ts'
 import type {Cluster} from '../cluster/cluster.ts'

@@ -5,7 +5,8 @@
  *                                                                                            | Tunnel
  *   master       engine <- ForwardedSession <- connection <------------------------- Stream -+
  *
- * In the spread database plain requests take lanes, and a Scatter gives the others a BatchSender for each bucket (spread/).
+ * In the spread database plain requests take lanes, and a Scatter gives the others a BatchSender for each bucket
+ * (spread/).
  *
  * This file connects these parts, and is their interface to the engine. The connections are the host's (host.ts).
  */

@@ -1,6 +1,7 @@
 /**
- * All that forwarding needs from outside the core: an event loop, client connections and links to other nodes. `node/clients/forwarding-host.ts` implements
- * it with sockets, and `verify/sim/standalone/` with virtual time and the simulated network.
+ * All that forwarding needs from outside the core: an event loop, client connections and links to other nodes.
+ * `node/clients/forwarding-host.ts` implements it with sockets, and `verify/sim/standalone/` with virtual time and the
+ * simulated network.
  */
 import type {FollowState} from '../../protocol/migration.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'

@@ -1,6 +1,6 @@
 /**
- * The protocol of one tunnel stream. The entry node, to which the client is connected, sends requests in RESP, and the master answers each in order. Two more
- * kinds of message exist, which clients can neither send nor see:
+ * The protocol of one tunnel stream. The entry node, to which the client is connected, sends requests in RESP, and the
+ * master answers each in order. Two more kinds of message exist, which clients can neither send nor see:
  *
  *   to the master   a control request: its name is empty, then a kind and perhaps a text
  *   from it         a note: like a bulk string, but with `&`; its first byte is its kind
@@ -16,14 +16,25 @@ import type {Request} from '../../resp/request.ts'
 export const CONTROL_STATE = 's'
 /** No reply. */
 export const CONTROL_UNWATCH = 'u'
-/** With a batch header (protocol/batch-header.ts), from feature level 8 on. Without one it ends a batch early. No reply. */
+/**
+ * With a batch header (protocol/batch-header.ts), from feature level 8 on. Without one it ends a batch early. No reply.
+ */
 export const CONTROL_BATCH = 'b'
-/** With the position of the next request in decimal, where a batch for the spread database leaves positions out. No reply. */
+/**
+ * With the position of the next request in decimal, where a batch for the spread database leaves positions out. No
+ * reply.
+ */
 export const CONTROL_POSITION = 'p'
-/** Only without batches: stands for a write that must not be repeated, so that its error comes in its place among the replies. */
+/**
+ * Only without batches: stands for a write that must not be repeated, so that its error comes in its place among the
+ * replies.
+ */
 export const CONTROL_UNKNOWN = '?'
 
-/** The next request was not executed, and no other will be in this stream. Of a batch: with the master's promotion index in decimal. */
+/**
+ * The next request was not executed, and no other will be in this stream. Of a batch: with the master's promotion index
+ * in decimal.
+ */
 export const NOTE_HANDED_BACK = 1
 /** The same, and no master before this one has executed it either. */
 export const NOTE_UNSERVED = 2
@@ -35,7 +46,10 @@ export const NOTE_MESSAGE = 4
 export const NOTE_INVALIDATE = 5
 /** The request waits, and is to be repeated in this form: XREAD with ids in place of `$`. */
 export const NOTE_REPHRASED = 6
-/** No attempt has executed the rest of the batch, and this one will not. It is to be sent as a new batch, and the stream stays open. */
+/**
+ * No attempt has executed the rest of the batch, and this one will not. It is to be sent as a new batch, and the stream
+ * stays open.
+ */
 export const NOTE_SPLIT = 7
 /** The request has found nothing, and waits for a key. Entry nodes of 0.8 ignore this note. */
 export const NOTE_BLOCKED = 8
@@ -57,7 +71,10 @@ export interface SessionState {
   /** CLIENT CACHING was sent before the next request. */
   readonly isExcepted: boolean
   readonly attempt: Attempt | null
-  /** The entry node has the replies up to the attempt with this number, so their receipts can go. Masters of 0.6 ignore it. */
+  /**
+   * The entry node has the replies up to the attempt with this number, so their receipts can go. Masters of 0.6 ignore
+   * it.
+   */
   readonly received?: number
 }
 

@@ -1,7 +1,7 @@
 /**
- * A node's tunnels: one to each master that its clients need, dialled when first needed, and one from each node whose clients need it. They are connections
- * to the peer port beside the cluster's own, where a large reply would delay leases. Requests that were on their way when this node became their master reach
- * it through a tunnel to itself.
+ * A node's tunnels: one to each master that its clients need, dialled when first needed, and one from each node whose
+ * clients need it. They are connections to the peer port beside the cluster's own, where a large reply would delay
+ * leases. Requests that were on their way when this node became their master reach it through a tunnel to itself.
  */
 import {FAILURE_TIMEOUT_MS, PEER_BACKOFF_MS_MIN} from '../../constants.ts'
 import {Tunnel, loopTunnel} from '../../tunnel/tunnel.ts'

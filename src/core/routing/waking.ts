@@ -1,4 +1,6 @@
-/** Tells which requests can wake or notify another client. In the spread database those keep their connection's order. */
+/**
+ * Tells which requests can wake or notify another client. In the spread database those keep their connection's order.
+ */
 import {WAKING_COMMANDS} from '../../protocol/spread-rules.ts'
 import {reportsWrites} from '../storage/changes/events.ts'
 import {mayWrite, type Command} from '../execution/command/command.ts'

@@ -1,7 +1,8 @@
 /**
- * Checks that the entries of a log follow each other. After a mismatch it continues from the log's next position, so each gap is reported once, with the
- * records that it lacks. This also shows what damage has destroyed. A missing record is detected by the number of its bucket's next record or, if none follows,
- * by the table at the end of the segment.
+ * Checks that the entries of a log follow each other. After a mismatch it continues from the log's next position, so
+ * each gap is reported once, with the records that it lacks. This also shows what damage has destroyed. A missing
+ * record is detected by the number of its bucket's next record or, if none follows, by the table at the end of the
+ * segment.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END, LOG_RECORDS} from '../../record/log-entry.ts'
@@ -57,7 +58,10 @@ export class LogChecker implements EntryVisitor {
     return walkEntry(kind, body, this.#cursor, this)
   }
 
-  /** What a HEAD or FOOT says must be what the entries led to. False: its rows make no sense. The first table is taken as it is. */
+  /**
+   * What a HEAD or FOOT says must be what the entries led to. False: its rows make no sense. The first table is taken
+   * as it is.
+   */
   table(body: Buffer, isFoot: boolean): boolean {
     const rows = this.#rows
     rows.state.fill(0)

@@ -1,8 +1,10 @@
 /**
- * Reads the entries of a folder in order. It takes no lock and changes nothing, so the writer may be running, and may compress or remove segments meanwhile. An
- * entry that is still being written is not read. With `follow` the reader waits for it.
+ * Reads the entries of a folder in order. It takes no lock and changes nothing, so the writer may be running, and may
+ * compress or remove segments meanwhile. An entry that is still being written is not read. With `follow` the reader
+ * waits for it.
  *
- * The segments are listed again each time one is opened, because it may have been compressed since, or a new one may have begun.
+ * The segments are listed again each time one is opened, because it may have been compressed since, or a new one may
+ * have begun.
  */
 import {join} from 'node:path'
 import {setTimeout as sleep} from 'node:timers/promises'
@@ -36,8 +38,8 @@ import type {LogDamage, LogIdentity, LoggedEntry, LogReader, ReadOptions} from '
 const LOG_FOLLOW_POLL_MS = 50
 
 /**
- * Opens the log in a folder. Errors: E_LOG (there is none, or it cannot be read), E_LOG_FORMAT, E_LOG_FOREIGN (segments of two clusters), E_LOG_DAMAGED (no
- * segment says whose it is). `entries` also throws E_LOG_MISSING.
+ * Opens the log in a folder. Errors: E_LOG (there is none, or it cannot be read), E_LOG_FORMAT, E_LOG_FOREIGN (segments
+ * of two clusters), E_LOG_DAMAGED (no segment says whose it is). `entries` also throws E_LOG_MISSING.
  */
 export async function openLogReader(
   dir: string,
@@ -95,7 +97,10 @@ export async function readHead(source: SegmentSource): Promise<Block | null> {
   return verdict.kind === 'ok' && verdict.block.kind === BLOCK_HEAD ? verdict.block : null
 }
 
-/** Whose segment it is, by the body of its HEAD or FOOT; null: the body makes no sense. Errors: E_LOG_FORMAT, E_LOG_FOREIGN. */
+/**
+ * Whose segment it is, by the body of its HEAD or FOOT; null: the body makes no sense. Errors: E_LOG_FORMAT,
+ * E_LOG_FOREIGN.
+ */
 export function checkIdentity(file: string, body: Buffer, wanted: LogIdentity | null): LogIdentity | null {
   const identity = readIdentity(body)
   if ('words' in identity) {

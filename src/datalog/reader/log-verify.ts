@@ -1,6 +1,7 @@
 /**
- * Reads a whole log and reports its problems: bytes that are not valid blocks, and blocks, segments or records that are missing or out of order. It takes no
- * lock. In the last segment of a running writer, it checks only what is completely written.
+ * Reads a whole log and reports its problems: bytes that are not valid blocks, and blocks, segments or records that are
+ * missing or out of order. It takes no lock. In the last segment of a running writer, it checks only what is completely
+ * written.
  */
 import {join} from 'node:path'
 import {errnoCode} from '../../disk/durable-file.ts'
@@ -44,7 +45,10 @@ export interface LogReport {
   /** Up to LOG_FINDINGS_MAX, in the order of the log. */
   readonly findings: readonly LogFinding[]
   readonly findingCount: number
-  /** What stands at the end of the last segment and is not (yet) a whole block; null: nothing does. No finding: it was never acknowledged. */
+  /**
+   * What stands at the end of the last segment and is not (yet) a whole block; null: nothing does. No finding: it was
+   * never acknowledged.
+   */
   readonly torn: LogDamage | null
   readonly totals: LogTotals
 }

@@ -1,4 +1,7 @@
-/** Decodes a record of a type with parts into named fields, for `kv log tail`. Its part and value are in a format that only the type knows. */
+/**
+ * Decodes a record of a type with parts into named fields, for `kv log tail`. Its part and value are in a format that
+ * only the type knows.
+ */
 import {viewOf} from '../../base/bytes.ts'
 import {PART_OF_LIST, readLabel} from '../../core/storage/types/list/list-labels.ts'
 import {PART_TYPE as PART_OF_SORTED_SET, scoreIn} from '../../core/storage/types/sorted-set/member-record.ts'

@@ -1,7 +1,8 @@
 /**
  * Selects the records and lines of a log that `kv log tail` shows, in order. The entries come from a `TailSource`.
  *
- * Hot path: an unwanted record costs only reading its numbers, and creates no object. Wanted records go to the sink at the cursor.
+ * Hot path: an unwanted record costs only reading its numbers, and creates no object. Wanted records go to the sink at
+ * the cursor.
  */
 import {NO_TAG, tagBucket} from '../../base/database-tag.ts'
 import {SPREAD_TAG, hiddenBytes, ownerOf, tagOfDatabase, type DatabaseLayout} from '../../base/spread.ts'
@@ -59,7 +60,10 @@ export const TAIL_OPS: readonly string[] = [
 
 export interface TailFilter {
   readonly buckets?: ReadonlySet<number> | undefined
-  /** Glob, for the stored key or for its name in its database. Lines and notes, which have no key, are not shown then unless `ops` names them. */
+  /**
+   * Glob, for the stored key or for its name in its database. Lines and notes, which have no key, are not shown then
+   * unless `ops` names them.
+   */
   readonly key?: Buffer | undefined
   /** The same for lines and notes. After SWAPDB it follows the database, from the note that tells of it. */
   readonly db?: number | undefined

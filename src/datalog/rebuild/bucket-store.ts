@@ -1,6 +1,6 @@
 /**
- * Rebuilt buckets in memory: the engine's own keyspace without an engine. It holds the buckets of one partition at a time; `clear` makes
- * room for the next, in the same memory.
+ * Rebuilt buckets in memory: the engine's own keyspace without an engine. It holds the buckets of one partition at a
+ * time; `clear` makes room for the next, in the same memory.
  */
 import {assert} from '../../base/assert.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
@@ -13,7 +13,10 @@ import {isReceiptKey} from '../../base/receipt-key.ts'
 import type {KeyType} from '../../core/storage/types/type.ts'
 import {Change, type RecordCursor} from '../../record/codec.ts'
 
-/** The hash of keys is for this process alone, and keys of a log are not chosen to collide under a seed that nobody can change: any will do. */
+/**
+ * The hash of keys is for this process alone, and keys of a log are not chosen to collide under a seed that nobody can
+ * change: any will do.
+ */
 const SEED = 0x6b76
 const COLLECT_ALL = Number.MAX_SAFE_INTEGER
 

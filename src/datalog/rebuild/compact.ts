@@ -2,16 +2,19 @@
  * Compacts a log that has no writer, keeping only the last state of each key.
  *
  *   segments 1 .. n           S ..
- *   | old entries          |  | NOTE, for each bucket IMAGE_BEGIN (compacted), its keys, IMAGE_END | what comes later
+ *   | old entries          |  | NOTE, for each bucket SNAPSHOT_BEGIN (compacted), its keys, SNAPSHOT_END | what comes
+ *                             later
  *                          `- sealed here
  *
- * The snapshots are appended like any others, in new segments. When all are durable and have been read back, the segments before S are removed, oldest first.
- * So the folder is always a valid log with the same content, even after a kill, a full disk or a power cut: an unfinished snapshot is ignored, and a log may
- * begin with any segment. Replacing the folder with a temporary copy would need two renames, with no log between them. A run that fails removes what it
+ * The snapshots are appended like any others, in new segments. When all are durable and have been read back, the
+ * segments before S are removed, oldest first. So the folder is always a valid log with the same content, even after a
+ * kill, a full disk or a power cut: an unfinished snapshot is ignored, and a log may begin with any segment. Replacing
+ * the folder with a temporary copy would need two renames, with no log between them. A run that fails removes what it
  * appended. After a kill, the next run does that.
  *
- * A snapshot has its bucket's position in the log, so later entries continue from it. A snapshot starts empty, so deletes need no tombstones, and any older
- * snapshot that could bring a key back is removed with its segment. The history in between is lost.
+ * A snapshot has its bucket's position in the log, so later entries continue from it. A snapshot starts empty, so
+ * deletes need no tombstones, and any older snapshot that could bring a key back is removed with its segment. The
+ * history in between is lost.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {join} from 'node:path'
@@ -83,8 +86,8 @@ export interface CompactReport {
 }
 
 /**
- * Compacts the log in a folder. Errors: E_LOG and its kin, E_LOG_IN_USE while a process writes it, E_TEMP_FILE, E_INTERRUPTED. Whatever the
- * error, the log has the same content as before.
+ * Compacts the log in a folder. Errors: E_LOG and its kin, E_LOG_IN_USE while a process writes it, E_TEMP_FILE,
+ * E_INTERRUPTED. Whatever the error, the log has the same content as before.
  */
 export async function compactLog(dir: string, options: CompactOptions): Promise<CompactReport> {
   const {fs = nodeLogFileSystem} = options
@@ -100,8 +103,8 @@ export async function compactLog(dir: string, options: CompactOptions): Promise<
 }
 
 /**
- * Its writers come one after the other, and nobody may come between them. If another process took the lock over all the same, because this one was paused, nothing
- * is removed: the last segments are that one's.
+ * Its writers come one after the other, and nobody may come between them. If another process took the lock over all the
+ * same, because this one was paused, nothing is removed: the last segments are that one's.
  */
 function underLock(fs: LogFileSystem, lock: FolderLock): LogFileSystem {
   const confirm = (): Promise<void> => lock.confirm()
@@ -174,8 +177,8 @@ async function appendSnapshots(
 }
 
 /**
- * Seals the last segment and begins another one, whose number is returned. With a limit of one byte each entry that does not stand
- * first in its segment begins a new one.
+ * Seals the last segment and begins another one, whose number is returned. With a limit of one byte each entry that
+ * does not stand first in its segment begins a new one.
  */
 async function beginSegment(dir: string, reader: LogReader, fs: LogFileSystem): Promise<number> {
   const {writer, failure} = await openWriter(dir, reader, {fs, segmentBytes: 1})
@@ -343,8 +346,8 @@ async function removeBefore(dir: string, first: number, fs: LogFileSystem): Prom
 }
 
 /**
- * Gives back the room of snapshots that came to nothing; on a full disk there would be none for the next run. The newest first, for the same reason. What cannot be
- * removed does no harm. The first segment of a log stays.
+ * Gives back the room of snapshots that came to nothing; on a full disk there would be none for the next run. The
+ * newest first, for the same reason. What cannot be removed does no harm. The first segment of a log stays.
  */
 async function removeFrom(dir: string, first: number, fs: LogFileSystem): Promise<void> {
   try {

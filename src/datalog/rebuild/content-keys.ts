@@ -1,4 +1,7 @@
-/** Sums up the keys of rebuilt content for `kv keys`, with the sizes that they would have in a node's memory. One partition is in memory at a time. */
+/**
+ * Sums up the keys of rebuilt content for `kv keys`, with the sizes that they would have in a node's memory. One
+ * partition is in memory at a time.
+ */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {REBUILD_PARTITIONS} from '../../constants.ts'
 import {databasesIn} from '../../core/storage/keyspace/key-names.ts'

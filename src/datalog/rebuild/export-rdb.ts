@@ -1,9 +1,10 @@
 /**
- * Writes rebuilt content as an RDB file. RDB puts each count before the items and has no deletes, so the keys come from a store that does not change, one
- * partition of the buckets at a time.
+ * Writes rebuilt content as an RDB file. RDB puts each count before the items and has no deletes, so the keys come from
+ * a store that does not change, one partition of the buckets at a time.
  *
- * A key with a database's tag goes into that database. Any other key goes into the spread database, or else into database 0 under its own name, where it could collide with a key of that
- * database. So the partition of database 0 comes first, and stays in memory.
+ * A key with a database's tag goes into that database. Any other key goes into the spread database, or else into
+ * database 0 under its own name, where it could collide with a key of that database. So the partition of database 0
+ * comes first, and stays in memory.
  */
 import {lstat} from 'node:fs/promises'
 import {keyBucket} from '../../base/crc16.ts'

@@ -1,4 +1,7 @@
-/** Opens the content at a path that a user gave: a backup, a savefile, a log's folder, a data dir, or Redis' files. All of them can be rebuilt. */
+/**
+ * Opens the content at a path that a user gave: a backup, a savefile, a log's folder, a data dir, or Redis' files. All
+ * of them can be rebuilt.
+ */
 import {readdir, stat} from 'node:fs/promises'
 import {join} from 'node:path'
 import {backupHeader} from '../../backup/reader.ts'
@@ -32,7 +35,8 @@ export interface Content {
   /** Reads all of it, and keeps no record. It goes around damage in a log. Errors: those of its kind. */
   survey(): Promise<Survey>
   /**
-   * Errors: as `rebuildLog` or `rebuildFile`; E_USAGE if `until` is given for a file, or if a log has no content at that point and `mayBeEmpty` is not set.
+   * Errors: as `rebuildLog` or `rebuildFile`; E_USAGE if `until` is given for a file, or if a log has no content at
+   * that point and `mayBeEmpty` is not set.
    */
   rebuild(options: RebuildOptions & {readonly mayBeEmpty?: boolean; readonly acceptsStale?: boolean}): Promise<Rebuilt>
   close(): Promise<void>
@@ -42,7 +46,10 @@ async function isLog(dir: string): Promise<boolean> {
   return (await listSegments(dir, nodeLogFileSystem).catch(() => [])).length > 0
 }
 
-/** A data dir stands for its log, and that of a node with several cores for the log of each. Any other path stands for itself. */
+/**
+ * A data dir stands for its log, and that of a node with several cores for the log of each. Any other path stands for
+ * itself.
+ */
 export async function pathsIn(path: string): Promise<string[]> {
   if (await isLog(path)) return [path]
   const cores = (await readdir(path).catch(() => [])).filter((name) => /^core-\d+$/.test(name)).sort()

@@ -1,14 +1,15 @@
 /**
- * The first pass over a log. For each bucket it finds the range of entries that holds its content. A snapshot counts once its IMAGE_END is present, and the
- * bucket's content is that snapshot plus the records after it.
+ * The first pass over a log. For each bucket it finds the range of entries that holds its content. A snapshot counts
+ * once its SNAPSHOT_END is present, and the bucket's content is that snapshot plus the records after it.
  *
  *   entry     0        1..7       8         9...        20        21...            end
  *           BEGIN  image, records END     records      BEGIN   image (no END)
  *           ^ begin               ^ whole              ^ stop
  *
- * The content stops where the next snapshot begins, even if that one was never finished. Later records follow a state that the log does not have, and mixing
- * them with earlier ones would give a state that never existed. Such a bucket is `unfinished`: consistent, but older than the log's end. Each record is checked
- * against the previous position, so that no gap goes unnoticed.
+ * The content stops where the next snapshot begins, even if that one was never finished. Later records follow a state
+ * that the log does not have, and mixing them with earlier ones would give a state that never existed. Such a bucket is
+ * `unfinished`: consistent, but older than the log's end. Each record is checked against the previous position, so that
+ * no gap goes unnoticed.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {
@@ -33,7 +34,10 @@ import type {LoggedEntry, LogPlace} from '../types.ts'
 /** Stands for "not in this log" and for "goes on to the end". */
 export const NEVER = Infinity
 
-/** Of one bucket of an outline: 0 = nothing whole is known of it, 1 = whole, 2 = whole, but a newer image was begun and not finished. */
+/**
+ * Of one bucket of an outline: 0 = nothing whole is known of it, 1 = whole, 2 = whole, but a newer image was begun and
+ * not finished.
+ */
 export const BUCKET_UNKNOWN = 0
 export const BUCKET_WHOLE = 1
 export const BUCKET_UNFINISHED = 2
@@ -49,11 +53,11 @@ export interface OutlineOptions {
 
 /** Entries are counted from 0; the second reading must count the same ones. */
 export class LogOutline {
-  /** Entry of the IMAGE_BEGIN with which the content begins; NEVER: the bucket is unknown. */
+  /** Entry of the SNAPSHOT_BEGIN with which the content begins; NEVER: the bucket is unknown. */
   readonly begin = new Float64Array(BUCKET_COUNT).fill(NEVER)
-  /** Entry of that image's IMAGE_END. */
+  /** Entry of that image's SNAPSHOT_END. */
   readonly whole = new Float64Array(BUCKET_COUNT).fill(NEVER)
-  /** Entry at which it stops: the next IMAGE_BEGIN, or NEVER. */
+  /** Entry at which it stops: the next SNAPSHOT_BEGIN, or NEVER. */
   readonly stop = new Float64Array(BUCKET_COUNT).fill(NEVER)
   /** Position to which the content leads, if no time cuts it off. */
   readonly epoch = new Uint32Array(BUCKET_COUNT)
@@ -77,10 +81,10 @@ export class LogOutline {
   readonly #reader = new GroupReader()
   /** The position in the log, as far as it was looked at. */
   readonly #positions = new LogPositions()
-  /** Entry of the last IMAGE_BEGIN, and whether that was before `until`. */
+  /** Entry of the last SNAPSHOT_BEGIN, and whether that was before `until`. */
   readonly #begun = new Float64Array(BUCKET_COUNT).fill(NEVER)
   readonly #isPending = new Uint8Array(BUCKET_COUNT)
-  /** The last IMAGE_BEGIN was that of a renewal. */
+  /** The last SNAPSHOT_BEGIN was that of a renewal. */
   readonly #isRenewed = new Uint8Array(BUCKET_COUNT)
 
   constructor(options: OutlineOptions = {}) {
@@ -197,7 +201,10 @@ export class LogOutline {
     }
   }
 
-  /** A bucket may get a new master during a renewal, for it is whole then: but of that nothing is seen here once its old image has been removed. */
+  /**
+   * A bucket may get a new master during a renewal, for it is whole then: but of that nothing is seen here once its old
+   * image has been removed.
+   */
   #follows(kind: number, line: LogLine): boolean {
     const {state, epoch, seq} = this.#positions
     const {bucket} = line

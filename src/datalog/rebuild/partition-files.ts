@@ -1,7 +1,8 @@
 /**
- * Splits a log's records by bucket into temporary files, because the log mixes all buckets and memory holds only some. Records are stored unchanged, back to
- * back. A file can be read any number of times. Memory holds one write buffer per file and one read buffer. Only complete groups arrive here, and buckets are
- * independent, so only the order within a file matters.
+ * Splits a log's records by bucket into temporary files, because the log mixes all buckets and memory holds only some.
+ * Records are stored unchanged, back to back. A file can be read any number of times. Memory holds one write buffer per
+ * file and one read buffer. Only complete groups arrive here, and buckets are independent, so only the order within a
+ * file matters.
  *
  * The files can always be rebuilt from the log, so they are not synced, and `close` deletes them.
  */

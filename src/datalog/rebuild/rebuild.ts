@@ -5,9 +5,10 @@
  *   2. partition-files   splits the records of those ranges into files by bucket
  *      bucket-store      loads one partition at a time, as often as the caller asks
  *
- * `until` cuts between groups. A bucket's content ends before its first group with a later time. No later group is taken, whatever its time, because the clocks
- * of two masters may differ. So the result is always a state that the bucket really had. A snapshot counts from the moment when it was complete in the log,
- * together with the records that came with it.
+ * `until` cuts between groups. A bucket's content ends before its first group with a later time. No later group is
+ * taken, whatever its time, because the clocks of two masters may differ. So the result is always a state that the
+ * bucket really had. A snapshot counts from the moment when it was complete in the log, together with the records that
+ * came with it.
  */
 import {BUCKET_COUNT, REBUILD_PARTITIONS} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
@@ -120,8 +121,9 @@ export class Rebuilt {
 }
 
 /**
- * Rebuilds the content of a log. Its writer may be running, and remove old segments before they were read for the second time: then all is read again. Errors:
- * E_LOG_DAMAGED, E_LOG_MISSING, E_TEMP_FILE, E_INTERRUPTED, those of the reader.
+ * Rebuilds the content of a log. Its writer may be running, and remove old segments before they were read for the
+ * second time: then all is read again. Errors: E_LOG_DAMAGED, E_LOG_MISSING, E_TEMP_FILE, E_INTERRUPTED, those of the
+ * reader.
  */
 export async function rebuildLog(log: LogReader, options: RebuildOptions = {}): Promise<Rebuilt> {
   for (let attempt = 1; ; attempt++) {

@@ -17,7 +17,10 @@ export interface Choice {
   readonly newest: number
 }
 
-/** Runs `work` with the sources at these paths, and closes them. Errors: E_USAGE if they are of different clusters; those of `openContent` and `work`. */
+/**
+ * Runs `work` with the sources at these paths, and closes them. Errors: E_USAGE if they are of different clusters;
+ * those of `openContent` and `work`.
+ */
 export async function withSources<T>(paths: readonly string[], work: (sources: Content[]) => Promise<T>): Promise<T> {
   const sources: Content[] = []
   try {

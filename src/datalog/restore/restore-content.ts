@@ -1,8 +1,9 @@
 /**
- * The keys that `kv restore` writes: the newest copy of each bucket in the sources, without expired keys, and for one database under the tag of its target.
+ * The keys that `kv restore` writes: the newest copy of each bucket in the sources, without expired keys, and for one
+ * database under the tag of its target.
  *
- * One partition is in memory at a time. It is read once to measure it, and once more to send it. Only the final state is sent, so the history in a log never
- * takes memory on the target.
+ * One partition is in memory at a time. It is read once to measure it, and once more to send it. Only the final state
+ * is sent, so the history in a log never takes memory on the target.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {tagBucket} from '../../base/database-tag.ts'
@@ -89,7 +90,10 @@ export class RestoreContent {
     return {keys, bytes, digests, tags, expired, types}
   }
 
-  /** The frames of these buckets, in the order in which each bucket must get them. `keys`: how many begin there. Errors: E_TEMP_FILE, E_INTERRUPTED. */
+  /**
+   * The frames of these buckets, in the order in which each bucket must get them. `keys`: how many begin there. Errors:
+   * E_TEMP_FILE, E_INTERRUPTED.
+   */
   async *requests(wanted: readonly number[]): AsyncGenerator<{bucket: number; records: Buffer; keys: number}> {
     const writer = new RecordWriter()
     for (const buckets of this.#groups(wanted)) {
@@ -149,7 +153,10 @@ export class RestoreContent {
     }
   }
 
-  /** Gives the final state of all buckets. Their histories cannot go into one bucket, because a CLEAR is meant for only one of them. */
+  /**
+   * Gives the final state of all buckets. Their histories cannot go into one bucket, because a CLEAR is meant for only
+   * one of them.
+   */
   async #gather(take: (record: RecordCursor) => void): Promise<void> {
     const [source, writer, cursor] = [new BucketStore(), new RecordWriter(), new RecordCursor()]
     for (const buckets of Map.groupBy(bucketsOfTag(), partitionOf).values()) {

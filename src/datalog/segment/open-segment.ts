@@ -1,4 +1,7 @@
-/** The segment that a log's writer appends to. It writes blocks with their offsets, chain and CRCs, and each block records what was durable before it. */
+/**
+ * The segment that a log's writer appends to. It writes blocks with their offsets, chain and CRCs, and each block
+ * records what was durable before it.
+ */
 import {join} from 'node:path'
 import {replaceFile} from '../../disk/durable-file.ts'
 import {PLAIN_SUFFIX, segmentStem} from './segment-files.ts'

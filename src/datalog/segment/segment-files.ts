@@ -29,8 +29,8 @@ export function segmentFiles(dir: string, number: number): string[] {
 }
 
 /**
- * Ascending. One that is there in both forms is given once, compressed: that file was put in place whole. The plain one may be older, in a copy of a folder
- * that was brought up to date.
+ * Ascending. One that is there in both forms is given once, compressed: that file was put in place whole. The plain one
+ * may be older, in a copy of a folder that was brought up to date.
  */
 export async function listSegments(dir: string, fs: LogFileSystem): Promise<SegmentName[]> {
   const byNumber = new Map<number, SegmentName>()
@@ -44,7 +44,8 @@ export async function listSegments(dir: string, fs: LogFileSystem): Promise<Segm
 }
 
 /**
- * What a writer left that died: files that it was making, and plain segments that are there compressed, too. Only who has the lock may remove them.
+ * What a writer left that died: files that it was making, and plain segments that are there compressed, too. Only who
+ * has the lock may remove them.
  */
 export async function listLeftovers(dir: string, fs: LogFileSystem): Promise<string[]> {
   const names = new Set(await fs.readdir(dir))
@@ -102,7 +103,10 @@ export class SegmentSource {
     }
   }
 
-  /** Up to `length` bytes of the segment from `offset` on; fewer only at its end. They are put `into` that buffer if they fit. */
+  /**
+   * Up to `length` bytes of the segment from `offset` on; fewer only at its end. They are put `into` that buffer if
+   * they fit.
+   */
   async read(offset: number, length: number, into?: Buffer): Promise<Buffer> {
     if (this.#unpacker !== null) return this.#unpacker.read(offset, length, into)
     const size = this.foot === null ? (await this.#file.stat()).size : this.bytes

@@ -7,8 +7,8 @@
  *   0000000003.kvlog.torn-812   the torn tail that a crash left after byte 812, which was cut off
  *   log-lock/               see disk/folder-lock.ts
  *
- * A segment is a sequence of blocks: HEAD, then one for each entry (its kind is LOG_* of record/log-entry.ts), with MARKs between them, and finally FOOT.
- * All numbers are little-endian; u48 is 6 bytes.
+ * A segment is a sequence of blocks: HEAD, then one for each entry (its kind is LOG_* of record/log-entry.ts), with
+ * MARKs between them, and finally FOOT. All numbers are little-endian; u48 is 6 bytes.
  *
  *   block                                                                  off  size
  *     0    4   'KVLB'                                                       20    4   previous  crc of the block before; of HEAD: of the last one of the
@@ -19,35 +19,45 @@
  *    16    4   segment   its number                                         40    4   crc       CRC32 of the body, seeded with headCrc
  *                                                                           44        body
  *
- * A block records its own position, so that a reader can find it again after damage. A head with a correct CRC, at the offset and in the segment that it names,
- * cannot be a client's value that happens to look like one. The chain (`previous`) detects a block that is intact but is not the one that was written here.
+ * A block records its own position, so that a reader can find it again after damage. A head with a correct CRC, at the
+ * offset and in the segment that it names, cannot be a client's value that happens to look like one. The chain
+ * (`previous`) detects a block that is intact but is not the one that was written here.
  *
- * `synced` tells a torn tail from damage. After a power failure, any part of the writes in progress may be on disk, in any order. But whatever a later block
- * calls durable must be intact. A graceful close writes a MARK, a block without a body that calls everything durable, so any flipped bit before it is damage.
- * Cutting a tail loses only data that was never acknowledged, or a last group that left no other trace.
+ * `synced` tells a torn tail from damage. After a power failure, any part of the writes in progress may be on disk, in
+ * any order. But whatever a later block calls durable must be intact. A graceful close writes a MARK, a block without a
+ * body that calls everything durable, so any flipped bit before it is damage. Cutting a tail loses only data that was
+ * never acknowledged, or a last group that left no other trace.
  *
  *   HEAD body, and the beginning of a FOOT's       FOOT, continued
  *     0    2   format   1 to 4                       80    6   created    time of HEAD
- *     2    2   zero                                  86    6   from       time of the first entry; of HEAD if there is none
+ *     2    2   zero                                  86    6   from       time of the first entry; of HEAD if there is
+ *                                                                         none
  *     4   20   cluster id                            92    6   to         time of the last one
- *    24   20   node id                               98    2   renewed    renewed snapshots' share of entry bytes (0.7: all snapshots'), of 65535; before format 3 zero
- *    44   32   kv version, ASCII, zero-padded       100   40   blocks, records (of RECORDS), snapshot records, snapshots begun, gaps: f64 each
+ *    24   20   node id                               98    2   renewed    renewed snapshots' share of entry bytes (0.7:
+ *                                                                         all snapshots'), of 65535; before format 3
+ *                                                                         zero
+ *    44   32   kv version, ASCII, zero-padded       100   40   blocks, records (of RECORDS), snapshot records,
+ *                                                              snapshots begun, gaps: f64 each
  *    76    4   rows                                 140        rows of 36 bytes
- *    80        rows of 24 bytes                      -16   16   trailer: offset of this FOOT u48, its bytes with its head u32, 'KVLEND'
+ *    80        rows of 24 bytes                      -16   16   trailer: offset of this FOOT u48, its bytes with its
+ *                                                               head u32, 'KVLEND'
  *
  *   row, ascending by bucket: the log's state at this point (segment-table.ts)
- *     0    2   bucket                                16    4   image   segment in which its last complete snapshot begins; 0 = none
- *     2    1   state    LOG_NONE.. of LogPositions   20    4   begun   segment of the last IMAGE_BEGIN; 0 = none
- *     3    1   zero                                [ 24    6   first   offset of the first block of this segment that concerns it; 0 = none
+ *     0    2   bucket                                16    4   image   segment in which its last complete snapshot
+ *                                                                      begins; 0 = none
+ *     2    1   state    LOG_NONE.. of LogPositions   20    4   begun   segment of the last SNAPSHOT_BEGIN; 0 = none
+ *     3    1   zero                                [ 24    6   first   offset of the first block of this segment that
+ *                                                                      concerns it; 0 = none
  *     4    4   epoch                                 30    6   last    ... of the last one ]
  *     8    8   seq f64
  *
  * The table in HEAD lets a restart read only one segment. The ranges in FOOT let a reader skip what it does not need.
  *
- * A compressed segment is one zstd frame of all its bytes, then a copy of FOOT in a skippable frame (0x184D2A50, length u32), so that the file ends like a
- * plain one. `zstd -d` restores the plain file.
+ * A compressed segment is one zstd frame of all its bytes, then a copy of FOOT in a skippable frame (0x184D2A50, length
+ * u32), so that the file ends like a plain one. `zstd -d` restores the plain file.
  *
- * The head of a block and bytes 0..75 of HEAD and FOOT keep their layout in all later formats, so that an older kv can report "newer" instead of "damaged".
+ * The head of a block and bytes 0..75 of HEAD and FOOT keep their layout in all later formats, so that an older kv can
+ * report "newer" instead of "damaged".
  */
 import {assert} from '../../base/assert.ts'
 import {crc32Of} from '../../record/crc32.ts'
@@ -58,7 +68,10 @@ import {LOG_NOTE, LOG_RECORDS} from '../../record/log-entry.ts'
 import type {LogIdentity} from '../types.ts'
 
 export const SEGMENT_FORMAT = 1
-/** Written from feature level 7 on: it may have records of PARTS (record/op.ts). Format 2 is read as the first; no version writes it. */
+/**
+ * Written from feature level 7 on: it may have records of PARTS (record/op.ts). Format 2 is read as the first; no
+ * version writes it.
+ */
 export const SEGMENT_FORMAT_WITH_PARTS = 3
 /** Written from feature level 8 on: it may have RECEIPT records. */
 const SEGMENT_FORMAT_WITH_RECEIPTS = 4
@@ -174,7 +187,8 @@ function isKind(kind: number): boolean {
 }
 
 /**
- * Reads the block at `off` of a buffer whose byte 0 is byte `base` of the segment. Never throws on hostile bytes and allocates nothing by a length it was told.
+ * Reads the block at `off` of a buffer whose byte 0 is byte `base` of the segment. Never throws on hostile bytes and
+ * allocates nothing by a length it was told.
  */
 export function readBlock(buf: Buffer, off: number, base: number, segment: number): BlockVerdict {
   const have = buf.length - off
@@ -205,7 +219,10 @@ export function readBlock(buf: Buffer, off: number, base: number, segment: numbe
   }
 }
 
-/** The next offset in the buffer, from `from` on, where the head of a block stands whole that belongs there; -1 if none does. */
+/**
+ * The next offset in the buffer, from `from` on, where the head of a block stands whole that belongs there; -1 if none
+ * does.
+ */
 export function findBlockHead(buf: Buffer, from: number, base: number, segment: number): number {
   for (let at = buf.indexOf(MAGIC, from); at >= 0; at = buf.indexOf(MAGIC, at + 1)) {
     if (buf.length - at < BLOCK_HEAD_BYTES) return -1

@@ -1,6 +1,7 @@
 /**
- * Scans the blocks of a segment, skips damage, and finds where the segment ends. Unreadable bytes at the end of an unsealed segment are a torn tail, unless a
- * later block calls them durable (`synced` in segment-format.ts). Then they are damage, as anywhere else.
+ * Scans the blocks of a segment, skips damage, and finds where the segment ends. Unreadable bytes at the end of an
+ * unsealed segment are a torn tail, unless a later block calls them durable (`synced` in segment-format.ts). Then they
+ * are damage, as anywhere else.
  */
 import {
   BLOCK_FOOT,
@@ -17,13 +18,19 @@ import type {SegmentSource} from './segment-files.ts'
 
 export type Scanned =
   /**
-   * Entries that follow each other, or one block of another kind. Each step of a generator costs more than a small block.
-   * The blocks of `span` come before them.
+   * Entries that follow each other, or one block of another kind. Each step of a generator costs more than a small
+   * block. The blocks of `span` come before them.
    */
   | {readonly kind: 'blocks'; readonly span: Span | null; readonly blocks: readonly Block[]}
-  /** Between these offsets there is no whole block; or, if they are equal, the block there does not follow the one before it. */
+  /**
+   * Between these offsets there is no whole block; or, if they are equal, the block there does not follow the one
+   * before it.
+   */
   | {readonly kind: 'damage'; readonly offset: number; readonly end: number; readonly words: string}
-  /** The last thing told. `torn`: what is wrong with the bytes from `offset` on that are not whole; null: there are none. */
+  /**
+   * The last thing told. `torn`: what is wrong with the bytes from `offset` on that are not whole; null: there are
+   * none.
+   */
   | {readonly kind: 'end'; readonly offset: number; readonly isSealed: boolean; readonly torn: string | null}
 
 /** So many blocks still die young. */

@@ -1,6 +1,6 @@
 /**
- * A log's state at some point, by bucket: its position, the segments in which its snapshots begin, and its range of blocks in the current segment. The writer
- * keeps this table and stores it in HEAD and FOOT (segment-format.ts).
+ * A log's state at some point, by bucket: its position, the segments in which its snapshots begin, and its range of
+ * blocks in the current segment. The writer keeps this table and stores it in HEAD and FOOT (segment-format.ts).
  */
 import {assert} from '../../base/assert.ts'
 import {viewOf} from '../../base/bytes.ts'
@@ -43,9 +43,9 @@ export interface SegmentCounts {
   readonly blocks: number
   /** Of RECORDS: changes. */
   readonly records: number
-  /** Of IMAGE; a record of PARTS counts once for each part. */
+  /** Of SNAPSHOT; a record of PARTS counts once for each part. */
   readonly imageRecords: number
-  /** Lines of IMAGE_BEGIN. */
+  /** Lines of SNAPSHOT_BEGIN. */
   readonly images: number
   /** Those of them that begin after a gap. */
   readonly gaps: number
@@ -53,7 +53,7 @@ export interface SegmentCounts {
 
 export class SegmentTable implements EntryVisitor, SegmentCounts {
   readonly positions = new LogPositions()
-  /** Segment in which the last complete image of each bucket begins, and of its last IMAGE_BEGIN; 0 = none. */
+  /** Segment in which the last complete image of each bucket begins, and of its last SNAPSHOT_BEGIN; 0 = none. */
   readonly snapshot = new Uint32Array(BUCKET_COUNT)
   readonly begun = new Uint32Array(BUCKET_COUNT)
   /** Of the segment. It never falls within a log. */
@@ -90,13 +90,19 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     this.#last.fill(0)
   }
 
-  /** Takes the entry that stands at `offset`. Returns why it cannot stand there, in words, or null; then the table is of no use any more. */
+  /**
+   * Takes the entry that stands at `offset`. Returns why it cannot stand there, in words, or null; then the table is of
+   * no use any more.
+   */
   take(kind: number, body: Buffer, offset: number, time: number): string | null {
     this.#begin(kind, body.length, offset, time)
     return walkEntry(kind, body, this.#cursor, this) ?? this.#misfit
   }
 
-  /** As `take`, of an entry whose bytes are known to be good: this process wrote them, or has checked them. Only frames come in several rows. */
+  /**
+   * As `take`, of an entry whose bytes are known to be good: this process wrote them, or has checked them. Only frames
+   * come in several rows.
+   */
   takeOwn(kind: number, rows: readonly Buffer[] | LargeBody, offset: number, time: number): string | null {
     if (rows instanceof LargeBody) return this.#takeLarge(kind, rows, offset, time)
     if (!hasFrames(kind)) return this.take(kind, rows[0]!, offset, time)
@@ -171,7 +177,10 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     if (code === SNAPSHOT_GAP) this.gaps++
   }
 
-  /** The first segment that is needed to rebuild the present, if the log ends here; `none` if there is nothing to rebuild. */
+  /**
+   * The first segment that is needed to rebuild the present, if the log ends here; `none` if there is nothing to
+   * rebuild.
+   */
   neededFrom(none: number): number {
     let needed = none
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) needed = Math.min(needed, this.#firstOf(bucket))
@@ -227,7 +236,9 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     return body
   }
 
-  /** Takes over what the rows of a HEAD or FOOT say. False: they are no such rows, and the table is of no use any more. */
+  /**
+   * Takes over what the rows of a HEAD or FOOT say. False: they are no such rows, and the table is of no use any more.
+   */
   decodeRows(body: Buffer, isFoot: boolean): boolean {
     this.format = body.readUInt16LE(0)
     return eachRow(body, isFoot, ({bucket, state, epoch, seq, snapshot, begun}) => {
@@ -316,7 +327,10 @@ export function decodeFoot(body: Buffer): SegmentFoot | null {
   return {...times, blocks, records, imageRecords, images, gaps}
 }
 
-/** The share of renewed images in a segment's bytes, 0 to 1. Older formats do not say it, so all their image records count. */
+/**
+ * The share of renewed images in a segment's bytes, 0 to 1. Older formats do not say it, so all their image records
+ * count.
+ */
 export function renewedShareOf(body: Buffer, {records, imageRecords}: SegmentFoot): number {
   if (body.readUInt16LE(0) >= SEGMENT_FORMAT_WITH_PARTS) return body.readUInt16LE(RENEWED_SHARE_OFF) / SHARE_MAX
   return imageRecords / (records + imageRecords || 1)

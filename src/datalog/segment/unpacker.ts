@@ -1,4 +1,7 @@
-/** Reads a compressed segment as a stream, so that only a few pieces of it are in memory. Reading backwards begins the stream again. */
+/**
+ * Reads a compressed segment as a stream, so that only a few pieces of it are in memory. Reading backwards begins the
+ * stream again.
+ */
 import {Readable, pipeline} from 'node:stream'
 import {createZstdDecompress} from 'node:zlib'
 

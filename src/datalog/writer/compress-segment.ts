@@ -3,8 +3,8 @@
  *
  *   <n>.kvlog  ->  temp, fsync, rename to <n>.kvlog.zst, fsync of the folder  ->  <n>.kvlog is removed
  *
- * A kill at any moment leaves the plain segment, the compressed one, or both. If both exist, the next writer removes the plain one. A segment is one zstd
- * frame, because Node's decoder silently stops after the first.
+ * A kill at any moment leaves the plain segment, the compressed one, or both. If both exist, the next writer removes
+ * the plain one. A segment is one zstd frame, because Node's decoder silently stops after the first.
  */
 import {finished} from 'node:stream/promises'
 import {promisify} from 'node:util'

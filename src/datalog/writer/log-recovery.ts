@@ -1,11 +1,13 @@
 /**
- * Recovers a log's state when a writer opens its folder: where the next entry goes, and what the log contains. However large the log is, only its end is read.
- * That is the FOOT of the last segment or, if that segment is open, all of it and the previous FOOT.
+ * Recovers a log's state when a writer opens its folder: where the next entry goes, and what the log contains. However
+ * large the log is, only its end is read. That is the FOOT of the last segment or, if that segment is open, all of it
+ * and the previous FOOT.
  *
- * A torn tail is saved to a separate file and then cut off, because no block may follow it. All other damage is refused.
+ * A torn tail is saved to a separate file and then cut off, because no block may follow it. All other damage is
+ * refused.
  *
- * The recovered state is reported to the masters. But the process that wrote it may have died before its sync, or because the sync failed. So the last segment
- * and the folder are made durable before they are used.
+ * The recovered state is reported to the masters. But the process that wrote it may have died before its sync, or
+ * because the sync failed. So the last segment and the folder are made durable before they are used.
  */
 import {replaceFile} from '../../disk/durable-file.ts'
 import {damaged, missing} from '../log-errors.ts'

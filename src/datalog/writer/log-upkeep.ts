@@ -1,12 +1,14 @@
 /**
- * Maintains sealed segments in the background. It compresses them, and removes them when they are too old or too many. A failure here loses nothing: it is
- * reported, and retried after the next seal.
+ * Maintains sealed segments in the background. It compresses them, and removes them when they are too old or too many.
+ * A failure here loses nothing: it is reported, and retried after the next seal.
  *
- * Segments are removed oldest first, and each removal is made durable before the next, so a log never has a hole. A segment is removed only if the current
- * state can be rebuilt without it. So for every bucket, the segment in which its last complete snapshot begins stays, with all later ones. The log's owner is
- * told (`onNeeded`), so that it can get new snapshots. The segment is then removed when a later one is sealed.
+ * Segments are removed oldest first, and each removal is made durable before the next, so a log never has a hole. A
+ * segment is removed only if the current state can be rebuilt without it. So for every bucket, the segment in which its
+ * last complete snapshot begins stays, with all later ones. The log's owner is told (`onNeeded`), so that it can get
+ * new snapshots. The segment is then removed when a later one is sealed.
  *
- * A log that is too large asks in rounds, and one round ends before the next begins. While one bucket is late, newer snapshots of the others free nothing.
+ * A log that is too large asks in rounds, and one round ends before the next begins. While one bucket is late, newer
+ * snapshots of the others free nothing.
  */
 import {AssertionError} from '../../base/assert.ts'
 import {errnoCode} from '../../disk/durable-file.ts'
@@ -30,15 +32,18 @@ export interface CpuBudget {
 export interface UpkeepOptions {
   /** Compress sealed segments with zstd. Default false. */
   readonly isCompressing?: boolean
-  /** Compression stays within it, begins with the newest segment, and leaves out those that are about to go or hardly shrink. Default: none. */
+  /**
+   * Compression stays within it, begins with the newest segment, and leaves out those that are about to go or hardly
+   * shrink. Default: none.
+   */
   readonly budget?: CpuBudget
   /** Remove the oldest segments while all files together are larger. Default: keep all. */
   readonly keepBytes?: number
   /** Remove segments whose last entry is older than so many days. Default: keep all. */
   readonly keepDays?: number
   /**
-   * The log is only for a restart. Segments go as soon as the present can be rebuilt without them, and `keepBytes` counts what a restart reads: the bytes
-   * before compression. Default false.
+   * The log is only for a restart. Segments go as soon as the present can be rebuilt without them, and `keepBytes`
+   * counts what a restart reads: the bytes before compression. Default false.
    */
   readonly keepsNoHistory?: boolean
   /** Nothing is removed or compressed before `release`, because the owner reads the files first. Default false. */
@@ -153,7 +158,10 @@ export class LogUpkeep {
     }
   }
 
-  /** Rests between the pieces of a segment. That can take minutes, so old segments are removed meanwhile: this one too, which ends its compression. */
+  /**
+   * Rests between the pieces of a segment. That can take minutes, so old segments are removed meanwhile: this one too,
+   * which ends its compression.
+   */
   #pacer(number: number, budget: CpuBudget): () => Promise<boolean> {
     let [since, usedMs] = [performance.now(), budget.usedMs()]
     return async () => {
@@ -239,10 +247,12 @@ export class LogUpkeep {
 }
 
 /**
- * Renewed images take room, too. To make room they are worth it only if they are at most half of the log: else a limit below the size of the data would have
- * them written for ever. So, in the long run, a log writes at most twice what its cluster does.
+ * Renewed images take room, too. To make room they are worth it only if they are at most half of the log: else a limit
+ * below the size of the data would have them written for ever. So, in the long run, a log writes at most twice what its
+ * cluster does.
  *
- * Images that follow a gap or a move count like changes. They come again and again, and one bucket at rest would keep them all.
+ * Images that follow a gap or a move count like changes. They come again and again, and one bucket at rest would keep
+ * them all.
  */
 function isWorthRenewing(segments: readonly SegmentFacts[]): boolean {
   return segments.reduce((sum, {plainBytes, renewedBytes}) => sum + plainBytes - 2 * renewedBytes, 0) >= 0

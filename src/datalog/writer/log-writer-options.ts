@@ -15,7 +15,10 @@ export interface LogWriterOptions extends UpkeepOptions {
   readonly isDaily?: boolean
   /** The number of the first segment, if the folder has none yet. Default 1. */
   readonly firstSegment?: number
-  /** The feature level of the entries. If it needs a newer format, the segment is sealed, and the next has that format. Default: as the log was. */
+  /**
+   * The feature level of the entries. If it needs a newer format, the segment is sealed, and the next has that format.
+   * Default: as the log was.
+   */
   readonly level?: () => number
   /** A call to the disk that takes longer counts as a failure. Default: no limit. */
   readonly hangMs?: number

@@ -1,6 +1,6 @@
 /**
- * Writes the log of a folder. `append` decides where a segment ends, and what its FOOT and the next HEAD say; write-queue.ts takes all of that to the disk,
- * and log-upkeep.ts looks after the sealed segments.
+ * Writes the log of a folder. `append` decides where a segment ends, and what its FOOT and the next HEAD say;
+ * write-queue.ts takes all of that to the disk, and log-upkeep.ts looks after the sealed segments.
  */
 import {assert} from '../../base/assert.ts'
 import {LOG_ENTRY_BYTES_MAX, LOG_SEGMENT_BYTES, LOG_SEGMENT_BYTES_MAX, TIME_MS_MAX} from '../../constants.ts'
@@ -25,8 +25,8 @@ import type {LogIdentity, LogWriter} from '../types.ts'
 const DAY_MS = 86_400_000
 
 /**
- * Opens the log in a folder to write on, or begins one. Errors: E_LOG_IN_USE, E_LOG_FOREIGN (the log of another cluster), E_LOG_FORMAT, E_LOG_DAMAGED,
- * E_LOG_MISSING, E_LOG (the disk).
+ * Opens the log in a folder to write on, or begins one. Errors: E_LOG_IN_USE, E_LOG_FOREIGN (the log of another
+ * cluster), E_LOG_FORMAT, E_LOG_DAMAGED, E_LOG_MISSING, E_LOG (the disk).
  */
 export async function openLogWriter(dir: string, options: LogWriterOptions): Promise<FolderWriter> {
   const {fs = nodeLogFileSystem, identity, segmentBytes = LOG_SEGMENT_BYTES} = options
@@ -143,13 +143,19 @@ export class FolderWriter implements LogWriter {
     return this.#table.firstSegments()
   }
 
-  /** Seals the open segment before the next entry, however little it has. Returns the last segment that has entries from before. */
+  /**
+   * Seals the open segment before the next entry, however little it has. Returns the last segment that has entries from
+   * before.
+   */
   rotate(): number {
     this.#isRotating = this.#table.blocks > 0
     return this.#isRotating ? this.#number : this.#number - 1
   }
 
-  /** What is appended must be well-formed and follow what is there (LogPositions); records of buckets of which the log has no image yet may be among it. */
+  /**
+   * What is appended must be well-formed and follow what is there (LogPositions); records of buckets of which the log
+   * has no image yet may be among it.
+   */
   append(kind: number, bytes: Buffer | readonly Buffer[], time: number): number {
     const given = Buffer.isBuffer(bytes) ? [bytes] : bytes
     const rows = hasFrames(kind) ? withoutLargeReplies(given) : given
@@ -172,7 +178,10 @@ export class FolderWriter implements LogWriter {
     this.#queue.add(kind, body, this.#time, number)
   }
 
-  /** Writes what was appended, unless the disk is busy: then it follows. True if it had to be synced, and is durable; `onDurable` has said so then. */
+  /**
+   * Writes what was appended, unless the disk is busy: then it follows. True if it had to be synced, and is durable;
+   * `onDurable` has said so then.
+   */
   writeNow(): boolean {
     return this.#queue.writeNow()
   }

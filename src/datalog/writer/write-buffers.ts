@@ -1,8 +1,8 @@
 /**
  * Two reusable buffers in which entries wait for the disk. One is filled while the system reads from the other.
  *
- * They are resizable, because only such a buffer gives its pages back to the system at once. JavaScript reads them slowly, so bytes are only
- * copied in and handed to the system.
+ * They are resizable, because only such a buffer gives its pages back to the system at once. JavaScript reads them
+ * slowly, so bytes are only copied in and handed to the system.
  */
 
 /** A buffer keeps this much when the writer is idle. */

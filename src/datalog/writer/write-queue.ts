@@ -4,14 +4,14 @@
  *   add --> buffer --> one write(2) for all that waits --> one fdatasync(2) --> durable
  *                `---> seal: fdatasync(2), FOOT, fdatasync(2); then the next segment is put in place
  *
- * Group commit: while one group is being synced, later entries collect for the next. Offsets, chain and CRCs are computed when a group is written, so that
- * every block can record what was durable before it.
+ * Group commit: while one group is being synced, later entries collect for the next. Offsets, chain and CRCs are
+ * computed when a group is written, so that every block can record what was durable before it.
  *
- * A lazy queue syncs once a second, when a caller waits (`hurry`), and before a segment ends. It keeps writing during a sync, but from another thread, because
- * a write can block for as long as the sync does.
+ * A lazy queue syncs once a second, when a caller waits (`hurry`), and before a segment ends. It keeps writing during a
+ * sync, but from another thread, because a write can block for as long as the sync does.
  *
- * A disk failure is final: after a failed fsync the kernel may have dropped the pages, and would report success the next time. Nothing is acknowledged after
- * it. The folder can still be opened again.
+ * A disk failure is final: after a failed fsync the kernel may have dropped the pages, and would report success the
+ * next time. Nothing is acknowledged after it. The folder can still be opened again.
  */
 import {AssertionError} from '../../base/assert.ts'
 import {LOG_GROUP_ENTRIES_MAX, LOG_LAZY_SYNC_MS} from '../../constants.ts'
@@ -26,7 +26,10 @@ import type {LogWriterOptions} from './log-writer-options.ts'
 
 /** Bytes of the entries that are written together; a larger entry goes alone. */
 const GROUP_BYTES_MAX = 16 * 1024 * 1024
-/** A lazy queue waits for `writeNow`, which is cheaper than its own write in another thread: so long, or until so much has gathered. */
+/**
+ * A lazy queue waits for `writeNow`, which is cheaper than its own write in another thread: so long, or until so much
+ * has gathered.
+ */
 const LAZY_WRITE_MS = 20
 const LAZY_WRITE_BYTES = 256 * 1024
 /** After a write that held the loop for longer than this, none is made on the spot during ten times as long. */
@@ -143,7 +146,10 @@ export class WriteQueue {
     this.#start()
   }
 
-  /** Writes what waits, unless the disk is busy: then it follows. True if it had to be synced, and is durable; `onDurable` has said so then. */
+  /**
+   * Writes what waits, unless the disk is busy: then it follows. True if it had to be synced, and is durable;
+   * `onDurable` has said so then.
+   */
   writeNow(): boolean {
     if (this.#waiting.length === 0) return false
     const began = performance.now()
@@ -297,7 +303,10 @@ export class WriteQueue {
     for (this.#planSync(true); this.#syncing !== null; this.#planSync(true)) await this.#syncing
   }
 
-  /** FOOT vouches for all before it, so it is written when that is durable; and it is durable itself before there is another segment. */
+  /**
+   * FOOT vouches for all before it, so it is written when that is durable; and it is durable itself before there is
+   * another segment.
+   */
   async #seal({foot, head, time, done}: Seal): Promise<void> {
     const segment = this.#segment
     await this.#syncAll()
@@ -307,7 +316,9 @@ export class WriteQueue {
     if (this.#failure === null) done()
   }
 
-  /** A call that does not return counts as a failure. It is still waited for: its bytes must stay, and its file open. */
+  /**
+   * A call that does not return counts as a failure. It is still waited for: its bytes must stay, and its file open.
+   */
   async #timed(call: Promise<void>): Promise<void> {
     const {hangMs} = this.#options
     if (hangMs === undefined) return call

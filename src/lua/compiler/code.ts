@@ -1,6 +1,7 @@
 /**
- * Fragments of the generated JavaScript. In all of them `d` is the function's depth, `t` a temporary that is read right after it is set, `va` the varargs and
- * `G` the globals. All other names are locals (scopes.ts) or belong to the runtime (compile.ts). A script's bytes enter the code only through `literal`.
+ * Fragments of the generated JavaScript. In all of them `d` is the function's depth, `t` a temporary that is read right
+ * after it is set, `va` the varargs and `G` the globals. All other names are locals (scopes.ts) or belong to the
+ * runtime (compile.ts). A script's bytes enter the code only through `literal`.
  */
 
 export interface Expression {

@@ -1,4 +1,7 @@
-/** Resolves names to locals. Each local gets its own JavaScript variable, `v<number>`, so no name from a script appears in the compiled code. */
+/**
+ * Resolves names to locals. Each local gets its own JavaScript variable, `v<number>`, so no name from a script appears
+ * in the compiled code.
+ */
 import type {Lexer} from './lexer.ts'
 
 const LOCALS_MAX = 200

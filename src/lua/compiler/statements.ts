@@ -1,4 +1,7 @@
-/** Parses statements and functions, and emits their code in the same pass. Each function call and loop iteration charges its body's cost to the budget. */
+/**
+ * Parses statements and functions, and emits their code in the same pass. Each function call and loop iteration charges
+ * its body's cost to the budget.
+ */
 import {COMPILED_NAME} from '../runtime/calls.ts'
 import {bind, commas, conditionOf, listOf, site, store} from './code.ts'
 import {Expressions} from './expressions.ts'

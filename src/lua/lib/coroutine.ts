@@ -1,4 +1,6 @@
-/** Coroutines, built on generators. If a script names this library, the compiler turns its functions into generators. */
+/**
+ * Coroutines, built on generators. If a script names this library, the compiler turns its functions into generators.
+ */
 import {spend} from '../runtime/budget.ts'
 import {resumable, resumableBody} from '../runtime/calls.ts'
 import {toText} from '../runtime/number.ts'

@@ -1,4 +1,6 @@
-/** Decodes JSON to Lua values. It accepts what lua-cjson accepts, which is more than JSON, and has the same error texts. */
+/**
+ * Decodes JSON to Lua values. It accepts what lua-cjson accepts, which is more than JSON, and has the same error texts.
+ */
 import {spend, spendBytes} from '../runtime/budget.ts'
 import {readNumeral} from '../runtime/number.ts'
 import {fail} from '../runtime/stack.ts'

@@ -5,7 +5,10 @@ import {Opaque} from '../runtime/value.ts'
 export const JSON_NULL = new Opaque('userdata')
 
 export const JSON_DEFAULTS = {
-  /** A list is too sparse if its highest index is above `sparseSafe`, and `sparseRatio` times its items. It becomes an object then, or an error. */
+  /**
+   * A list is too sparse if its highest index is above `sparseSafe`, and `sparseRatio` times its items. It becomes an
+   * object then, or an error.
+   */
   convertsSparse: false,
   sparseRatio: 2,
   sparseSafe: 10,

@@ -1,4 +1,7 @@
-/** Matches Lua's patterns (reference manual, 5.4.1) by backtracking. Each character that it examines costs budget, so no pattern runs forever. */
+/**
+ * Matches Lua's patterns (reference manual, 5.4.1) by backtracking. Each character that it examines costs budget, so no
+ * pattern runs forever.
+ */
 import {spend} from '../runtime/budget.ts'
 import {fail} from '../runtime/stack.ts'
 import {untilZero} from './arguments.ts'

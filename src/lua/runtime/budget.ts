@@ -1,6 +1,7 @@
 /**
- * The budget of the running script. Compiled code and library functions count steps. Memory also counts as steps, so one budget bounds both. After each slice
- * of steps the embedder's meter is called, and may end the script. A thread runs one script at a time to completion, so this is module state.
+ * The budget of the running script. Compiled code and library functions count steps. Memory also counts as steps, so
+ * one budget bounds both. After each slice of steps the embedder's meter is called, and may end the script. A thread
+ * runs one script at a time to completion, so this is module state.
  */
 import {LUA_STRING_BYTES_MAX} from '../../constants.ts'
 
@@ -22,7 +23,10 @@ export class LimitError extends Error {
   }
 }
 
-/** Is told the steps so far, and the bytes that are about to be allocated in one piece. Throws a LimitError if either is too much. */
+/**
+ * Is told the steps so far, and the bytes that are about to be allocated in one piece. Throws a LimitError if either is
+ * too much.
+ */
 export type Meter = (steps: number, comingBytes: number) => void
 
 const UNMETERED: Meter = () => undefined
@@ -53,7 +57,10 @@ export function endSlice(comingBytes = 0): void {
   budget.left = SLICE_STEPS
 }
 
-/** The value is about to be used in a way that may go over all its bytes, or over none. That costs no steps, but the meter looks at its clock sooner. */
+/**
+ * The value is about to be used in a way that may go over all its bytes, or over none. That costs no steps, but the
+ * meter looks at its clock sooner.
+ */
 export function touch(value: unknown): void {
   const steps = typeof value === 'string' ? value.length >> TOUCHED_BYTES_SHIFT : 0
   if (steps === 0) return
@@ -87,7 +94,10 @@ export function concatenated(left: string, right: string): string {
   return joined(left, right)
 }
 
-/** The memory, as steps, that the strings joined since `beginBudget` may take later: V8 copies a joined string when it is first read. */
+/**
+ * The memory, as steps, that the strings joined since `beginBudget` may take later: V8 copies a joined string when it
+ * is first read.
+ */
 export function joinedSteps(): number {
   return budget.joinedBytes / LUA_BYTES_PER_STEP
 }

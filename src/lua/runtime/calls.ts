@@ -1,4 +1,7 @@
-/** Special kinds of call: of a value that is not a function, from library functions, in tail position, and in coroutines. */
+/**
+ * Special kinds of call: of a value that is not a function, from library functions, in tail position, and in
+ * coroutines.
+ */
 import {spend} from './budget.ts'
 import {LuaError, NATIVE, SHALLOW_VALUES_MAX, at, enter, fail, operandName, stack} from './stack.ts'
 import {Table} from './table.ts'
@@ -28,7 +31,10 @@ export function failOnType(action: string, value: Value, name: string): never {
   fail(`attempt to ${action} ${name === '' ? what : `${name} (${what})`}`)
 }
 
-/** What to call for this value. If it cannot be called, the error comes with the call: after the arguments were evaluated. */
+/**
+ * What to call for this value. If it cannot be called, the error comes with the call: after the arguments were
+ * evaluated.
+ */
 export function callable(value: Value): LuaFunction {
   return typeof value === 'function' ? value : byMetamethod(value)
 }

@@ -1,6 +1,7 @@
 /**
- * The functions that compiled code calls for Lua's operators. Hot path: each handles the common case itself, so that V8 inlines it, and leaves coercion,
- * metamethods and errors to another function. That is why all take the caller's depth and site (stack.ts).
+ * The functions that compiled code calls for Lua's operators. Hot path: each handles the common case itself, so that V8
+ * inlines it, and leaves coercion, metamethods and errors to another function. That is why all take the caller's depth
+ * and site (stack.ts).
  */
 import {concatenated, spend, touch} from './budget.ts'
 import {callable, failOnType, metamethod} from './calls.ts'
@@ -75,7 +76,10 @@ export function keyProblem(key: Value): string | null {
   return key === undefined ? 'table index is nil' : Number.isNaN(key) ? 'table index is NaN' : null
 }
 
-/** A constructor with fields of any kind: keys and values in turn, null for the key of an item of the list; `rest` ends the list. */
+/**
+ * A constructor with fields of any kind: keys and values in turn, null for the key of an item of the list; `rest` ends
+ * the list.
+ */
 export function construct(fields: (Value | null)[], rest: Value[], depth: number, site: string): Table {
   const items = fields.filter((_field, i) => i % 2 === 1 && fields[i - 1] === null) as Value[]
   const count = items.length + rest.length

@@ -1,6 +1,7 @@
 /**
- * Tracks where the running script is, for its error messages. Lua calls are JavaScript calls. Each compiled function knows its depth, and records a site before
- * it calls or fails. A site is a literal in the compiled code, parsed only for an error: `line|name of an operand|name of another`.
+ * Tracks where the running script is, for its error messages. Lua calls are JavaScript calls. Each compiled function
+ * knows its depth, and records a site before it calls or fails. A site is a literal in the compiled code, parsed only
+ * for an error: `line|name of an operand|name of another`.
  */
 import {LUA_CALL_DEPTH_MAX} from '../../constants.ts'
 import {spend} from './budget.ts'
@@ -75,7 +76,9 @@ export function ensureHeadroom(): void {
   if (stack.depth > SHALLOW_DEPTH_MAX || stack.hasLargeFrames) Reflect.apply(Boolean, undefined, HEADROOM)
 }
 
-/** As `ensureHeadroom`, for a meter: that may be called in the middle of such work, and from any recursion of a library. */
+/**
+ * As `ensureHeadroom`, for a meter: that may be called in the middle of such work, and from any recursion of a library.
+ */
 export function ensureMeterHeadroom(): void {
   Reflect.apply(Boolean, undefined, METER_HEADROOM)
 }

@@ -1,6 +1,7 @@
 /**
- * Reproduces the order in which Lua 5.1 iterates over a table. The language leaves it unspecified, but it shows in what scripts store and return
- * (`cjson.encode`). So when a traversal begins, the keys are put into a scatter table with Brent's variation, as Lua would have done.
+ * Reproduces the order in which Lua 5.1 iterates over a table. The language leaves it unspecified, but it shows in what
+ * scripts store and return (`cjson.encode`). So when a traversal begins, the keys are put into a scatter table with
+ * Brent's variation, as Lua would have done.
  */
 import {spend} from './budget.ts'
 
@@ -8,7 +9,10 @@ const FREE = -1
 const double = new Float64Array(1)
 const halves = new Uint32Array(double.buffer)
 
-/** For each slot, from -1 on, the next one; `keys.length` follows the last. `firstCount`: fields of the table's constructor. */
+/**
+ * For each slot, from -1 on, the next one; `keys.length` follows the last. `firstCount`: fields of the table's
+ * constructor.
+ */
 export function successors(keys: readonly unknown[], firstCount: number): number[] {
   const scatter = new Scatter(keys, firstCount)
   for (let slot = 0; slot < keys.length; slot++) scatter.insert(slot)

@@ -1,6 +1,7 @@
 /**
- * A Lua table: the values of 1..n in an array, and all other keys in insertion order. A key that is set to nil keeps its slot until room is needed, so that a
- * traversal may clear fields. Hot path: most tables have a few fields and live for one call, so those are searched linearly, not hashed.
+ * A Lua table: the values of 1..n in an array, and all other keys in insertion order. A key that is set to nil keeps
+ * its slot until room is needed, so that a traversal may clear fields. Hot path: most tables have a few fields and live
+ * for one call, so those are searched linearly, not hashed.
  */
 import {endSlice, spend, touch} from './budget.ts'
 import {successors} from './table-order.ts'
@@ -24,7 +25,10 @@ const SEARCHED_KEYS_MAX = 8
 const ORDERED_KEYS_MAX = 128
 const NEW_KEY_STEPS = 6
 const HASHED_CHARS_MAX = 16_383
-/** A large table tells the meter this often what its next growth would take. V8 then allocates so many bytes for each entry, beside the old ones. */
+/**
+ * A large table tells the meter this often what its next growth would take. V8 then allocates so many bytes for each
+ * entry, beside the old ones.
+ */
 const GROWTH_MASK = 0xffff
 const ARRAY_GROWTH_BYTES = 12
 const MAP_GROWTH_BYTES = 80
@@ -128,7 +132,8 @@ export class Table {
   #slotOf(key: Value): number {
     const {keys} = this
     touch(key)
-    // V8 hashes such a string by its length alone, so one lookup may compare it with every key. The meter must look at its clock.
+    // V8 hashes such a string by its length alone, so one lookup may compare it with every key. The meter must look at
+    // its clock.
     if (typeof key === 'string' && key.length > HASHED_CHARS_MAX) endSlice()
     if (keys.length > SEARCHED_KEYS_MAX) return (this.#slots ?? this.#index()).get(key) ?? -1
     for (let slot = 0; slot < keys.length; slot++) if (keys[slot] === key) return slot

@@ -1,6 +1,7 @@
 /**
- * Lua's values as JavaScript has them. nil is undefined, and a string has one character for each byte (Latin-1). A function returns one value as it is,
- * and any other number of them as an array, which its caller does not change. No Lua value is an array, so the two cannot be confused.
+ * Lua's values as JavaScript has them. nil is undefined, and a string has one character for each byte (Latin-1). A
+ * function returns one value as it is, and any other number of them as an array, which its caller does not change. No
+ * Lua value is an array, so the two cannot be confused.
  */
 import {Table, type Results, type Value} from './table.ts'
 

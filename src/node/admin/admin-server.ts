@@ -1,11 +1,13 @@
 /**
- * The admin port: a small, read-only HTTP server for monitoring. It limits header bytes, connections, and the time that a client may take to send or read.
+ * The admin port: a small, read-only HTTP server for monitoring. It limits header bytes, connections, and the time that
+ * a client may take to send or read.
  *
  *   /metrics   Prometheus text         /livez     the event loop is running
  *   /cluster   JSON of CLUSTER STATE   /readyz    may clients be sent here? 503 if not; ?verbose lists each check
  *
- * It is separate from the client port, because it must answer without the password and while clients are paused. If clients need a certificate, reading
- * statistics needs one too. An orchestrator's probes have none, and get only yes or no.
+ * It is separate from the client port, because it must answer without the password and while clients are paused. If
+ * clients need a certificate, reading statistics needs one too. An orchestrator's probes have none, and get only yes or
+ * no.
  */
 import {createServer} from 'node:http'
 import type {IncomingMessage, Server, ServerResponse} from 'node:http'
@@ -62,7 +64,8 @@ export class AdminServer {
     this.#server.maxConnections = ADMIN_CONNECTIONS_MAX
     // Nothing moved on the socket for so long, in either direction: also one that reads nothing of its answer.
     this.#server.setTimeout(ADMIN_RESPONSE_TIMEOUT_MS, (socket) => socket.destroy())
-    // The server keeps its limits only if it listens itself; so the TLS acceptor comes between that and what it does with a connection.
+    // The server keeps its limits only if it listens itself; so the TLS acceptor comes between that and what it does
+    // with a connection.
     const [speakHttp] = this.#server.listeners('connection') as ((socket: Socket) => void)[]
     this.#acceptor = new TlsAcceptor(certificates, {
       asksForCertificate: this.#wantsCertificate,

@@ -1,12 +1,13 @@
 /**
  * Readiness: whether a load balancer or orchestrator may send clients to this node, with one line for each reason.
  *
- * An orchestrator uses the answer in two ways. In a rolling restart it stops the next node as soon as this one is ready. So a process is not ready until the
- * cluster has all its copies again, or the next stop could take a bucket's last copy. It also sends no clients to an unready node. So a node that has been
- * ready stays ready while it serves, whatever happens to the others. Otherwise one failure would make all nodes unready and cause an outage.
+ * An orchestrator uses the answer in two ways. In a rolling restart it stops the next node as soon as this one is
+ * ready. So a process is not ready until the cluster has all its copies again, or the next stop could take a bucket's
+ * last copy. It also sends no clients to an unready node. So a node that has been ready stays ready while it serves,
+ * whatever happens to the others. Otherwise one failure would make all nodes unready and cause an outage.
  *
- * A process does not wait for copies that no node has the memory for. It would never get clients, and the orchestrator would never start the node that brings
- * the memory.
+ * A process does not wait for copies that no node has the memory for. It would never get clients, and the orchestrator
+ * would never start the node that brings the memory.
  */
 import {isWhole, needsOf} from '../../core/execution/topology/bucket-health.ts'
 import {viewOf} from '../../core/execution/topology/view.ts'
@@ -40,7 +41,10 @@ export class Readiness {
     this.#phase = phase
   }
 
-  /** To be called now and then as well: a node that nobody asked while its cluster was whole has been ready all the same. */
+  /**
+   * To be called now and then as well: a node that nobody asked while its cluster was whole has been ready all the
+   * same.
+   */
   look(): Check[] {
     const checks = this.#checks()
     if (isReady(checks)) this.#wasReadyIn = this.#engine.cluster
@@ -51,7 +55,8 @@ export class Readiness {
     const {cluster, diskProblem} = this.#engine
     const {isServing, isStopping} = this.#phase()
     const isJoined = cluster === null || (cluster.isAdmitted && !cluster.isGone)
-    // While a leader fails over nobody has a lease for a moment. That is no reason to send all clients away from all nodes.
+    // While a leader fails over nobody has a lease for a moment. That is no reason to send all clients away from all
+    // nodes.
     const hasLease = cluster === null || cluster.now < cluster.gate.leaseUntil + FAILOVER_MS
     const whyNotJoined = cluster?.joinProblem || 'it is not let in yet, or was removed'
     return [
@@ -66,8 +71,8 @@ export class Readiness {
   }
 
   /**
-   * A disk that takes nothing any more: clients are sent elsewhere if there is somebody who can take over the buckets. Where there is nobody this node goes on reading, and
-   * to call it unready would take that from them, too.
+   * A disk that takes nothing any more: clients are sent elsewhere if there is somebody who can take over the buckets.
+   * Where there is nobody this node goes on reading, and to call it unready would take that from them, too.
    */
   #ownDiskCheck(): Check[] {
     const {cluster} = this.#engine

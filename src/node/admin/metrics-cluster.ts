@@ -210,7 +210,10 @@ function perLog({engine, view}: Sources, read: (lag: MemberLag) => number): Poin
     .map(({lag, member}) => ({value: read(lag), labels: {log: member ? formatAddress(member) : lag.id}}))
 }
 
-/** A node with a new disk may have the address of a dead member. The first of two points with the same labels counts (metrics-text.ts). */
+/**
+ * A node with a new disk may have the address of a dead member. The first of two points with the same labels counts
+ * (metrics-text.ts).
+ */
 function livingFirst(a: Member | null, b: Member | null): number {
   return Number(a?.isDown ?? true) - Number(b?.isDown ?? true)
 }

@@ -19,7 +19,10 @@ export interface Family {
 
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
-/** Families without points are left out: what cannot be said here is not zero. The format forbids a series twice, so only its first point is written. */
+/**
+ * Families without points are left out: what cannot be said here is not zero. The format forbids a series twice, so
+ * only its first point is written.
+ */
 export function metricsText(families: readonly Family[]): string {
   return families
     .filter(({points}) => points.length > 0)

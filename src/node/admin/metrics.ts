@@ -1,6 +1,7 @@
 /**
- * Lists every metric of a node: its name, type, meaning and source. src/docs/metrics.md is generated from this list, and a test keeps them in sync. Names
- * follow Prometheus' rules: the prefix `kv_`, base units (seconds, bytes), and `_total` for counters.
+ * Lists every metric of a node: its name, type, meaning and source. src/docs/metrics.md is generated from this list,
+ * and a test keeps them in sync. Names follow Prometheus' rules: the prefix `kv_`, base units (seconds, bytes), and
+ * `_total` for counters.
  *
  * Labels have few values: commands, members, kinds. No label contains client input such as keys or names.
  */

@@ -1,4 +1,7 @@
-/** Measures the process: event loop lag, event loop utilization and garbage collection time. It runs only if the node has an admin port. */
+/**
+ * Measures the process: event loop lag, event loop utilization and garbage collection time. It runs only if the node
+ * has an admin port.
+ */
 import {readdirSync, readFileSync} from 'node:fs'
 import {constants, monitorEventLoopDelay, performance, PerformanceObserver} from 'node:perf_hooks'
 import type {PerformanceEntry} from 'node:perf_hooks'

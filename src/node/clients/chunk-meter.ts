@@ -1,6 +1,7 @@
 /**
- * Records how long a chunk of a client's input took, for the slow log, the command's histogram and the latency events. That costs a few additions per chunk,
- * not per command. In sums, a pipeline's time counts for its last command. The histogram's sample is the average time per command.
+ * Records how long a chunk of a client's input took, for the slow log, the command's histogram and the latency events.
+ * That costs a few additions per chunk, not per command. In sums, a pipeline's time counts for its last command. The
+ * histogram's sample is the average time per command.
  *
  * The sizes of requests and replies, for COMMANDLOG, are those of single commands.
  */
@@ -20,7 +21,9 @@ import type {Request} from '../../resp/request.ts'
 /** A request has no more bytes before its name and behind its last argument. */
 const FRAME_BYTES_MAX = 32
 
-/** `count`: commands that were executed, at least one; `last`: the request of the last one, null: it was answered later. */
+/**
+ * `count`: commands that were executed, at least one; `last`: the request of the last one, null: it was answered later.
+ */
 export function meterChunk(
   engine: Engine,
   session: Session,

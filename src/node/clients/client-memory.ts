@@ -1,10 +1,10 @@
 /**
- * `maxmemory-clients`: a limit for the memory that all clients of a node take together. Above it the largest clients are disconnected, except those
- * that sent CLIENT NO-EVICT ON. A client's memory is its unread replies, its incomplete or waiting requests, its open transaction, and the names that
- * it watches, tracks or subscribes to.
+ * `maxmemory-clients`: a limit for the memory that all clients of a node take together. Above it the largest clients
+ * are disconnected, except those that sent CLIENT NO-EVICT ON. A client's memory is its unread replies, its incomplete
+ * or waiting requests, its open transaction, and the names that it watches, tracks or subscribes to.
  *
- * A connection says when it may have grown, and is measured at the end of that turn. It does not say when it shrinks, so all are measured again before
- * one is disconnected. Without a limit nothing is measured.
+ * A connection says when it may have grown, and is measured at the end of that turn. It does not say when it shrinks,
+ * so all are measured again before one is disconnected. Without a limit nothing is measured.
  */
 import {parseBytes} from '../../core/commands/server/config/setting-value.ts'
 import type {Session} from '../../core/execution/session/session.ts'
@@ -13,7 +13,10 @@ import type {Session} from '../../core/execution/session/session.ts'
 const LIMIT_BYTES_MIN = 128 * 1024
 /** What a name takes beside its bytes. */
 const NAME_BYTES = 64
-/** A client's names are added up again when their number has changed by this share, so subscribing one by one stays linear. */
+/**
+ * A client's names are added up again when their number has changed by this share, so subscribing one by one stays
+ * linear.
+ */
 const NAMES_CHANGE = 1 / 16
 
 export interface MeasuredClient {

@@ -1,4 +1,7 @@
-/** The ports for clients: the cluster port, the TLS-only port, the standalone port, its Unix socket, and the two ports for Sentinel clients. */
+/**
+ * The ports for clients: the cluster port, the TLS-only port, the standalone port, its Unix socket, and the two ports
+ * for Sentinel clients.
+ */
 import {createServer, type Server, type Socket} from 'node:net'
 import {ONLY_TLS} from '../../base/tls-words.ts'
 import {
@@ -119,7 +122,10 @@ export class ClientPorts {
     })
   }
 
-  /** Takes the ports of cluster clients, again the same ones; they may connect but are not served before `open`. Errors: E_PORT_IN_USE, E_ADDRESS. */
+  /**
+   * Takes the ports of cluster clients, again the same ones; they may connect but are not served before `open`. Errors:
+   * E_PORT_IN_USE, E_ADDRESS.
+   */
   async listen(): Promise<void> {
     const {port, tlsPort} = this.#wanted
     this.port = await this.#take(this.#cluster, this.port || port, CLIENT_PORT)

@@ -1,6 +1,6 @@
 /**
- * Logs why clients are refused or disconnected, and what to do about it. The first case is logged at once. One cause may hit thousands of clients, so later
- * cases are logged at intervals, with their count.
+ * Logs why clients are refused or disconnected, and what to do about it. The first case is logged at once. One cause
+ * may hit thousands of clients, so later cases are logged at intervals, with their count.
  */
 import type {Session} from '../../core/execution/session/session.ts'
 import type {NodeLog} from '../log.ts'

@@ -3,12 +3,14 @@
  *
  *   chunk -> decoder -> engine.execute -> the turn's replies -> one write a turn
  *
- * All connections read into one buffer and reply into another (turn.ts), and both are emptied within the turn of the loop. A connection keeps only what must
- * outlive the turn: an incomplete request (in the decoder), input that arrived while a request waits (`#backlog`), and replies that may not be sent yet or that
- * the socket did not take (`#output`, bounded).
+ * All connections read into one buffer and reply into another (turn.ts), and both are emptied within the turn of the
+ * loop. A connection keeps only what must outlive the turn: an incomplete request (in the decoder), input that arrived
+ * while a request waits (`#backlog`), and replies that may not be sent yet or that the socket did not take (`#output`,
+ * bounded).
  *
- * A connection ends in one of two ways: `destroy` closes it at once, and `end` sends pending replies first. After `end`, a client that does not close its side,
- * or stops reading, is disconnected a little later. If the client closes first, see leaving-client.ts.
+ * A connection ends in one of two ways: `destroy` closes it at once, and `end` sends pending replies first. After
+ * `end`, a client that does not close its side, or stops reading, is disconnected a little later. If the client closes
+ * first, see leaving-client.ts.
  *
  * Hot path: measured by `npm run bench`.
  */
@@ -40,7 +42,10 @@ export type ConnectionPool = Pool<Connection>
 const REPLY_PIECE_BYTES = 256 * 1024
 /** A request's buffer that is worth a collection when it is let go. */
 const LARGE_BYTES = 1024 * 1024
-/** When its requests have taken so long in one turn of the loop, the rest wait for the next, so that other clients are served. */
+/**
+ * When its requests have taken so long in one turn of the loop, the rest wait for the next, so that other clients are
+ * served.
+ */
 const TURN_MS = 5
 const monotonicMs = (): number => performance.now()
 
@@ -107,7 +112,9 @@ export class Connection implements ClientConnection, Recipient {
     return parkedBytes + this.#backlog.bytes + this.#decoder.heldBytes + outputBytes
   }
 
-  /** A request was taken, and is answered later. One that waits for a key has done nothing yet, and may do so for ever. */
+  /**
+   * A request was taken, and is answered later. One that waits for a key has done nothing yet, and may do so for ever.
+   */
   get #owesAnswer(): boolean {
     return this.isWaiting && this.#parkedRequest === null && !this.#pool.engine.blocking.has(this.session)
   }
@@ -209,7 +216,10 @@ export class Connection implements ClientConnection, Recipient {
     this.#late = null
   }
 
-  /** Sends whole replies that were made elsewhere, and before them the messages that wait. Not while any connection is served. */
+  /**
+   * Sends whole replies that were made elsewhere, and before them the messages that wait. Not while any connection is
+   * served.
+   */
   relay(bytes: Buffer, from: number, to: number): void {
     if (this.#isMute) return
     const {writer} = this.#pool.turn
@@ -265,7 +275,9 @@ export class Connection implements ClientConnection, Recipient {
     return true
   }
 
-  /** Closes the connection at a limit, without the replies that wait. A proxy is told why, or it would hide the close. */
+  /**
+   * Closes the connection at a limit, without the replies that wait. A proxy is told why, or it would hide the close.
+   */
   cutOff(reason: string): void {
     if (this.isCutOff) return
     this.isCutOff = true
@@ -363,7 +375,10 @@ export class Connection implements ClientConnection, Recipient {
     })
   }
 
-  /** CLIENT KILL: ends it soon, whatever it asks until then. Not at once: another's replies may be half written in the turn's buffer. */
+  /**
+   * CLIENT KILL: ends it soon, whatever it asks until then. Not at once: another's replies may be half written in the
+   * turn's buffer.
+   */
   kill(): void {
     const {closeReason} = this.session
     // To wait for a forwarded request that is paused would let it run when the pause ends.
@@ -539,7 +554,9 @@ export class Connection implements ClientConnection, Recipient {
     if (!this.#backlog.isFull) this.transport.resume()
   }
 
-  /** Hands over the replies written since the last time. `now`: monotonic ms, read after their commands were executed. */
+  /**
+   * Hands over the replies written since the last time. `now`: monotonic ms, read after their commands were executed.
+   */
   #handOver(now: number): void {
     const {gate} = this.#pool.engine
     this.router?.beforeSeal?.()

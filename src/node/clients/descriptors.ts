@@ -1,5 +1,6 @@
 /**
- * Finds how many more file descriptors this process may open. Beyond that limit a client is disconnected without a message, so the node admits fewer clients.
+ * Finds how many more file descriptors this process may open. Beyond that limit a client is disconnected without a
+ * message, so the node admits fewer clients.
  */
 import {readdirSync, readFileSync} from 'node:fs'
 

@@ -1,9 +1,10 @@
 /**
- * Sends the standalone and Sentinel clients of a stopping node elsewhere. Their protocol has no redirection, so the node closes each connection at a moment
- * when that fails no request.
+ * Sends the standalone and Sentinel clients of a stopping node elsewhere. Their protocol has no redirection, so the
+ * node closes each connection at a moment when that fails no request.
  *
- * redis-py, go-redis and phpredis check a pooled connection before they use it, and open another if the server has closed it. So a connection in use is closed
- * together with a reply (`Connection.endWithReply`), and an idle one after it has been silent for a while.
+ * redis-py, go-redis and phpredis check a pooled connection before they use it, and open another if the server has
+ * closed it. So a connection in use is closed together with a reply (`Connection.endWithReply`), and an idle one after
+ * it has been silent for a while.
  *
  * A blocked client is not idle. Workers block for a second or two at a time, so the node waits for that reply too.
  *

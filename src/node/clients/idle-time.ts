@@ -1,4 +1,7 @@
-/** Tracks how long clients have been idle (CONFIG SET timeout). It uses the monotonic clock, so that setting the wall clock makes no client idle. */
+/**
+ * Tracks how long clients have been idle (CONFIG SET timeout). It uses the monotonic clock, so that setting the wall
+ * clock makes no client idle.
+ */
 import type {Session} from '../../core/execution/session/session.ts'
 
 export class IdleTime {
@@ -11,7 +14,10 @@ export class IdleTime {
     this.#everyMs = everyMs
   }
 
-  /** Ms since the last request of the session, `now` being monotonic ms. What was asked before the first look does not count. */
+  /**
+   * Ms since the last request of the session, `now` being monotonic ms. What was asked before the first look does not
+   * count.
+   */
   of(session: Session, now: number): number {
     const {activeAt} = session
     const seen = this.#seen.get(session)

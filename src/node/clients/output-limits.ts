@@ -1,7 +1,7 @@
 /**
- * `client-output-buffer-limit`: how much unread output a client may have before it is disconnected, because that output takes memory here. The classes, the
- * syntax and the `pubsub` values are Redis'. A subscriber cannot control how fast messages arrive, so its limit is smaller. `normal` clients get only what they
- * ask for.
+ * `client-output-buffer-limit`: how much unread output a client may have before it is disconnected, because that output
+ * takes memory here. The classes, the syntax and the `pubsub` values are Redis'. A subscriber cannot control how fast
+ * messages arrive, so its limit is smaller. `normal` clients get only what they ask for.
  */
 import {UNREAD_REPLY_BYTES_MAX} from '../../constants.ts'
 import {DEFAULT_CLIENT_LIMITS, type OutputLimit} from '../../protocol/client-limits.ts'
@@ -23,7 +23,10 @@ export class OutputLimits {
     return `normal ${words(this.normal)} pubsub ${words(this.pubsub)}`
   }
 
-  /** `<class> <hard limit> <soft limit> <soft seconds>`, one group or several. Says what is wrong with it, in Redis' words, or null. */
+  /**
+   * `<class> <hard limit> <soft limit> <soft seconds>`, one group or several. Says what is wrong with it, in Redis'
+   * words, or null.
+   */
   set(value: string): string | null {
     const parts = value.trim().split(/\s+/)
     if (parts.length % 4 !== 0) return 'Wrong number of arguments in buffer limit configuration.'

@@ -1,9 +1,10 @@
 /**
- * The ordered output of one client: replies and pushes (`push`). Nothing is reordered. An invalidation must not arrive before the value that it concerns, nor a
- * message before the confirmation of the subscription.
+ * The ordered output of one client: replies and pushes (`push`). Nothing is reordered. An invalidation must not arrive
+ * before the value that it concerns, nor a message before the confirmation of the subscription.
  *
  *   reply   -> the turn's piece -> sent at the end of the turn
- *                               -> held, if it still waits for disks, replicas or a lease then (core/cluster/replication/gate.ts)
+ *                               -> held, if it still waits for disks, replicas or a lease then
+ *                               (core/cluster/replication/gate.ts)
  *           -> held, behind a held reply
  *   message -> held, behind held replies
  *           -> kept while the session is being served or awaits a reply: it follows that reply, in the same piece
@@ -108,7 +109,10 @@ export class Output {
     }
   }
 
-  /** Its pieces leave together and without a copy. One by one they would count against the client's limit, which a single reply may exceed. */
+  /**
+   * Its pieces leave together and without a copy. One by one they would count against the client's limit, which a
+   * single reply may exceed.
+   */
   #releaseLarge(pieces: readonly Buffer[]): void {
     // It stays in the list meanwhile, so that a connection that closes after its replies waits for it.
     this.#turn.flush()

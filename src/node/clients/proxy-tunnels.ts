@@ -2,8 +2,8 @@
  * The tunnels that `kv proxy` has opened to this node (protocol/proxy-talk.ts). A stream is either a client, which the
  * node treats like one with a socket of its own, or a lane (core/routing/master/proxy-lane.ts).
  *
- * A tunnel is no client itself, so CLIENT KILL and `timeout` leave it alone. The node only answers the proxy's heartbeats
- * and never misses them, because a proxy that was frozen must find its clients still connected.
+ * A tunnel is no client itself, so CLIENT KILL and `timeout` leave it alone. The node only answers the proxy's
+ * heartbeats and never misses them, because a proxy that was frozen must find its clients still connected.
  */
 import {parseOpening} from '../../protocol/proxy-talk.ts'
 import {TUNNEL_HEARTBEAT_MS} from '../../tunnel/limits.ts'
@@ -20,7 +20,9 @@ const UNREAD_BYTES_MAX = 64 * TUNNEL_WINDOW_BYTES
 
 export interface TunnelServer extends ConnectionPool {
   readonly forwarding: Dispatcher
-  /** Counts a new client. Returns the error with which it is turned away, or null. `host` null: it is always welcome. */
+  /**
+   * Counts a new client. Returns the error with which it is turned away, or null. `host` null: it is always welcome.
+   */
   refusalOf(host: string | null, address: string): string | null
   addClient(session: Session, transport: Transport): Connection
 }

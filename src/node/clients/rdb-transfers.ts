@@ -1,6 +1,6 @@
 /**
- * Answers SYNC. A child process makes the RDB and writes the whole reply, which this file passes to the client as fast as that reads. So the work takes none of
- * the node's time, and its failure is only an error for that client.
+ * Answers SYNC. A child process makes the RDB and writes the whole reply, which this file passes to the client as fast
+ * as that reads. So the work takes none of the node's time, and its failure is only an error for that client.
  */
 import {spawn} from 'node:child_process'
 import {once} from 'node:events'

@@ -1,9 +1,9 @@
 /**
- * Sends bytes to one client. What the transport cannot write at once goes through the socket's stream, and so does everything after it. Replies then collect in
- * an outbox until the stream has drained.
+ * Sends bytes to one client. What the transport cannot write at once goes through the socket's stream, and so does
+ * everything after it. Replies then collect in an outbox until the stream has drained.
  *
- * The outbox copies replies into shared buffers. Otherwise a client that sends PINGs and reads nothing would pin a buffer, a request object and a callback for
- * every seven bytes of reply.
+ * The outbox copies replies into shared buffers. Otherwise a client that sends PINGs and reads nothing would pin a
+ * buffer, a request object and a callback for every seven bytes of reply.
  *
  * Hot path: measured by `npm run bench`.
  */
@@ -51,9 +51,10 @@ export abstract class Sender {
   }
 
   /**
-   * Makes the last reply and the end of the connection reach the client in one TCP segment. Otherwise a fast client would find the connection open after that
-   * reply, and send another request. Node.js has no TCP_CORK, so Nagle's algorithm does it: a reply's first byte leaves alone, and the kernel keeps the rest
-   * until the client's delayed acknowledgement, or until our end takes it along.
+   * Makes the last reply and the end of the connection reach the client in one TCP segment. Otherwise a fast client
+   * would find the connection open after that reply, and send another request. Node.js has no TCP_CORK, so Nagle's
+   * algorithm does it: a reply's first byte leaves alone, and the kernel keeps the rest until the client's delayed
+   * acknowledgement, or until our end takes it along.
    */
   prepareEnd(): void {
     this.#isNearEnd = true

@@ -1,4 +1,7 @@
-/** Connections to other servers, for MIGRATE. One that is idle is kept for a while, since tools send a MIGRATE for each key. */
+/**
+ * Connections to other servers, for MIGRATE. One that is idle is kept for a while, since tools send a MIGRATE for each
+ * key.
+ */
 import {connect, type Socket} from 'node:net'
 import {INLINE_BYTES_MAX} from '../../constants.ts'
 import type {ServerCall, ServerReplies} from '../../core/execution/host.ts'

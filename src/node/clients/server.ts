@@ -1,4 +1,6 @@
-/** Accepts client connections from the node's ports, reads them all into one buffer, and tracks the connected clients. */
+/**
+ * Accepts client connections from the node's ports, reads them all into one buffer, and tracks the connected clients.
+ */
 import {randomInt} from 'node:crypto'
 import {ERR_PROTECTED} from '../../core/execution/acl/restrictions.ts'
 import {clientId} from '../../core/execution/session/client-id.ts'
@@ -108,7 +110,10 @@ export class ClientServer implements ConnectionPool {
     this.ports = new ClientPorts(options, certificates, this, this.#trouble)
   }
 
-  /** Takes the ports; clients may connect but are not served before `open`. `isLate`: not yet those of standalone clients. Errors: E_PORT_IN_USE, E_ADDRESS. */
+  /**
+   * Takes the ports; clients may connect but are not served before `open`. `isLate`: not yet those of standalone
+   * clients. Errors: E_PORT_IN_USE, E_ADDRESS.
+   */
   async listen(isLate = false): Promise<void> {
     await this.ports.listen()
     if (!isLate) await this.listenStandalone()
@@ -120,7 +125,10 @@ export class ClientServer implements ConnectionPool {
     return this.ports.listenStandalone(this.#isCore)
   }
 
-  /** Clients for whom there is no descriptor would be cut off without a word: the limit goes down, so that they are told. */
+  /**
+   * Clients for whom there is no descriptor would be cut off without a word: the limit goes down, so that they are
+   * told.
+   */
   #fit(): void {
     this.clientsThatFit = clientsThatFit()
     if (this.clientsThatFit >= this.maxClients) return
@@ -157,14 +165,19 @@ export class ClientServer implements ConnectionPool {
     return [...this.connections.values(), ...this.forwarded.values()]
   }
 
-  /** Connections that owe their client a reply. Requests that wait for the end of a pause are not counted: they were not begun. */
+  /**
+   * Connections that owe their client a reply. Requests that wait for the end of a pause are not counted: they were not
+   * begun.
+   */
   busyCount(): number {
     let busy = 0
     for (const connection of this.#all) if (connection.isBusy) busy++
     return busy
   }
 
-  /** The clients that a stop sends away. One that sent SHUTDOWN stays to the end, so it knows when the data dir is free. */
+  /**
+   * The clients that a stop sends away. One that sent SHUTDOWN stays to the end, so it knows when the data dir is free.
+   */
   get dismissible(): Connection[] {
     return [...this.connections.values()].filter(({awaitsStop}) => !awaitsStop)
   }

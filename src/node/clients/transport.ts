@@ -1,6 +1,7 @@
 /**
- * Carries the bytes of one session over TCP, a Unix socket, TLS, or a stream of a tunnel (stream.ts). A connection sees only the `Transport` interface.
- * `transportOf` is the only way to make one from a socket, and it uses the raw descriptor only if the socket is not encrypted.
+ * Carries the bytes of one session over TCP, a Unix socket, TLS, or a stream of a tunnel (stream.ts). A connection sees
+ * only the `Transport` interface. `transportOf` is the only way to make one from a socket, and it uses the raw
+ * descriptor only if the socket is not encrypted.
  *
  * Hot path: measured by `npm run bench` and `npm run bench -- security`.
  */
@@ -56,7 +57,8 @@ export abstract class SocketTransport extends Sender implements Transport {
     const {socket} = this
     this.receiver = receiver
     socket.on('data', (bytes: Buffer) => void (this.receive(bytes, bytes.length) || socket.pause()))
-    // 'close' comes only at the end of the turn. Until then a client that has reset its connection could be given a job.
+    // 'close' comes only at the end of the turn. Until then a client that has reset its connection could be given a
+    // job.
     socket.on('error', () => {
       socket.destroy()
       this.receiver.onClose()
@@ -94,11 +96,17 @@ export abstract class SocketTransport extends Sender implements Transport {
   }
 }
 
-/** Node takes `onread` only for a TLS socket that connects; one that was accepted is given the same two fields by hand, where they are found. */
+/**
+ * Node takes `onread` only for a TLS socket that connects; one that was accepted is given the same two fields by hand,
+ * where they are found.
+ */
 class TlsTransport extends SocketTransport {
   readonly #readBuffer: Buffer
   #isPaused = false
-  /** TLS reports the client's end while reading is paused, when earlier requests still wait. The receiver hears of it after `resume`, as with TCP. */
+  /**
+   * TLS reports the client's end while reading is paused, when earlier requests still wait. The receiver hears of it
+   * after `resume`, as with TCP.
+   */
   #holdsEnd = false
 
   public constructor(socket: Socket, pool: TransportPool) {
@@ -133,8 +141,9 @@ class TlsTransport extends SocketTransport {
 }
 
 /**
- * Node gives each accepted socket a fresh 64 KB buffer per read. `onread` avoids that, but only for sockets that one makes; so the accepted handle is put into
- * a socket of our own. And most replies fit the kernel's buffer: a plain write(2) on the descriptor then costs half of what the stream does.
+ * Node gives each accepted socket a fresh 64 KB buffer per read. `onread` avoids that, but only for sockets that one
+ * makes; so the accepted handle is put into a socket of our own. And most replies fit the kernel's buffer: a plain
+ * write(2) on the descriptor then costs half of what the stream does.
  */
 class PlainTransport extends SocketTransport {
   /** What the TLS acceptor has looked at. */

@@ -1,9 +1,11 @@
 /**
- * The replies of one turn of the loop. All connections that were read in the turn append their pieces to one buffer. When the loop has read them all, each
- * piece is sent. Doing all reads before all writes, as Redis does before it sleeps, costs less than alternating.
+ * The replies of one turn of the loop. All connections that were read in the turn append their pieces to one buffer.
+ * When the loop has read them all, each piece is sent. Doing all reads before all writes, as Redis does before it
+ * sleeps, costs less than alternating.
  *
- * Node.js accepts only one connection each time it polls. If every poll ended a turn, a new client would wait a whole turn for each one ahead of it: seconds, when
- * all reconnect to a busy node. So a turn goes on while each poll brings a connection. Those polls are short, because the other clients wait for their replies.
+ * Node.js accepts only one connection each time it polls. If every poll ended a turn, a new client would wait a whole
+ * turn for each one ahead of it: seconds, when all reconnect to a busy node. So a turn goes on while each poll brings a
+ * connection. Those polls are short, because the other clients wait for their replies.
  *
  * Hot path: measured by `npm run bench`.
  */
@@ -12,7 +14,10 @@ import type {Barrier} from '../../core/cluster/replication/gate.ts'
 
 /** When so much has gathered it is sent at once. */
 const FLUSH_BYTES = 256 * 1024
-/** The same after so many bytes of requests: their records then leave while they are in the processor's cache, and need no large buffer. */
+/**
+ * The same after so many bytes of requests: their records then leave while they are in the processor's cache, and need
+ * no large buffer.
+ */
 const FLUSH_INPUT_BYTES = 512 * 1024
 /** New connections prolong a turn by so much. The peers' packets wait too, so it is well below a lease. */
 export const ACCEPT_MS_MAX = 20
@@ -56,8 +61,8 @@ export class Turn {
   }
 
   /**
-   * What was written from `start` on belongs to the recipient, and waits for the barrier. Pieces are given in the order they were written. Adjacent pieces of
-   * one recipient leave in one write if they have no barrier.
+   * What was written from `start` on belongs to the recipient, and waits for the barrier. Pieces are given in the order
+   * they were written. Adjacent pieces of one recipient leave in one write if they have no barrier.
    */
   add(recipient: Recipient, start: number, barrier: Barrier | null = null, mayFlush = true): void {
     const last = this.#count - 1

@@ -25,7 +25,10 @@ export interface NodeAnswer {
   readonly ends: Connection['ends']
 }
 
-/** What only nodes of this cluster know, in a form that does not give it away. Null: they know nothing, and have certificates. */
+/**
+ * What only nodes of this cluster know, in a form that does not give it away. Null: they know nothing, and have
+ * certificates.
+ */
 export function nodeProofOf({secret, password, tls}: NodeOptions): string | null {
   const shared = secret ?? password
   return shared === undefined && tls

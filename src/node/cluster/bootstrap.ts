@@ -1,7 +1,8 @@
 /**
  * The wait of a node with `--bootstrap-expect`, before it creates or joins a cluster. bootstrap-rule.ts has the rule.
  *
- * Nothing here times out. A node that cannot tell whether a cluster exists keeps asking, and its log and its replies say what it waits for.
+ * Nothing here times out. A node that cannot tell whether a cluster exists keeps asking, and its log and its replies
+ * say what it waits for.
  */
 import {randomBytes} from 'node:crypto'
 import {setTimeout as sleep} from 'node:timers/promises'
@@ -35,7 +36,10 @@ interface Parts {
   readonly certificates: Certificates | null
 }
 
-/** Resolves when the driver knows which nodes to join, or that it creates the cluster. Clients get LOADING from now until the node serves. */
+/**
+ * Resolves when the driver knows which nodes to join, or that it creates the cluster. Clients get LOADING from now
+ * until the node serves.
+ */
 export async function awaitCluster(
   {engine, server, driver, certificates}: Parts,
   {bootstrapExpect, join = [], isVoterOnly, host, injectedBugs}: NodeOptions,

@@ -1,6 +1,7 @@
 /**
- * Lets a starting node redirect cluster clients. Those that have not noticed its restart still send it requests, while it reads its log or waits to be admitted.
- * It has no current cluster map then, so it asks the nodes that it knows for theirs. It asks only when a client needs the answer.
+ * Lets a starting node redirect cluster clients. Those that have not noticed its restart still send it requests, while
+ * it reads its log or waits to be admitted. It has no current cluster map then, so it asks the nodes that it knows for
+ * theirs. It asks only when a client needs the answer.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'

@@ -1,13 +1,15 @@
 /**
- * Connects the cluster core to the outside: peers over TCP, Raft's disk, the clock, and the client connections whose replies the core holds.
+ * Connects the cluster core to the outside: peers over TCP, Raft's disk, the clock, and the client connections whose
+ * replies the core holds.
  *
  *   packets, ticks, durable writes --> Cluster --> packets, writes, sessions to release
  *
- * The core's actions on client connections run at the end of a turn, never in the middle of another connection's replies.
+ * The core's actions on client connections run at the end of a turn, never in the middle of another connection's
+ * replies.
  *
- * A node with no stored state and no node to join creates a cluster of one. With `join`, it asks the named nodes for their peers, and asks those to admit it.
- * With stored state, it returns to its cluster. A single, empty node can be told to join another cluster while it runs (`meet`), and then starts over in the
- * same process.
+ * A node with no stored state and no node to join creates a cluster of one. With `join`, it asks the named nodes for
+ * their peers, and asks those to admit it. With stored state, it returns to its cluster. A single, empty node can be
+ * told to join another cluster while it runs (`meet`), and then starts over in the same process.
  */
 import {randomBytes} from 'node:crypto'
 import {LEVEL_FIRST, makeIncarnation} from '../../base/feature-level.ts'
@@ -76,7 +78,10 @@ import type {MemberInfo} from '../../core/cluster/map/member.ts'
 const TICK_MS = HOLD_TICK_MS
 /** How long a node that joins waits to be let in. */
 const JOIN_TIMEOUT_MS = 15_000
-/** How long a node that comes back holds up its start for its cluster; after that clients are told that the cluster is down. */
+/**
+ * How long a node that comes back holds up its start for its cluster; after that clients are told that the cluster is
+ * down.
+ */
 const RETURN_TIMEOUT_MS = 3_000
 const INCARNATION_BYTES = 8
 
@@ -184,7 +189,10 @@ export class ClusterDriver implements ClusterHost {
     this.#engine.borrowedMap = new MapBorrower({...self, others: this.rejoin, wake})
   }
 
-  /** Resolves as `loading` does, and makes sure meanwhile that no other process has this node's id. `address`: where clients find it. Errors: E_DATA_DIR_IN_USE. */
+  /**
+   * Resolves as `loading` does, and makes sure meanwhile that no other process has this node's id. `address`: where
+   * clients find it. Errors: E_DATA_DIR_IN_USE.
+   */
   checkWhile<T>(address: Address, loading: Promise<T>): Promise<T> {
     const {nodeId: id, host: listensOn} = this.#options
     const self = {id, ...address, listensOn, access: this.#access}
@@ -192,8 +200,8 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * Opens the data log, if the node keeps one. Before it listens for peers: this takes a while, and a peer that connects while there is no cluster yet is not heard
-   * of again. Errors: E_JOIN, and the errors of a log (E_LOG*).
+   * Opens the data log, if the node keeps one. Before it listens for peers: this takes a while, and a peer that
+   * connects while there is no cluster yet is not heard of again. Errors: E_JOIN, and the errors of a log (E_LOG*).
    */
   async prepare(): Promise<void> {
     if (this.isFounder) requireData(this.#options)
@@ -216,7 +224,9 @@ export class ClusterDriver implements ClusterHost {
     return this.#stored.state === null && this.rejoin.length === 0
   }
 
-  /** What the node's own log is of, if there is one. `clusterId`: '' if the node was killed before it was written down. */
+  /**
+   * What the node's own log is of, if there is one. `clusterId`: '' if the node was killed before it was written down.
+   */
   get past(): JournalPast {
     const {state, facts} = this.#stored
     const isMember = state !== null && !hasLeft(facts)
@@ -265,7 +275,10 @@ export class ClusterDriver implements ClusterHost {
     return (silent?.length ? silent : this.rejoin).map((address) => withKeptFacts(address, this.#stored.facts))
   }
 
-  /** Resolves when the node serves, or is at least a part of its cluster. `address`, `peerPort`: where it is found. Errors: E_JOIN, those of `brought`. */
+  /**
+   * Resolves when the node serves, or is at least a part of its cluster. `address`, `peerPort`: where it is found.
+   * Errors: E_JOIN, those of `brought`.
+   */
   async begin(address: Address, peerPort: number, brought: Brought | null): Promise<void> {
     const {nodeId: id, isVoterOnly, zone, core, dataLog, acceptsLoss} = this.#options
     const {standalonePort, sentinelPort, replicaPort, tlsPort} = this.server.ports
@@ -332,8 +345,8 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * This node, alone and empty, joins the cluster of the node at this address. Errors: E_JOIN; it is then a cluster of its own as before,
-   * but a new one.
+   * This node, alone and empty, joins the cluster of the node at this address. Errors: E_JOIN; it is then a cluster of
+   * its own as before, but a new one.
    */
   async meet(...addresses: Address[]): Promise<void> {
     const found = await findPeers(addresses, this.#asker)
@@ -383,7 +396,10 @@ export class ClusterDriver implements ClusterHost {
     return cluster
   }
 
-  /** Nothing is agreed on here any more, in memory or on disk. Peers are dialled again: the next cluster core is told only of connections that begin. */
+  /**
+   * Nothing is agreed on here any more, in memory or on disk. Peers are dialled again: the next cluster core is told
+   * only of connections that begin.
+   */
   async #forgetCluster(): Promise<void> {
     this.#cluster?.abandon()
     this.#cluster = null
@@ -424,7 +440,8 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * Says goodbye to the peers. `isOver`: this node was the last one with data, and its cluster ends with it if nobody waits for it to come back.
+   * Says goodbye to the peers. `isOver`: this node was the last one with data, and its cluster ends with it if nobody
+   * waits for it to come back.
    */
   async end(isOver: boolean): Promise<void> {
     const isEnded = isOver && this.#cluster !== null && this.#cluster.isAdmitted && !outlives(this.#cluster)
@@ -521,7 +538,10 @@ export class ClusterDriver implements ClusterHost {
     this.#wasReady = true
   }
 
-  /** Others may have gone on without this node while it was away: it must not go on with its old data then, alone or with others of its kind. */
+  /**
+   * Others may have gone on without this node while it was away: it must not go on with its old data then, alone or
+   * with others of its kind.
+   */
   async #lookWhetherGivenUp(): Promise<void> {
     if (this.#outcast || this.#isOut || !(await isGivenUp(this.rejoin, this.#asker))) return
     this.#castOut(notLetIn(GIVEN_UP))

@@ -1,6 +1,6 @@
 /**
- * The facts that a node stores beside its Raft log to find its cluster again: the cluster's id and the other members' addresses. The log cannot supply them at
- * startup, because the node does not yet know which entries are committed.
+ * The facts that a node stores beside its Raft log to find its cluster again: the cluster's id and the other members'
+ * addresses. The log cannot supply them at startup, because the node does not yet know which entries are committed.
  */
 import {isSettingList, type StoredSetting} from '../../core/cluster/map/catalog.ts'
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
@@ -30,7 +30,10 @@ export interface Stored {
   readonly storage: RaftStorage
   readonly state: RaftState | null
   readonly facts: Readonly<Record<string, unknown>> | null
-  /** The node has left a cluster that lives on in the logs of other nodes. It takes part in no other cluster unless an operator says so. */
+  /**
+   * The node has left a cluster that lives on in the logs of other nodes. It takes part in no other cluster unless an
+   * operator says so.
+   */
   readonly isBound?: boolean
 }
 
@@ -133,8 +136,8 @@ export function keptAddresses(facts: Facts): readonly NodeAddress[] {
 }
 
 /**
- * Where the others are or were, as far as this node knows. Who is told to join some of those that it remembers is told of that cluster: it asks all of them then,
- * since the one that kept the data may not be among those that were named.
+ * Where the others are or were, as far as this node knows. Who is told to join some of those that it remembers is told
+ * of that cluster: it asks all of them then, since the one that kept the data may not be among those that were named.
  */
 export function whomToAsk(join: readonly NodeAddress[], facts: Facts): readonly NodeAddress[] {
   if (namesOthers(join, facts)) return join
@@ -156,7 +159,10 @@ export function hasLeft(facts: Facts): boolean {
   return facts?.['peers'] instanceof Array && facts['peers'].length === 0 && keptAddresses(facts).length > 0
 }
 
-/** `peers`: those to dial at once at the next start; none if the node has left. `users`: those that hold, since the map may be of the past. */
+/**
+ * `peers`: those to dial at once at the next start; none if the node has left. `users`: those that hold, since the map
+ * may be of the past.
+ */
 export function factsOf(
   map: ClusterMap,
   self: MemberInfo,

@@ -1,4 +1,7 @@
-/** Reports whether this node can write its Raft log, both in the node's log and through the engine (CLUSTER STATE, /readyz). */
+/**
+ * Reports whether this node can write its Raft log, both in the node's log and through the engine (CLUSTER STATE,
+ * /readyz).
+ */
 import type {Engine} from '../../core/engine.ts'
 import type {KvError} from '../../errors.ts'
 import type {NodeLog} from '../log.ts'

@@ -73,7 +73,10 @@ export function requireData({isVoterOnly, dataLog}: ClusterDriverOptions): void 
   throw new KvError('E_JOIN', what, 'name a node of the cluster with --join host:port')
 }
 
-/** What the node's last life knew of its cluster. Errors: E_RAFT_STORE; E_LEVEL if that has gone on to what this kv does not know. */
+/**
+ * What the node's last life knew of its cluster. Errors: E_RAFT_STORE; E_LEVEL if that has gone on to what this kv does
+ * not know.
+ */
 export async function openStore(dataDir: DataDir | null): Promise<Stored> {
   if (dataDir === null) return {storage: new MemoryRaftStore(), state: null, facts: null}
   const {store, state, facts} = await RaftStore.open(dataDir.path, nodeRaftFileSystem, {

@@ -1,6 +1,6 @@
 /**
- * Checks that no other node has this node's id, before it resumes from its Raft state. The lock in a copied data dir does not protect the copy. A node started
- * from it would vote and acknowledge in the name of a live node.
+ * Checks that no other node has this node's id, before it resumes from its Raft state. The lock in a copied data dir
+ * does not protect the copy. A node started from it would vote and acknowledge in the name of a live node.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {KvError} from '../../errors.ts'
@@ -12,8 +12,9 @@ const TIMEOUT_MS = 400
 const FRESH_MS = 500
 
 /**
- * Checks while the node loads its data, so that the timeout does not add to a short start. Resolves as `loading` does. `others`: of its cluster, as it
- * remembers them; `lastAt`: where it was itself, null: not known. Errors: those of `loading`, E_DATA_DIR_IN_USE.
+ * Checks while the node loads its data, so that the timeout does not add to a short start. Resolves as `loading` does.
+ * `others`: of its cluster, as it remembers them; `lastAt`: where it was itself, null: not known. Errors: those of
+ * `loading`, E_DATA_DIR_IN_USE.
  */
 export async function requireOnlyWhile<T>(
   loading: Promise<T>,

@@ -1,4 +1,7 @@
-/** A joining node's first step. It asks the given addresses, on their client port, whether they are kv nodes and which peers they have. */
+/**
+ * A joining node's first step. It asks the given addresses, on their client port, whether they are kv nodes and which
+ * peers they have.
+ */
 import {formatAddress, isLoopback, unmapped, type Address} from '../../base/address.ts'
 import type {Connection} from '../../client/connection/connection.ts'
 import {NoAnswer} from '../../client/connection/socket.ts'
@@ -54,13 +57,19 @@ export interface Asker {
   /** Its `--host`; `host` is what others are told. */
   readonly listensOn: string
   readonly access: NodeAccess
-  /** It belongs to nobody: only who is in a cluster itself can tell of one, and not who remembers the one that has ended. */
+  /**
+   * It belongs to nobody: only who is in a cluster itself can tell of one, and not who remembers the one that has
+   * ended.
+   */
   readonly isFree?: boolean
   /** The cluster that it is of and returns to; absent or empty: none. */
   readonly clusterId?: string
 }
 
-/** Asks the named nodes, one after the other; the first that knows others than ourselves decides. Never rejects: a problem is an answer. */
+/**
+ * Asks the named nodes, one after the other; the first that knows others than ourselves decides. Never rejects: a
+ * problem is an answer.
+ */
 export async function findPeers(addresses: readonly Address[], self: Asker): Promise<PeersFound> {
   const problems: string[] = []
   let isElsewhere = false
@@ -136,8 +145,8 @@ const GIVEN_UP_HINT =
   'its data dir is older than that. Start it with another --data-dir and --join host:port: it gets its data from the others'
 
 /**
- * Has its cluster gone on without this node, as a person decided (core/cluster/survivor.ts)? Not if others that it knows are in a cluster with it: then that one is
- * alive after all. Asks all at once; never rejects.
+ * Has its cluster gone on without this node, as a person decided (core/cluster/survivor.ts)? Not if others that it
+ * knows are in a cluster with it: then that one is alive after all. Asks all at once; never rejects.
  */
 export async function isGivenUp(addresses: readonly Address[], self: Asker): Promise<boolean> {
   const {answers: found} = await askOthers(addresses, self)
@@ -175,8 +184,9 @@ export async function ask(address: Address, self: Asker, timeoutMs = TIMEOUT_MS)
 }
 
 /**
- * Nodes on different machines must not be known as 127.0.0.1 or the like, as one is that listens there, or on every address and was told no other: each would look
- * for the others on its own machine. `itsHost`: how the one that was asked is known. Errors: E_ADDRESS, with the flag that is missing.
+ * Nodes on different machines must not be known as 127.0.0.1 or the like, as one is that listens there, or on every
+ * address and was told no other: each would look for the others on its own machine. `itsHost`: how the one that was
+ * asked is known. Errors: E_ADDRESS, with the flag that is missing.
  */
 export function requireReach(
   {local, remote}: Connection['ends'],

@@ -1,18 +1,22 @@
 /**
- * Takes a stopping node out of its cluster. The node asks to leave, and waits until other nodes have all its buckets and the map no longer lists it.
+ * Takes a stopping node out of its cluster. The node asks to leave, and waits until other nodes have all its buckets
+ * and the map no longer lists it.
  *
  *   other nodes stay       -> it is removed from the map, and disconnects
- *   all leave at once      -> all but one are removed; that one keeps everything and stops as the last node (shutdown.ts)
+ *   all leave at once      -> all but one are removed; that one keeps everything and stops as the last node
+ *                          (shutdown.ts)
  *   only voters, data logs -> no node could take its buckets, so it is the last node too
  *
- * If no node has the memory for its last copies, it stops in place: it stays a member, and those buckets wait for its return.
+ * If no node has the memory for its last copies, it stops in place: it stays a member, and those buckets wait for its
+ * return.
  *
- * If all nodes leave, the one with the most copies stays to the end. They rarely ask at the same moment, and whatever the first has given away by then would
- * have to be copied back. The last node stays connected to the removed ones until they disconnect, because no other node could tell them.
+ * If all nodes leave, the one with the most copies stays to the end. They rarely ask at the same moment, and whatever
+ * the first has given away by then would have to be copied back. The last node stays connected to the removed ones
+ * until they disconnect, because no other node could tell them.
  *
- * The last node ends its cluster, and its next start creates a new one from the savefile. The exception is when data logs or voters remain whose votes it does
- * not need. It then keeps the Raft log beside its savefile and the same cluster continues, because a data log belongs to one cluster and its epochs must
- * continue.
+ * The last node ends its cluster, and its next start creates a new one from the savefile. The exception is when data
+ * logs or voters remain whose votes it does not need. It then keeps the Raft log beside its savefile and the same
+ * cluster continues, because a data log belongs to one cluster and its epochs must continue.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {holdsNothing} from '../../core/execution/topology/bucket-health.ts'
@@ -21,7 +25,9 @@ import type {Cluster} from '../../core/cluster/cluster.ts'
 const POLL_MS = 10
 /** Each look may run the planner. */
 const ROOM_POLL_MS = 500
-/** A node that leaves, holds nothing and has not heard of a leader for so long need not wait to be removed from the map. */
+/**
+ * A node that leaves, holds nothing and has not heard of a leader for so long need not wait to be removed from the map.
+ */
 const LEADERLESS_MS = 2_000
 /** How long the last node waits for those who are out and do not know it yet. */
 const LAST_LINGER_MS = 5_000
@@ -48,9 +54,10 @@ export async function leaveCluster(cluster: Cluster, leaving: Leaving): Promise<
 }
 
 /**
- * Does the cluster outlive its last node with data? It waits for that one if other members live. It waits for one that is down and may come back with buckets
- * that nobody else has. And if there is a data log, stopped or not: a log is of one cluster, and could not go on with the one that a savefile begins. But only
- * if this node can agree with itself; it must not need the log node to start again.
+ * Does the cluster outlive its last node with data? It waits for that one if other members live. It waits for one that
+ * is down and may come back with buckets that nobody else has. And if there is a data log, stopped or not: a log is of
+ * one cluster, and could not go on with the one that a savefile begins. But only if this node can agree with itself; it
+ * must not need the log node to start again.
  */
 export function outlives({map, self, raft}: Cluster): boolean {
   const others = map.members.flatMap((other) => (other && other.id !== self.id ? [other] : []))

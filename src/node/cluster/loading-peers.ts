@@ -1,7 +1,8 @@
 /**
- * Polls nodes that are still loading their log. After all copies of a bucket have failed, the leader waits for those that may have newer data
- * (core/cluster/recovery/recovery.ts). A node that is reading a large log has not rejoined yet and cannot ask the leader to wait. But its client port reports
- * its progress, so the leader asks there, and waits while the node makes progress.
+ * Polls nodes that are still loading their log. After all copies of a bucket have failed, the leader waits for those
+ * that may have newer data (core/cluster/recovery/recovery.ts). A node that is reading a large log has not rejoined yet
+ * and cannot ask the leader to wait. But its client port reports its progress, so the leader asks there, and waits
+ * while the node makes progress.
  */
 import {isError, replyText} from '../../client/protocol/reply.ts'
 import {askNode, type NodeAccess} from './ask-node.ts'

@@ -18,8 +18,8 @@ export function logEvent(log: NodeLog, name: ClusterEvent, detail: Readonly<Reco
 }
 
 /**
- * An event of the cluster's history. Its fields stand under `event`, apart from the logger's own `time`. Every restart ends a process, so a node does not
- * warn about the end of its own last one. The other nodes do.
+ * An event of the cluster's history. Its fields stand under `event`, apart from the logger's own `time`. Every restart
+ * ends a process, so a node does not warn about the end of its own last one. The other nodes do.
  */
 export function logHistoryEvent(log: NodeLog, event: TimedEvent, selfId: string): void {
   const isOwnRestart = event.kind === 'node-down' && event.cause === 'restarted' && event.nodeId === selfId

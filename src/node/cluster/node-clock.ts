@@ -1,23 +1,29 @@
 /**
  * The cluster core's clock. It is monotonic, and detects time that the monotonic clock missed.
  *
- * Linux does not count a machine's suspend in its monotonic clock, and Node.js reads no clock that does. A node that woke up would use a lease that ended long
- * ago, and serve stale data. The wall clock keeps running during a suspend, so a sudden jump forward reveals one.
+ * Linux does not count a machine's suspend in its monotonic clock, and Node.js reads no clock that does. A node that
+ * woke up would use a lease that ended long ago, and serve stale data. The wall clock keeps running during a suspend,
+ * so a sudden jump forward reveals one.
  *
- *   wall clock ahead     a suspend or a change of the clock, which look the same. The time counts as passed. If the clock was only set, that
- *                        costs one request for a new lease
- *   wall clock back      it may have been set on waking, which would hide a suspend, so the machine's uptime is checked too
+ *   wall clock ahead     a suspend or a change of the clock, which look the same. The time counts as passed. If the
+ *                        clock was only set, that costs one request for a new lease
+ *   wall clock back      it may have been set on waking, which would hide a suspend, so the machine's uptime is checked
+ *                        too
  *   neither              the uptime is still checked at each tick; it is too expensive to check for every reply
  *
- * Only this node's own lease ends sooner (`Membership.slept`). For leases that it granted, it waits by the monotonic clock, which is never ahead of real time.
- * A leader whose wall clock was set forward must not treat a running lease as expired.
+ * Only this node's own lease ends sooner (`Membership.slept`). For leases that it granted, it waits by the monotonic
+ * clock, which is never ahead of real time. A leader whose wall clock was set forward must not treat a running lease as
+ * expired.
  */
 import {uptime} from 'node:os'
 import {assert} from '../../base/assert.ts'
 import {LEASE_MARGIN_MS} from '../../constants.ts'
 import type {Engine} from '../../core/engine.ts'
 
-/** The wall clock counts whole ms. What stays below this is within what leases leave for drift, and is noticed when it adds up. */
+/**
+ * The wall clock counts whole ms. What stays below this is within what leases leave for drift, and is noticed when it
+ * adds up.
+ */
 const WALL_STEP_MS = 5
 /** The time since the start of the machine comes in steps of 10 ms. */
 const UPTIME_STEP_MS = 30

@@ -1,4 +1,7 @@
-/** Opens the port for other nodes: the requested one, or the cluster port + 10,000, or any free port if that is in use. Peers are told which. */
+/**
+ * Opens the port for other nodes: the requested one, or the cluster port + 10,000, or any free port if that is in use.
+ * Peers are told which.
+ */
 import {PEER_PORT_OFFSET} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import type {NodeLog} from '../log.ts'

@@ -1,4 +1,7 @@
-/** Takes a stopping node through the phases of its stop duty (core/cluster/membership/stop-duty.ts), and tells the operator what the stop costs. */
+/**
+ * Takes a stopping node through the phases of its stop duty (core/cluster/membership/stop-duty.ts), and tells the
+ * operator what the stop costs.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {leavesForRestart} from '../../core/cluster/events/awaited-nodes.ts'
 import {countText} from '../../core/cluster/events/wording.ts'
@@ -14,7 +17,10 @@ const POLL_MS = 10
 
 /** Where the node's buckets are when its clients are sent away. */
 export interface Departure {
-  /** `left`: with other nodes, for good. `away`: their masters are, until it returns. Otherwise it keeps them, alone or with its whole cluster. */
+  /**
+   * `left`: with other nodes, for good. `away`: their masters are, until it returns. Otherwise it keeps them, alone or
+   * with its whole cluster.
+   */
   readonly path: 'left' | 'away' | 'in-place' | 'cluster'
   /** Why the stop is not the one that was asked for, or stops service. */
   readonly note?: string
@@ -22,7 +28,10 @@ export interface Departure {
 
 type StopEngine = Pick<Engine, 'cluster' | 'minReplicas' | 'maxAwayMs' | 'events'>
 
-/** Asks the cluster for a stop that it may refuse. Resolves to the reason if it does, and otherwise to null: the node must then stop. */
+/**
+ * Asks the cluster for a stop that it may refuse. Resolves to the reason if it does, and otherwise to null: the node
+ * must then stop.
+ */
 export async function announceStop(
   engine: StopEngine,
   {kind, isForced, isNow}: ShutdownOptions,
@@ -39,8 +48,8 @@ export async function announceStop(
 }
 
 /**
- * Resolves when the node has done its part. `leave`: hands over all buckets and leaves the cluster, unless its argument returns true first; it resolves to false
- * if the node keeps them.
+ * Resolves when the node has done its part. `leave`: hands over all buckets and leaves the cluster, unless its argument
+ * returns true first; it resolves to false if the node keeps them.
  */
 export async function depart(
   engine: StopEngine,
@@ -80,7 +89,9 @@ function notePlainStop({cluster, events}: StopEngine, why: string, log: NodeLog)
   events.propose()
 }
 
-/** The node has answered its clients. Resolves when the other nodes need nothing more from it; to true if they stop too. */
+/**
+ * The node has answered its clients. Resolves when the other nodes need nothing more from it; to true if they stop too.
+ */
 export async function withdraw(cluster: Cluster | null, isForced: () => boolean): Promise<boolean> {
   if (!cluster || cluster.stop.phase === 'running' || cluster.stop.phase === 'refused') return false
   cluster.stop.withdraw(cluster.now)

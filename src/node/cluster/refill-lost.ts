@@ -1,4 +1,7 @@
-/** Claims lost buckets for a node that starts with their content, or whose operator accepts that they are empty. It repeats the request until it has them. */
+/**
+ * Claims lost buckets for a node that starts with their content, or whose operator accepts that they are empty. It
+ * repeats the request until it has them.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
@@ -25,8 +28,9 @@ export interface Refill {
 }
 
 /**
- * Gives the cluster what it has lost and this node has. Resolves when that is done and in this node's log, or after a while if the cluster does not agree; at once as long as the cluster has no majority to agree
- * on it. Either way it goes on until it is done or the node stops. Errors: E_TARGET, those of `placed`.
+ * Gives the cluster what it has lost and this node has. Resolves when that is done and in this node's log, or after a
+ * while if the cluster does not agree; at once as long as the cluster has no majority to agree on it. Either way it
+ * goes on until it is done or the node stops. Errors: E_TARGET, those of `placed`.
  */
 export async function refillLost(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<void> {
   if (!wanted.brought && !wanted.acceptsLoss) return

@@ -1,4 +1,7 @@
-/** A name in `--join` may stand for several nodes, as the name of a headless service or of a scaled Compose service does. */
+/**
+ * A name in `--join` may stand for several nodes, as the name of a headless service or of a scaled Compose service
+ * does.
+ */
 import {lookup} from 'node:dns/promises'
 import {isIP} from 'node:net'
 import type {Address} from '../../base/address.ts'
@@ -9,8 +12,9 @@ export interface Target extends Address {
 }
 
 /**
- * Replaces each name that has several addresses with those addresses. A name with both IPv4 and IPv6 addresses lists each node twice, so only the family of
- * `ownHost` counts. Never rejects: a name that does not resolve stays, and fails when it is dialled.
+ * Replaces each name that has several addresses with those addresses. A name with both IPv4 and IPv6 addresses lists
+ * each node twice, so only the family of `ownHost` counts. Never rejects: a name that does not resolve stays, and fails
+ * when it is dialled.
  */
 export async function resolveAll(addresses: readonly Address[], ownHost: string): Promise<Target[]> {
   const ownFamily = isIP(ownHost) || 4

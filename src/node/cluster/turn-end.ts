@@ -1,10 +1,12 @@
 /**
  * The cluster's part in a turn of the event loop. It runs in one callback, after all sockets were read:
  *
- *   apply the peers' packets -> flush the core -> one write to each peer -> write the log -> replies leave (clients/turn.ts)
+ *   apply the peers' packets -> flush the core -> one write to each peer -> write the log -> replies leave
+ *   (clients/turn.ts)
  *
- * So a master's replicas work while it writes its log, and a replica acknowledges before it writes its own. Packets wait for this callback so that
- * one turn applies only so much of them. With `--fsync always` they do not wait: the log then syncs them in the thread pool, and the loop goes on.
+ * So a master's replicas work while it writes its log, and a replica acknowledges before it writes its own. Packets
+ * wait for this callback so that one turn applies only so much of them. With `--fsync always` they do not wait: the log
+ * then syncs them in the thread pool, and the loop goes on.
  *
  * Hot path: measured by `npm run bench`.
  */
@@ -18,7 +20,10 @@ import type {JournalFolder} from '../journal/journal-folder.ts'
 import type {PeerNet} from '../peer/peer-net.ts'
 import type {NodeClock} from './node-clock.ts'
 
-/** After so many bytes of packets the rest waits for the next turn, so that clients are served between the pieces of a snapshot ... */
+/**
+ * After so many bytes of packets the rest waits for the next turn, so that clients are served between the pieces of a
+ * snapshot ...
+ */
 export const APPLY_STEP_BYTES = 64 * 1024
 /** ... unless more than this would wait. Sockets are read whatever waits here, so this bounds the memory. */
 export const APPLY_WAITING_BYTES_MAX = 2 * SYNC_WINDOW_BYTES
@@ -134,7 +139,9 @@ export class TurnEnd implements TurnListener {
     }, GROUP_COMMIT_MS)
   }
 
-  /** Before replies leave: what they say is on its way to the disk, so that the death of this process does not lose it. */
+  /**
+   * Before replies leave: what they say is on its way to the disk, so that the death of this process does not lose it.
+   */
   beforeSend(): void {
     const cluster = this.#parts.cluster()
     if (!cluster?.journal?.isOn) return

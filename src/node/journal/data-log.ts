@@ -1,10 +1,13 @@
 /**
- * The data log of a data-log node. It writes what the core's recorder receives to a folder (src/datalog), and tells the core what is durable.
+ * The data log of a data-log node. It writes what the core's recorder receives to a folder (src/datalog), and tells the
+ * core what is durable.
  *
- *   core -> append -> [queue until the cluster's id is known] -> LogWriter -> durable(number) -> core -> acknowledgements to masters
+ *   core -> append -> [queue until the cluster's id is known] -> LogWriter -> durable(number) -> core ->
+ *   acknowledgements to masters
  *
- * A node that joins for the first time does not know its cluster's id yet. It receives nothing before it is admitted, so it opens the folder with the first
- * entry. A restarted node opens it at once, because it must tell the masters the log's position in each bucket.
+ * A node that joins for the first time does not know its cluster's id yet. It receives nothing before it is admitted,
+ * so it opens the folder with the first entry. A restarted node opens it at once, because it must tell the masters the
+ * log's position in each bucket.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {LOG_NOTE, keptRows} from '../../record/log-entry.ts'
@@ -162,8 +165,8 @@ export class DataLog implements LogSink {
 }
 
 /**
- * A data-log node that stops stays a member, and down: its masters keep for it what they can, and it comes back to what it has. But first nobody waits for it any
- * more; if that is not agreed in time its silence says so.
+ * A data-log node that stops stays a member, and down: its masters keep for it what they can, and it comes back to what
+ * it has. But first nobody waits for it any more; if that is not agreed in time its silence says so.
  */
 export async function endDuty(duty: LogDuty, isForced: () => boolean): Promise<true> {
   const until = performance.now() + END_MS

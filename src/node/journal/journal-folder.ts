@@ -1,14 +1,17 @@
 /**
- * A node's own log, in the folder `log` of its data dir. It has the same files as a data log and is written by the same code (src/datalog), so every tool for
- * data logs works on it.
+ * A node's own log, in the folder `log` of its data dir. It has the same files as a data log and is written by the same
+ * code (src/datalog), so every tool for data logs works on it.
  *
- *   start   this incarnation is added to log/lives.json -> the log is read into the empty engine -> the cluster decides whether that data
- *           is valid (core/cluster/map/returning-members.ts)
- *   then    core -> append -> writeNow before the turn's replies leave -> synced, at once or within a second -> the core is told
- *   fails   nothing is appended or buffered -> the folder is reopened once a second, until a write is durable -> the core gets the log's
- *           position and continues from it (core/cluster/replication/journal.ts). Damaged data is moved aside, since everything is still in memory
+ *   start   this incarnation is added to log/lives.json -> the log is read into the empty engine -> the cluster decides
+ *           whether that data is valid (core/cluster/map/returning-members.ts)
+ *   then    core -> append -> writeNow before the turn's replies leave -> synced, at once or within a second -> the
+ *           core is told
+ *   fails   nothing is appended or buffered -> the folder is reopened once a second, until a write is durable -> the
+ *           core gets the log's position and continues from it (core/cluster/replication/journal.ts). Damaged data is
+ *           moved aside, since everything is still in memory
  *
- * If the node is no longer a member of the log's cluster, the log is moved aside, not deleted, because that cluster may no longer have the data.
+ * If the node is no longer a member of the log's cluster, the log is moved aside, not deleted, because that cluster may
+ * no longer have the data.
  */
 import {readFile, rename, rm, stat, statfs} from 'node:fs/promises'
 import {dirname, join} from 'node:path'
@@ -38,7 +41,10 @@ import {LOG_FOLDER} from '../../datalog/rebuild/open-content.ts'
 import type {NodeLog} from '../log.ts'
 import type {JournalSink} from '../../record/log-entry.ts'
 
-/** A folder that could not be written is opened again only if its disk has so much room: else the first entries would fill it again. */
+/**
+ * A folder that could not be written is opened again only if its disk has so much room: else the first entries would
+ * fill it again.
+ */
 const DISK_ROOM_BYTES = 4 * 1024 * 1024
 const INCARNATIONS_FILE = 'lives.json'
 const OF_ANOTHER =
@@ -218,7 +224,10 @@ export class JournalFolder implements JournalSink {
     this.#retryPause.abort()
   }
 
-  /** Writes what was appended, so that the death of this process loses nothing that clients are told next. True if more is durable now. */
+  /**
+   * Writes what was appended, so that the death of this process loses nothing that clients are told next. True if more
+   * is durable now.
+   */
   writeNow(): boolean {
     return this.#writer?.writeNow() ?? false
   }

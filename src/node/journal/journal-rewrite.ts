@@ -1,7 +1,8 @@
 /**
  * Rewrites a node's journal before it has grown too large: for BGREWRITEAOF, or on an idle node (idle-rewrite.ts).
  *
- *   a new segment begins -> every bucket gets a new snapshot -> that segment is sealed, which makes them durable -> upkeep removes the older ones
+ *   a new segment begins -> every bucket gets a new snapshot -> that segment is sealed, which makes them durable ->
+ *   upkeep removes the older ones
  *
  * The old files stay valid until the last step, so a crash or failure at any point loses nothing.
  */
@@ -39,7 +40,8 @@ export async function rewriteJournal(dir: string, writer: FolderWriter, host: Re
   const last = rotate('begins')
   // A seal is enough for one turn.
   await pause(0)
-  // Again and again: a copy that was coming in has its beginning in an old segment, and can be renewed only when it is whole.
+  // Again and again: a copy that was coming in has its beginning in an old segment, and can be renewed only when it is
+  // whole.
   for (let needed = writer.neededBy(last); needed.length > 0; needed = writer.neededBy(last)) {
     host.renew(needed.slice(0, RENEWALS_MAX))
     await pause(LOOK_MS)

@@ -1,4 +1,7 @@
-/** A node's progress in reading its own log at startup, for its clients and for the nodes that wait for it (loading-peers.ts). */
+/**
+ * A node's progress in reading its own log at startup, for its clients and for the nodes that wait for it
+ * (loading-peers.ts).
+ */
 import {stat} from 'node:fs/promises'
 import {nodeLogFileSystem} from '../../datalog/log-fs.ts'
 import {listSegments} from '../../datalog/segment/segment-files.ts'

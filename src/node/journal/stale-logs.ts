@@ -1,6 +1,7 @@
 /**
- * Looks after the stale copies in a data dir. It keeps the note in the node's own log current (datalog/stale-note.ts). It also deletes the logs that were set
- * aside after a plain stop, `log.stale` and `log.stale-N`, once every bucket of their cluster has all its copies again.
+ * Looks after the stale copies in a data dir. It keeps the note in the node's own log current (datalog/stale-note.ts).
+ * It also deletes the logs that were set aside after a plain stop, `log.stale` and `log.stale-N`, once every bucket of
+ * their cluster has all its copies again.
  */
 import {readdir, rm} from 'node:fs/promises'
 import {basename, dirname, join} from 'node:path'

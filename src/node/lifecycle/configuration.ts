@@ -1,6 +1,7 @@
 /**
- * The node's half of its configuration. The command line (cli/config/) reads the file and turns most directives into options; what needs the engine is checked and
- * applied here. A node does that before it takes a port or loads data, so a mistake leaves nothing half applied.
+ * The node's half of its configuration. The command line (cli/config/) reads the file and turns most directives into
+ * options; what needs the engine is checked and applied here. A node does that before it takes a port or loads data, so
+ * a mistake leaves nothing half applied.
  */
 import {mainName} from '../../protocol/settings.ts'
 import {FIXED} from '../../core/commands/server/config/config-fixed.ts'

@@ -9,9 +9,10 @@
  *   users-seen.json               see security/users-file-edits.ts
  *   dump.save                     what SAVE and BGSAVE write without --save-file
  *
- * Raft requires that a voter forgets nothing. A member that lost its Raft folder would vote with an empty log, and could elect a node that lacks committed
- * entries. So such a node takes a new id. The last node of a cluster has no Raft folder either, but drops it on purpose (`isMember` is false). Older versions
- * did not write that field, and there a folder that was moved aside shows it.
+ * Raft requires that a voter forgets nothing. A member that lost its Raft folder would vote with an empty log, and
+ * could elect a node that lacks committed entries. So such a node takes a new id. The last node of a cluster has no
+ * Raft folder either, but drops it on purpose (`isMember` is false). Older versions did not write that field, and there
+ * a folder that was moved aside shows it.
  */
 import {randomBytes} from 'node:crypto'
 import {access, readdir, readFile} from 'node:fs/promises'
@@ -50,7 +51,9 @@ export class DataDir {
     this.#lock = lock
   }
 
-  /** Makes the folder if need be and locks it. `flag`: by which another is named. Errors: E_DATA_DIR, E_DATA_DIR_IN_USE. */
+  /**
+   * Makes the folder if need be and locks it. `flag`: by which another is named. Errors: E_DATA_DIR, E_DATA_DIR_IN_USE.
+   */
   static async open(path: string, flag = '--data-dir', log: NodeLog = SILENT_LOG): Promise<DataDir> {
     let lock: FolderLock
     let lose: (error: FolderLost) => void
@@ -69,7 +72,9 @@ export class DataDir {
     }
   }
 
-  /** To be told before Raft's folder has anything that counts, and before it is removed for good. Errors: the disk's. */
+  /**
+   * To be told before Raft's folder has anything that counts, and before it is removed for good. Errors: the disk's.
+   */
   async noteMember(isMember: boolean): Promise<void> {
     if (this.#isMember === isMember) return
     await this.confirm()

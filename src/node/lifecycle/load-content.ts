@@ -1,7 +1,8 @@
 /**
- * `--load`: a node that creates a cluster starts with the content of backups, logs, savefiles or Redis' files. With `--accept-loss`, a node of an existing
- * cluster restores only the buckets that the cluster has lost. That takes a second flag so that a node that a supervisor restarts with the same flags does not
- * bring back old content. The files are not changed.
+ * `--load`: a node that creates a cluster starts with the content of backups, logs, savefiles or Redis' files. With
+ * `--accept-loss`, a node of an existing cluster restores only the buckets that the cluster has lost. That takes a
+ * second flag so that a node that a supervisor restarts with the same flags does not bring back old content. The files
+ * are not changed.
  *
  * Records go from temporary files straight into the engine, bucket by bucket, so nothing is in memory twice.
  */
@@ -34,8 +35,9 @@ export interface ContentLoaded {
 }
 
 /**
- * Brings the content that `options.load` names into the empty engine; null: it names none. Errors: E_USAGE if this node must not begin with it, if buckets are
- * missing and their loss is not accepted, or if protected data would be open; E_TARGET if it does not fit the memory limit; those of the files.
+ * Brings the content that `options.load` names into the empty engine; null: it names none. Errors: E_USAGE if this node
+ * must not begin with it, if buckets are missing and their loss is not accepted, or if protected data would be open;
+ * E_TARGET if it does not fit the memory limit; those of the files.
  */
 export async function loadContent(
   engine: Engine,

@@ -1,4 +1,7 @@
-/** `--load` of RDB and append-only files. Their keys go straight into the engine, which is thrown away if anything is wrong with them. */
+/**
+ * `--load` of RDB and append-only files. Their keys go straight into the engine, which is thrown away if anything is
+ * wrong with them.
+ */
 import {wantedSpread} from './loaded-config.ts'
 import {Refusal} from '../../core/execution/script/shebang.ts'
 import {CATALOG_LIBRARY_BYTES_MAX} from '../../constants.ts'

@@ -1,4 +1,7 @@
-/** The settings and the fsync mode with which `--load` creates a cluster. Those of the file count, unless this start names its own. */
+/**
+ * The settings and the fsync mode with which `--load` creates a cluster. Those of the file count, unless this start
+ * names its own.
+ */
 import {spreadDatabase, type Spread} from '../../base/spread.ts'
 import {DATABASES_DEFAULT} from '../../constants.ts'
 import {formatEvents} from '../../core/storage/changes/events.ts'

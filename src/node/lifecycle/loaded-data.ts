@@ -1,4 +1,7 @@
-/** The data that a node loads at startup, from a savefile or a data log. It is loaded before the node joins its cluster, which then decides what is kept. */
+/**
+ * The data that a node loads at startup, from a savefile or a data log. It is loaded before the node joins its cluster,
+ * which then decides what is kept.
+ */
 import type {Spread} from '../../base/spread.ts'
 import {bucketsWhere} from '../../base/bucket-ranges.ts'
 import {FEATURE_LEVEL, LEVEL_FIRST} from '../../base/feature-level.ts'
@@ -15,9 +18,15 @@ export interface Brought {
   has(bucket: number): boolean
   /** May the bucket, which the cluster has lost, go on with it? Not with an older state than the one that was lost. */
   mayRestore(bucket: number, map: ClusterMap): boolean
-  /** `--load` named it: in a cluster that goes on `--accept-loss` allows that, and gives nothing up. Another file may have the rest. */
+  /**
+   * `--load` named it: in a cluster that goes on `--accept-loss` allows that, and gives nothing up. Another file may
+   * have the rest.
+   */
   readonly isNamed: boolean
-  /** The feature level that a cluster begins at which is founded with it: it does not rise by itself. Undefined: the newest. */
+  /**
+   * The feature level that a cluster begins at which is founded with it: it does not rise by itself. Undefined: the
+   * newest.
+   */
   readonly level: number | undefined
   /** Scripts, functions and settings, for such a cluster: one that goes on has its own. */
   readonly catalog?: RecordedCatalog | undefined
@@ -26,8 +35,9 @@ export interface Brought {
 }
 
 /**
- * A savefile's content. The epoch says whether somebody else was master since it was written: to lose a bucket makes it one higher, and each new master, too.
- * `isAlone`: there was nobody else; what the node saved last is all there is, as with Redis.
+ * A savefile's content. The epoch says whether somebody else was master since it was written: to lose a bucket makes it
+ * one higher, and each new master, too. `isAlone`: there was nobody else; what the node saved last is all there is, as
+ * with Redis.
  */
 function broughtBySavefile({summary, epochs}: LoadResult, isAlone: boolean, placed: Brought['placed']): Brought {
   const has = (bucket: number): boolean => epochs === null || epochs[bucket] !== 0
@@ -62,8 +72,8 @@ export function broughtBy(
 }
 
 /**
- * What a cluster is founded with beside its data. `users`: those that the founder knew last or has in its file; they go before those that were brought, which
- * may be older. Users need the newest feature level.
+ * What a cluster is founded with beside its data. `users`: those that the founder knew last or has in its file; they go
+ * before those that were brought, which may be older. Users need the newest feature level.
  */
 export function foundingWith(
   brought: Brought | null,

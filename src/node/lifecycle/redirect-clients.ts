@@ -1,6 +1,7 @@
 /**
- * The last step for the clients of a stopping node whose buckets have other masters. The node sends standalone clients elsewhere, answers cluster clients with
- * MOVED for `--redirect-time`, and then closes their connections. It does not wait when no client is connected.
+ * The last step for the clients of a stopping node whose buckets have other masters. The node sends standalone clients
+ * elsewhere, answers cluster clients with MOVED for `--redirect-time`, and then closes their connections. It does not
+ * wait when no client is connected.
  */
 
 /** How long clients may take to read their last replies. */

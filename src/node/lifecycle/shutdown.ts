@@ -1,20 +1,24 @@
 /**
- * Shuts a node down. The shutdown runs once, whatever triggers it (a signal, SHUTDOWN, `stop()`). The parts then stop in this order:
+ * Shuts a node down. The shutdown runs once, whatever triggers it (a signal, SHUTDOWN, `stop()`). The parts then stop
+ * in this order:
  *
  *   hand buckets to other nodes -> redirect clients for a while -> close clients -> statistics -> lock
  *
  * or, if it keeps its buckets, as the last node or with its whole cluster:
  *
- *   serve what has arrived -> refuse new clients, pause writes -> finish jobs -> complete the log -> save -> refuse the paused writes
+ *   serve what has arrived -> refuse new clients, pause writes -> finish jobs -> complete the log -> save -> refuse the
+ *   paused writes
  *   -> close clients -> withdraw from the cluster -> statistics -> lock
  *
  * A node that restarts hands over its masters and redirects its clients, and then takes the second path without a save.
  *
- * Reads are served until the end. If the save fails, the shutdown is cancelled: the node accepts clients again and loses nothing. A second signal forces the
- * stop without further waiting or saving, and the reason says what was lost. A stop that leaves an incomplete log exits with 1.
+ * Reads are served until the end. If the save fails, the shutdown is cancelled: the node accepts clients again and
+ * loses nothing. A second signal forces the stop without further waiting or saving, and the reason says what was lost.
+ * A stop that leaves an incomplete log exits with 1.
  *
- * A cluster without a majority serves nothing, but has all its data in memory. So a node that finds no node to take its buckets for 2 s saves all its copies,
- * including its replicas, as a snapshot. No start loads that file automatically, because only the cluster knows whether another node has newer data.
+ * A cluster without a majority serves nothing, but has all its data in memory. So a node that finds no node to take its
+ * buckets for 2 s saves all its copies, including its replicas, as a snapshot. No start loads that file automatically,
+ * because only the cluster knows whether another node has newer data.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {EXIT, KvError} from '../../errors.ts'
@@ -30,8 +34,8 @@ const CLOSE_MS = 5_000
 const POLL_MS = 5
 const PROGRESS_MS = 2_000
 /**
- * Connections and requests from before the stop wait in the kernel. The node waits for them so many times POLL_MS. It does not go by the clock, because
- * Node.js accepts one connection in each poll, however long the poll takes.
+ * Connections and requests from before the stop wait in the kernel. The node waits for them so many times POLL_MS. It
+ * does not go by the clock, because Node.js accepts one connection in each poll, however long the poll takes.
  */
 const QUIET_POLLS = 4
 const ARRIVED_POLLS = 50
@@ -55,7 +59,10 @@ export interface ShutdownParts extends RedirectParts {
   listenAgain(): Promise<void>
   /** Hands over what the order and the cluster allow. Absent outside of a cluster. */
   readonly depart?: (order: StopOrder, isForced: () => boolean) => Promise<Departure>
-  /** Tells the cluster that this node owes no reply. Resolves when the others need nothing more from it; to true if they stop too. */
+  /**
+   * Tells the cluster that this node owes no reply. Resolves when the others need nothing more from it; to true if they
+   * stop too.
+   */
   readonly withdraw?: (isForced: () => boolean) => Promise<boolean>
   /** Describes the work that delays the stop, for the log. */
   readonly workLeft?: () => string
@@ -93,7 +100,10 @@ export interface ShutdownParts extends RedirectParts {
   hasSaved(): boolean
   cancelSave(): void
   keyCount(): number
-  /** Statistics stop, locks are given back: the last things. `isOver`: in good order; a cluster whose last node this was has ended. */
+  /**
+   * Statistics stop, locks are given back: the last things. `isOver`: in good order; a cluster whose last node this was
+   * has ended.
+   */
   finish(isOver: boolean): Promise<void>
 }
 
@@ -138,7 +148,9 @@ export class Shutdown {
     return this.join(cause, orderOfSignal(this.#parts.onStop?.()))
   }
 
-  /** Fires the event, or waits for its end if it was fired already: nothing is lost because two clients send SHUTDOWN. */
+  /**
+   * Fires the event, or waits for its end if it was fired already: nothing is lost because two clients send SHUTDOWN.
+   */
   async join(cause: string, options: StopOrder = DEFAULT_OPTIONS): Promise<NodeExit> {
     if (this.#running) return this.#running
     this.#parts.log.info({cause}, 'shutting down')
@@ -223,7 +235,10 @@ export class Shutdown {
     return exit
   }
 
-  /** After a change of the fsync mode, or after a disk has failed, memory is ahead of the log by whole buckets. There is no time limit: a second signal is one. */
+  /**
+   * After a change of the fsync mode, or after a disk has failed, memory is ahead of the log by whole buckets. There is
+   * no time limit: a second signal is one.
+   */
   async #completeLog(): Promise<void> {
     const parts = this.#parts
     if (this.#failure !== null || !parts.isLogBehind()) return
@@ -231,7 +246,10 @@ export class Shutdown {
     await this.#until(() => !parts.isLogBehind() || this.#failure !== null, Infinity)
   }
 
-  /** The replies of the nodes that stop with this one need it: its copies, its vote, and its answer to the writes that they have passed on. */
+  /**
+   * The replies of the nodes that stop with this one need it: its copies, its vote, and its answer to the writes that
+   * they have passed on.
+   */
   async #drainTogether(drained: ShutdownParts['drained']): Promise<void> {
     const parts = this.#parts
     parts.release(true)
@@ -262,7 +280,10 @@ export class Shutdown {
     })
   }
 
-  /** True if the file was written. A failure calls the stop off, unless `mayFail` is set or a second request has forced the stop. */
+  /**
+   * True if the file was written. A failure calls the stop off, unless `mayFail` is set or a second request has forced
+   * the stop.
+   */
   async #save(mayFail: boolean): Promise<boolean> {
     const parts = this.#parts
     try {

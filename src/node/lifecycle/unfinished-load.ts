@@ -1,6 +1,7 @@
 /**
- * A node that creates a cluster from loaded content serves no client until its log has all of it. If it dies before that, its log has some buckets and lacks
- * others, and nothing in its data dir has ever been acknowledged. The file `loading.json` says so: the next start discards that cluster, and loads again.
+ * A node that creates a cluster from loaded content serves no client until its log has all of it. If it dies before
+ * that, its log has some buckets and lacks others, and nothing in its data dir has ever been acknowledged. The file
+ * `loading.json` says so: the next start discards that cluster, and loads again.
  */
 import {existsSync} from 'node:fs'
 import {readFile, rm} from 'node:fs/promises'

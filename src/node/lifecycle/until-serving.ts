@@ -1,8 +1,10 @@
 /**
- * The last step of a node's start. A node that creates a cluster, or restarts as its only member, serves at once. A node that joins gets its buckets later.
+ * The last step of a node's start. A node that creates a cluster, or restarts as its only member, serves at once. A
+ * node that joins gets its buckets later.
  *
- * Clients that connect meanwhile are kept waiting, because that is brief and spares them an error. But a node whose cluster has no majority waits for an
- * operator. Its clients must be told so, and its `CLUSTER STATE` says what it waits for.
+ * Clients that connect meanwhile are kept waiting, because that is brief and spares them an error. But a node whose
+ * cluster has no majority waits for an operator. Its clients must be told so, and its `CLUSTER STATE` says what it
+ * waits for.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {NO_NODE} from '../../core/cluster/map/layout.ts'
@@ -38,8 +40,8 @@ export async function untilAdmitted(timeoutMs: number, admission: Admission): Pr
 }
 
 /**
- * Settles as the search for the cluster does, or resolves earlier when other members have admitted the node. Nodes that start together do not answer
- * each other's search before their own has ended.
+ * Settles as the search for the cluster does, or resolves earlier when other members have admitted the node. Nodes that
+ * start together do not answer each other's search before their own has ended.
  */
 export async function unlessAdmitted<T>(search: Promise<T>, cluster: () => Cluster | null): Promise<T | null> {
   const admitted = Promise.withResolvers<null>()
@@ -50,7 +52,10 @@ export async function unlessAdmitted<T>(search: Promise<T>, cluster: () => Clust
   return Promise.race([search, admitted.promise]).finally(() => clearInterval(timer))
 }
 
-/** Resolves when a node that is alone, or came back with what only it may have, serves all that is not lost, or after `timeoutMs`. */
+/**
+ * Resolves when a node that is alone, or came back with what only it may have, serves all that is not lost, or after
+ * `timeoutMs`.
+ */
 export async function untilServing(cluster: Cluster, timeoutMs: number): Promise<void> {
   const until = performance.now() + timeoutMs
   const isAwaited = (): boolean =>
@@ -74,8 +79,8 @@ export function serve(server: ClientServer, engine: Engine): void {
 }
 
 /**
- * To read a large log takes minutes. Clients that connect meanwhile are kept waiting for a moment, as ever, and then told in Redis' words, until `serve`. `isShut`: it
- * must not listen to any. Resolves and rejects as `loading` does.
+ * To read a large log takes minutes. Clients that connect meanwhile are kept waiting for a moment, as ever, and then
+ * told in Redis' words, until `serve`. `isShut`: it must not listen to any. Resolves and rejects as `loading` does.
  */
 export function openWhileLoading<T>(
   server: ClientServer,
@@ -92,8 +97,9 @@ export function openWhileLoading<T>(
 }
 
 /**
- * Serves clients before the start is over if the cluster does not let this node in soon: with CLUSTERDOWN for their data, and PING, INFO and CLUSTER as ever.
- * `isShut`: it must not, because its users are not known before. A node that was let in, and writes loaded content to its log, answers LOADING. Resolves and rejects as the start does.
+ * Serves clients before the start is over if the cluster does not let this node in soon: with CLUSTERDOWN for their
+ * data, and PING, INFO and CLUSTER as ever. `isShut`: it must not, because its users are not known before. A node that
+ * was let in, and writes loaded content to its log, answers LOADING. Resolves and rejects as the start does.
  */
 export function openWhenLate(
   server: ClientServer,

@@ -1,8 +1,9 @@
 /**
  * While kv follows a single server, the standalone port passes its commands to that server (protocol/migration.ts).
  *
- * To a batch sender (routing/sender/batch-sender.ts) the old server is one more master, behind a tunnel that ends in this process. So a cutover is a
- * change of master like any other: requests are handed back, wait, and go to the database's own master.
+ * To a batch sender (routing/sender/batch-sender.ts) the old server is one more master, behind a tunnel that ends in
+ * this process. So a cutover is a change of master like any other: requests are handed back, wait, and go to the
+ * database's own master.
  */
 import {formatAddress} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
@@ -34,7 +35,9 @@ export class Passing implements MigrationSource {
     this.#log = log
   }
 
-  /** Null: requests must wait. Without its lease a node may not have heard of the cutover, and would read old values. */
+  /**
+   * Null: requests must wait. Without its lease a node may not have heard of the cutover, and would read old values.
+   */
   get target(): PassingTarget | null {
     const {following, cluster} = this.engine
     const {migration, login} = following

@@ -1,9 +1,10 @@
 /**
- * One session's connection to the old server. It takes the place of a forwarded session (routing/master/forwarded-session.ts): it reads the requests of a
- * tunnel's stream, and gives the replies and notes that a master would give.
+ * One session's connection to the old server. It takes the place of a forwarded session
+ * (routing/master/forwarded-session.ts): it reads the requests of a tunnel's stream, and gives the replies and notes
+ * that a master would give.
  *
- * It never closes its stream, because the batch sender would then take writes that were never sent for lost. When it ends, it waits for the replies that
- * are due, and hands back whatever comes next.
+ * It never closes its stream, because the batch sender would then take writes that were never sent for lost. When it
+ * ends, it waits for the replies that are due, and hands back whatever comes next.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
@@ -47,7 +48,9 @@ interface Owner {
   unblock(target: PassingTarget, clientId: string): Promise<boolean>
 }
 
-/** A reply that the old server owes: to one of the client's requests, or to one of this file's own, which `take` gets. */
+/**
+ * A reply that the old server owes: to one of the client's requests, or to one of this file's own, which `take` gets.
+ */
 interface Due {
   readonly kind: 'read' | 'write' | 'blocking' | 'transaction' | 'own'
   readonly take?: (reply: Buffer) => void
@@ -212,8 +215,9 @@ export class SourceConnection implements StreamReader, ReplySink {
   }
 
   /**
-   * True if the connection has the right user for these requests. The node has checked their permissions, so the follower's user will do, but only the old
-   * server sees which keys a script or SORT uses. For those a user with limited permissions logs in there, and stays logged in.
+   * True if the connection has the right user for these requests. The node has checked their permissions, so the
+   * follower's user will do, but only the old server sees which keys a script or SORT uses. For those a user with
+   * limited permissions logs in there, and stays logged in.
    */
   #logIn(requests: readonly Buffer[][]): boolean {
     const {users, table, following} = this.#owner.engine
@@ -232,8 +236,9 @@ export class SourceConnection implements StreamReader, ReplySink {
   }
 
   /**
-   * A script that one side knows must be known to the other, because a client may send its EVALSHA before or after the cutover. The old server does not give
-   * out its scripts. So one that only it knows gets NOSCRIPT now, while the client can still load it, and not in the middle of a connection later.
+   * A script that one side knows must be known to the other, because a client may send its EVALSHA before or after the
+   * cutover. The old server does not give out its scripts. So one that only it knows gets NOSCRIPT now, while the
+   * client can still load it, and not in the middle of a connection later.
    */
   #shareScript(args: Buffer[]): void {
     const [name, script] = args
@@ -256,7 +261,9 @@ export class SourceConnection implements StreamReader, ReplySink {
     }
   }
 
-  /** True if the XREAD has no `$`. That is replaced by an id, so that a repetition after the cutover misses no entry. */
+  /**
+   * True if the XREAD has no `$`. That is replaced by an id, so that a repetition after the cutover misses no entry.
+   */
   #resolveLastIds(args: Buffer[]): boolean {
     const streams = args.findIndex((arg) => arg.toString('latin1').toUpperCase() === 'STREAMS')
     const count = (args.length - streams - 1) / 2
@@ -323,7 +330,8 @@ export class SourceConnection implements StreamReader, ReplySink {
     try {
       while (this.#isUnblocking && !(await this.#owner.unblock(this.#target!, this.#clientId))) await sleep(UNBLOCK_MS)
     } catch {
-      // Without CLIENT UNBLOCK it closes its side. The server then sends what it has popped, if anything, and closes too.
+      // Without CLIENT UNBLOCK it closes its side. The server then sends what it has popped, if anything, and closes
+      // too.
       this.#socket?.end()
     }
   }
@@ -337,7 +345,10 @@ export class SourceConnection implements StreamReader, ReplySink {
     this.#goOn()
   }
 
-  /** The connection is gone, or of no use. If a write was under way, all that was sent gets an error. Otherwise it is sent again. */
+  /**
+   * The connection is gone, or of no use. If a write was under way, all that was sent gets an error. Otherwise it is
+   * sent again.
+   */
   #lose(problem?: string): void {
     if (this.#step === 'ended') return
     if (problem !== undefined) this.#owner.warn(problem)

@@ -4,7 +4,10 @@ import {PEER_PACKET_BYTES_MAX, PEER_BACKOFF_MS_MIN} from '../../constants.ts'
 
 /** Bytes that wait for one peer, sent or not yet; who would exceed it is told so and sends nothing. */
 export const PEER_QUEUE_BYTES_MAX = 256 * 1024 * 1024
-/** A frame of the peer protocol that is not a packet: hello, proof, refusal. It bounds what a stranger can make a node keep. */
+/**
+ * A frame of the peer protocol that is not a packet: hello, proof, refusal. It bounds what a stranger can make a node
+ * keep.
+ */
 export const PEER_CONTROL_BYTES_MAX = 512
 /** Cluster id and incarnation in a hello, each. */
 export const PEER_NAME_BYTES_MAX = 64

@@ -1,8 +1,9 @@
 /**
- * Decides when to dial one peer. The node with the smaller id dials, and retries with a growing pause. The other node waits a second longer each time and then
- * dials too, in case only its own connections get through.
+ * Decides when to dial one peer. The node with the smaller id dials, and retries with a growing pause. The other node
+ * waits a second longer each time and then dials too, in case only its own connections get through.
  *
- * After a reset both nodes dial at once, because a refused call tells the cluster that the peer's process has probably ended.
+ * After a reset both nodes dial at once, because a refused call tells the cluster that the peer's process has probably
+ * ended.
  */
 import {PEER_BACKOFF_MS_MIN} from '../../constants.ts'
 import {PEER_BACKOFF_MS_MAX} from './limits.ts'
@@ -11,7 +12,10 @@ import type {Link} from './peer-link.ts'
 /** The node with the larger id leaves dialling to the other one for so long. */
 const PEER_DIAL_DELAY_MS = 1_000
 
-/** The pauses before the calls after a reset. A dying process may close its port a moment after its connections, so one call is not enough. */
+/**
+ * The pauses before the calls after a reset. A dying process may close its port a moment after its connections, so one
+ * call is not enough.
+ */
 const PROBE_DELAYS_MS = [0, 10, 40]
 
 /** A node and where it listens for its peers. */
@@ -47,7 +51,9 @@ export class Dialer {
     else this.#schedule(waitForOther())
   }
 
-  /** The connection was lost after so long, or never came up (0): calls again after a pause, unless that is under way. */
+  /**
+   * The connection was lost after so long, or never came up (0): calls again after a pause, unless that is under way.
+   */
   retry(openMs: number): void {
     if (this.#timer || this.#call) return
     // Who talks and breaks off at once is dialled as seldom as one who does not answer.
@@ -78,7 +84,10 @@ export class Dialer {
     this.#backoffMs = PEER_BACKOFF_MS_MAX
   }
 
-  /** A connection is there, by whoever's call: no more calls. One that has said hello already is left to whoever decides. */
+  /**
+   * A connection is there, by whoever's call: no more calls. One that has said hello already is left to whoever
+   * decides.
+   */
   rest(): void {
     this.#probe = null
     this.#stopTimer()

@@ -7,8 +7,9 @@
  *    8  u32 LE  CRC32(bytes 0..4, payload)
  *   12  payload
  *
- * The head has its own check. Otherwise a damaged length would make the reader wait for bytes that never come, and swallow later frames. The layout of the head
- * and of the hello's first bytes is the same in every protocol version, so that an older node can still be told why it is refused.
+ * The head has its own check. Otherwise a damaged length would make the reader wait for bytes that never come, and
+ * swallow later frames. The layout of the head and of the hello's first bytes is the same in every protocol version, so
+ * that an older node can still be told why it is refused.
  */
 import {assert} from '../../base/assert.ts'
 import {PEER_PACKET_BYTES_MAX} from '../../constants.ts'
@@ -60,8 +61,8 @@ function bytesMaxOf(type: number): number {
 }
 
 /**
- * Takes a whole frame; true to go on reading. The payload belongs to the receiver: nothing writes to it again. (To keep a few
- * bytes for long, copy them: they may be a part of a larger buffer.)
+ * Takes a whole frame; true to go on reading. The payload belongs to the receiver: nothing writes to it again. (To keep
+ * a few bytes for long, copy them: they may be a part of a larger buffer.)
  */
 export type TakeFrame = (type: FrameType, payload: Buffer) => boolean
 
@@ -70,7 +71,10 @@ export type TakeFrame = (type: FrameType, payload: Buffer) => boolean
  * many chunks. Memory follows what has arrived, never what was announced.
  */
 export class FrameReader {
-  /** No packet is taken, however small, until this is set: who has not shown who it is cannot make us keep more than a control frame. */
+  /**
+   * No packet is taken, however small, until this is set: who has not shown who it is cannot make us keep more than a
+   * control frame.
+   */
   takesPackets = false
   readonly #take: TakeFrame
   /** The frame that is not all there yet. */
@@ -92,7 +96,10 @@ export class FrameReader {
     return this.#partial.length
   }
 
-  /** Takes the first `length` bytes of a chunk, which the caller may use again afterwards. Returns what is wrong with the stream, if anything is; it is then at its end. */
+  /**
+   * Takes the first `length` bytes of a chunk, which the caller may use again afterwards. Returns what is wrong with
+   * the stream, if anything is; it is then at its end.
+   */
   receive(chunk: Buffer, length = chunk.length): string | null {
     let off = 0
     while (off < length) {

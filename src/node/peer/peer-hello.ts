@@ -1,11 +1,13 @@
 /**
- * Identifies a peer and authenticates it with the cluster secret. Both sides send a hello at once, and each answers an acceptable hello with a proof:
+ * Identifies a peer and authenticates it with the cluster secret. Both sides send a hello at once, and each answers an
+ * acceptable hello with a proof:
  *
  *   hello   "kv-peer" | u8 version | nonce 32 | node id 20 | cluster id, incarnation: u8 length, UTF-8
  *   proof   HMAC-SHA256(secret, role | my hello | your hello), or nothing if no secret is set
  *
- * The secret is never sent. Both nonces are in both proofs, so a proof cannot be replayed. The role (which side dialled) makes the two proofs differ, so a
- * proof cannot be reflected to its author. The proof only authenticates. Encryption needs TLS.
+ * The secret is never sent. Both nonces are in both proofs, so a proof cannot be replayed. The role (which side
+ * dialled) makes the two proofs differ, so a proof cannot be reflected to its author. The proof only authenticates.
+ * Encryption needs TLS.
  */
 import {createHmac, randomBytes, timingSafeEqual} from 'node:crypto'
 import {assert} from '../../base/assert.ts'

@@ -1,17 +1,17 @@
 /**
- * The life cycle of one connection between two nodes. Which side dialled matters only for the proof. The node with the smaller id decides whether the
- * connection opens, so that both keep the same one if two come up at once:
+ * The life cycle of one connection between two nodes. Which side dialled matters only for the proof. The node with the
+ * smaller id decides whether the connection opens, so that both keep the same one if two come up at once:
  *
  *   connecting -> greeting -> proving -> deciding -> open -> ending -> closed
  *                 hello       proof      the smaller  packets,  what comes in is
  *                 both ways   both ways  id: open or  goodbye   dropped until the
  *                                        duplicate              socket is shut
  *
- * A dialler that sends `tunnel` before its proof wants an additional connection for sessions (core/routing/), which the acceptor opens. `watchdog` does the same
- * for the notices of a busy node (node/watchdog/).
+ * A dialler that sends `tunnel` before its proof wants an additional connection for sessions (core/routing/), which the
+ * acceptor opens. `watchdog` does the same for the notices of a busy node (node/watchdog/).
  *
- * A damaged frame, or one that is invalid in the current state, ends the connection with a refusal that says why. Every state can go to `ending` and to
- * `closed`.
+ * A damaged frame, or one that is invalid in the current state, ends the connection with a refusal that says why. Every
+ * state can go to `ending` and to `closed`.
  */
 import type {Socket} from 'node:net'
 import {readInto} from '../../sockets/raw-socket.ts'
@@ -26,7 +26,10 @@ import type {Past} from '../../core/cluster/map/lineage.ts'
 const PEER_HELLO_TIMEOUT_MS = 3_000
 /** What is still queued when a connection is ended in good order has so long to leave. */
 const PEER_GOODBYE_TIMEOUT_MS = 3_000
-/** A silent connection to a peer is probed after this, so that one whose other end vanished is noticed even if nothing is sent. */
+/**
+ * A silent connection to a peer is probed after this, so that one whose other end vanished is noticed even if nothing
+ * is sent.
+ */
 const PEER_KEEPALIVE_MS = 10_000
 
 const REFUSAL_CODES = ['ECONNREFUSED', 'ECONNRESET', 'EPIPE']
@@ -93,7 +96,9 @@ export class Link {
   isMisled = false
   /** It was open, and the other side ended it without a goodbye. */
   wasReset = false
-  /** The call was refused, or reset before a hello came. A proxy answers in the second way for a port that is closed. */
+  /**
+   * The call was refused, or reset before a hello came. A proxy answers in the second way for a port that is closed.
+   */
   wasRefused = false
   /** The dialler sets it before the connection comes up. */
   purpose: LinkPurpose = 'cluster'
@@ -145,7 +150,10 @@ export class Link {
     return this.#outbox.bytes
   }
 
-  /** Queues a packet; false if the connection is not open or too much waits already. `isCorked`: the caller will `flush`. */
+  /**
+   * Queues a packet; false if the connection is not open or too much waits already. `isCorked`: the caller will
+   * `flush`.
+   */
   send(bytes: Buffer, isCorked = false): boolean {
     if (this.state !== 'open' || this.#outbox.bytes + bytes.length > PEER_QUEUE_BYTES_MAX) return false
     this.#outbox.push(FRAME.packet, bytes, isCorked)
@@ -294,8 +302,8 @@ export class Link {
   }
 
   /**
-   * Sends what the socket has and shuts it, soon in any case. What the other sends meanwhile is read and dropped: unread, it would make the
-   * kernel drop our last words instead.
+   * Sends what the socket has and shuts it, soon in any case. What the other sends meanwhile is read and dropped:
+   * unread, it would make the kernel drop our last words instead.
    */
   #leave(): void {
     if (this.state === 'ending' || this.state === 'closed') return

@@ -1,19 +1,21 @@
 /**
- * A node's connections to its peers: one per pair of nodes, with TLS if both have a certificate. They carry opaque packets.
+ * A node's connections to its peers: one per pair of nodes, with TLS if both have a certificate. They carry opaque
+ * packets.
  *
- * Within a connection, packets arrive in order and once. When it breaks, packets in flight may be lost, and the layer above repairs that. A peer is identified
- * by its node id and incarnation, so a restarted process replaces its old connection at once.
+ * Within a connection, packets arrive in order and once. When it breaks, packets in flight may be lost, and the layer
+ * above repairs that. A peer is identified by its node id and incarnation, so a restarted process replaces its old
+ * connection at once.
  *
  * If two processes have two connections, the node with the smaller id decides which one stays:
  * - If both dialled at once, the one that came up first stays.
- * - If a new one arrives beside an older one, the new one replaces it. A node dials only a peer that it has no connection to, so the
- *   dialler must have lost the older one.
+ * - If a new one arrives beside an older one, the new one replaces it. A node dials only a peer that it has no
+ *   connection to, so the dialler must have lost the older one.
  *
- * The accepting node presents a certificate for its address. The connecting node authenticates with the cluster secret, or with a node's certificate if there
- * is no secret.
+ * The accepting node presents a certificate for its address. The connecting node authenticates with the cluster secret,
+ * or with a node's certificate if there is no secret.
  *
- * `send` refuses packets to bound the queues. Memory for input grows only with the bytes that have arrived. The hello's timeout and PEER_SOCKETS_MAX bound
- * unauthenticated connections.
+ * `send` refuses packets to bound the queues. Memory for input grows only with the bytes that have arrived. The hello's
+ * timeout and PEER_SOCKETS_MAX bound unauthenticated connections.
  */
 import {createServer, type Server, type Socket} from 'node:net'
 import {assert} from '../../base/assert.ts'
@@ -37,7 +39,10 @@ import type {Briefing} from '../watchdog/briefing.ts'
 
 /** Sockets that other nodes, or strangers, may have open to the peer port. */
 const PEER_SOCKETS_MAX = 1024
-/** Of two connections that come up within this the first one stays; later, the second one is there because its dialler lost the first. */
+/**
+ * Of two connections that come up within this the first one stays; later, the second one is there because its dialler
+ * lost the first.
+ */
 const PEER_DUPLICATE_MS = 1_000
 
 export type {PeerAddress} from './peer-dialer.ts'
@@ -67,18 +72,23 @@ export interface PeerNetOptions {
 
 /** Any of these may call back into the net. */
 export interface PeerNetEvents {
-  /** The bytes are the receiver's: nothing writes to them again. To keep a few of them for long, copy them (they may pin a larger buffer). A notice of the peer's watchdog comes as BUSY_NOTICE. */
+  /**
+   * The bytes are the receiver's: nothing writes to them again. To keep a few of them for long, copy them (they may pin
+   * a larger buffer). A notice of the peer's watchdog comes as BUSY_NOTICE.
+   */
   packet(from: string, incarnation: string, bytes: Buffer): void
   /** A connection is there. One that replaces another is preceded by `disconnected`. */
   connected(id: string, incarnation: string): void
   /** It is gone; packets under way may be lost. Also told during `setPeers` and `close`. */
   disconnected(id: string): void
-  /** The connection with this process was reset, and its port has refused the next one. Told once, after `disconnected`. */
+  /**
+   * The connection with this process was reset, and its port has refused the next one. Told once, after `disconnected`.
+   */
   portClosed(id: string, incarnation: string): void
   /**
-   * One side turned the other away: another cluster, another secret, another version, our own id, another node than expected,
-   * damaged frames. `address` is null if it is none of the peers. `isAboutUs`: false
-   * if it called, and may have looked for somebody else here, and if we found somebody else there.
+   * One side turned the other away: another cluster, another secret, another version, our own id, another node than
+   * expected, damaged frames. `address` is null if it is none of the peers. `isAboutUs`: false if it called, and may
+   * have looked for somebody else here, and if we found somebody else there.
    */
   refused(address: PeerAddress | null, reason: string, isAboutUs: boolean): void
 }
@@ -132,9 +142,9 @@ export class PeerNet {
   }
 
   /**
-   * The nodes to be connected with from now on; our own id is passed over. Those no longer named are disconnected, after what is
-   * queued was sent; one with another address is dialled there, unless it is connected by its own call. A node that is not named
-   * and connects to us may stay: it may be named soon. Without effect after `close`.
+   * The nodes to be connected with from now on; our own id is passed over. Those no longer named are disconnected,
+   * after what is queued was sent; one with another address is dialled there, unless it is connected by its own call. A
+   * node that is not named and connects to us may stay: it may be named soon. Without effect after `close`.
    */
   setPeers(peers: readonly PeerAddress[]): void {
     if (this.#closing) return
@@ -148,8 +158,9 @@ export class PeerNet {
   }
 
   /**
-   * Sends a packet of up to PEER_PACKET_BYTES_MAX with all others of this turn of the loop. The bytes must not change until the
-   * peer has had them; one buffer may go to several peers. False: not connected, or its queue is full (PEER_QUEUE_BYTES_MAX); nothing was queued.
+   * Sends a packet of up to PEER_PACKET_BYTES_MAX with all others of this turn of the loop. The bytes must not change
+   * until the peer has had them; one buffer may go to several peers. False: not connected, or its queue is full
+   * (PEER_QUEUE_BYTES_MAX); nothing was queued.
    */
   send(id: string, bytes: Buffer): boolean {
     const link = this.#open.get(id)
@@ -158,7 +169,10 @@ export class PeerNet {
     return link.send(bytes, this.#isCorked)
   }
 
-  /** Packets leave with `uncork` from now on, which must follow in the same turn of the loop. That is earlier than its end, and saves a callback. */
+  /**
+   * Packets leave with `uncork` from now on, which must follow in the same turn of the loop. That is earlier than its
+   * end, and saves a callback.
+   */
   cork(): void {
     this.#isCorked = true
   }
@@ -198,7 +212,10 @@ export class PeerNet {
     return this.#open.get(id)?.queuedBytes ?? 0
   }
 
-  /** Says goodbye to all peers and resolves when no socket and no timer is left, after PEER_GOODBYE_TIMEOUT_MS at the latest. */
+  /**
+   * Says goodbye to all peers and resolves when no socket and no timer is left, after PEER_GOODBYE_TIMEOUT_MS at the
+   * latest.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#closeAll()
     return this.#closing

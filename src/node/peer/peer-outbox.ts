@@ -1,6 +1,7 @@
 /**
- * The pending output to one peer. All packets of one turn of the loop leave in one write. Small packets are copied into a block, large ones are sent in place,
- * and the socket passes all pieces to the system together (writev). If all packets are in the block, as in most turns, it goes straight to the descriptor.
+ * The pending output to one peer. All packets of one turn of the loop leave in one write. Small packets are copied into
+ * a block, large ones are sent in place, and the socket passes all pieces to the system together (writev). If all
+ * packets are in the block, as in most turns, it goes straight to the descriptor.
  */
 import type {Socket} from 'node:net'
 import {assert} from '../../base/assert.ts'
@@ -19,7 +20,10 @@ export class Outbox {
   /** Gathered, not yet given to the socket. */
   #gathered = 0
   #block: Buffer | null = null
-  /** Of the block, `#sentTo .. #end` was written and is in no piece yet. What became a piece is never overwritten: the socket may still read it. */
+  /**
+   * Of the block, `#sentTo .. #end` was written and is in no piece yet. What became a piece is never overwritten: the
+   * socket may still read it.
+   */
   #sentTo = 0
   #end = 0
   #turn: NodeJS.Immediate | null = null
@@ -36,7 +40,10 @@ export class Outbox {
     return this.#gathered + this.#socket.writableLength
   }
 
-  /** Queues a frame; it leaves when the turn ends, unless the caller will `flush` (`isCorked`). The payload must not change until the peer has it. */
+  /**
+   * Queues a frame; it leaves when the turn ends, unless the caller will `flush` (`isCorked`). The payload must not
+   * change until the peer has it.
+   */
   push(type: FrameType, payload: Buffer, isCorked = false): void {
     const size = PEER_FRAME_HEAD_BYTES + payload.length
     const isCopied = payload.length <= PEER_COPY_BYTES_MAX

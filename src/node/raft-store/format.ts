@@ -1,26 +1,31 @@
 /**
  * The format of Raft's files, and the state that they add up to. This file does no I/O.
  *
- *   log        frame, frame, ...   one for each group of writes. The first may be a base: all state that is not in the snapshot
+ *   log        frame, frame, ...   one for each group of writes. The first may be a base: all state that is not in the
+ *                                  snapshot
  *   snapshot   frame               the last write that carried a snapshot, without its entries
- *   facts      frame               the cluster's id and addresses. It has format 2 once the cluster is above feature level 1, so that a kv that
- *                                  does not know levels refuses the folder and cannot damage the other files
- *   frame      1E "kr" version | u32 LE length | u32 LE CRC32(bytes 0..7) | u32 LE CRC32(bytes 0..7, payload) | payload: JSON
+ *   facts      frame               the cluster's id and addresses. It has format 2 once the cluster is above feature
+ *                                  level 1, so that a kv that does not know levels refuses the folder and cannot damage
+ *                                  the other files
+ *   frame      1E "kr" version | u32 LE length | u32 LE CRC32(bytes 0..7) | u32 LE CRC32(bytes 0..7, payload) |
+ *              payload: JSON
  *
- * Groups are numbered. After a snapshot is in place, the log is rewritten and begins with a base that names the snapshot's number. A crash between the two
- * steps is detected: the snapshot then has a higher number than anything in the log, and is applied last.
+ * Groups are numbered. After a snapshot is in place, the log is rewritten and begins with a base that names the
+ * snapshot's number. A crash between the two steps is detected: the snapshot then has a higher number than anything in
+ * the log, and is applied last.
  *
- * A crash can leave an incomplete frame at the end of the log, or one with unwritten sectors of zeros. That frame was never synced or acknowledged, so it is
- * cut off. All other damage is refused, because continuing without synced data could mean voting twice in one term. There is one frame per sync, so any frame
- * that is followed by another was synced.
+ * A crash can leave an incomplete frame at the end of the log, or one with unwritten sectors of zeros. That frame was
+ * never synced or acknowledged, so it is cut off. All other damage is refused, because continuing without synced data
+ * could mean voting twice in one term. There is one frame per sync, so any frame that is followed by another was
+ * synced.
  */
 import {crc32} from 'node:zlib'
 import {assert} from '../../base/assert.ts'
 import type {RaftEntry, RaftSnapshot, RaftWrite} from '../../core/cluster/consensus/types.ts'
 
 /**
- * No JSON holds the byte 1E, so this marks the beginning of a frame and nothing else; and no single flip makes it a zero, which would look
- * as if it had never been written. The last byte is the format's version.
+ * No JSON holds the byte 1E, so this marks the beginning of a frame and nothing else; and no single flip makes it a
+ * zero, which would look as if it had never been written. The last byte is the format's version.
  */
 const MAGIC = Buffer.from([0x1e, 0x6b, 0x72, 0x01])
 const FORMAT_MAX = 2
@@ -208,7 +213,10 @@ function applySnapshot(state: DurableState, {term, vote, truncateFrom, snapshot}
   state.apply({term, vote, truncateFrom, entries: []}, snapshot.index)
 }
 
-/** Returns what is wrong with the group, if anything is. The bytes are those that were written; whether they make sense is another thing. */
+/**
+ * Returns what is wrong with the group, if anything is. The bytes are those that were written; whether they make sense
+ * is another thing.
+ */
 function applyGroup(state: DurableState, group: Group, previousSeq: number): string | null {
   try {
     assert(group.seq > previousSeq, 'groups are in order')

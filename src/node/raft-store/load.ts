@@ -13,7 +13,10 @@ export interface Loaded extends Replayed {
   readonly logBytes: number
 }
 
-/** Reads the folder, cuts off what was not yet written at the time of death, and makes the rest durable. Errors: E_RAFT_STORE if it is damaged; the disk's. */
+/**
+ * Reads the folder, cuts off what was not yet written at the time of death, and makes the rest durable. Errors:
+ * E_RAFT_STORE if it is damaged; the disk's.
+ */
 export async function load(folder: string, fs: FileSystem): Promise<Loaded> {
   const path = join(folder, 'log')
   const [log, snapshotFile, facts] = await Promise.all([
@@ -30,7 +33,8 @@ export async function load(folder: string, fs: FileSystem): Promise<Loaded> {
   const stored = snapshotFile as StoredSnapshot | null
   const replayed = replay(content, stored)
   if ('words' in replayed) throw damaged(path, replayed)
-  // The last life may have ended before its last sync, or because that failed: only what is written once more is surely on the disk. What is cut stays away.
+  // The last life may have ended before its last sync, or because that failed: only what is written once more is surely
+  // on the disk. What is cut stays away.
   if (log !== null) await replaceFile(path, log.subarray(0, content.end), fs)
   return {
     ...replayed,

@@ -1,18 +1,20 @@
 /**
- * Stores the Raft state that must survive a crash: the term, the vote and the log. It is in the folder `raft` of the data dir, in the format of format.ts.
+ * Stores the Raft state that must survive a crash: the term, the vote and the log. It is in the folder `raft` of the
+ * data dir, in the format of format.ts.
  *
- * Group commit: while one group of writes is being synced, later writes collect, and go out together with one write(2) and one fdatasync. A write with a
- * snapshot goes alone: the snapshot is replaced, then the log is rewritten with the remaining state. A crash in between may lose that write's entries, which
- * were not acknowledged yet.
+ * Group commit: while one group of writes is being synced, later writes collect, and go out together with one write(2)
+ * and one fdatasync. A write with a snapshot goes alone: the snapshot is replaced, then the log is rewritten with the
+ * remaining state. A crash in between may lose that write's entries, which were not acknowledged yet.
  *
  *   write --> queue --> group --> append, fdatasync ----------------> done, in order
  *                        `-> replace snapshot, replace log -'
  *
- * A full or failing disk does not cost the node its vote permanently. A failed write is retried until it succeeds, and is not acknowledged before. The retry
- * writes all state to a new file and never repeats the fsync, because after a failed fsync the system treats unwritten pages as written.
+ * A full or failing disk does not cost the node its vote permanently. A failed write is retried until it succeeds, and
+ * is not acknowledged before. The retry writes all state to a new file and never repeats the fsync, because after a
+ * failed fsync the system treats unwritten pages as written.
  *
- * What a start reads may be only in the page cache, if the last process died before its sync or because the sync failed. So the log is rewritten and synced
- * before it is used.
+ * What a start reads may be only in the page cache, if the last process died before its sync or because the sync
+ * failed. So the log is rewritten and synced before it is used.
  */
 import * as fsp from 'node:fs/promises'
 import {dirname, join} from 'node:path'
@@ -27,7 +29,9 @@ import {encodeFrame, encodeGroup, type DurableState, type StoredSnapshot} from '
 import {load, type Loaded} from './load.ts'
 import type {KvError} from '../../errors.ts'
 
-/** Bytes of Raft's log file that no longer count; with more, and more than those that do count, the file is rewritten. */
+/**
+ * Bytes of Raft's log file that no longer count; with more, and more than those that do count, the file is rewritten.
+ */
 export const RAFT_LOG_SUPERSEDED_BYTES_MAX = 4 * 1024 * 1024
 const FOLDER = 'raft'
 /** The folder of a node that left its cluster, while it is removed. */
@@ -44,8 +48,8 @@ export interface RaftStoreFacts {
 /** Where Raft's state is kept; writes are done in the order they were given. */
 export interface RaftStorage {
   /**
-   * `done` is called later, when it is durable, however long the disk takes no writes. `failed` instead if that will not be: the store is closed, or the folder
-   * another process's. All further writes fail then, too.
+   * `done` is called later, when it is durable, however long the disk takes no writes. `failed` instead if that will
+   * not be: the store is closed, or the folder another process's. All further writes fail then, too.
    */
   write(write: RaftWrite, done: (id: number) => void, failed: (error: Error) => void): void
   /** Why nothing can be written at the moment; null: it can. */
@@ -137,8 +141,9 @@ export class RaftStore implements RaftStorage {
   }
 
   /**
-   * Reads what is kept in the data dir, cuts off what was not yet written at the time of death, and makes the rest durable. `state` is null if
-   * nothing was ever written, `facts` if none were saved. Errors: E_RAFT_STORE (damaged, or cannot be read or written).
+   * Reads what is kept in the data dir, cuts off what was not yet written at the time of death, and makes the rest
+   * durable. `state` is null if nothing was ever written, `facts` if none were saved. Errors: E_RAFT_STORE (damaged, or
+   * cannot be read or written).
    */
   static async open(
     dir: string,
@@ -232,7 +237,10 @@ export class RaftStore implements RaftStorage {
     this.#running = null
   }
 
-  /** Does the work; as long as that fails, all that counts is rewritten, with `first` if that has a snapshot. Returns why it will never be. */
+  /**
+   * Does the work; as long as that fails, all that counts is rewritten, with `first` if that has a snapshot. Returns
+   * why it will never be.
+   */
   async #persist(work: () => Promise<void>, first: RaftWrite | null): Promise<KvError | null> {
     for (let attempt = work; ; attempt = () => (first?.snapshot ? this.#commitSnapshot(first) : this.#rewriteLog())) {
       try {

@@ -1,6 +1,6 @@
 /**
- * The engine's heartbeat: a tick ten times a second, and background work in slices of well under a ms between turns of the
- * loop while there is any.
+ * The engine's heartbeat: a tick ten times a second, and background work in slices of well under a ms between turns of
+ * the loop while there is any.
  */
 import {ClockWatch} from '../../base/clock-watch.ts'
 import {LoopMeter} from './loop-meter.ts'

@@ -1,15 +1,16 @@
 /**
- * Keeps a new savefile from replacing one with keys that it lacks. A node that lost its memory in a restart saves little or nothing when it stops gracefully,
- * and the existing file may have the only remaining data.
+ * Keeps a new savefile from replacing one with keys that it lacks. A node that lost its memory in a restart saves
+ * little or nothing when it stops gracefully, and the existing file may have the only remaining data.
  *
  *   a save    kv.save, kv.save.used --> does the new content continue all buckets of the old?     yes: the old one may be deleted
  *   a start   kv.save.used          -'                                                            no:  it becomes kv.save.kept-<its time>
  *
- * A bucket *continues* if it is present and has at least as many changes. If this node knows that buckets restarted empty, that count means nothing, and any
- * file that it has not written since is kept. Each savefile names the `.used` file that it continues, so that an ordinary start need not read that file.
+ * A bucket *continues* if it is present and has at least as many changes. If this node knows that buckets restarted
+ * empty, that count means nothing, and any file that it has not written since is kept. Each savefile names the `.used`
+ * file that it continues, so that an ordinary start need not read that file.
  *
- * A node saves only the buckets of which it is master, so in a cluster each failover or move makes it keep a file. Such files must not pile up, so the limit
- * on kept files also counts a bucket that another node serves.
+ * A node saves only the buckets of which it is master, so in a cluster each failover or move makes it keep a file. Such
+ * files must not pile up, so the limit on kept files also counts a bucket that another node serves.
  */
 import * as fsp from 'node:fs/promises'
 import {basename, dirname, join} from 'node:path'
@@ -90,8 +91,9 @@ export class OlderSavefiles {
   }
 
   /**
-   * Before `newer` takes the place of the savefile at `path`, and some day that of the used one. Returns what the new file shall say of the latter: the CRC of its header, 0: there is
-   * none. Errors: E_SAVEFILE; then nothing may be replaced.
+   * Before `newer` takes the place of the savefile at `path`, and some day that of the used one. Returns what the new
+   * file shall say of the latter: the CRC of its header, 0: there is none. Errors: E_SAVEFILE; then nothing may be
+   * replaced.
    */
   async beforeSave(path: string, newer: SavedBuckets): Promise<number> {
     const file = await linkTarget(path)
@@ -99,7 +101,10 @@ export class OlderSavefiles {
     return (await this.#keepIfNeeded(`${file}.used`, file, newer)) ?? 0
   }
 
-  /** Before the savefile at `path`, which has `loaded`, takes the place of the used one. `succeeds`: what it says of that. Errors: E_SAVEFILE. */
+  /**
+   * Before the savefile at `path`, which has `loaded`, takes the place of the used one. `succeeds`: what it says of
+   * that. Errors: E_SAVEFILE.
+   */
   async beforeMarked(path: string, loaded: SavedBuckets, succeeds: number): Promise<void> {
     const file = await linkTarget(path)
     const used = await savefileHeader(`${file}.used`).catch(() => null)
@@ -155,7 +160,9 @@ export class OlderSavefiles {
     this.#log.warn({count: names.length - spare.length, folder: dirname(base)}, words)
   }
 
-  /** The files, oldest first, whose buckets all have keys in a newer file, or continue in the newest or on another node. */
+  /**
+   * The files, oldest first, whose buckets all have keys in a newer file, or continue in the newest or on another node.
+   */
   async #spareOf(files: readonly string[], newest: SavedBuckets): Promise<string[]> {
     const newer = [newest]
     const spare: string[] = []
@@ -194,7 +201,8 @@ export function nameOfKept(savefile: string, createdUnixMs: number): string {
 }
 
 /**
- * Gives the file a second name, so that it is never without one, and the first can be replaced; returns that name. Where the disk knows no links it is renamed.
+ * Gives the file a second name, so that it is never without one, and the first can be replaced; returns that name.
+ * Where the disk knows no links it is renamed.
  */
 async function keepAs(file: string, wanted: string): Promise<string> {
   try {

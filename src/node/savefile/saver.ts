@@ -1,14 +1,15 @@
 /**
- * Writes and loads savefiles. It writes the buckets' snapshots in slices between turns of the loop, and loads a file at startup.
+ * Writes and loads savefiles. It writes the buckets' snapshots in slices between turns of the loop, and loads a file at
+ * startup.
  *
- * For each bucket, a file holds the snapshot and the changes made while it was taken, so each bucket is complete and consistent. At a graceful stop nothing
- * changes any more, so the file is the exact state of the node.
+ * For each bucket, a file holds the snapshot and the changes made while it was taken, so each bucket is complete and
+ * consistent. At a graceful stop nothing changes any more, so the file is the exact state of the node.
  *
- * A savefile is final only when a cluster ends. While other nodes are alive, or are down with buckets that only they have, a stop writes a snapshot and the
- * node stays a member. A final file would let it create a second cluster.
+ * A savefile is final only when a cluster ends. While other nodes are alive, or are down with buckets that only they
+ * have, a stop writes a snapshot and the node stays a member. A final file would let it create a second cluster.
  *
- * A final file counts as used once the cluster has accepted its content, which needs a majority. Until then a stop writes no file. Only a final file is loaded
- * automatically, because one from SAVE would undo the changes made since.
+ * A final file counts as used once the cluster has accepted its content, which needs a majority. Until then a stop
+ * writes no file. Only a final file is loaded automatically, because one from SAVE would undo the changes made since.
  */
 import {setImmediate as nextTurn, setTimeout as sleep} from 'node:timers/promises'
 import {LEVEL_FIRST} from '../../base/feature-level.ts'
@@ -35,7 +36,10 @@ export interface LoadResult {
   readonly summary: SavefileSummary
   readonly keys: number
   readonly expired: number
-  /** The epoch in which the saving node was master of each bucket, 0: the file does not have it; null: it does not say, and counts as whole. */
+  /**
+   * The epoch in which the saving node was master of each bucket, 0: the file does not have it; null: it does not say,
+   * and counts as whole.
+   */
   readonly epochs: Uint32Array | null
 }
 
@@ -66,7 +70,10 @@ export class Saver {
     this.lastSaveAt = engine.now
   }
 
-  /** False: this node is not, or not again, part of a cluster, so it serves nothing; the file that is there may have all that is left. */
+  /**
+   * False: this node is not, or not again, part of a cluster, so it serves nothing; the file that is there may have all
+   * that is left.
+   */
   get maySave(): boolean {
     return this.#loaded === null && (this.#engine.cluster?.isAdmitted ?? true)
   }
@@ -86,8 +93,8 @@ export class Saver {
   }
 
   /**
-   * Writes the savefile. One at a time: the caller asks `isSaving` first. `isOfStop`: nothing is changed any more. `hasCopies`: see `saveCopies`.
-   * Errors: E_SAVEFILE, the old file is intact then.
+   * Writes the savefile. One at a time: the caller asks `isSaving` first. `isOfStop`: nothing is changed any more.
+   * `hasCopies`: see `saveCopies`. Errors: E_SAVEFILE, the old file is intact then.
    */
   async save(kind: SavefileKind, isOfStop: boolean, hasCopies = false): Promise<void> {
     this.isSaving = true
@@ -129,8 +136,9 @@ export class Saver {
   }
 
   /**
-   * Writes all that this node has, copies of others' buckets too, while nobody may change anything: there is no leader. Errors: as `save`. A snapshot like that of
-   * SAVE: who else has something newer only the cluster knows, when it is one again.
+   * Writes all that this node has, copies of others' buckets too, while nobody may change anything: there is no leader.
+   * Errors: as `save`. A snapshot like that of SAVE: who else has something newer only the cluster knows, when it is
+   * one again.
    */
   async saveCopies(): Promise<void> {
     await this.save('snapshot', false, true)
@@ -167,7 +175,8 @@ export class Saver {
       const hasSnapshot = !engine.keyspace.isBlank(bucket) || engine.effects.isBusy(bucket)
       if (hasSnapshot) left = await this.#writeSnapshot(file, writer, bucket, left)
       if ((engine.roles.role[bucket] === ROLE_FOREIGN && !this.#hasCopies) || epoch[bucket] !== masterEpoch) {
-        // Another node changes it, and of that the image knows nothing: the file does not have this bucket (`LoadResult.epochs`).
+        // Another node changes it, and of that the image knows nothing: the file does not have this bucket
+        // (`LoadResult.epochs`).
         writer.clear(bucket, 0, 0, engine.effects.time)
         continue
       }

@@ -9,9 +9,9 @@ import type {NodeAccess} from '../cluster/ask-node.ts'
 import type {NodeAddress, NodeOptions} from '../options.ts'
 
 /**
- * Whom this node joins. The savefile of a cluster that ended with this node is all that is left of it: started with the same flags as ever, the node does not
- * join nodes that are not there or wait for it, but begins the cluster again. Errors: E_SAVEFILE if there is a cluster by now, in which the savefile's content
- * would be missing.
+ * Whom this node joins. The savefile of a cluster that ended with this node is all that is left of it: started with the
+ * same flags as ever, the node does not join nodes that are not there or wait for it, but begins the cluster again.
+ * Errors: E_SAVEFILE if there is a cluster by now, in which the savefile's content would be missing.
  */
 export async function whomToJoin(
   {join = [], saveFile, host, port, bootstrapExpect}: NodeOptions,
@@ -44,8 +44,9 @@ export async function whomToJoin(
 }
 
 /**
- * Injects the savefile, or null. The data of a cluster with others is there already, unless this member was its last with data: then it is in the savefile of
- * that stop. An older one (SAVE) would bring back what was changed since; only a node that is alone takes it, as Redis does. Errors: E_SAVEFILE.
+ * Injects the savefile, or null. The data of a cluster with others is there already, unless this member was its last
+ * with data: then it is in the savefile of that stop. An older one (SAVE) would bring back what was changed since; only
+ * a node that is alone takes it, as Redis does. Errors: E_SAVEFILE.
  */
 export async function loadSaved(saver: Saver, isAlone: boolean, isNewcomer: boolean): Promise<LoadResult | null> {
   if (isAlone) return saver.load()

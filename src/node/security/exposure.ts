@@ -1,6 +1,6 @@
 /**
- * Warns the operator at startup. It reports whether other machines can reach this node, what protects its data, and whether that data is on disk. The node
- * serves either way.
+ * Warns the operator at startup. It reports whether other machines can reach this node, what protects its data, and
+ * whether that data is on disk. The node serves either way.
  */
 import {isLoopback} from '../../base/address.ts'
 import type {Users} from '../../core/execution/acl/users.ts'

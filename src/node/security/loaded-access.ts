@@ -1,6 +1,6 @@
 /**
- * Keeps protected data from being served without protection by accident. Users are stored with the data, but the password that nodes are started with is in no
- * file.
+ * Keeps protected data from being served without protection by accident. Users are stored with the data, but the
+ * password that nodes are started with is in no file.
  */
 import {isOpenWith} from '../../core/execution/acl/user-rules.ts'
 import {KvError} from '../../errors.ts'
@@ -17,7 +17,10 @@ export interface LoadedAccess {
   readonly isOlderLog: boolean
 }
 
-/** For a node that creates a cluster. Its own users go before the loaded ones (lifecycle/loaded-data.ts). Errors: E_USAGE. */
+/**
+ * For a node that creates a cluster. Its own users go before the loaded ones (lifecycle/loaded-data.ts). Errors:
+ * E_USAGE.
+ */
 export function refuseOpening(
   {users}: Engine,
   options: NodeOptions,

@@ -1,6 +1,7 @@
 /**
- * Stops a node that was started without the password that its cluster's clients need. The cluster refuses to admit it (core/cluster/map/password.ts). This file
- * ends the process with an explanation, and the node serves no client until then.
+ * Stops a node that was started without the password that its cluster's clients need. The cluster refuses to admit it
+ * (core/cluster/map/password.ts). This file ends the process with an explanation, and the node serves no client until
+ * then.
  */
 import {NEEDS_PASSWORD} from '../../core/cluster/map/password.ts'
 import {keptPassword, type Facts} from '../cluster/cluster-facts.ts'
@@ -8,7 +9,10 @@ import {notLetIn} from '../cluster/find-peers.ts'
 import type {ClusterEvent} from '../../core/cluster/cluster-host.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 
-/** Clients needed one when this node was in its cluster last, and now it has none. The cluster may have done away with it meanwhile. */
+/**
+ * Clients needed one when this node was in its cluster last, and now it has none. The cluster may have done away with
+ * it meanwhile.
+ */
 export function lacksPassword(facts: Facts, password = ''): boolean {
   return keptPassword(facts) && password === ''
 }

@@ -1,6 +1,7 @@
 /**
- * Keeps a node at least as protected as Redis would be with the same configuration file. It decides from the users that are in force, so a node calls it
- * when it has the users that it remembers, and again when it has those of its cluster or of what it has loaded. Later, protected mode takes over.
+ * Keeps a node at least as protected as Redis would be with the same configuration file. It decides from the users that
+ * are in force, so a node calls it when it has the users that it remembers, and again when it has those of its cluster
+ * or of what it has loaded. Later, protected mode takes over.
  */
 import {KvError} from '../../errors.ts'
 import {isLoopback} from '../../base/address.ts'

@@ -22,7 +22,10 @@ export async function bringsUsers({saveFile, load = []}: NodeOptions): Promise<b
   return (await mayLoadUsers.catch(() => false)) || header?.hasUsers === true
 }
 
-/** Those that it knew last, with the edits of its file; a node that knows none begins with those of the file. Errors: E_USAGE. */
+/**
+ * Those that it knew last, with the edits of its file; a node that knows none begins with those of the file. Errors:
+ * E_USAGE.
+ */
 export function beginUsers(
   engine: Engine,
   options: NodeOptions,

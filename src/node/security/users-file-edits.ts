@@ -1,8 +1,10 @@
 /**
- * Makes an edit of the users file count at the next start, as it does in Redis. The users belong to the cluster, and a file may be out of date. So only the
- * users whose lines have changed are taken from it, and of an edit and a later `kv user set` the later one wins.
+ * Makes an edit of the users file count at the next start, as it does in Redis. The users belong to the cluster, and a
+ * file may be out of date. So only the users whose lines have changed are taken from it, and of an edit and a later `kv
+ * user set` the later one wins.
  *
- * The data dir remembers the lines that are dealt with, in users-seen.json: {"version": 1, "users": [[name, SHA-256 of its rules], ...]}.
+ * The data dir remembers the lines that are dealt with, in users-seen.json: {"version": 1, "users": [[name, SHA-256 of
+ * its rules], ...]}.
  */
 import {createHash} from 'node:crypto'
 import {readFileSync} from 'node:fs'

@@ -1,6 +1,6 @@
 /**
- * The file of --acl-file, or the `user` directives of the configuration file. The file is small and seldom read, so reads block the engine. Writes sync the
- * file, and do not block it.
+ * The file of --acl-file, or the `user` directives of the configuration file. The file is small and seldom read, so
+ * reads block the engine. Writes sync the file, and do not block it.
  */
 import {readFileSync, statSync} from 'node:fs'
 import {savedText, strangeWords} from '../../base/saved-text.ts'

@@ -20,7 +20,10 @@ export interface Bearer {
   readonly hasSecret: boolean
 }
 
-/** Clients have certificates of the same authority, and must not be able to join: a node's is a server's, with the names of hosts. */
+/**
+ * Clients have certificates of the same authority, and must not be able to join: a node's is a server's, with the names
+ * of hosts.
+ */
 export function isOfNode(certificate: X509Certificate): boolean {
   return /(^|, )(DNS|IP Address):/.test(certificate.subjectAltName ?? '') && isFor(certificate, SERVER_AUTH)
 }
@@ -29,7 +32,10 @@ function isFor({keyUsage}: X509Certificate, purpose: string): boolean {
   return (keyUsage as string[] | undefined)?.includes(purpose) ?? true
 }
 
-/** Returns when the first certificate of its chain ends, unix ms. `bearer` is null for a proxy, which does not know its name. Errors: E_TLS. */
+/**
+ * Returns when the first certificate of its chain ends, unix ms. `bearer` is null for a proxy, which does not know its
+ * name. Errors: E_TLS.
+ */
 export function requireUsable(pems: Pems, files: TlsSettings, bearer: Bearer | null, now: number): number {
   const refuse = (why: string, hint: string): KvError => new KvError('E_TLS', `--tls-cert ${files.cert} ${why}.`, hint)
   const [own, ...between] = pems.cert.map((pem) => new X509Certificate(pem)) as [X509Certificate, ...X509Certificate[]]

@@ -1,6 +1,6 @@
 /**
- * A node's certificate, key and trusted CAs, reloaded when their files change. New files apply to new connections, and open connections continue. Files that do
- * not match, as while they are replaced one by one, are ignored.
+ * A node's certificate, key and trusted CAs, reloaded when their files change. New files apply to new connections, and
+ * open connections continue. Files that do not match, as while they are replaced one by one, are ignored.
  *
  * The files are polled, because a watch misses a symlink that is repointed, which is how Kubernetes and certbot renew.
  */

@@ -1,7 +1,7 @@
 /**
- * Detects TLS on a new connection, before the port's own protocol begins. A node with a certificate accepts TLS on all its ports, and tells a handshake from
- * plain text by the first byte. So addresses stay the same while a cluster and its clients switch over one by one. Afterwards --tls-only refuses plain text,
- * with an error that the sender can read.
+ * Detects TLS on a new connection, before the port's own protocol begins. A node with a certificate accepts TLS on all
+ * its ports, and tells a handshake from plain text by the first byte. So addresses stay the same while a cluster and
+ * its clients switch over one by one. Afterwards --tls-only refuses plain text, with an error that the sender can read.
  */
 import {createServer, type Server, type TLSSocket} from 'node:tls'
 import {TLS_HANDSHAKE_BYTE} from '../../base/tls-words.ts'
@@ -23,8 +23,8 @@ export interface Port {
   /** What is said to plain text where it is refused. */
   readonly refusal: string | Buffer
   /**
-   * Of a port for clients, whose pools open sockets long before they use them: such a socket may stay silent, and begin its handshake later. It is
-   * probed and closed as an idle client is. Seconds; 0 = never.
+   * Of a port for clients, whose pools open sockets long before they use them: such a socket may stay silent, and begin
+   * its handshake later. It is probed and closed as an idle client is. Seconds; 0 = never.
    */
   readonly patience?: {readonly idleTimeoutS: number; readonly keepAliveS: number}
   /** Connections that may be undecided at a time. */
@@ -92,7 +92,10 @@ export class TlsAcceptor {
     })
   }
 
-  /** False if the port is full. Where sockets may stay silent the oldest is closed instead, or they would keep all new clients out. */
+  /**
+   * False if the port is full. Where sockets may stay silent the oldest is closed instead, or they would keep all new
+   * clients out.
+   */
   #makeRoom(): boolean {
     if (this.#waiting.size < this.#port.waitingMax()) return true
     const [oldest] = this.#waiting

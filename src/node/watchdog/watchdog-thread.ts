@@ -6,8 +6,8 @@ import {activityOf} from './thread-activity.ts'
 import type {Briefing, WatchdogData} from './briefing.ts'
 
 /**
- * The node is stalled when so many checks in a row see no tick: after 200 to 300 ms, which leaves half the failure timeout to connect.
- * Checks are counted instead of time, so that a stop of the whole process is not taken for a stall.
+ * The node is stalled when so many checks in a row see no tick: after 200 to 300 ms, which leaves half the failure
+ * timeout to connect. Checks are counted instead of time, so that a stop of the whole process is not taken for a stall.
  */
 const STALLED_CHECKS = 2
 

@@ -1,6 +1,7 @@
 /**
- * Keeps a busy node from being declared dead. The thread that serves clients also renews the node's lease, so any stall of 0.8 s looks like a crash. The
- * watchdog is a second thread that tells the peers when the first one is stalled but working.
+ * Keeps a busy node from being declared dead. The thread that serves clients also renews the node's lease, so any stall
+ * of 0.8 s looks like a crash. The watchdog is a second thread that tells the peers when the first one is stalled but
+ * working.
  *
  *   node's thread    --ticks (shared memory), briefings-->   watchdog-thread.ts
  *   watchdog thread  --a notice every 100 ms, over its own connections-->   every peer: core/cluster/peer/stalls.ts

@@ -1,6 +1,6 @@
 /**
- * Limits the handshakes that are under way. When a node dies, all its sessions dial at once. Thousands would overflow the other nodes' listen queues, and time
- * out behind each other.
+ * Limits the handshakes that are under way. When a node dies, all its sessions dial at once. Thousands would overflow
+ * the other nodes' listen queues, and time out behind each other.
  */
 
 const HANDSHAKES_MAX = 128

@@ -1,6 +1,6 @@
 /**
- * The standalone ports that the proxy knows, and which of them a session should use. Two sources must agree that a port is good: the cluster says that its node
- * is up, and the proxy's own probe gets answers from it (node-watch.ts).
+ * The standalone ports that the proxy knows, and which of them a session should use. Two sources must agree that a port
+ * is good: the cluster says that its node is up, and the proxy's own probe gets answers from it (node-watch.ts).
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {DATABASE_PATIENCE_MS, BUCKET_COUNT} from '../../constants.ts'

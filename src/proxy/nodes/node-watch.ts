@@ -1,6 +1,7 @@
 /**
- * Keeps the list of nodes current. Each port has a probe, whose HELLO tells the newest Raft index that its node has applied. The node with the highest is asked
- * for the topology, so a node that lags or is cut off cannot bring back an old one.
+ * Keeps the list of nodes current. Each port has a probe, whose HELLO tells the newest Raft index that its node has
+ * applied. The node with the highest is asked for the topology, so a node that lags or is cut off cannot bring back an
+ * old one.
  */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
@@ -16,7 +17,10 @@ import type {Endpoint, ListedNode} from './node-list.ts'
 const OFTEN_MS = 100
 const SELDOM_MS = 1_000
 const OFTEN_ASKED_MIN = 3
-/** If no node has confirmed the topology's index for so long, a lower one counts. The cluster may have been created again. */
+/**
+ * If no node has confirmed the topology's index for so long, a lower one counts. The cluster may have been created
+ * again.
+ */
 const TOPOLOGY_MS = 2_000
 /** A node logs each refused tunnel, so the proxy asks again only after this time. */
 const REFUSED_MS = 10_000

@@ -1,6 +1,7 @@
 /**
- * The proxy's own connection to one port. It finds out what kind of port that is, and then keeps asking KVBATCH STATUS, which needs no login. So a node that
- * hangs is noticed without a timeout on clients' requests, which may rightly take long.
+ * The proxy's own connection to one port. It finds out what kind of port that is, and then keeps asking KVBATCH STATUS,
+ * which needs no login. So a node that hangs is noticed without a timeout on clients' requests, which may rightly take
+ * long.
  */
 import {ReplyDecoder} from '../../client/protocol/decoder.ts'
 import {encodeRequest} from '../../client/protocol/encoder.ts'
@@ -10,9 +11,15 @@ import {parseStatus} from '../../protocol/proxy-talk.ts'
 import type {Channel, ChannelListener, NodeHost} from '../host.ts'
 import type {Endpoint} from './node-list.ts'
 
-/** Longer than the cluster takes to declare a silent node down, because the cluster can tell a busy node from a hung one. */
+/**
+ * Longer than the cluster takes to declare a silent node down, because the cluster can tell a busy node from a hung
+ * one.
+ */
 const SILENT_MS = 1_500
-/** A silent connection is replaced after this: its packets may be lost for good, or a service name may lead to another node. */
+/**
+ * A silent connection is replaced after this: its packets may be lost for good, or a service name may lead to another
+ * node.
+ */
 const REPLACE_MS = 3_000
 const REDIAL_MS = 200
 /** A node before 0.8 counts each HELLO as an error, so in between it gets PING. */

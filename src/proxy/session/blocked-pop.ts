@@ -1,6 +1,6 @@
 /**
- * Makes sure that an element that was popped for a client reaches that client or goes back (protocol/put-back.ts). The proxy is the only one to put it back,
- * and does so under the client's own login.
+ * Makes sure that an element that was popped for a client reaches that client or goes back (protocol/put-back.ts). The
+ * proxy is the only one to put it back, and does so under the client's own login.
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {putBackRequest, type PutBack} from '../../protocol/put-back.ts'

@@ -1,8 +1,9 @@
 /**
  * A session's connection to its client: its unread replies, its idle time, and the close.
  *
- * The proxy keeps a client's unread replies as a node does, up to the node's output limit. It cannot leave them with the
- * node instead: some clients write a whole pipeline before they read, and the node's notices would wait behind them.
+ * The proxy keeps a client's unread replies as a node does, up to the node's output limit. It cannot leave them with
+ * the node instead: some clients write a whole pipeline before they read, and the node's notices would wait behind
+ * them.
  */
 import {OutputLimiter, type OutputLimit} from '../../protocol/client-limits.ts'
 import {UNREAD_BYTES_MAX} from '../limits.ts'

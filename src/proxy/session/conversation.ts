@@ -1,6 +1,7 @@
 /**
- * What the client has been told, and what follows from that for its next connection: settings, transaction and subscriptions. Every reply passes through
- * `answer`, whether a node or the proxy has made it, so the state is always the one that the client believes in.
+ * What the client has been told, and what follows from that for its next connection: settings, transaction and
+ * subscriptions. Every reply passes through `answer`, whether a node or the proxy has made it, so the state is always
+ * the one that the client believes in.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -41,7 +42,10 @@ export class Conversation {
   readonly owner: Owner
   /** The client knows the id of its connection, and may name it to CLIENT UNBLOCK or REDIRECT. */
   knowsId = false
-  /** When it last selected a database or published, by the clock's `nowMs`. Messages through two nodes could overtake each other. */
+  /**
+   * When it last selected a database or published, by the clock's `nowMs`. Messages through two nodes could overtake
+   * each other.
+   */
   unsettledAtMs = 0
   readonly #host: SessionHost
 

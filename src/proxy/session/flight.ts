@@ -1,11 +1,14 @@
 /**
- * Decides which of a client's requests are in flight together, and under which header (protocol/kvbatch.ts). A flight is one of these:
+ * Decides which of a client's requests are in flight together, and under which header (protocol/kvbatch.ts). A flight
+ * is one of these:
  *
  *   batch         writes and the reads between them, or one blocking command, or WATCH. It is sent again as it is
- *   plain         no header: first any requests with an effect, then any without. After a loss the first get `outcome unknown`, and the others are sent again
+ *   plain         no header: first any requests with an effect, then any without. After a loss the first get `outcome
+ *                 unknown`, and the others are sent again
  *   transaction   MULTI and the commands behind it, up to EXEC, which has the header
  *
- * A flight begins only when the last one is answered, so a read that is sent again cannot see a later write. The last two kinds grow while they are under way.
+ * A flight begins only when the last one is answered, so a read that is sent again cannot see a later write. The last
+ * two kinds grow while they are under way.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -98,7 +101,9 @@ export class Flight {
     else this.#growTransaction(route, takesBatches)
   }
 
-  /** The first so many requests leave on lanes (lane-flight.ts). Returns their batch, or null if none of them writes. */
+  /**
+   * The first so many requests leave on lanes (lane-flight.ts). Returns their batch, or null if none of them writes.
+   */
   beginOnLanes(count: number, writeCount: number, stamp: number): BatchName | null {
     this.release()
     this.mode = 'batch'

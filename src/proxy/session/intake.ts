@@ -1,6 +1,6 @@
 /**
- * Turns a client's bytes into queued requests. What needs no node is decided here: CLIENT REPLY, QUIT, protocol errors, and the commands that the proxy refuses.
- * A node always replies, because the proxy must know what has run.
+ * Turns a client's bytes into queued requests. What needs no node is decided here: CLIENT REPLY, QUIT, protocol errors,
+ * and the commands that the proxy refuses. A node always replies, because the proxy must know what has run.
  *
  * Hot path: `npm run bench -- proxy`.
  */

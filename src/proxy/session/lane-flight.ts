@@ -1,6 +1,6 @@
 /**
- * Sends a client's plain requests for the spread database straight to their masters (tunnel/lane-batch.ts). Nothing else
- * of the client is in flight meanwhile. What a lane cannot answer goes through the client's own node:
+ * Sends a client's plain requests for the spread database straight to their masters (tunnel/lane-batch.ts). Nothing
+ * else of the client is in flight meanwhile. What a lane cannot answer goes through the client's own node:
  *
  *   handed back, or a lost read   only those requests, as a new flight
  *   a lost write                  the whole rest of the batch, as its second attempt

@@ -1,6 +1,6 @@
 /**
- * A session's side toward the cluster. It finds a node for the waiting requests, pairs the node's replies with them, and decides what follows when a request is
- * handed back or refused, or the connection is lost.
+ * A session's side toward the cluster. It finds a node for the waiting requests, pairs the node's replies with them,
+ * and decides what follows when a request is handed back or refused, or the connection is lost.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -20,7 +20,10 @@ import type {Conversation} from './conversation.ts'
 import type {Link} from './link.ts'
 import type {QueuedRequest, RequestQueue} from './request-queue.ts'
 
-/** A node that has kept a blocking request for so long had a master. One that hands requests back for so long may be cut off. */
+/**
+ * A node that has kept a blocking request for so long had a master. One that hands requests back for so long may be cut
+ * off.
+ */
 const SETTLED_MS = 1_000
 /** An idle client gets a node after this time. After a death, the clients with requests connect first. */
 const IDLE_CONNECT_MS = 1_000
@@ -40,7 +43,10 @@ export class NodeEnd implements UplinkOwner {
   #placedAtMs = 0
   /** Since when it waits for its turn to dial; null: it does not. */
   #queuedAtMs: number | null = null
-  /** The node that was lost while it had the read at the head. That read may be what kills nodes, so it is not sent to a third. */
+  /**
+   * The node that was lost while it had the read at the head. That read may be what kills nodes, so it is not sent to a
+   * third.
+   */
   #readLostAt: Endpoint | null = null
   /** The request that the long frame under way answers; null: that is a message. */
   #streamed: QueuedRequest | null = null
@@ -168,7 +174,10 @@ export class NodeEnd implements UplinkOwner {
     return false
   }
 
-  /** Behind a shared address the probe may reach another node than this session. So one long silence counts as a loss, where that does no harm. */
+  /**
+   * Behind a shared address the probe may reach another node than this session. So one long silence counts as a loss,
+   * where that does no harm.
+   */
   #isUnheard(): boolean {
     const {head, sentCount} = this.#queue
     const {link, heardAtMs} = this.uplink
@@ -224,7 +233,10 @@ export class NodeEnd implements UplinkOwner {
     }
   }
 
-  /** A reply to EXEC from a receipt means that the transaction's settings were made on another connection. The next one is told them. */
+  /**
+   * A reply to EXEC from a receipt means that the transaction's settings were made on another connection. The next one
+   * is told them.
+   */
   #checkSettings({kind}: QueuedRequest): void {
     const {transaction, flight} = this.#talk
     if (kind === 'exec' && transaction.hasSettings && flight.isInDoubt) this.uplink.link!.isSpent = true
@@ -350,7 +362,10 @@ export class NodeEnd implements UplinkOwner {
     if (request?.kind === 'read' && flight.mode === 'plain' && !isPlanned) this.#readLost(endpoint, cause === 'closed')
   }
 
-  /** A read can kill a node, or keep it busy until it is declared down. A node that the proxy has left sooner, or that answers again, does not count. */
+  /**
+   * A read can kill a node, or keep it busy until it is declared down. A node that the proxy has left sooner, or that
+   * answers again, does not count.
+   */
   #readLost(endpoint: Endpoint, isByNode: boolean): void {
     const before = this.#readLostAt
     if (!isByNode && this.#host.clock.nowMs - this.#talk.flight.beganAtMs < DATABASE_PATIENCE_MS) return

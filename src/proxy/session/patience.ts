@@ -1,4 +1,6 @@
-/** How long a session's requests have got nowhere, and when they may be tried again. All times are the clock's `nowMs`. */
+/**
+ * How long a session's requests have got nowhere, and when they may be tried again. All times are the clock's `nowMs`.
+ */
 import {DATABASE_PATIENCE_MS} from '../../constants.ts'
 
 /** A reset connection, a stale stamp and a wrong tag are each fixed by the next attempt. */

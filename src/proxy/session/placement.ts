@@ -1,4 +1,7 @@
-/** Decides when a session leaves a node that still works. A move costs a connection and a handshake, so it must last, and it must lose nothing. */
+/**
+ * Decides when a session leaves a node that still works. A move costs a connection and a handshake, so it must last,
+ * and it must lose nothing.
+ */
 import type {SessionHost} from '../host.ts'
 import type {Endpoint} from '../nodes/node-list.ts'
 import type {Conversation} from './conversation.ts'

@@ -1,6 +1,6 @@
 /**
- * Cuts a node's bytes into frames: replies and pushes. A frame is handed over only when it is complete, so that a lost connection leaves no half reply with the
- * client. A long one may be streamed instead, which bounds the memory.
+ * Cuts a node's bytes into frames: replies and pushes. A frame is handed over only when it is complete, so that a lost
+ * connection leaves no half reply with the client. A long one may be streamed instead, which bounds the memory.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -10,7 +10,9 @@ import {KEPT_REPLY_BYTES_MAX} from '../limits.ts'
 export interface FrameSink {
   /** The bytes are valid only during the call. */
   frame(bytes: Buffer, from: number, to: number): void
-  /** A frame that begins with these bytes has become long. True: they are taken, and the rest comes through `stream`. */
+  /**
+   * A frame that begins with these bytes has become long. True: they are taken, and the rest comes through `stream`.
+   */
   beginStream(start: Buffer): boolean
   stream(bytes: Buffer, from: number, to: number, isLast: boolean): void
 }

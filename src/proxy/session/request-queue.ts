@@ -1,7 +1,9 @@
 /**
- * The requests of one client that have no reply yet, as bytes that can be sent again. The first `sentCount` are in flight.
+ * The requests of one client that have no reply yet, as bytes that can be sent again. The first `sentCount` are in
+ * flight.
  *
- * Hot path: `npm run bench -- proxy`. Requests are copied into one buffer, which is used again whenever the queue is empty.
+ * Hot path: `npm run bench -- proxy`. Requests are copied into one buffer, which is used again whenever the queue is
+ * empty.
  */
 import {copyBytes} from '../../base/bytes.ts'
 import {BATCH_REQUESTS_MAX} from '../../client/routing/sent-batch.ts'

@@ -6,8 +6,8 @@
  *
  * Plain requests for the spread database go to their masters through a LaneFlight instead.
  *
- * This file joins the parts, and ends the session when the client leaves or the proxy stops. Events only note what has happened. `advance` acts on that
- * afterwards, so the requests of one read travel together.
+ * This file joins the parts, and ends the session when the client leaves or the proxy stops. Events only note what has
+ * happened. `advance` acts on that afterwards, so the requests of one read travel together.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -243,7 +243,10 @@ export class Session implements ChannelListener, Owner {
     return false
   }
 
-  /** Ends the wait of the blocking request at the head. False: it has popped nothing that could be lost, so the session can end. */
+  /**
+   * Ends the wait of the blocking request at the head. False: it has popped nothing that could be lost, so the session
+   * can end.
+   */
   #recall(head: QueuedRequest): boolean {
     const {flight} = this.#talk
     const {link} = this.#node.uplink
@@ -256,7 +259,8 @@ export class Session implements ChannelListener, Owner {
     this.#intake.stop()
     this.#queue.keepOnlyHead()
     if (!isInFlight) return true
-    // The node drops the wait, sends what it has popped, and closes. If nothing comes, the next attempt asks for the receipt.
+    // The node drops the wait, sends what it has popped, and closes. If nothing comes, the next attempt asks for the
+    // receipt.
     link!.isSpent = true
     link!.channel.halfClose()
     return true

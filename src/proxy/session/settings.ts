@@ -1,4 +1,7 @@
-/** What a client has set on its connection: login, protocol, database and the like. Only what has succeeded is kept, and the next connection is told the same. */
+/**
+ * What a client has set on its connection: login, protocol, database and the like. Only what has succeeded is kept, and
+ * the next connection is told the same.
+ */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import type {LaneState} from '../../protocol/proxy-talk.ts'

@@ -1,9 +1,11 @@
 /**
- * Tells a node's messages from its replies, so that requests and replies stay paired on a connection that subscribes, monitors or tracks. SUBSCRIBE has one
- * confirmation for each channel. UNSUBSCRIBE without a channel has as many as there were, which the counts in the confirmations tell.
+ * Tells a node's messages from its replies, so that requests and replies stay paired on a connection that subscribes,
+ * monitors or tracks. SUBSCRIBE has one confirmation for each channel. UNSUBSCRIBE without a channel has as many as
+ * there were, which the counts in the confirmations tell.
  *
- * It also keeps the channels, so that the next connection can subscribe to them. Closing the client instead would tell it of the gap, but a Celery worker then
- * closes its other connections too, and loses the job that one of them has popped.
+ * It also keeps the channels, so that the next connection can subscribe to them. Closing the client instead would tell
+ * it of the gap, but a Celery worker then closes its other connections too, and loses the job that one of them has
+ * popped.
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import type {QueuedRequest} from './request-queue.ts'

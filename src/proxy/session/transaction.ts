@@ -1,6 +1,6 @@
 /**
- * A client's WATCH and open MULTI. The queued commands are kept until EXEC, because a new connection must be told them again. A watch cannot be repeated: the
- * keys may have changed in between.
+ * A client's WATCH and open MULTI. The queued commands are kept until EXEC, because a new connection must be told them
+ * again. A watch cannot be repeated: the keys may have changed in between.
  */
 import {TRANSACTION_BYTES_MAX} from '../../constants.ts'
 import {ReplyScanner} from '../../resp/reply-scanner.ts'

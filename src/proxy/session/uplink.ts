@@ -1,10 +1,11 @@
 /**
- * A session's connection to a node. No request of the client is sent before the handshake is answered, so none runs under another login or in another database:
+ * A session's connection to a node. No request of the client is sent before the handshake is answered, so none runs
+ * under another login or in another database:
  *
  *   dial -> [RESET] [PING] HELLO, ATTACH, settings, [subscriptions, REPLAY] -> [MULTI -> the queued commands] -> ready
  *
- * When a session moves to a better node, the old connection stays open until the new one is ready. If the new one fails, say because the password has changed,
- * the session goes on with the old.
+ * When a session moves to a better node, the old connection stays open until the new one is ready. If the new one
+ * fails, say because the password has changed, the session goes on with the old.
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {HELLO_REQUEST, parseHello} from '../../protocol/kvbatch.ts'
@@ -254,7 +255,10 @@ export class Uplink implements ChannelListener {
     })
   }
 
-  /** A node may let the proxy in for its address or its certificate, and so cannot keep a remote client out. `text`: the reply to PING before any login. */
+  /**
+   * A node may let the proxy in for its address or its certificate, and so cannot keep a remote client out. `text`: the
+   * reply to PING before any login.
+   */
   #checkProtection(text: string): void {
     if (turnsAway(text) || text.startsWith('LOADING')) return this.#fail(text)
     this.needsLogin = text.startsWith('NOAUTH')

@@ -1,4 +1,7 @@
-/** A backup's view of one master: a connection, and the buckets that this master has agreed to send (core/commands/internal/backup-command.ts). */
+/**
+ * A backup's view of one master: a connection, and the buckets that this master has agreed to send
+ * (core/commands/internal/backup-command.ts).
+ */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {formatBuckets, parseBuckets} from '../../base/bucket-ranges.ts'
 import {Connection} from '../../client/connection/connection.ts'
@@ -15,7 +18,9 @@ const REPLY_MS = 10_000
 /** Gets whole records. */
 export type TakeRecords = (records: Buffer) => void
 
-/** Its methods throw only E_BACKUP. A node that goes away is no error: it has no buckets any more, and `isGone` is set. */
+/**
+ * Its methods throw only E_BACKUP. A node that goes away is no error: it has no buckets any more, and `isGone` is set.
+ */
 export class Source {
   readonly buckets = new Set<number>()
   /** Buckets whose snapshots are not finished. */

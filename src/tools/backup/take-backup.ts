@@ -5,9 +5,10 @@
  *
  * A bucket whose master changes is assigned again, and begins again in the file.
  *
- * Reading alone gives no consistent state: the file could have a later write from one master and lack an earlier one from another. So for the *cut*, all
- * masters pause their writes and send their last changes, and are released only when all have done so. The cut is valid if every pause lasted and nothing
- * changed during it. Otherwise writes resume for a while, and the cut is retried.
+ * Reading alone gives no consistent state: the file could have a later write from one master and lack an earlier one
+ * from another. So for the *cut*, all masters pause their writes and send their last changes, and are released only
+ * when all have done so. The cut is valid if every pause lasted and nothing changed during it. Otherwise writes resume
+ * for a while, and the cut is retried.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {fileSink, pipeSink} from '../../backup/sink.ts'
@@ -61,7 +62,10 @@ export interface BackupProgress {
 export interface BackupResult extends BackupEnd {
   readonly clusterId: string
   readonly bytes: number
-  /** From asking the first node to hold its writes until the last had confirmed their release, but no more than a hold lasts. The longest of all tries. */
+  /**
+   * From asking the first node to hold its writes until the last had confirmed their release, but no more than a hold
+   * lasts. The longest of all tries.
+   */
   readonly longestPauseMs: number
 }
 

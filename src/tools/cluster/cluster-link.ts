@@ -1,6 +1,6 @@
 /**
- * The connection of the commands that manage a cluster. It uses any one node, and switches to another when that one fails. All its requests are idempotent, so
- * one whose reply was lost is sent again to another node.
+ * The connection of the commands that manage a cluster. It uses any one node, and switches to another when that one
+ * fails. All its requests are idempotent, so one whose reply was lost is sent again to another node.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {Connection} from '../../client/connection/connection.ts'
@@ -84,8 +84,9 @@ export class ClusterLink {
   }
 
   /**
-   * Proposes an entry of the cluster map. True: it was taken down, and may still be lost; false: there is no leader right now. Either
-   * way look at the state, and propose it again if it is still missing. Errors: E_REPLY if it is refused.
+   * Proposes an entry of the cluster map. True: it was taken down, and may still be lost; false: there is no leader
+   * right now. Either way look at the state, and propose it again if it is still missing. Errors: E_REPLY if it is
+   * refused.
    */
   async change(entry: Readonly<Record<string, unknown>>): Promise<boolean> {
     const reply = await this.#send(['CLUSTER', 'CHANGE', JSON.stringify(entry)])

@@ -1,6 +1,6 @@
 /**
- * Parses and validates a node's `CLUSTER STATE`, the document that all cluster commands work from. Buckets come as ranges, and a slot is a member's small
- * number.
+ * Parses and validates a node's `CLUSTER STATE`, the document that all cluster commands work from. Buckets come as
+ * ranges, and a slot is a member's small number.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'
@@ -132,7 +132,10 @@ export interface ClusterState extends DatabaseLayout {
   readonly hasOtherUsersFile?: boolean
   /** Those other users are directives of its configuration file. */
   readonly hasUserDirectives?: boolean
-  /** What should keep others from the node that was asked, and does not, though other machines reach it: `password`, `secret`; absent: its version does not say. */
+  /**
+   * What should keep others from the node that was asked, and does not, though other machines reach it: `password`,
+   * `secret`; absent: its version does not say.
+   */
   readonly lacks?: readonly string[]
   /** Where others of its cluster are or were; only of a node that is not let in. */
   readonly waitsFor?: readonly (Address & Partial<MemberState>)[]
@@ -147,7 +150,9 @@ export interface ClusterState extends DatabaseLayout {
   readonly underReplicated: string
   /** The stale copies that the asked node has of lost buckets. */
   readonly staleCopies?: readonly (readonly [bucket: number, epoch: number, seq: number])[]
-  /** Copies that stay missing because no node has the memory. `willEvict`: a cache makes room for them after the wait. */
+  /**
+   * Copies that stay missing because no node has the memory. `willEvict`: a cache makes room for them after the wait.
+   */
   readonly noRoom?: {readonly buckets: string; readonly bytes: number; readonly willEvict: boolean}
   /** Why the node that was asked refuses writes: `memory`, `min-replicas`, `disk`; absent: its version does not say. */
   readonly refusedWrites?: readonly string[]
@@ -175,7 +180,8 @@ export function parseState(text: string, from: Address): ClusterState {
   const state = value as (ClusterState & {readonly underWay?: Pick<ClusterState, 'isBalancing' | 'moves'>}) | null
   const isWhole = Array.isArray(state?.members) && Array.isArray(state.ranges) && Array.isArray(state.moves)
   if (isWhole && state?.version === VERSION) {
-    // While copies are missing the first version's fields are silent about what is under way (core/commands/cluster/cluster-state.ts).
+    // While copies are missing the first version's fields are silent about what is under way
+    // (core/commands/cluster/cluster-state.ts).
     const {underWay, ...rest} = state
     return {...rest, ...underWay}
   }
@@ -217,8 +223,8 @@ export function nodeAddress(text: string): Address | undefined {
 }
 
 /**
- * A node by its id, its address, or the beginning of its id that no other has; `7380` and `localhost` are addresses, too. Errors: E_NOT_FOUND, E_USAGE
- * if it fits several.
+ * A node by its id, its address, or the beginning of its id that no other has; `7380` and `localhost` are addresses,
+ * too. Errors: E_NOT_FOUND, E_USAGE if it fits several.
  */
 export function findMember({members}: ClusterState, text: string): MemberState {
   const wanted = cleanTyped(text).toLowerCase()

@@ -12,7 +12,10 @@ const FOLLOW_MS = 250
 const REPORT_CHARS_MAX = 400
 const UPGRADE = 'Its nodes only log events. `kv cluster upgrade` starts the history, once all nodes run this version.'
 
-/** Adds an event to the history; `text` is a sentence without its full stop. False: the cluster did not take it, which is no reason to fail a command. */
+/**
+ * Adds an event to the history; `text` is a sentence without its full stop. False: the cluster did not take it, which
+ * is no reason to fail a command.
+ */
 export async function reportEvent(
   link: ClusterLink,
   kind: (typeof CLIENT_EVENT_KINDS)[number],
@@ -41,7 +44,10 @@ export class HistoryReader {
     this.#link = link
   }
 
-  /** The events that are new since the last call, oldest first. Errors: E_REPLY if the cluster keeps no history, and those of `link.call`. */
+  /**
+   * The events that are new since the last call, oldest first. Errors: E_REPLY if the cluster keeps no history, and
+   * those of `link.call`.
+   */
   async next(): Promise<HistoryEvent[]> {
     let page = await this.#page()
     if (page.clusterId !== '' && page.clusterId !== this.#clusterId) {
@@ -56,14 +62,18 @@ export class HistoryReader {
     return page.events.toSorted((a, b) => a.time - b.time)
   }
 
-  /** New events until the signal aborts. `onContact` gets the error when no node answers any more, and null when one does again. */
+  /**
+   * New events until the signal aborts. `onContact` gets the error when no node answers any more, and null when one
+   * does again.
+   */
   async *follow(signal: AbortSignal, onContact: (error: KvError | null) => void): AsyncGenerator<HistoryEvent> {
     let isLost = false
     let isFirst = true
     while (await sleep(FOLLOW_MS, true, {signal}).catch(() => false)) {
       try {
         const events = await this.next()
-        // The link learns the members from the state, and asks them when its node stops. They change only with an event.
+        // The link learns the members from the state, and asks them when its node stops. They change only with an
+        // event.
         if (isFirst || events.length > 0) await this.#link.state().catch(() => undefined)
         isFirst = false
         if (isLost) onContact(null)

@@ -1,5 +1,6 @@
 /**
- * Asks the cluster to spread masters and copies evenly, and waits until it has. The leader does the planning, so ending the wait does not stop the rebalance.
+ * Asks the cluster to spread masters and copies evenly, and waits until it has. The leader does the planning, so ending
+ * the wait does not stop the rebalance.
  */
 import {isAlone} from './cluster-state.ts'
 import {formatCount} from '../text/units.ts'

@@ -1,4 +1,7 @@
-/** Whether a cluster can take data: its feature level, its number of databases, and the memory of each node that will hold a copy. */
+/**
+ * Whether a cluster can take data: its feature level, its number of databases, and the memory of each node that will
+ * hold a copy.
+ */
 import {formatAddress} from '../../base/address.ts'
 import {LEVEL_RDB} from '../../base/feature-level.ts'
 import {Connection} from '../../client/connection/connection.ts'
@@ -63,7 +66,10 @@ export async function databaseCounts(state: ClusterState, link: ClusterLink): Pr
   return counts.filter((count) => count > 0)
 }
 
-/** Waits until each node has on its disk what it holds now. A change of the cluster map survives a power cut, so keys that it relies on must too. */
+/**
+ * Waits until each node has on its disk what it holds now. A change of the cluster map survives a power cut, so keys
+ * that it relies on must too.
+ */
 export async function syncLogs(link: ClusterLink, timeoutMs: number): Promise<void> {
   const state = await link.state()
   const holders = state.members.filter(({isDown, copies}) => !isDown && copies > 0)

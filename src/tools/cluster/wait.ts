@@ -1,4 +1,7 @@
-/** Polls a cluster until it reaches the wanted state. Nodes may fail or join meanwhile. A timeout or Ctrl-C ends the wait. */
+/**
+ * Polls a cluster until it reaches the wanted state. Nodes may fail or join meanwhile. A timeout or Ctrl-C ends the
+ * wait.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'
 import {isUnreachable} from '../../client/routing/retry.ts'
@@ -18,8 +21,8 @@ export interface WatchOptions {
 }
 
 /**
- * Calls `look` with the state, several times a second, until it gives something. Errors: E_TIMEOUT, E_INTERRUPTED, those of `look` and of
- * the first state.
+ * Calls `look` with the state, several times a second, until it gives something. Errors: E_TIMEOUT, E_INTERRUPTED,
+ * those of `look` and of the first state.
  */
 export async function untilState<T>(
   link: ClusterLink,

@@ -1,4 +1,7 @@
-/** The keys of a database under their old, prefixed names, as `kv database spread` reaches them through the cluster port. Every request may be sent again. */
+/**
+ * The keys of a database under their old, prefixed names, as `kv database spread` reaches them through the cluster
+ * port. Every request may be sent again.
+ */
 import {tagBucket, tagPrefix} from '../../base/database-tag.ts'
 import {replyText, type Reply} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'

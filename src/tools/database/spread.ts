@@ -1,6 +1,6 @@
 /**
- * `kv database spread`: takes a database through the phases of base/spread.ts. The phase is in the cluster map, so this process keeps no state, and another
- * run goes on where one has ended.
+ * `kv database spread`: takes a database through the phases of base/spread.ts. The phase is in the cluster map, so this
+ * process keeps no state, and another run goes on where one has ended.
  *
  * Old keys are deleted only when their copies are on the disks. Online that is once, at the end; offline it is after
  * each megabyte, which needs little spare memory.
@@ -44,7 +44,10 @@ export interface SpreadResult {
   readonly closedMs: number
 }
 
-/** Errors: E_LEVEL, E_NOT_FOUND, E_TARGET, E_REFUSED before anything changes; E_PARTIAL or E_INTERRUPTED after; those of the connection. */
+/**
+ * Errors: E_LEVEL, E_NOT_FOUND, E_TARGET, E_REFUSED before anything changes; E_PARTIAL or E_INTERRUPTED after; those of
+ * the connection.
+ */
 export function spread(options: SpreadOptions): Promise<SpreadResult> {
   return withRun(options, (run) => run.spread())
 }

@@ -1,4 +1,7 @@
-/** Reads the lines of MONITOR, and finds the requests that a spread database would treat differently (protocol/spread-rules.ts). It does no I/O. */
+/**
+ * Reads the lines of MONITOR, and finds the requests that a spread database would treat differently
+ * (protocol/spread-rules.ts). It does no I/O.
+ */
 import {keyBucket} from '../../base/crc16.ts'
 import {NO_TAG, tagOf} from '../../base/database-tag.ts'
 import {keyPlaces, keysAt} from '../../client/commands/key-positions.ts'

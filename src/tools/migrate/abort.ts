@@ -1,4 +1,7 @@
-/** `kv migrate abort`: lifts a fence, stops the follower, and deletes the copy, which would only grow stale. Each step may be repeated. */
+/**
+ * `kv migrate abort`: lifts a fence, stops the follower, and deletes the copy, which would only grow stale. Each step
+ * may be repeated.
+ */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {KvError} from '../../errors.ts'
 import {isActive, isHeld, withSubscribersDropped, type Fenced, type Migration} from '../../protocol/migration.ts'

@@ -1,4 +1,7 @@
-/** Finds what a login may do in kv and may not do on the old server. A migration does not begin or end with such a gain unless the operator agrees. */
+/**
+ * Finds what a login may do in kv and may not do on the old server. A migration does not begin or end with such a gain
+ * unless the operator agrees.
+ */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {isList, replyEntries, replyText} from '../../client/protocol/reply.ts'
 import {mayDisable} from '../../protocol/settings.ts'
@@ -93,7 +96,10 @@ export async function ownSetting({link}: Target, name: string): Promise<string |
   return replyText(replyEntries(await link.call(['CONFIG', 'GET', name]))?.[0]?.[1])
 }
 
-/** The commands of kv that the old server has removed or renamed, and DEBUG unless all its clients may use that. `major`: its version. */
+/**
+ * The commands of kv that the old server has removed or renamed, and DEBUG unless all its clients may use that.
+ * `major`: its version.
+ */
 export async function removedCommands(source: Source, master: Address, major: number): Promise<string[]> {
   const names = commandsOf(major)
   const described = await source.send(master, ['COMMAND', 'INFO', ...names])

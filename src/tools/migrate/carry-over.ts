@@ -1,4 +1,7 @@
-/** What comes along beside the keys and functions: users, what the old server refuses to all clients, the eviction policy and keyspace notifications. */
+/**
+ * What comes along beside the keys and functions: users, what the old server refuses to all clients, the eviction
+ * policy and keyspace notifications.
+ */
 import {Connection} from '../../client/connection/connection.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, replyText} from '../../client/protocol/reply.ts'
@@ -17,8 +20,9 @@ const LIMITED_DEFAULT =
 const LIMITS = ['proto-max-bulk-len', 'client-query-buffer-limit']
 
 /**
- * Users that kv has stay as they are, so that no operator is locked out. `default` gets the old passwords beside its own, unless they would gain by that. Returns the names of those that were
- * made and kept, and sentences about those that kv refuses.
+ * Users that kv has stay as they are, so that no operator is locked out. `default` gets the old passwords beside its
+ * own, unless they would gain by that. Returns the names of those that were made and kept, and sentences about those
+ * that kv refuses.
  */
 export async function carryUsers(
   target: Target,
@@ -50,7 +54,10 @@ export async function carryUsers(
   return result
 }
 
-/** On the standalone port they hold for all nodes and are stored; on the cluster port each node has its own. Returns sentences for the operator. */
+/**
+ * On the standalone port they hold for all nodes and are stored; on the cluster port each node has its own. Returns
+ * sentences for the operator.
+ */
 export async function carrySettings(target: Target, source: Source, master: Address, isOfCluster: boolean) {
   const policy = (await source.info(master, 'memory')).get('maxmemory_policy')
   const events = await source.setting(master, 'notify-keyspace-events')
@@ -77,7 +84,10 @@ export interface RestrictionOptions {
   readonly storeSettings: (link: ClusterLink, words: readonly string[]) => Promise<unknown>
 }
 
-/** Has the cluster store the old server's size limits where they are lower, and disable its removed commands. Returns sentences for the operator. */
+/**
+ * Has the cluster store the old server's size limits where they are lower, and disable its removed commands. Returns
+ * sentences for the operator.
+ */
 export async function carryRestrictions(
   {target, source, storeSettings}: RestrictionOptions,
   master: Address,

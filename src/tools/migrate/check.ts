@@ -1,4 +1,7 @@
-/** `kv migrate check`, and what `kv migrate start` looks at first: whether the source can be followed, and whether kv can take it. It changes nothing. */
+/**
+ * `kv migrate check`, and what `kv migrate start` looks at first: whether the source can be followed, and whether kv
+ * can take it. It changes nothing.
+ */
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
 import {formatAddress} from '../../base/address.ts'
 import {bucketsWhere, parseBuckets} from '../../base/bucket-ranges.ts'
@@ -21,7 +24,10 @@ import {MODULES} from '../../base/modules.ts'
 import type {Target} from './target.ts'
 import {indexesOfSource} from './indexes.ts'
 
-/** kv takes at least this share of what Redis does for the same keys. The follower measures the snapshot before it loads it. */
+/**
+ * kv takes at least this share of what Redis does for the same keys. The follower measures the snapshot before it loads
+ * it.
+ */
 const LEAST_MEMORY_SHARE = 0.5
 /** A small server's figure is mostly not keys. */
 const MEMORY_NOISE_BYTES = 4 * 1024 * 1024

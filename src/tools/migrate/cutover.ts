@@ -7,7 +7,8 @@
  *   4  agree on `done`; the requests that have waited run on kv
  *   5  save the fence, disconnect the source's clients, delete the marks
  *
- * Whatever goes wrong before step 4, it gives up and lifts the fence. Each step may be repeated, so a cutover that was killed can be run again.
+ * Whatever goes wrong before step 4, it gives up and lifts the fence. Each step may be repeated, so a cutover that was
+ * killed can be run again.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress} from '../../base/address.ts'
@@ -27,7 +28,10 @@ import {carryIndexes} from './indexes.ts'
 
 const POLL_MS = 3
 const MEMBERS_MS = 100
-/** Requests are held only when the follower has applied its backlog within this time, or within a tenth of the longest pause. */
+/**
+ * Requests are held only when the follower has applied its backlog within this time, or within a tenth of the longest
+ * pause.
+ */
 const LAG_MS = 300
 export const CATCH_UP_MS = 60_000
 
@@ -51,7 +55,10 @@ export interface CutoverResult {
   readonly notes: readonly string[]
 }
 
-/** Errors: E_MIGRATION, E_REFUSED, E_TIMEOUT, E_INTERRUPTED, those of the connections. Each says whether the source is still fenced. */
+/**
+ * Errors: E_MIGRATION, E_REFUSED, E_TIMEOUT, E_INTERRUPTED, those of the connections. Each says whether the source is
+ * still fenced.
+ */
 export async function cutOver(options: CutoverOptions): Promise<CutoverResult> {
   const {target, source, migration} = options
   if (migration.phase === 'done') return {...(await tidy(options, migration)), pauseMs: null}

@@ -1,8 +1,9 @@
 /**
- * The fence: a server of the source refuses all writes, because it is told to want more replicas than it has. Unlike CLIENT PAUSE it never executes a write
- * later, and it holds for a replica that is promoted.
+ * The fence: a server of the source refuses all writes, because it is told to want more replicas than it has. Unlike
+ * CLIENT PAUSE it never executes a write later, and it holds for a replica that is promoted.
  *
- * The cluster agrees on the servers and their settings before the first of them is fenced. So whoever comes next can lift it.
+ * The cluster agrees on the servers and their settings before the first of them is fenced. So whoever comes next can
+ * lift it.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'
@@ -34,7 +35,10 @@ export function noConfig(address: Address): KvError {
   )
 }
 
-/** The settings of all servers, with those of `known` as they are. It tries CONFIG SET with the same values. Errors: E_MIGRATION, those of `Source`. */
+/**
+ * The settings of all servers, with those of `known` as they are. It tries CONFIG SET with the same values. Errors:
+ * E_MIGRATION, those of `Source`.
+ */
 export async function planFence(source: Source, shards: readonly Shard[], known: readonly Fenced[]): Promise<Fenced[]> {
   const servers = shards.flatMap(({master, replicas}) => [...replicas, master]).filter((one) => !known.some(isAt(one)))
   const found = servers.map(async ({host, port}): Promise<Fenced> => {
@@ -99,8 +103,9 @@ export function liftCommand({host, port, replicasToWrite, maxLag}: Fenced): stri
 }
 
 /**
- * Ends the hold of `tried` and lifts its fence. The cluster agrees on that first, since a late `done` beside a lifted fence would make two masters. Returns the
- * migration afterwards: `done` if that has won, and with the servers that are still fenced. Errors: those of `Target.change`.
+ * Ends the hold of `tried` and lifts its fence. The cluster agrees on that first, since a late `done` beside a lifted
+ * fence would make two masters. Returns the migration afterwards: `done` if that has won, and with the servers that are
+ * still fenced. Errors: those of `Target.change`.
  */
 export async function giveUpCutover(target: Target, source: Source, tried: Migration): Promise<Migration> {
   const isSame = (now: Migration | null): now is Migration => isActive(now) && now.hold?.id === tried.hold?.id

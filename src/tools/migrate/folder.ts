@@ -29,7 +29,9 @@ export async function dropSpools(dir: string): Promise<void> {
   for (const name of spools) await rm(join(dir, name), {recursive: true, force: true})
 }
 
-/** After a migration's end, if the folder is on this machine. A follower that still runs does it itself. Never throws. */
+/**
+ * After a migration's end, if the folder is on this machine. A follower that still runs does it itself. Never throws.
+ */
 export async function removeFolder(dir: string): Promise<void> {
   const lock = await lockFolder(dir, LOCK).catch(() => null)
   if (lock === null) return

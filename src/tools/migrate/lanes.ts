@@ -1,6 +1,7 @@
 /**
- * Sends commands to followed buckets with KVAPPLY (core/commands/internal/follow/apply.ts). Commands gather by bucket, and leave in *rounds*: one request for each bucket, from
- * its last mark to a new one. While a round is under way the next one gathers.
+ * Sends commands to followed buckets with KVAPPLY (core/commands/internal/follow/apply.ts). Commands gather by bucket,
+ * and leave in *rounds*: one request for each bucket, from its last mark to a new one. While a round is under way the
+ * next one gathers.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {ReplyError} from '../../client/errors.ts'
@@ -68,7 +69,9 @@ export class Lanes {
   /** By bucket: the mark that it has when the rounds so far have ended. */
   readonly marks = new Map<number, string>()
   readonly #options: LaneOptions
-  /** Buffers of earlier rounds. Fresh ones would cost the follower more in garbage collection than all its other work. */
+  /**
+   * Buffers of earlier rounds. Fresh ones would cost the follower more in garbage collection than all its other work.
+   */
   readonly #spare: ReplyWriter[] = []
   #gathering = new Map<number, Lane>()
   #round: Promise<unknown> = Promise.resolve()
@@ -83,7 +86,10 @@ export class Lanes {
     return lane
   }
 
-  /** Waits for the last round and begins the next. `markOf`: a bucket's new mark. `then` is called when that round has ended. Errors: as `drain`. */
+  /**
+   * Waits for the last round and begins the next. `markOf`: a bucket's new mark. `then` is called when that round has
+   * ended. Errors: as `drain`.
+   */
   async send(markOf: (bucket: number) => string, then?: () => void): Promise<void> {
     const batches = Array.from(this.#gathering, ([bucket, {out}]) => ({bucket, to: markOf(bucket), out}))
     this.#gathering = new Map()
@@ -108,7 +114,10 @@ export class Lanes {
     return eachAtMost(WINDOW, buckets, (bucket) => this.#advance(bucket, MARK_ANY, mark, out.buf.subarray(0, out.pos)))
   }
 
-  /** The marks that the buckets have; '' where there is none. If no follower is named, the marks are deleted. Errors: as `drain`. */
+  /**
+   * The marks that the buckets have; '' where there is none. If no follower is named, the marks are deleted. Errors: as
+   * `drain`.
+   */
   async readMarks(buckets: readonly number[]): Promise<Map<number, string>> {
     const marks = new Map<number, string>()
     await eachAtMost(
@@ -164,7 +173,10 @@ function errorOf(text: string): KvError {
   )
 }
 
-/** Lanes for a command that a person waits for: it gives up when kv has refused for so long. Errors of its methods: also E_TIMEOUT. */
+/**
+ * Lanes for a command that a person waits for: it gives up when kv has refused for so long. Errors of its methods: also
+ * E_TIMEOUT.
+ */
 export function impatientLanes(options: Omit<LaneOptions, 'onProblem'>, patienceMs = 15_000): Lanes {
   let sinceMs = 0
   const onProblem = (problem: string): void => {

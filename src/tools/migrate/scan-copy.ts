@@ -1,6 +1,6 @@
 /**
- * Copies a source that forbids PSYNC, once, by SCAN and DUMP. It cannot see writes that happen meanwhile, so kv takes over only if the source has counted none.
- * Until then the buckets are followed like any others, and serve no client.
+ * Copies a source that forbids PSYNC, once, by SCAN and DUMP. It cannot see writes that happen meanwhile, so kv takes
+ * over only if the source has counted none. Until then the buckets are followed like any others, and serve no client.
  */
 import {formatAddress} from '../../base/address.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'

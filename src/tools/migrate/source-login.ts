@@ -1,6 +1,6 @@
 /**
- * How a person names the old server and logs in there. `kv migrate start` keeps the login in its folder, readable only by its user, so that the other
- * commands need no flags on the same machine.
+ * How a person names the old server and logs in there. `kv migrate start` keeps the login in its folder, readable only
+ * by its user, so that the other commands need no flags on the same machine.
  */
 import {readFileSync} from 'node:fs'
 import {rm, writeFile} from 'node:fs/promises'

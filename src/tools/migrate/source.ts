@@ -1,4 +1,7 @@
-/** The old server, or servers: which masters there are now, and connections to them. The address that a person gives may be a server, a sentinel or a node of a cluster. */
+/**
+ * The old server, or servers: which masters there are now, and connections to them. The address that a person gives may
+ * be a server, a sentinel or a node of a cluster.
+ */
 import {formatAddress, parseAddress, type Address} from '../../base/address.ts'
 import {formatBuckets, parseBuckets} from '../../base/bucket-ranges.ts'
 import {Connection} from '../../client/connection/connection.ts'

@@ -1,4 +1,7 @@
-/** `kv migrate start`: begins a migration, or takes up the one that is under way, and follows the source until that ends. */
+/**
+ * `kv migrate start`: begins a migration, or takes up the one that is under way, and follows the source until that
+ * ends.
+ */
 import {resolve} from 'node:path'
 import {formatAddress} from '../../base/address.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'

@@ -56,7 +56,10 @@ export async function hasOpenSlots(source: Source, shards: readonly Shard[]): Pr
   return lists.some((list) => / \[\d+-[<>]-/.test(replyText(list) ?? ''))
 }
 
-/** From Redis 7 on, an offset that is no number is refused after the permissions are checked, and before a snapshot begins. */
+/**
+ * From Redis 7 on, an offset that is no number is refused after the permissions are checked, and before a snapshot
+ * begins.
+ */
 export async function allowsPsync(source: Source, {shard, major}: MasterFacts): Promise<boolean> {
   if (major < 7) {
     const described = await source.send(shard.master, ['COMMAND', 'INFO', 'psync'])
@@ -67,7 +70,10 @@ export async function allowsPsync(source: Source, {shard, major}: MasterFacts): 
   return isError(reply) && !/^NOPERM|unknown|disabled|not (allowed|supported)|unsupported/i.test(reply.text)
 }
 
-/** Those of masters and replicas, but not kv's own, sentinels and replication links. Null: a server does not list its clients. */
+/**
+ * Those of masters and replicas, but not kv's own, sentinels and replication links. Null: a server does not list its
+ * clients.
+ */
 export async function directClients(source: Source, shards: readonly Shard[]): Promise<DirectClient[] | null> {
   const servers: Address[] = shards.flatMap(({master, replicas}) => [master, ...replicas])
   const lists = await Promise.all(servers.map((server) => source.send(server, ['CLIENT', 'LIST']).catch(() => '')))

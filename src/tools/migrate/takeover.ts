@@ -1,6 +1,6 @@
 /**
- * `kv migrate cutover --use-copy`: kv takes over with the copy that it has, because the old server is dead or has lost its data. Writes that had not reached
- * the follower are lost, as in a failover of Redis.
+ * `kv migrate cutover --use-copy`: kv takes over with the copy that it has, because the old server is dead or has lost
+ * its data. Writes that had not reached the follower are lost, as in a failover of Redis.
  */
 import {KvError} from '../../errors.ts'
 import {withSubscribersDropped, type Fenced, type Migration, type ShardReport} from '../../protocol/migration.ts'

@@ -1,4 +1,7 @@
-/** The kv cluster, as `kv migrate` talks to it. Every change of a migration, and so of its phase, goes through `Target.change`. */
+/**
+ * The kv cluster, as `kv migrate` talks to it. Every change of a migration, and so of its phase, goes through
+ * `Target.change`.
+ */
 import {randomBytes} from 'node:crypto'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {ReplyError} from '../../client/errors.ts'
@@ -88,8 +91,9 @@ export class Target {
   }
 
   /**
-   * Has the cluster agree on what `plan` makes of the migration; null leaves it as it is. If another process changes it first, `plan` is asked again.
-   * Returns the migration afterwards. `tags`: of the databases. Errors: those of `plan` and of the link. The change may still happen after one of the latter.
+   * Has the cluster agree on what `plan` makes of the migration; null leaves it as it is. If another process changes it
+   * first, `plan` is asked again. Returns the migration afterwards. `tags`: of the databases. Errors: those of `plan`
+   * and of the link. The change may still happen after one of the latter.
    */
   async change(
     plan: (migration: Migration | null) => Partial<Migration> | null,

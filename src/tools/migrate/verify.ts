@@ -1,7 +1,8 @@
 /**
  * `kv migrate verify`. Busy keys never settle, so both sides are compared at one offset, one master after the other:
  *
- *   stop the follower's applying -> fetch a snapshot, which has an offset -> let the follower apply up to that -> compare each key, and their number
+ *   stop the follower's applying -> fetch a snapshot, which has an offset -> let the follower apply up to that ->
+ *   compare each key, and their number
  *
  * The nodes forget the limit within seconds unless it is repeated. So the follower goes on if this process dies.
  */

@@ -1,4 +1,7 @@
-/** One database out of a log or savefile: its bucket alone is rebuilt, and its keys lose their tag. The spread one needs all buckets. */
+/**
+ * One database out of a log or savefile: its bucket alone is rebuilt, and its keys lose their tag. The spread one needs
+ * all buckets.
+ */
 import {tagBucket} from '../../base/database-tag.ts'
 import {SPREAD_TAG, hiddenBytes, ownerOf, tagOfDatabase} from '../../base/spread.ts'
 import type {BucketStore, RebuiltKey} from '../../datalog/rebuild/bucket-store.ts'

@@ -1,4 +1,7 @@
-/** Counts the keys that a target evicts while it is written to. Reading the keys back cannot tell, because the evicted ones may be the target's own. */
+/**
+ * Counts the keys that a target evicts while it is written to. Reading the keys back cannot tell, because the evicted
+ * ones may be the target's own.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {replyText, type Reply} from '../../client/protocol/reply.ts'

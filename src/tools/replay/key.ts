@@ -1,6 +1,6 @@
 /**
- * Writes one key of a rebuilt bucket to a target, and reads it back to compare. The key's type knows the commands (core/storage/types/foreign.ts), and this file sends
- * them. Other keys are in flight at the same time.
+ * Writes one key of a rebuilt bucket to a target, and reads it back to compare. The key's type knows the commands
+ * (core/storage/types/foreign.ts), and this file sends them. Other keys are in flight at the same time.
  */
 import {OTHER_TYPE} from '../../core/storage/types/foreign.ts'
 import {NO_EXPIRY} from '../../datalog/rebuild/bucket-store.ts'
@@ -11,7 +11,10 @@ import type {ReplayTarget} from './target.ts'
 /** Milliseconds by which an expiry may seem to differ where only PTTL tells it. */
 const PTTL_TOLERANCE_MS = 5_000
 
-/** Makes the key on the target. It is not expired. `isFresh`: nothing of it can be there. Errors: as `ReplayTarget.call`. */
+/**
+ * Makes the key on the target. It is not expired. `isFresh`: nothing of it can be there. Errors: as
+ * `ReplayTarget.call`.
+ */
 export function writeKey(target: ReplayTarget, entry: RebuiltKey, isFresh: boolean): Promise<Written> {
   return hold(entry.type.foreign.write(entry, serverOf(target), isFresh), (request) => target.call(request, entry.key))
 }
@@ -26,8 +29,9 @@ export function countKey(target: ReplayTarget, entry: RebuiltKey): Written {
 }
 
 /**
- * Compares the key with what the target has now; undefined: it is the same, else what differs, in words. What expires while it is looked at
- * is no difference. `since`: Unix ms at which the replay began; what had expired then was not written. Errors: as `ReplayTarget.call`.
+ * Compares the key with what the target has now; undefined: it is the same, else what differs, in words. What expires
+ * while it is looked at is no difference. `since`: Unix ms at which the replay began; what had expired then was not
+ * written. Errors: as `ReplayTarget.call`.
  */
 export async function differenceOf(
   target: ReplayTarget,

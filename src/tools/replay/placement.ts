@@ -1,6 +1,7 @@
 /**
- * Refuses a replay whose keys clients would not find again. A replay writes stored names, such as `{3}foo` for `foo` of database 3. A standalone server takes
- * that for a name in the selected database. A kv cluster takes it for a key of the database that has this tag there, which after SWAPDB is another one.
+ * Refuses a replay whose keys clients would not find again. A replay writes stored names, such as `{3}foo` for `foo` of
+ * database 3. A standalone server takes that for a name in the selected database. A kv cluster takes it for a key of
+ * the database that has this tag there, which after SWAPDB is another one.
  */
 import {NO_TAG, tagOf} from '../../base/database-tag.ts'
 import {databaseOfTag, ownerOfTag} from '../../base/spread.ts'

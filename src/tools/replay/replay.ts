@@ -1,10 +1,12 @@
 /**
  * Replays the content of a log or savefile into a running cluster or server, key by key.
  *
- *   load an earlier run's state (resume-state.ts) -> rebuild -> check the target -> write, one partition at a time -> read everything back
+ *   load an earlier run's state (resume-state.ts) -> rebuild -> check the target -> write, one partition at a time ->
+ *   read everything back
  *
- * Progress is saved after each partition. So an interruption by Ctrl-C, kill -9 or a lost target costs at most writing one partition again. At the end every
- * key is read back and compared byte by byte, with its expiry times. If the target was empty, the keys of each bucket are also counted, to detect extra keys.
+ * Progress is saved after each partition. So an interruption by Ctrl-C, kill -9 or a lost target costs at most writing
+ * one partition again. At the end every key is read back and compared byte by byte, with its expiry times. If the
+ * target was empty, the keys of each bucket are also counted, to detect extra keys.
  */
 import {KvError} from '../../errors.ts'
 import {ReplyError} from '../../client/errors.ts'
@@ -28,7 +30,10 @@ const REPLAY_REFUSED_MAX = 100
 /** Names that a report of a replay lists: of keys that differ, were refused, or have no equivalent. */
 const REPLAY_NAMES_MAX = 20
 
-/** `into-empty`: the target must have no keys. `overwrite`: keys of the log replace those of the target, which keeps its others. */
+/**
+ * `into-empty`: the target must have no keys. `overwrite`: keys of the log replace those of the target, which keeps its
+ * others.
+ */
 export type ReplayMode = 'into-empty' | 'overwrite'
 
 export interface ReplayOptions {
@@ -58,8 +63,8 @@ export interface ReplaySteps {
 }
 
 /**
- * Runs it. Errors: E_TARGET (refused before anything is written), E_REPLAY_STATE, E_INTERRUPTED, those of the rebuild and of the target. A
- * report with `refused`, `leftOut` or differences is no error: the caller says so.
+ * Runs it. Errors: E_TARGET (refused before anything is written), E_REPLAY_STATE, E_INTERRUPTED, those of the rebuild
+ * and of the target. A report with `refused`, `leftOut` or differences is no error: the caller says so.
  */
 export async function replay(options: ReplayOptions): Promise<ReplayReport> {
   const path = statePath(options.identity)
@@ -82,8 +87,9 @@ export async function replay(options: ReplayOptions): Promise<ReplayReport> {
 }
 
 /**
- * What an earlier run into this target left. A target that is empty has nothing of it: it lost its memory, or another one took its
- * place. One that is not empty and has none of the nodes that were written to is another one: null, as if nothing had been begun.
+ * What an earlier run into this target left. A target that is empty has nothing of it: it lost its memory, or another
+ * one took its place. One that is not empty and has none of the nodes that were written to is another one: null, as if
+ * nothing had been begun.
  */
 async function earlierProgress(path: string, {keys, ids}: TargetFacts): Promise<ReplayProgress | null> {
   const progress = await readProgress(path)

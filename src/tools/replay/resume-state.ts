@@ -1,9 +1,11 @@
 /**
- * Saves a replay's progress in a small file, so that the same command resumes after Ctrl-C, a crash or a lost target. The file is beside the log or savefile,
- * has a different name for each target and selection, and is deleted when the replay is done.
+ * Saves a replay's progress in a small file, so that the same command resumes after Ctrl-C, a crash or a lost target.
+ * The file is beside the log or savefile, has a different name for each target and selection, and is deleted when the
+ * replay is done.
  *
- * It also names the last entry of the replay, so entries that are appended to the log later are not included. It is written atomically (durable-file.ts),
- * before the first key and after each partition. It only saves work, because writing a partition twice is harmless.
+ * It also names the last entry of the replay, so entries that are appended to the log later are not included. It is
+ * written atomically (durable-file.ts), before the first key and after each partition. It only saves work, because
+ * writing a partition twice is harmless.
  */
 import {createHash} from 'node:crypto'
 import {readFile, rm} from 'node:fs/promises'

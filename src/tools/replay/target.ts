@@ -1,9 +1,9 @@
 /**
- * The target of a replay: a kv cluster, or any Redis or Valkey, with or without cluster mode. The replay first asks what the target supports. It then pipelines
- * ordinary commands to the master of each key.
+ * The target of a replay: a kv cluster, or any Redis or Valkey, with or without cluster mode. The replay first asks
+ * what the target supports. It then pipelines ordinary commands to the master of each key.
  *
- * Everything that a replay sends is idempotent. So after a lost connection, a failover or a bucket move it retries for a while, and only then reports the
- * error.
+ * Everything that a replay sends is idempotent. So after a lost connection, a failover or a bucket move it retries for
+ * a while, and only then reports the error.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
@@ -35,7 +35,9 @@ export interface TargetFacts extends DatabaseLayout {
   readonly hasFieldExpiry: boolean
   /** PEXPIRETIME is there; else only PTTL, which is less exact. */
   readonly hasExpireTime: boolean
-  /** Ids of its nodes; of a server without cluster mode, that of its process. Who has none of them is another target. */
+  /**
+   * Ids of its nodes; of a server without cluster mode, that of its process. Who has none of them is another target.
+   */
   readonly ids: readonly string[]
   /** Keys on all masters when it was asked. */
   readonly keys: number
@@ -73,7 +75,9 @@ export class ReplayTarget {
     }
   }
 
-  /** The reply to a request about this key. Errors: ReplyError, those of the connection, if they last; E_INTERRUPTED. */
+  /**
+   * The reply to a request about this key. Errors: ReplyError, those of the connection, if they last; E_INTERRUPTED.
+   */
   async call(args: readonly Argument[], key: Uint8Array): Promise<Reply> {
     const {signal, retryMs = REPLAY_RETRY_MS} = this.#options
     let endMs = 0
@@ -94,7 +98,10 @@ export class ReplayTarget {
     }
   }
 
-  /** Keys that there are now: of one bucket in a cluster, of everything (`bucket` is ignored) without. Errors: as `call`. */
+  /**
+   * Keys that there are now: of one bucket in a cluster, of everything (`bucket` is ignored) without. Errors: as
+   * `call`.
+   */
   async countKeys(bucket: number): Promise<number> {
     const {map} = this.#client
     const owner = map.ownerOf(bucket) ?? map.masters[0]!
@@ -104,7 +111,10 @@ export class ReplayTarget {
     return Number(reply)
   }
 
-  /** Starts to count the keys that the masters evict. The function that it returns gives the count. Neither throws: a silent master counts nothing. */
+  /**
+   * Starts to count the keys that the masters evict. The function that it returns gives the count. Neither throws: a
+   * silent master counts nothing.
+   */
   watchEvictions(): Promise<() => Promise<number>> {
     return watchEvictions(
       () => this.#client.map.masters,
@@ -112,7 +122,10 @@ export class ReplayTarget {
     )
   }
 
-  /** Gives a library of functions to every master, in place of one with its name. Errors: ReplyError, those of the connection. */
+  /**
+   * Gives a library of functions to every master, in place of one with its name. Errors: ReplyError, those of the
+   * connection.
+   */
   async loadLibrary(source: Buffer): Promise<void> {
     for (const master of this.#client.map.masters)
       await callAt(this.#client, master, ['FUNCTION', 'LOAD', 'REPLACE', source])

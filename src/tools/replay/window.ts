@@ -1,4 +1,7 @@
-/** Limits the keys and bytes that a replay has in flight, and its rate. The first failure ends it: work in flight is awaited, and nothing new starts. */
+/**
+ * Limits the keys and bytes that a replay has in flight, and its rate. The first failure ends it: work in flight is
+ * awaited, and nothing new starts.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 
 /** Keys that a replay has on their way at a time. */

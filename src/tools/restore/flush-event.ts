@@ -10,7 +10,9 @@ const LIST = '`kv events --kind flush` lists the flushes with their ids.'
 /** A cluster client sends its FLUSHALL to each master. Such flushes within this time count as one. */
 const TOGETHER_MS = 5_000
 
-/** `wanted`: the database that the flush must be of, if one was named. Errors: E_NOT_FOUND, E_USAGE, those of the link. */
+/**
+ * `wanted`: the database that the flush must be of, if one was named. Errors: E_NOT_FOUND, E_USAGE, those of the link.
+ */
 export async function flushEvent(
   link: ClusterLink,
   id: number,

@@ -1,6 +1,7 @@
 /**
- * Makes sure that the data of a restore fits every node. An empty cluster has placed its buckets by their number, so it may have several large databases on one
- * node. If that node would be nearly full, the planner is told the sizes beforehand, and moves the buckets while they are still empty.
+ * Makes sure that the data of a restore fits every node. An empty cluster has placed its buckets by their number, so it
+ * may have several large databases on one node. If that node would be nearly full, the planner is told the sizes
+ * beforehand, and moves the buckets while they are still empty.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {BUCKET_COUNT} from '../../constants.ts'
@@ -16,7 +17,10 @@ import type {TargetOptions} from './restore-target.ts'
 
 const LEVEL_CACHE_EXCESS = 9
 const NEARLY_FULL = 0.9
-/** A bucket is placed by its size if it has this share of all data, and so many times the bytes of the average other bucket. */
+/**
+ * A bucket is placed by its size if it has this share of all data, and so many times the bytes of the average other
+ * bucket.
+ */
 const HEAVY_SHARE = 1 / 512
 const HEAVY_FACTOR = 16
 /** A node frees deleted keys in the background. */

@@ -1,4 +1,7 @@
-/** The cluster, as `kv restore` talks to it (core/commands/internal/restore/). Every request may be sent again, so each one outlasts a failover. */
+/**
+ * The cluster, as `kv restore` talks to it (core/commands/internal/restore/). Every request may be sent again, so each
+ * one outlasts a failover.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {tagBucket} from '../../base/database-tag.ts'
 import {SPREAD_TAG} from '../../base/spread.ts'

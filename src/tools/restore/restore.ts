@@ -2,10 +2,12 @@
  * `kv restore`: writes backups, logs or savefiles into a running cluster, or one database of them into a database that
  * is empty or replaced.
  *
- *   read and measure -> is the target empty, and large enough? -> fence -> still empty? -> write -> compare -> sync the logs -> finish
+ *   read and measure -> is the target empty, and large enough? -> fence -> still empty? -> write -> compare -> sync the
+ *   logs -> finish
  *
- * Behind the fence no client sees the keys, and none expires or is evicted. The fence is in the cluster map and names the source, so this process keeps no
- * state. Another run with the same source takes the restore over, compares the checksum of each bucket, and writes those that differ.
+ * Behind the fence no client sees the keys, and none expires or is evicted. The fence is in the cluster map and names
+ * the source, so this process keeps no state. Another run with the same source takes the restore over, compares the
+ * checksum of each bucket, and writes those that differ.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
@@ -65,7 +67,10 @@ export interface RestoreResult {
   readonly remarks: readonly string[]
 }
 
-/** Errors: E_USAGE, E_LEVEL, E_TARGET, E_RESTORE, E_INTERRUPTED, and those of the files and the connection. Each says what is left in the cluster. */
+/**
+ * Errors: E_USAGE, E_LEVEL, E_TARGET, E_RESTORE, E_INTERRUPTED, and those of the files and the connection. Each says
+ * what is left in the cluster.
+ */
 export function restore(options: RestoreOptions): Promise<RestoreResult> {
   return RestoreTarget.with(options, async (target) => {
     requireSettled(target.state)
@@ -76,7 +81,10 @@ export function restore(options: RestoreOptions): Promise<RestoreResult> {
   })
 }
 
-/** Deletes what an unfinished restore has written, and lifts its fence. Returns that restore. Errors: E_NOT_FOUND, those of the connection. */
+/**
+ * Deletes what an unfinished restore has written, and lifts its fence. Returns that restore. Errors: E_NOT_FOUND, those
+ * of the connection.
+ */
 export function abortRestore(options: TargetOptions): Promise<Restore> {
   return RestoreTarget.with(options, async (target) => {
     const {restore: found} = target

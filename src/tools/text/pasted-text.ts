@@ -1,6 +1,7 @@
 /**
- * Normalizes typed or pasted text before it is parsed as an address, amount or time. Word processors, chats and web pages insert look-alike characters:
- * non-breaking spaces, full-width digits, curly quotes, long dashes and zero-width marks. Data (keys, values, paths) is never changed.
+ * Normalizes typed or pasted text before it is parsed as an address, amount or time. Word processors, chats and web
+ * pages insert look-alike characters: non-breaking spaces, full-width digits, curly quotes, long dashes and zero-width
+ * marks. Data (keys, values, paths) is never changed.
  */
 const QUOTES = /^["'`\u00ab\u00bb\u2018-\u201f\u2039\u203a]+|["'`\u00ab\u00bb\u2018-\u201f\u2039\u203a]+$/g
 const DASHES = /[\u2010-\u2015\u2212]/g

@@ -1,4 +1,7 @@
-/** Reads a password or secret from a file: its first line, in any encoding that an editor saves, with surrounding whitespace removed. */
+/**
+ * Reads a password or secret from a file: its first line, in any encoding that an editor saves, with surrounding
+ * whitespace removed.
+ */
 import {readFileSync} from 'node:fs'
 import {SavedBytes, strangeByte, strangeWords, utf8Text} from '../../base/saved-text.ts'
 import {KvError} from '../../errors.ts'

@@ -27,7 +27,10 @@ function unitsOf(names: Readonly<Record<number, string>>): ReadonlyMap<string, n
   return new Map(Object.entries(names).flatMap(([unit, list]) => list.split(' ').map((name) => [name, Number(unit)])))
 }
 
-/** `512mb`, `2 GB`, `1k`, `1,048,576`; units as in redis.conf: `kb` is 1024 and `k` is 1000. Kubernetes' `Gi` works too. Whole bytes. */
+/**
+ * `512mb`, `2 GB`, `1k`, `1,048,576`; units as in redis.conf: `kb` is 1024 and `k` is 1000. Kubernetes' `Gi` works too.
+ * Whole bytes.
+ */
 export function parseBytes(text: string): number | undefined {
   return parseAmount(text, BYTE_UNITS)
 }

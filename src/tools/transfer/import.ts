@@ -45,7 +45,10 @@ interface Checked {
   readonly large: ReadonlySet<number>
 }
 
-/** Errors: those of `RedisData` and of the connection; E_LEVEL, E_TARGET, E_UNSUPPORTED before anything is written; E_PARTIAL or E_INTERRUPTED after. */
+/**
+ * Errors: those of `RedisData` and of the connection; E_LEVEL, E_TARGET, E_UNSUPPORTED before anything is written;
+ * E_PARTIAL or E_INTERRUPTED after.
+ */
 export async function importFiles(options: ImportOptions): Promise<ImportResult> {
   const {link, signal, isOfCluster} = options
   const state = await link.state()

@@ -1,6 +1,7 @@
 /**
- * Sends the keys of an import with KVLOAD. Small keys are gathered, sorted by bucket and sent many to a request. A key that is too large for one request is built
- * aside (large-key.ts). So no client sees half of a key, and an import that is run again finds each key complete or missing.
+ * Sends the keys of an import with KVLOAD. Small keys are gathered, sorted by bucket and sent many to a request. A key
+ * that is too large for one request is built aside (large-key.ts). So no client sees half of a key, and an import that
+ * is run again finds each key complete or missing.
  */
 import {Change, RecordCursor, RecordWriter, walkSealed} from '../../record/codec.ts'
 import {OP_DELETE, OP_SET} from '../../record/op.ts'

@@ -1,4 +1,7 @@
-/** What the first reading of an import learns from the keys: the memory that each bucket will need, and which keys are too large for one request. */
+/**
+ * What the first reading of an import learns from the keys: the memory that each bucket will need, and which keys are
+ * too large for one request.
+ */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {LOAD_CHANGES_MAX} from '../../protocol/load.ts'
 import {OP_EXPIRE_AT, OP_MAP_SET, OP_PARTS, OP_PART_SET, OP_SET, PART_TYPES} from '../../record/op.ts'

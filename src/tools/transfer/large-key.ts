@@ -1,6 +1,6 @@
 /**
- * A key of an import that takes several requests. It is built under another name in the same bucket, and renamed when it is complete. Until then it expires
- * after a day, so that a killed import leaves nothing for ever.
+ * A key of an import that takes several requests. It is built under another name in the same bucket, and renamed when
+ * it is complete. Until then it expires after a day, so that a killed import leaves nothing for ever.
  */
 import {randomBytes} from 'node:crypto'
 import {keyBucket} from '../../base/crc16.ts'

@@ -1,4 +1,7 @@
-/** The process that makes an RDB for a node's client (node/clients/rdb-transfers.ts). It writes the reply to standard output, or an error to standard error. */
+/**
+ * The process that makes an RDB for a node's client (node/clients/rdb-transfers.ts). It writes the reply to standard
+ * output, or an error to standard error.
+ */
 import {once} from 'node:events'
 import {createReadStream, writeFileSync} from 'node:fs'
 import {setPriority} from 'node:os'
@@ -29,7 +32,10 @@ function giveWayToNode(): void {
   }
 }
 
-/** An export holds database 0 and the largest other one. A container that passes its limit may be ended as a whole. Errors: E_REFUSED. */
+/**
+ * An export holds database 0 and the largest other one. A container that passes its limit may be ended as a whole.
+ * Errors: E_REFUSED.
+ */
 function requireMemory(state: ClusterState, {nodeBytes}: RdbOrder): void {
   const first = databaseBucket(state, 0)
   const sizeOf = (isFirst: boolean): number =>

@@ -1,12 +1,13 @@
 /**
- * The fault budget limits faults to those that the cluster promises to survive. Data loss within the budget is the cluster's fault. Without a budget it would
- * be the tester's.
+ * The fault budget limits faults to those that the cluster promises to survive. Data loss within the budget is the
+ * cluster's fault. Without a budget it would be the tester's.
  *
- * The promise is that no acknowledged write is lost while one in-sync copy of its bucket keeps its memory and a majority of voters agrees on the map. So a
- * process may lose its memory if each of its buckets has another in-sync copy at a *calm* place: one that is up, undisturbed, and connected to every other calm
- * place. The connection matters, because an unreachable copy is about to be removed from the in-sync set, and that entry may commit just as the other copy
- * dies. The same applies for a while after a disturbance ends. The victim must be calm too, because a paused or partitioned master may have such an entry in
- * flight.
+ * The promise is that no acknowledged write is lost while one in-sync copy of its bucket keeps its memory and a
+ * majority of voters agrees on the map. So a process may lose its memory if each of its buckets has another in-sync
+ * copy at a *calm* place: one that is up, undisturbed, and connected to every other calm place. The connection matters,
+ * because an unreachable copy is about to be removed from the in-sync set, and that entry may commit just as the other
+ * copy dies. The same applies for a while after a disturbance ends. The victim must be calm too, because a paused or
+ * partitioned master may have such an entry in flight.
  *
  * It is pure: the driver gathers the facts, and this file judges them.
  */
@@ -22,7 +23,10 @@ export interface BudgetFacts {
   readonly leader: string | null
   /** Places of the voters; '' for one that has no place (any more). */
   readonly voters: readonly string[]
-  /** For each kind of bucket the places that have it in sync; '' for a member without a place. No bucket without any may be left out. */
+  /**
+   * For each kind of bucket the places that have it in sync; '' for a member without a place. No bucket without any may
+   * be left out.
+   */
   readonly copySets: readonly (readonly string[])[]
   /** Members of the map that have no place any more, or are leaving: nobody's disk is taken meanwhile. */
   readonly hasLeftovers: boolean
@@ -60,7 +64,10 @@ export function whyNotLose(facts: BudgetFacts, victim: string, losesDisk: boolea
   return null
 }
 
-/** Why these places must not be away (stopped, paused) for a while, or null. Nothing is lost by it, but somebody must be left to go on. */
+/**
+ * Why these places must not be away (stopped, paused) for a while, or null. Nothing is lost by it, but somebody must be
+ * left to go on.
+ */
 export function whyNotAway(facts: Pick<BudgetFacts, 'up' | 'voters'>, away: readonly string[]): string | null {
   const left = new Set(facts.up)
   for (const name of away) left.delete(name)

@@ -1,6 +1,7 @@
 /**
- * Bounded waiting for the tester. No node, command or thread may block it forever: each wait has a timeout, after which it reports what it waited for. Pending
- * waits do not keep the process alive after a run. During the run, the checker's thread does.
+ * Bounded waiting for the tester. No node, command or thread may block it forever: each wait has a timeout, after which
+ * it reports what it waited for. Pending waits do not keep the process alive after a run. During the run, the checker's
+ * thread does.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 

@@ -1,6 +1,6 @@
 /**
- * What the tester needs of the system under test: a cluster that it can start, disturb, heal, look at and end. There are drivers for clusters of kv processes, of
- * redis-server processes, and for a cluster that is already running.
+ * What the tester needs of the system under test: a cluster that it can start, disturb, heal, look at and end. There
+ * are drivers for clusters of kv processes, of redis-server processes, and for a cluster that is already running.
  */
 import type {Address} from '../../base/address.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
@@ -93,7 +93,10 @@ export interface Driver {
   readonly crashes?: readonly string[]
   /** Clients begin nothing while this is true: what they were told in the next moment could be lost by right. */
   readonly isResting?: boolean
-  /** How far the wall clocks of its nodes may be apart, known once it has started; absent: all have that of this machine. */
+  /**
+   * How far the wall clocks of its nodes may be apart, known once it has started; absent: all have that of this
+   * machine.
+   */
   readonly clocksApartMs?: number
   /** What its clients need; absent: nothing. */
   readonly access?: Access | undefined
@@ -102,13 +105,17 @@ export interface Driver {
   /** Where clients may connect now: places that are up. */
   addresses(): Address[]
   /**
-   * Begins a fault, and ends it by itself after a while. Resolves when it has begun; null: the fault budget does not allow this kind now (a second
-   * fault that would take the last copy of a bucket, nothing left to stop). Which places, how long: drawn from `prng`.
+   * Begins a fault, and ends it by itself after a while. Resolves when it has begun; null: the fault budget does not
+   * allow this kind now (a second fault that would take the last copy of a bucket, nothing left to stop). Which places,
+   * how long: drawn from `prng`.
    */
   inject(kind: FaultKind, prng: Prng): Promise<FaultRecord | null>
   /** Ends all faults: everything runs, nothing is cut. Resolves when that is so; the cluster may not be healthy yet. */
   heal(): Promise<void>
-  /** What keeps it from being healthy now, one sentence each; empty: every bucket is served, has all its copies, nothing moves, all places are members. */
+  /**
+   * What keeps it from being healthy now, one sentence each; empty: every bucket is served, has all its copies, nothing
+   * moves, all places are members.
+   */
   ailments(): Promise<string[]>
   /** State hashes of all copies of all buckets, while nobody writes. Null: this system cannot tell. */
   hashes(): Promise<readonly CopyHash[] | null>

@@ -1,4 +1,7 @@
-/** The events in the report: joins, failovers, faults and unexpected replies. The list is bounded, and further events are only counted. */
+/**
+ * The events in the report: joins, failovers, faults and unexpected replies. The list is bounded, and further events
+ * are only counted.
+ */
 import type {Clock} from '../workload/types.ts'
 
 /** Events that a report tells; the rest is counted. */

@@ -1,4 +1,7 @@
-/** The table of faults. Help texts, reports, the check for enough nodes and the fault budget all come from it. The drivers implement the faults. */
+/**
+ * The table of faults. Help texts, reports, the check for enough nodes and the fault budget all come from it. The
+ * drivers implement the faults.
+ */
 import type {FaultKind} from './driver.ts'
 
 export interface FaultTraits {
@@ -21,7 +24,8 @@ const CUT = {...PLAIN, nodesMin: 3}
 const LOG = {...PLAIN, nodesMin: 1, needsLogNode: true}
 
 /**
- * In the order of what they find (docs/chaos.md): a run that has no time for all has the first ones, and each run begins with them.
+ * In the order of what they find (docs/chaos.md): a run that has no time for all has the first ones, and each run
+ * begins with them.
  */
 export const FAULTS: Readonly<Record<FaultKind, FaultTraits>> = {
   partition: {...CUT, does: 'the nodes fall into two halves, or into a ring in which each hears only its neighbours'},
@@ -80,7 +84,8 @@ export function allFaults(
 }
 
 /**
- * One sentence that says why these faults cannot be done to a cluster of this shape, or null if they can. `hasLogNode` undefined: there may be one.
+ * One sentence that says why these faults cannot be done to a cluster of this shape, or null if they can. `hasLogNode`
+ * undefined: there may be one.
  */
 export function requireNodes(
   faults: readonly FaultKind[],
@@ -104,8 +109,8 @@ export function requireNodes(
 }
 
 /**
- * Time for one kind of fault, ms: its own, and that until the cluster is calm again, before which nothing may take a memory. With less, faults are in each
- * other's way, and some never come about.
+ * Time for one kind of fault, ms: its own, and that until the cluster is calm again, before which nothing may take a
+ * memory. With less, faults are in each other's way, and some never come about.
  */
 const KIND_MS = 10_000
 

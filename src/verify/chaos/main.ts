@@ -1,4 +1,7 @@
-/** The body of `kv chaos` after its flags are parsed. It runs a session with processes or seeds of the simulator, and prints the result. */
+/**
+ * The body of `kv chaos` after its flags are parsed. It runs a session with processes or seeds of the simulator, and
+ * prints the result.
+ */
 import type {ChalkInstance} from 'chalk'
 import {operationCount} from '../checker/totals.ts'
 import {Progress} from '../../cli/output/progress.ts'

@@ -190,7 +190,10 @@ function faultsOf(flags: ChaosFlags, target: Target): FaultKind[] {
   return faults.filter((kind) => kind !== 'power')
 }
 
-/** Names of planted bugs are the nodes' to know; here it is only seen to it that nobody plants them where it has no effect. */
+/**
+ * Names of planted bugs are the nodes' to know; here it is only seen to it that nobody plants them where it has no
+ * effect.
+ */
 function injectedBugsOf(names: readonly string[], target: Target): readonly string[] {
   if (names.length === 0 || target.kind === 'kv' || target.kind === 'sim') return names
   throw new KvError('E_USAGE', '--plant is for clusters of kv, real or simulated.')

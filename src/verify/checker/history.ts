@@ -1,8 +1,9 @@
 /**
- * The clients' history as checkers see it. Each item is one operation on one key, with the interval in which it took effect, if it did. Times are stamps from
- * one counter: every start and every end takes one, so no two are equal.
+ * The clients' history as checkers see it. Each item is one operation on one key, with the interval in which it took
+ * effect, if it did. Times are stamps from one counter: every start and every end takes one, so no two are equal.
  *
- *   register   read, write, swap       unique values; a read may find nothing (null) only before all writes. Checked by zones
+ *   register   read, write, swap       unique values; a read may find nothing (null) only before all writes. Checked by
+ *                                      zones
  *   ledger     read, write             a register that is written once
  *   cell       read, write, delete, expire     unique values that vanish again. Checked by search
  *   counter    read, increment         INCR: results are distinct and grow
@@ -15,8 +16,9 @@ export const RULES = ['register', 'ledger', 'cell', 'counter', 'pair', 'queue', 
 export type Rule = (typeof RULES)[number]
 
 /**
- * Of streams, beside `read`. The value of `read`, `deliver` (as new, to a group) and `claim` is a list of `id=value`, that of `pending` one of `id=consumer`; a consumer
- * has the number of its client. The value of `ack` is 1 if the entry was pending, else 0. `trim` deletes the entries below `id`.
+ * Of streams, beside `read`. The value of `read`, `deliver` (as new, to a group) and `claim` is a list of `id=value`,
+ * that of `pending` one of `id=consumer`; a consumer has the number of its client. The value of `ack` is 1 if the entry
+ * was pending, else 0. `trim` deletes the entries below `id`.
  */
 type StreamKind = 'add' | 'trim' | 'deliver' | 'claim' | 'pending' | 'ack'
 
@@ -25,9 +27,9 @@ export interface Operation {
   /** The key; of a map's field: key, dot, field. */
   readonly key: string
   /**
-   * `swap`: wrote `value` where it found `expected`. `expire`: the time of `value` is over, it vanishes between `start` and `end`, if it is still there.
-   * `see`, `gone`: `value` is there, or is not.
-   * `keep`: `value` is in the own list of a client that was not told whether it had moved something there; `miss`: it was told, and `value` is not there.
+   * `swap`: wrote `value` where it found `expected`. `expire`: the time of `value` is over, it vanishes between `start`
+   * and `end`, if it is still there. `see`, `gone`: `value` is there, or is not. `keep`: `value` is in the own list of
+   * a client that was not told whether it had moved something there; `miss`: it was told, and `value` is not there.
    */
   readonly kind:
     | 'read'
@@ -43,13 +45,19 @@ export interface Operation {
     | 'keep'
     | 'miss'
     | StreamKind
-  /** What was written, or read (null: nothing was there); the result of an increment (null: nobody knows); of a pair: both numbers; of a queue: all that is in it. */
+  /**
+   * What was written, or read (null: nothing was there); the result of an increment (null: nobody knows); of a pair:
+   * both numbers; of a queue: all that is in it.
+   */
   readonly value: string | number | null | readonly [number, number] | readonly string[]
   /** Of a swap. */
   readonly expected?: string | null
   /** Of a push: what is pushed first is taken first. */
   readonly isInOrder?: boolean
-  /** Of a take that nobody knows the end of: it took nothing that was pushed after this stamp, since its client was known to be gone. */
+  /**
+   * Of a take that nobody knows the end of: it took nothing that was pushed after this stamp, since its client was
+   * known to be gone.
+   */
   readonly goneAt?: number
   /** Of a stream: the consumer group, and the one entry that the operation is about. */
   readonly group?: string
@@ -83,7 +91,10 @@ export interface Finding {
   readonly key: string
   /** One sentence for people. */
   readonly reason: string
-  /** The operations that contradict each other, and the last ones of the key before and after, in the order of their starts. */
+  /**
+   * The operations that contradict each other, and the last ones of the key before and after, in the order of their
+   * starts.
+   */
   readonly operations: readonly Operation[]
   /** Places in `operations` of those that contradict each other. */
   readonly culprits?: readonly number[]

@@ -1,25 +1,32 @@
 /**
- * Checks the linearizability of registers that can be deleted and can expire. "No value" is not unique, so this takes a search. It uses Lowe's just-in-time
- * linearization (Testing for Linearizability, 2017, section 5), which needs only the open operations and so runs online.
+ * Checks the linearizability of registers that can be deleted and can expire. "No value" is not unique, so this takes a
+ * search. It uses Lowe's just-in-time linearization (Testing for Linearizability, 2017, section 5), which needs only
+ * the open operations and so runs online.
  *
- * It processes starts and ends in order, up to the floor. It keeps all *ways* in which the operations may have happened so far: which open operations have
- * taken effect, and the current value. When an operation ends, each way in which it has not happened is extended by all orders of open operations that end with
- * it. A way that cannot be extended is dropped, and if none is left the history is wrong. When no operation is open, a way is just a value.
+ * It processes starts and ends in order, up to the floor. It keeps all *ways* in which the operations may have happened
+ * so far: which open operations have taken effect, and the current value. When an operation ends, each way in which it
+ * has not happened is extended by all orders of open operations that end with it. A way that cannot be extended is
+ * dropped, and if none is left the history is wrong. When no operation is open, a way is just a value.
  *
- * *Unknown operations* never end. They take effect as late as possible, because until then no client sees them. An unknown write is opened at the start of a
- * read of its value (or of its known expiry), and closed when the first such read ends. A read that finds nothing where a value was can be explained by an
- * unknown delete, or by an unknown write that expired unseen. A way spends one of these without choosing which: it notes only *when* it spent one, and each
- * spending must match one that had started (the earliest for the earliest). A write that is seen later cannot have been spent. An unknown expiry of the current
- * value costs nothing, because the value does not come back. No value has two expiries.
+ * *Unknown operations* never end. They take effect as late as possible, because until then no client sees them. An
+ * unknown write is opened at the start of a read of its value (or of its known expiry), and closed when the first such
+ * read ends. A read that finds nothing where a value was can be explained by an unknown delete, or by an unknown write
+ * that expired unseen. A way spends one of these without choosing which: it notes only *when* it spent one, and each
+ * spending must match one that had started (the earliest for the earliest). A write that is seen later cannot have been
+ * spent. An unknown expiry of the current value costs nothing, because the value does not come back. No value has two
+ * expiries.
  *
- * With too many ways or open operations, it gives up until none is open, and then resumes with all possible values. The key then counts as undecided.
+ * With too many ways or open operations, it gives up until none is open, and then resumes with all possible values. The
+ * key then counts as undecided.
  */
 import {by, saysNothing, show, Trail} from './trail.ts'
 import {CHECKER_TRAIL_MAX} from './limits.ts'
 import type {Operation} from './history.ts'
 import type {Report, RuleChecker} from './trail.ts'
 
-/** Ways in which a key's operations may have happened so far: with more the checker gives up until nobody uses the key. */
+/**
+ * Ways in which a key's operations may have happened so far: with more the checker gives up until nobody uses the key.
+ */
 const CHECKER_CELL_WAYS_MAX = 20_000
 /** Answered operations on one key that are under way at a time, as the checker can follow them: bits of one number. */
 const CHECKER_CELL_OPEN_MAX = 30
@@ -274,7 +281,10 @@ function found(cell: Cell): void {
   cell.lost = null
 }
 
-/** A read changes nothing, so each open read of the current value may as well happen now. Otherwise every one of them would double the ways. */
+/**
+ * A read changes nothing, so each open read of the current value may as well happen now. Otherwise every one of them
+ * would double the ways.
+ */
 function withReads(cell: Cell, way: Way): Way {
   let {done} = way
   for (const [bit, operation] of cell.open.entries()) {
@@ -306,7 +316,10 @@ function nameOf({done, value}: Way): string {
   return `${done} ${value === null ? '' : `=${value}`}`
 }
 
-/** False if a way that was tried leads to the same and has spent no more and no earlier; else it takes the place of those that are worse. */
+/**
+ * False if a way that was tried leads to the same and has spent no more and no earlier; else it takes the place of
+ * those that are worse.
+ */
 function isNew(tried: Map<string, Way[]>, way: Way): boolean {
   const name = nameOf(way)
   const others = tried.get(name)

@@ -1,8 +1,10 @@
 /**
- * Checks a history while it happens. Each operation goes to the checker for its rule, which keeps only what may still matter for each key. Memory use depends
- * on the number of keys, open operations and unknown writes (which may show up at any later time), not on the length of the run.
+ * Checks a history while it happens. Each operation goes to the checker for its rule, which keeps only what may still
+ * matter for each key. Memory use depends on the number of keys, open operations and unknown writes (which may show up
+ * at any later time), not on the length of the run.
  *
- * Operations may arrive in any order, and only the floor says what can no longer arrive. Every violation is found by the time the floor has passed it.
+ * Operations may arrive in any order, and only the floor says what can no longer arrive. Every violation is found by
+ * the time the floor has passed it.
  */
 import {assert} from '../../base/assert.ts'
 import {CellChecker} from './online-cells.ts'
@@ -71,7 +73,10 @@ export class OnlineChecker implements HistorySink {
     }
   }
 
-  /** Things of the past that it still holds; grows with keys and unknown writes, not with the run. Walks through all keys. */
+  /**
+   * Things of the past that it still holds; grows with keys and unknown writes, not with the run. Walks through all
+   * keys.
+   */
   get held(): number {
     return Object.values(this.#rules).reduce((sum, {held}) => sum + held, 0)
   }

@@ -1,14 +1,18 @@
 /**
- * Checks the linearizability of counters, where each increment adds one and returns the new number. It runs online, in memory that does not grow with the run.
+ * Checks the linearizability of counters, where each increment adds one and returns the new number. It runs online, in
+ * memory that does not grow with the run.
  *
- * The number itself gives the order: every operation that returned 5 is between those that returned 4 and 6. So no operation may end before one with a lower
- * result starts, no two increments return the same number, and no read sees a number before its increment starts. A number up to the highest that no increment
- * returned came from an unknown increment, which must have started before any operation at or above that number ended. Those deadlines grow with the number, so
- * it is enough to give each number, lowest first, any unknown increment that started in time. An increment that returned no number counts as unknown.
+ * The number itself gives the order: every operation that returned 5 is between those that returned 4 and 6. So no
+ * operation may end before one with a lower result starts, no two increments return the same number, and no read sees a
+ * number before its increment starts. A number up to the highest that no increment returned came from an unknown
+ * increment, which must have started before any operation at or above that number ended. Those deadlines grow with the
+ * number, so it is enough to give each number, lowest first, any unknown increment that started in time. An increment
+ * that returned no number counts as unknown.
  *
- * A result from before the floor is *settled*: no future operation may return less. The numbers up to it get their unknown increments and are forgotten. Each
- * remaining unknown increment from before the floor may fill any later gap, so only their count is kept. At the end everything is settled, so the final number
- * is at least the acknowledged increments, and at most those plus the unknown ones.
+ * A result from before the floor is *settled*: no future operation may return less. The numbers up to it get their
+ * unknown increments and are forgotten. Each remaining unknown increment from before the floor may fill any later gap,
+ * so only their count is kept. At the end everything is settled, so the final number is at least the acknowledged
+ * increments, and at most those plus the unknown ones.
  */
 import {by, saysNothing, show, Trail} from './trail.ts'
 import {CHECKER_TRAIL_MAX} from './limits.ts'
@@ -141,7 +145,8 @@ export class CounterChecker implements RuleChecker {
       counter.settled = result
       counter.settledBy = first
     }
-    // The highest of them stays: it may have been answered to somebody who began after the floor, and nothing that answers more may end before that.
+    // The highest of them stays: it may have been answered to somebody who began after the floor, and nothing that
+    // answers more may end before that.
     levels.splice(0, highest)
     const later = counter.unknown.findIndex((start) => start >= this.#floor)
     const old = counter.unknown.splice(0, later < 0 ? counter.unknown.length : later)

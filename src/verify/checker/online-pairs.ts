@@ -1,4 +1,7 @@
-/** Checks transactions that subtract from one number what they add to another. A transaction that reads both must see a sum of 0. */
+/**
+ * Checks transactions that subtract from one number what they add to another. A transaction that reads both must see a
+ * sum of 0.
+ */
 import {by, saysNothing, Trail} from './trail.ts'
 import {CHECKER_TRAIL_MAX} from './limits.ts'
 import type {Operation} from './history.ts'

@@ -1,6 +1,6 @@
 /**
- * Checks that every job is taken exactly once or is still in its queue. It runs online and examines each operation once, without a search. Jobs are unique
- * values. Clients push and take them, and sometimes read the whole queue.
+ * Checks that every job is taken exactly once or is still in its queue. It runs online and examines each operation
+ * once, without a search. Jobs are unique values. Clients push and take them, and sometimes read the whole queue.
  *
  * Some replies prove that jobs are *gone* by then:
  *
@@ -8,15 +8,19 @@
  *   a take of b, if the queue is ordered    all jobs pushed before the push of b began
  *   a lookup that does not find a job       that job
  *
- * Replies are judged in the order of their ends, once the floor has passed them and all earlier operations are known. A job that is gone must have been taken
- * by an operation that began before the proof ended. If there is none, a take whose reply was lost must have done it. Each lost take excuses one job, and if
- * none is left the job is lost. Proofs arrive in the order of their ends, so a lost take that can excuse a job now can also excuse any later one. Lost takes
- * differ only in when their client was gone (`goneAt`), and the earliest is spent first. An excused job may still appear once in a client's own list (`keep`).
+ * Replies are judged in the order of their ends, once the floor has passed them and all earlier operations are known. A
+ * job that is gone must have been taken by an operation that began before the proof ended. If there is none, a take
+ * whose reply was lost must have done it. Each lost take excuses one job, and if none is left the job is lost. Proofs
+ * arrive in the order of their ends, so a lost take that can excuse a job now can also excuse any later one. Lost takes
+ * differ only in when their client was gone (`goneAt`), and the earliest is spent first. An excused job may still
+ * appear once in a client's own list (`keep`).
  *
- * A job is forgotten once it was taken before all open operations began. Seeing it after that counts as seeing a job that was never pushed. A queue is forgotten
- * once it is deleted, which clients do only after all other operations on it have ended.
+ * A job is forgotten once it was taken before all open operations began. Seeing it after that counts as seeing a job
+ * that was never pushed. A queue is forgotten once it is deleted, which clients do only after all other operations on
+ * it have ended.
  *
- * Only a queue's first wrong answer is reported, but lost and doubled jobs are counted to the end. A job that was missed and comes back is not lost.
+ * Only a queue's first wrong answer is reported, but lost and doubled jobs are counted to the end. A job that was
+ * missed and comes back is not lost.
  */
 import {NO_JOBS} from './totals.ts'
 import {by, saysNothing, show, Trail} from './trail.ts'

@@ -1,18 +1,23 @@
 /**
- * Checks the linearizability of registers whose values are each written once. It runs online, in memory that does not grow with the run.
+ * Checks the linearizability of registers whose values are each written once. It runs online, in memory that does not
+ * grow with the run.
  *
- * All operations with one value form a *cluster*. f is the end of its first completed operation, and s is the latest start among them (Gibbons and Korach,
- * Testing Shared Memories, 1997: the value's zone is the interval between them). Cluster a must precede cluster b if one of a's operations ended before one of
- * b's began: f(a) < s(b). A history is linearizable iff no read ends before its write begins, and no two clusters must each precede the other. That is the rule
- * of zones in one line: two overlapping forward zones, or a backward zone inside a forward one, are exactly the pairs with f(a) < s(b) and f(b) < s(a).
+ * All operations with one value form a *cluster*. f is the end of its first completed operation, and s is the latest
+ * start among them (Gibbons and Korach, Testing Shared Memories, 1997: the value's zone is the interval between them).
+ * Cluster a must precede cluster b if one of a's operations ended before one of b's began: f(a) < s(b). A history is
+ * linearizable iff no read ends before its write begins, and no two clusters must each precede the other. That is the
+ * rule of zones in one line: two overlapping forward zones, or a backward zone inside a forward one, are exactly the
+ * pairs with f(a) < s(b) and f(b) < s(a).
  *
- * A *swap* (compare and set) ties the cluster that it found to the one that it created, with nothing in between. Tied clusters form a chain, which counts as
- * one cluster for all others (the smallest f, the largest s). The order within a chain is fixed, so no f may be before the s of an earlier member. No value is
- * replaced by two swaps. An unknown swap has happened once a client has seen its value.
+ * A *swap* (compare and set) ties the cluster that it found to the one that it created, with nothing in between. Tied
+ * clusters form a chain, which counts as one cluster for all others (the smallest f, the largest s). The order within a
+ * chain is fixed, so no f may be before the s of an earlier member. No value is replaced by two swaps. An unknown swap
+ * has happened once a client has seen its value.
  *
- * *Forgetting.* No future operation starts before the floor. If f(u) < floor and s(u) > f(v), then any later sight of v contradicts u. So v is forgotten, and a
- * later read of it counts as a read of a value that was never written. All such v are dropped together, because a forgotten value can no longer justify
- * dropping another. An unknown write that no client saw has no f. It is kept forever, because it may show up at any time.
+ * *Forgetting.* No future operation starts before the floor. If f(u) < floor and s(u) > f(v), then any later sight of v
+ * contradicts u. So v is forgotten, and a later read of it counts as a read of a value that was never written. All such
+ * v are dropped together, because a forgotten value can no longer justify dropping another. An unknown write that no
+ * client saw has no f. It is kept forever, because it may show up at any time.
  */
 import {assert} from '../../base/assert.ts'
 import {by, saysNothing, show, Trail} from './trail.ts'
@@ -249,7 +254,9 @@ export class RegisterChecker implements RuleChecker {
     }
   }
 
-  /** Each must come before the other; the sentence takes the one that was written first as the one that should be gone. */
+  /**
+   * Each must come before the other; the sentence takes the one that was written first as the one that should be gone.
+   */
   #contradict(register: Register, one: readonly Cluster[], other: readonly Cluster[]): void {
     const [older, newer] = writtenAt(one) <= writtenAt(other) ? [one, other] : [other, one]
     const late = older.reduce((a, b) => (b.s > a.s ? b : a))

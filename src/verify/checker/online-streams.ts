@@ -1,6 +1,7 @@
 /**
- * Checks streams with consumer groups, online and without a search. An operation's effect is noted when it arrives. Its reply is judged in the order of ends,
- * once the floor has passed it and all earlier operations are noted. The rules are in stream-entries.ts and stream-groups.ts.
+ * Checks streams with consumer groups, online and without a search. An operation's effect is noted when it arrives. Its
+ * reply is judged in the order of ends, once the floor has passed it and all earlier operations are noted. The rules
+ * are in stream-entries.ts and stream-groups.ts.
  */
 import {StreamEntries} from './stream-entries.ts'
 import {StreamGroup} from './stream-groups.ts'

@@ -1,7 +1,9 @@
 /**
- * What the checker knows of the entries of one stream: an acknowledged entry stays until it is trimmed, under one id, and ids rise. Groups are in stream-groups.ts.
+ * What the checker knows of the entries of one stream: an acknowledged entry stays until it is trimmed, under one id,
+ * and ids rise. Groups are in stream-groups.ts.
  *
- * Once a trim has begun, no answer has to show the entries below its id. So the checker forgets them, and holds about as many entries as the stream does.
+ * Once a trim has begun, no answer has to show the entries below its id. So the checker forgets them, and holds about
+ * as many entries as the stream does.
  */
 import {by} from './trail.ts'
 import type {Operation} from './history.ts'
@@ -83,7 +85,9 @@ export class StreamEntries {
     if (missed) this.wrong(`${missed.id} is lost: it was not in the stream${by(read)}`, missed.add, read)
   }
 
-  /** The entries of an answer, but for those that may be trimmed. Each must be as a client added it, and in its order. */
+  /**
+   * The entries of an answer, but for those that may be trimmed. Each must be as a client added it, and in its order.
+   */
   shownBy(answer: Operation): Entry[] {
     const shown: Entry[] = []
     const keptFrom = this.keptFrom(answer)

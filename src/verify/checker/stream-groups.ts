@@ -3,7 +3,8 @@
  *
  *   new --deliver--> pending, of the consumer that was given it or claimed it last --ack--> acknowledged
  *
- * A delivery whose answer was lost excuses entries that the group has passed. That hides no loss: those entries must be pending from then on.
+ * A delivery whose answer was lost excuses entries that the group has passed. That hides no loss: those entries must be
+ * pending from then on.
  */
 import {itemsOf, placeOf} from './stream-entries.ts'
 import {by} from './trail.ts'
@@ -98,7 +99,10 @@ export class StreamGroup {
     this.#progressOf(id).ackedBy ??= ack
   }
 
-  /** The entries in a list of what is pending; each must be with the right consumer. The id of an add whose answer was lost may be unknown still. */
+  /**
+   * The entries in a list of what is pending; each must be with the right consumer. The id of an add whose answer was
+   * lost may be unknown still.
+   */
   #listedBy(answer: Operation): Entry[] {
     const keptFrom = this.#entries.keptFrom(answer)
     return itemsOf(answer).flatMap(({id, text: consumer}) => {

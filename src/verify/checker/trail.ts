@@ -1,6 +1,6 @@
 /**
- * Keeps a key's last operations, to show with a finding. It is a small ring, so its cost does not grow with the run. A key with a finding is not checked
- * further, because later errors would only repeat the first.
+ * Keeps a key's last operations, to show with a finding. It is a small ring, so its cost does not grow with the run. A
+ * key with a finding is not checked further, because later errors would only repeat the first.
  */
 import {assert} from '../../base/assert.ts'
 import type {Finding, Operation, Rule} from './history.ts'

@@ -1,6 +1,7 @@
 /**
- * `npm run sim -- --seeds N --start S --seconds T`: many seeds one after the other, on as many processes as asked for. A seed decides the number of nodes
- * (3 to 7), of replicas, and the faults. A failing seed is printed with the command that runs it again with its trace.
+ * `npm run sim -- --seeds N --start S --seconds T`: many seeds one after the other, on as many processes as asked for.
+ * A seed decides the number of nodes (3 to 7), of replicas, and the faults. A failing seed is printed with the command
+ * that runs it again with its trace.
  */
 import {fork} from 'node:child_process'
 import {fileURLToPath} from 'node:url'

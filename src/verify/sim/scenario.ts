@@ -1,7 +1,8 @@
 /**
- * Scenarios are named, deterministic runs in which a fault hits exactly when a step is reached. First the cluster settles, and then the script runs while
- * clients work. Finally all faults end and the cluster must heal, as in any simulation. The invariants, the history checker and the scenario's own check judge
- * the run. A step that is never reached is also a violation, because such a scenario proves nothing.
+ * Scenarios are named, deterministic runs in which a fault hits exactly when a step is reached. First the cluster
+ * settles, and then the script runs while clients work. Finally all faults end and the cluster must heal, as in any
+ * simulation. The invariants, the history checker and the scenario's own check judge the run. A step that is never
+ * reached is also a violation, because such a scenario proves nothing.
  */
 import {Simulation} from './simulation.ts'
 import {Stage} from './stage.ts'

@@ -7,7 +7,10 @@ import type {LogMode} from '../../core/cluster/map/member.ts'
 
 const LOGS: readonly (LogMode | undefined)[] = [undefined, 'async', undefined, 'sync']
 
-/** Every third seed, in runs of three so that each number of replicas has some, lets inputs share the turns of a process. */
+/**
+ * Every third seed, in runs of three so that each number of replicas has some, lets inputs share the turns of a
+ * process.
+ */
 const turnMsOf = (seed: number): number => (Math.floor(seed / 3) % 3 === 2 ? 2 : 0)
 
 /** What clients do if nothing else is said. */
@@ -16,15 +19,18 @@ const SEED_KINDS: readonly Kind[] = [...KINDS, 'queue', 'score', 'stream']
 /** A server of the first version has no scripts. */
 const LONG = {kinds: [...SEED_KINDS, 'transfer'], isMixed: false} as const
 
-/** Every second seed has disks, and these half of the time each mode; so that in 32 seeds every kind of log and of versions meets both, and none. */
+/**
+ * Every second seed has disks, and these half of the time each mode; so that in 32 seeds every kind of log and of
+ * versions meets both, and none.
+ */
 export function fsyncOf(seed: number): FsyncMode {
   if ((seed + (seed >> 2) + (seed >> 4)) % 2 === 0) return 'no'
   return ((seed >> 1) + (seed >> 3)) % 2 === 0 ? 'always' : 'everysec'
 }
 
 /**
- * Most seeds with disks have nodes that are 70 to 90 % full. Not the others: a leaving node without a log may push others over their limit, and so may an
- * older version.
+ * Most seeds with disks have nodes that are 70 to 90 % full. Not the others: a leaving node without a log may push
+ * others over their limit, and so may an older version.
  */
 function fullnessOf({seed, fsync, isMixed, isLong, buckets}: Omit<SimulationOptions, 'seconds'>): number {
   const isPlain = fsync !== 'no' && !isMixed && !isLong && buckets === undefined
@@ -32,10 +38,10 @@ function fullnessOf({seed, fsync, isMixed, isLong, buckets}: Omit<SimulationOpti
 }
 
 /**
- * A whole run in which the seed decides what `options` does not: 3 to 7 nodes, one or two replicas of each bucket, a data-log node in every second, disks in every
- * second, two versions of kv in every fourth, and standalone clients in about half of the others. Half of those have
- * a spread database, and two in three have fences.
- * What the code throws meanwhile is a violation like a wrong answer: a real node would have ended with it.
+ * A whole run in which the seed decides what `options` does not: 3 to 7 nodes, one or two replicas of each bucket, a
+ * data-log node in every second, disks in every second, two versions of kv in every fourth, and standalone clients in
+ * about half of the others. Half of those have a spread database, and two in three have fences. What the code throws
+ * meanwhile is a violation like a wrong answer: a real node would have ended with it.
  */
 export function runSeed(seed: number, options: Partial<SimulationOptions> & {seconds: number}): SimulationResult {
   const log = LOGS[seed % LOGS.length]

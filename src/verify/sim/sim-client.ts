@@ -1,6 +1,6 @@
 /**
- * One request or transaction of a simulated client. It goes to the node that last answered for the key, follows MOVED, and is never retried. Its outcome is
- * done, certainly not done, or unknown.
+ * One request or transaction of a simulated client. It goes to the node that last answered for the key, follows MOVED,
+ * and is never retried. Its outcome is done, certainly not done, or unknown.
  */
 import type {Prng} from '../../base/prng.ts'
 import type {Finish, Leave, Reply, WorkClient} from '../workload/types.ts'

@@ -1,4 +1,7 @@
-/** The options of a simulation, and what its faults and checks may do with the simulated cluster. `Simulation` implements it. */
+/**
+ * The options of a simulation, and what its faults and checks may do with the simulated cluster. `Simulation`
+ * implements it.
+ */
 import type {ClusterMap} from '../../core/cluster/map/cluster-map.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Kind} from '../workload/kinds.ts'
@@ -29,7 +32,10 @@ export interface SimulationOptions {
   readonly turnMs?: number
   /** Some scripts and transactions are long, and nodes take very little for long. */
   readonly isLong?: boolean
-  /** Clients use databases, through the standalone ports of arbitrary nodes. Not with `isMixed`: the first version has no databases. */
+  /**
+   * Clients use databases, through the standalone ports of arbitrary nodes. Not with `isMixed`: the first version has
+   * no databases.
+   */
   readonly isStandalone?: boolean
   /** With `isStandalone`: database 0 is spread. */
   readonly isSpread?: boolean
@@ -47,7 +53,9 @@ export interface SimulationOptions {
   readonly isMixed?: boolean
   /** The feature level at which the cluster is created, if it is not the newest. */
   readonly level?: number
-  /** The share of its memory limit that the fullest node uses when the clients begin; 0 or absent: nodes have no limit. */
+  /**
+   * The share of its memory limit that the fullest node uses when the clients begin; 0 or absent: nodes have no limit.
+   */
   readonly fullness?: number
   readonly injectedBugs?: ReadonlySet<string>
   /** False: copies may differ, so that an injected bug has to show in what clients are told. */

@@ -1,6 +1,7 @@
 /**
- * One process of the simulated cluster: the real engine and cluster core, on a simulated clock, network and disk. It can be killed (it loses its memory and
- * unsynced data), paused (nothing runs, the clock continues), suspended (the clock stops too) and asked to leave.
+ * One process of the simulated cluster: the real engine and cluster core, on a simulated clock, network and disk. It
+ * can be killed (it loses its memory and unsynced data), paused (nothing runs, the clock continues), suspended (the
+ * clock stops too) and asked to leave.
  */
 import {BareHost} from '../../threads/bare-host.ts'
 import {Cluster} from '../../core/cluster/cluster.ts'
@@ -180,8 +181,8 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   // ---- clients
 
   /**
-   * A client's requests; the answer, to all of them together, may come much later. Returns what cuts the connection, and calls back when this process has seen that, or is
-   * dead.
+   * A client's requests; the answer, to all of them together, may come much later. Returns what cuts the connection,
+   * and calls back when this process has seen that, or is dead.
    */
   request(requests: readonly Buffer[], answer: Answer, earlier?: Session): (then: () => void) => void {
     const session = earlier ?? new Session(++this.#sessions, 'client', 'here', this.#o.wallMs(), true)
@@ -223,8 +224,8 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   }
 
   /**
-   * A process can be stopped in the middle of a turn: after a command was executed, before the look at the lease. What came meanwhile is read
-   * and executed in the rest of that turn.
+   * A process can be stopped in the middle of a turn: after a command was executed, before the look at the lease. What
+   * came meanwhile is read and executed in the rest of that turn.
    */
   #answer(session: Session, {replies, answer}: Pending): void {
     const bytes = Buffer.concat(replies)

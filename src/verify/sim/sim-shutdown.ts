@@ -1,4 +1,7 @@
-/** A simulated process's graceful stop. It drives the real stop duty (core/cluster/membership/stop-duty.ts) in the order of node/lifecycle/shutdown.ts. */
+/**
+ * A simulated process's graceful stop. It drives the real stop duty (core/cluster/membership/stop-duty.ts) in the order
+ * of node/lifecycle/shutdown.ts.
+ */
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {StopWish} from '../../core/cluster/membership/stop-duty.ts'
 import type {Engine} from '../../core/engine.ts'

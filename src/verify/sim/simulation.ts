@@ -1,7 +1,7 @@
 /**
- * A whole cluster on one thread with virtual time. One seed decides everything: which faults, when, every delay. A safety phase with faults,
- * then a liveness phase in which they stop and the cluster must heal; invariants after every event (invariants.ts), the history
- * checker at the end.
+ * A whole cluster on one thread with virtual time. One seed decides everything: which faults, when, every delay. A
+ * safety phase with faults, then a liveness phase in which they stop and the cluster must heal; invariants after every
+ * event (invariants.ts), the history checker at the end.
  */
 import {Prng} from '../../base/prng.ts'
 import {OnlineChecker} from '../checker/online-checker.ts'
@@ -40,7 +40,10 @@ import type {Engine} from '../../core/engine.ts'
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {indexProblem} from './checks/compare-indexes.ts'
 
-/** Many clients have many operations open on one key during an outage. Virtual time waits for the checker, so it may try more than in `kv chaos`. */
+/**
+ * Many clients have many operations open on one key during an outage. Virtual time waits for the checker, so it may try
+ * more than in `kv chaos`.
+ */
 const CELL_WAYS_MAX = 1_000_000
 
 export interface SimulationResult {
@@ -215,7 +218,10 @@ export class Simulation implements SimCluster {
     for (let i = 0; i < count; i++) this.begin(i, i === 0)
   }
 
-  /** Starts a process for node `i`: the founder of the cluster, or one that joins. `load`: fills its engine first, as `--load` does. */
+  /**
+   * Starts a process for node `i`: the founder of the cluster, or one that joins. `load`: fills its engine first, as
+   * `--load` does.
+   */
   begin(i: number, isFounder: boolean, load?: (engine: Engine) => void): void {
     const id = (this.ids[i] ??= this.#newId(i))
     if (isFounder) this.disk.set(id, Raft.bootstrap(id))
@@ -325,7 +331,9 @@ export class Simulation implements SimCluster {
     return [...inPlay].sort((a, b) => a - b)
   }
 
-  /** Runs for so many virtual ms, or until `isOver`, which is asked after every event, or until something is violated. */
+  /**
+   * Runs for so many virtual ms, or until `isOver`, which is asked after every event, or until something is violated.
+   */
   advance(ms: number, isOver: () => boolean = () => false): void {
     this.schedule.run(this.schedule.now + ms, () => {
       this.invariants.check()

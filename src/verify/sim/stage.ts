@@ -1,7 +1,7 @@
 /**
- * The interface through which a scenario observes and controls a simulated cluster. Nodes are named by their number, which survives restarts and wiped disks,
- * unlike processes and slots. A scenario's script is a generator. It yields the *step* that it waits for, and resumes exactly when that step is reached,
- * between two events.
+ * The interface through which a scenario observes and controls a simulated cluster. Nodes are named by their number,
+ * which survives restarts and wiped disks, unlike processes and slots. A scenario's script is a generator. It yields
+ * the *step* that it waits for, and resumes exactly when that step is reached, between two events.
  */
 import {NO_NODE} from '../../core/cluster/map/cluster-map.ts'
 import {checkMap} from '../../core/cluster/map/member-loss.ts'
@@ -162,7 +162,10 @@ export class Stage {
     return this.#askers.has(this.node(i).id)
   }
 
-  /** A bucket of the workload that the leader has no copy of, and who is what for it. Throws if there is none: then another seed may have one. */
+  /**
+   * A bucket of the workload that the leader has no copy of, and who is what for it. Throws if there is none: then
+   * another seed may have one.
+   */
   cast(): Cast {
     const {map, leader, sim} = this
     for (const bucket of sim.workload.buckets) {
@@ -180,7 +183,10 @@ export class Stage {
     this.node(this.leader).cluster.propose(entry)
   }
 
-  /** Declares a running node down before its lease has ended, which no leader does. Writes must be safe even then, but its lease is no longer checked. */
+  /**
+   * Declares a running node down before its lease has ended, which no leader does. Writes must be safe even then, but
+   * its lease is no longer checked.
+   */
   depose(i: number): void {
     const {id: node, incarnation} = this.member(i)!
     this.sim.invariants.deposed.add(this.node(i))
@@ -233,7 +239,10 @@ export class Stage {
     for (let i = 0; i < sim.ids.length; i++) if (!this.#hasGone(i)) restart(sim, i)
   }
 
-  /** What is not as it should be, or null: beside what every simulation demands, that nothing is under way any more and no map contradicts itself. */
+  /**
+   * What is not as it should be, or null: beside what every simulation demands, that nothing is under way any more and
+   * no map contradicts itself.
+   */
   unsettled(): string | null {
     const {sim} = this
     this.#endThoseWhoLeft()

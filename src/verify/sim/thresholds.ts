@@ -1,4 +1,7 @@
-/** Lowers the sizes from which a simulated node treats values and groups of records as large, so that a few KB take the paths of many MB. */
+/**
+ * Lowers the sizes from which a simulated node treats values and groups of records as large, so that a few KB take the
+ * paths of many MB.
+ */
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {Engine} from '../../core/engine.ts'
 

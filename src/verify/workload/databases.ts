@@ -1,7 +1,8 @@
 /**
- * Places the workload's keys in databases, for clients of the standalone port. The workload gives hash tags to keys that it uses together. Here the tag only chooses the
- * database, and is removed from the name: `{pair:1}a` is sent as `(pair:1)a`, which a cluster port would refuse together with `(pair:1)b`.
- * If the first database is spread, its keys keep their names.
+ * Places the workload's keys in databases, for clients of the standalone port. The workload gives hash tags to keys
+ * that it uses together. Here the tag only chooses the database, and is removed from the name: `{pair:1}a` is sent as
+ * `(pair:1)a`, which a cluster port would refuse together with `(pair:1)b`. If the first database is spread, its keys
+ * keep their names.
  */
 import {keyBucket} from '../../base/crc16.ts'
 import {tagBucket, tagPrefix} from '../../base/database-tag.ts'

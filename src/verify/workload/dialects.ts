@@ -1,4 +1,7 @@
-/** The commands for each kind of queue: a list (used from one end to the other, or from both), a set, or a sorted set with growing scores. */
+/**
+ * The commands for each kind of queue: a list (used from one end to the other, or from both), a set, or a sorted set
+ * with growing scores.
+ */
 import type {Reply, Request} from './types.ts'
 
 export type End = 'LEFT' | 'RIGHT'

@@ -1,6 +1,6 @@
 /**
- * The kinds of operations, what each does, and how many keys and how much of the work it gets. Every kind has its own keys and its own rule of the checker
- * (checker/history.ts):
+ * The kinds of operations, what each does, and how many keys and how much of the work it gets. Every kind has its own
+ * keys and its own rule of the checker (checker/history.ts):
  *
  *   register   SET, GET of unique values                                        register
  *   field      HSET, HGET, HGETALL: each field is a register                    register
@@ -51,7 +51,10 @@ export const HANDED_ON: ReadonlySet<Kind> = new Set(['queue', 'stream'])
 
 export const FIELDS = ['a', 'b', 'c']
 
-/** Of `keys` in all, those of each kind: most are in the ledger, since it is what looks for loss; the others are few enough to meet on. */
+/**
+ * Of `keys` in all, those of each kind: most are in the ledger, since it is what looks for loss; the others are few
+ * enough to meet on.
+ */
 const SHARES: Readonly<Record<Kind, number>> = {
   ledger: 0.34,
   register: 0.25,

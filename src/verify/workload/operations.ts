@@ -1,4 +1,7 @@
-/** One operation of one client: its request, and what its replies mean to the checker. workload.ts schedules the operations. Nothing is ever sent twice. */
+/**
+ * One operation of one client: its request, and what its replies mean to the checker. workload.ts schedules the
+ * operations. Nothing is ever sent twice.
+ */
 import {ClockWatch} from '../../base/clock-watch.ts'
 import {FIELDS} from './kinds.ts'
 import {Queues} from './queues.ts'
@@ -18,7 +21,9 @@ import {Searches} from './searches.ts'
 const TTL_MS_MAX = 1_500
 const AMOUNT_MAX = 100
 
-/** Some writes of counters, pairs and transfers take many turns of a node's loop, and so do some values of registers. */
+/**
+ * Some writes of counters, pairs and transfers take many turns of a node's loop, and so do some values of registers.
+ */
 export interface LongWork {
   /** One in so many does. */
   readonly oneIn: number
@@ -252,8 +257,8 @@ export class Operations {
   }
 
   /**
-   * The value vanishes when its time is over: some time after it was written, and no later than its time after the answer. Nobody knows when once the wall clock
-   * was set back: what a master has not seen to be over lives on.
+   * The value vanishes when its time is over: some time after it was written, and no later than its time after the
+   * answer. Nobody knows when once the wall clock was set back: what a master has not seen to be over lives on.
    */
   #expire(key: string, value: string, ttl: number, span: Span, dueFrom: () => number): void {
     const recorder = this.#recorder
@@ -290,8 +295,8 @@ export class Operations {
   }
 
   /**
-   * WATCH and GET, then MULTI, SET, EXEC on the same connection. The value that was found must still be there when EXEC happens, so the swap begins with
-   * the second round; the first is a read of its own.
+   * WATCH and GET, then MULTI, SET, EXEC on the same connection. The value that was found must still be there when EXEC
+   * happens, so the swap begins with the second round; the first is a read of its own.
    */
   #swapWatched({id, client}: Actor, key: string, name: string, then: Then): void {
     const reading = this.#recorder.begin(id)

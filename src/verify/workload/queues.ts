@@ -1,9 +1,10 @@
 /**
- * The queue workload. Clients push jobs into lists, sets and sorted sets, and take them, blocking or not. A client may also move a job into its own list, and
- * remove it from there when it is done.
+ * The queue workload. Clients push jobs into lists, sets and sorted sets, and take them, blocking or not. A client may
+ * also move a job into its own list, and remove it from there when it is done.
  *
- * A take whose reply was lost could excuse any job that goes missing later. So its queue is retired and replaced by a new one. `stored` lists all queues that
- * may hold jobs. Old retired queues are read once more and deleted, so that neither the database nor the checker grows with the run.
+ * A take whose reply was lost could excuse any job that goes missing later. So its queue is retired and replaced by a
+ * new one. `stored` lists all queues that may hold jobs. Old retired queues are read once more and deleted, so that
+ * neither the database nor the checker grows with the run.
  */
 import {dialectOf, valuesOf} from './dialects.ts'
 import {isOk} from './sender.ts'
@@ -125,7 +126,9 @@ export class Queues {
     return at < this.#sender.recorder.floor && !this.#ownListsOf(name).some(([, {isBusy}]) => isBusy)
   }
 
-  /** Reads the queue and the clients' lists of its jobs, and deletes them. If a read fails, a later client tries again. */
+  /**
+   * Reads the queue and the clients' lists of its jobs, and deletes them. If a read fails, a later client tries again.
+   */
   #delete(actor: Actor, retired: Retired, then: Then): void {
     const {name, dialect} = retired
     const lists = this.#ownListsOf(name)

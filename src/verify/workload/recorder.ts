@@ -1,12 +1,13 @@
 /**
- * Records the history. It issues the stamps, tracks the operations in flight, and tells the checker how much it may forget.
+ * Records the history. It issues the stamps, tracks the operations in flight, and tells the checker how much it may
+ * forget.
  *
  *   begin --> (in flight: holds the floor at its start) --> end --> taken by the sink --> let go
  *
  * A value with a time to live holds the floor as well, until its end is on record.
  *
- * The earliest time at which a value can expire is stamped by the clock, before any reply that is seen after it. A timer could be late, and make a right answer
- * look wrong.
+ * The earliest time at which a value can expire is stamped by the clock, before any reply that is seen after it. A
+ * timer could be late, and make a right answer look wrong.
  */
 import {assert} from '../../base/assert.ts'
 import type {HistorySink, Operation} from '../checker/history.ts'
@@ -97,8 +98,8 @@ export class Recorder {
   }
 
   /**
-   * Marks the moment at which `ms` may be over: by the monotonic clock or the wall clock, whichever is there first. The function tells its stamp, which is
-   * smaller than any that is given after the moment; 0 until then.
+   * Marks the moment at which `ms` may be over: by the monotonic clock or the wall clock, whichever is there first. The
+   * function tells its stamp, which is smaller than any that is given after the moment; 0 until then.
    */
   mark(ms: number): () => number {
     const mark: Mark = {dueMs: this.#clock.now() + ms, dueWallMs: this.#clock.wallMs() + ms, stamp: 0}

@@ -1,6 +1,6 @@
 /**
- * The sorted set workload. Each member's score is a value that is written, read and deleted, and one member's score is a counter. A read of all members must
- * return them in order.
+ * The sorted set workload. Each member's score is a value that is written, read and deleted, and one member's score is
+ * a counter. A read of all members must return them in order.
  */
 import {FIELDS} from './kinds.ts'
 import {isOk} from './sender.ts'

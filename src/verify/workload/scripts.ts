@@ -5,7 +5,10 @@ const COMPARE_AND_SET = `
 if (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return nil end
 return redis.call('SET', KEYS[1], ARGV[2])`
 
-/** Its accounts are keys that it does not declare: its key between `open` and `close`, and a letter. It counts to its second argument between them. */
+/**
+ * Its accounts are keys that it does not declare: its key between `open` and `close`, and a letter. It counts to its
+ * second argument between them.
+ */
 export function transferScript(open: string, close: string): string {
   return `
 local prefix = '${open}' .. KEYS[1] .. '${close}'

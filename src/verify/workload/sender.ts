@@ -46,7 +46,10 @@ export class Sender {
     })
   }
 
-  /** `outcome` is the checker's; `answered`, if it differs, what the one who waits is told: a swap that was refused was answered. */
+  /**
+   * `outcome` is the checker's; `answered`, if it differs, what the one who waits is told: a swap that was refused was
+   * answered.
+   */
   finish(
     what: Pick<Ended, 'kind' | 'key' | 'isRead' | 'isWait'>,
     begun: Begun,

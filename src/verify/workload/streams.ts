@@ -1,8 +1,10 @@
 /**
- * Work with streams: clients add entries, follow them, and take them as consumers of groups. A consumer acknowledges most of what it gets and leaves the rest
- * pending, for others to claim. Old entries are trimmed, so that neither the stream nor the checker grows with the run.
+ * Work with streams: clients add entries, follow them, and take them as consumers of groups. A consumer acknowledges
+ * most of what it gets and leaves the rest pending, for others to claim. Old entries are trimmed, so that neither the
+ * stream nor the checker grows with the run.
  *
- * A stream gets its groups first. If the answer to XGROUP CREATE is lost, the next try takes another name: clients use only groups that are surely there.
+ * A stream gets its groups first. If the answer to XGROUP CREATE is lost, the next try takes another name: clients use
+ * only groups that are surely there.
  */
 import {isOk} from './sender.ts'
 import type {Prng} from '../../base/prng.ts'

@@ -21,13 +21,15 @@ export interface WorkClient {
   /** Sends these requests in one go to the master of `key`. */
   send(key: string, requests: readonly Request[], then: Finish): void
   /**
-   * Sends `first` and, on the same connection, what `next` makes of its replies (null: nothing; the operation ends with them). The second
-   * round is not redirected. `then` gets the replies of the last round that was sent. A client without connections lacks this.
+   * Sends `first` and, on the same connection, what `next` makes of its replies (null: nothing; the operation ends with
+   * them). The second round is not redirected. `then` gets the replies of the last round that was sent. A client
+   * without connections lacks this.
    */
   sendTwice?(key: string, first: readonly Request[], next: Next, then: Finish): void
   /**
-   * Sends a request that waits, and leaves if there is no answer after `waitMs`. `gone`: the server knows that the client has left, and does nothing for it any more; what it did
-   * before nobody knows. `unblocked`: nothing was taken, and the request may not have reached the key.
+   * Sends a request that waits, and leaves if there is no answer after `waitMs`. `gone`: the server knows that the
+   * client has left, and does nothing for it any more; what it did before nobody knows. `unblocked`: nothing was taken,
+   * and the request may not have reached the key.
    */
   leave?(key: string, request: Request, waitMs: number, then: Leave): void
 }

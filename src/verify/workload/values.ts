@@ -1,6 +1,6 @@
 /**
- * Values that are unique within a run: a number, plus padding up to their size. The checker keeps only the number. If a value is read with the wrong padding it
- * is kept in full, and the checker reports a value that was never written.
+ * Values that are unique within a run: a number, plus padding up to their size. The checker keeps only the number. If a
+ * value is read with the wrong padding it is kept in full, and the checker reports a value that was never written.
  */
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz0123456789'

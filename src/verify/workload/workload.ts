@@ -1,6 +1,7 @@
 /**
- * The clients' workload on a simulated or real cluster. Each client has one operation in flight and never repeats one. One generator draws the next client, key
- * and operation, so with virtual time one seed decides everything. The history streams to a sink (checker/history.ts), and none of it is kept here.
+ * The clients' workload on a simulated or real cluster. Each client has one operation in flight and never repeats one.
+ * One generator draws the next client, key and operation, so with virtual time one seed decides everything. The history
+ * streams to a sink (checker/history.ts), and none of it is kept here.
  */
 import {bucketOf} from './databases.ts'
 import {ALL_KINDS, HANDED_ON, LATER_KINDS} from './kinds.ts'
@@ -119,7 +120,10 @@ export class Workload {
     return [...new Set(hot.map(({key}) => bucketOf(key)))]
   }
 
-  /** The keys that there are: what a key of the workload stands for may change, and what the servers do not know is not there. */
+  /**
+   * The keys that there are: what a key of the workload stands for may change, and what the servers do not know is not
+   * there.
+   */
   get stored(): readonly WorkKey[] {
     const all = this.#operations.stored(this.keys)
     return all.filter(({kind}) => !LATER_KINDS.has(kind) || this.#written.has(kind))
@@ -169,7 +173,10 @@ export class Workload {
     }
   }
 
-  /** Reads these keys, each once, several at a time; calls `done` with those that could not be read. `client`: with this one alone. */
+  /**
+   * Reads these keys, each once, several at a time; calls `done` with those that could not be read. `client`: with this
+   * one alone.
+   */
   readKeys(keys: readonly WorkKey[], done: (unread: readonly WorkKey[]) => void, client?: WorkClient): void {
     const unread: WorkKey[] = []
     const read: Work = (actor, one, then) =>
@@ -240,7 +247,8 @@ export class Workload {
 
   #ended(ended: Ended): void {
     this.counts[ended.outcome]++
-    // While a cluster is upgraded its new nodes answer reads of kinds that the old ones do not know; nobody takes a write. A wait may end without an answer.
+    // While a cluster is upgraded its new nodes answer reads of kinds that the old ones do not know; nobody takes a
+    // write. A wait may end without an answer.
     if (ended.outcome === 'ok' && !ended.isRead && !ended.isWait) this.#written.add(ended.kind)
     if (ended.outcome === 'ok' && ended.isRead) this.counts.reads++
     this.#onEnd(ended)

@@ -16,7 +16,10 @@ export function damageOfBroadcasts(sent: readonly string[], received: readonly s
   return damageOfJobs(sent.slice(Math.max(0, sent.indexOf(received[0] ?? ''))), received)
 }
 
-/** Each line has the number of a call, from 0, and the value that its increment returned. A call without a line has failed, and may have counted once. */
+/**
+ * Each line has the number of a call, from 0, and the value that its increment returned. A call without a line has
+ * failed, and may have counted once.
+ */
 export function damageOfCounts(lines: readonly string[]): Damage {
   let [lost, doubled, lastCall, lastValue] = [0, 0, -1, 0]
   for (const line of lines) {

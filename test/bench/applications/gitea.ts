@@ -1,6 +1,6 @@
 /**
- * Gitea with its cache, its sessions and its queues in Redis. Each issue that programs/gitea-user.ts opens makes it queue one mail, which arrives here. Unlike
- * the queue of webhooks, that of mails has no guard against running twice.
+ * Gitea with its cache, its sessions and its queues in Redis. Each issue that programs/gitea-user.ts opens makes it
+ * queue one mail, which arrives here. Unlike the queue of webhooks, that of mails has no guard against running twice.
  */
 import {once} from 'node:events'
 import {appendFileSync, writeFileSync} from 'node:fs'

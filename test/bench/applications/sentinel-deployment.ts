@@ -1,11 +1,12 @@
 /**
  * One primary, two replicas and three sentinels. Where there is a choice, it favours them:
  *
- * - `down-after-milliseconds` is 2 s, and not the default of 30 s. That is two of Sentinel's ping periods. With one period or less, a sentinel that only
- *   reconnects takes a live server for dead.
+ * - `down-after-milliseconds` is 2 s, and not the default of 30 s. That is two of Sentinel's ping periods. With one
+ *   period or less, a sentinel that only reconnects takes a live server for dead.
  * - A failed election is repeated after seconds, and not after minutes.
  * - No sentinel is killed, although a kv node is also a voter.
- * - A killed server stays down until the failover is over, and returns as a replica. So it never takes writes as a second primary.
+ * - A killed server stays down until the failover is over, and returns as a replica. So it never takes writes as a
+ *   second primary.
  *
  * The servers have an append-only file that is synced every second, as kv's log is.
  */

@@ -1,6 +1,6 @@
 /**
- * One application under the kills: a producer that makes one call after the other, and perhaps a worker. They report through the files of a journal
- * (e2e/applications/journal.py). Without a worker, the producer increments a counter.
+ * One application under the kills: a producer that makes one call after the other, and perhaps a worker. They report
+ * through the files of a journal (e2e/applications/journal.py). Without a worker, the producer increments a counter.
  */
 import {existsSync, readFileSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'

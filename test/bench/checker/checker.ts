@@ -1,7 +1,7 @@
 /**
  * How many operations the on-line checker judges in a second, over 10,000 keys and 20 clients, and whether its memory
- * stays flat. Only the checker is timed, in seconds of CPU; its input is made between the batches. The last line is what it costs the clients' thread to hand over to
- * the checker's, as a run does.
+ * stays flat. Only the checker is timed, in seconds of CPU; its input is made between the batches. The last line is
+ * what it costs the clients' thread to hand over to the checker's, as a run does.
  */
 import {CheckerClient} from '../../../src/verify/chaos/clients/checker-client.ts'
 import {OnlineChecker} from '../../../src/verify/checker/online-checker.ts'

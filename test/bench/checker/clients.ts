@@ -1,4 +1,7 @@
-/** Clients of a made-up store that is always right, in one thread and without waiting: the checker's input, as fast as it can be made. */
+/**
+ * Clients of a made-up store that is always right, in one thread and without waiting: the checker's input, as fast as
+ * it can be made.
+ */
 import {Prng} from '../../../src/base/prng.ts'
 import type {Operation, Rule} from '../../../src/verify/checker/history.ts'
 

@@ -1,6 +1,7 @@
 /**
- * The client library beside ioredis against one kv node, which has a core of its own. They take turns within
- * each round, each in a fresh process on the other core; medians of the rounds. On a busy machine only the CPU time says something.
+ * The client library beside ioredis against one kv node, which has a core of its own. They take turns within each
+ * round, each in a fresh process on the other core; medians of the rounds. On a busy machine only the CPU time says
+ * something.
  */
 import {spawnSync} from 'node:child_process'
 import {join} from 'node:path'

@@ -1,6 +1,6 @@
 /**
- * One measurement in a process of its own: `node load.ts LIBRARY PORT COMMAND CALLERS PIPELINE MILLISECONDS NODE_PID`. Warms up for a third of the time, then
- * measures. Prints `{"operations", "ms", "cpuUs", "nodeCpuUs"}`.
+ * One measurement in a process of its own: `node load.ts LIBRARY PORT COMMAND CALLERS PIPELINE MILLISECONDS NODE_PID`.
+ * Warms up for a third of the time, then measures. Prints `{"operations", "ms", "cpuUs", "nodeCpuUs"}`.
  */
 import {Redis} from 'ioredis'
 import {connect} from '../../../src/client/index.ts'

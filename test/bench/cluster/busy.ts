@@ -1,6 +1,6 @@
 /**
- * Does a busy machine cause failovers? Three nodes take writes through each of them, beside more and more processes that only compute. No node fails, so
- * every failover and every election is a false alarm.
+ * Does a busy machine cause failovers? Three nodes take writes through each of them, beside more and more processes
+ * that only compute. No node fails, so every failover and every election is a false alarm.
  */
 import {spawn, type ChildProcess} from 'node:child_process'
 import {setTimeout as sleep} from 'node:timers/promises'

@@ -1,7 +1,8 @@
 /**
- * How long are the buckets of a master that is killed (kill -9) without a master? The time counts from the kill until each of several keys
- * of the victim has been rewritten, every key tried again as soon as an attempt failed. Ours, Redis with its default node timeout (15 s),
- * and Redis with 1 s, take turns: one after the other is killed, restarted and waited for.
+ * How long are the buckets of a master that is killed (kill -9) without a master? The time counts from the kill until
+ * each of several keys of the victim has been rewritten, every key tried again as soon as an attempt failed. Ours,
+ * Redis with its default node timeout (15 s), and Redis with 1 s, take turns: one after the other is killed, restarted
+ * and waited for.
  *
  *   npm run bench -- cluster failover [--rounds 20]
  */

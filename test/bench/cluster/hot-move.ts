@@ -1,6 +1,6 @@
 /**
- * Moving one bucket that is written as fast as the cluster takes it: does it complete, how long does it take, and what do the writers feel?
- * Each round moves it to the node that has no copy of it at that moment, by `kv buckets move`.
+ * Moving one bucket that is written as fast as the cluster takes it: does it complete, how long does it take, and what
+ * do the writers feel? Each round moves it to the node that has no copy of it at that moment, by `kv buckets move`.
  *
  *   npm run bench -- cluster hot-move [--rounds 5]
  */
@@ -64,7 +64,9 @@ async function measure(ports: readonly number[], bucket: number): Promise<Sample
   }
 }
 
-/** From the bucket's master to the node without a copy, once the copy that was too many after the last round is gone. */
+/**
+ * From the bucket's master to the node without a copy, once the copy that was too many after the last round is gone.
+ */
 async function routeOf(ports: readonly number[], bucket: number): Promise<Route> {
   for (const untilMs = performance.now() + SETTLE_TIMEOUT_MS; performance.now() < untilMs; await sleep(50)) {
     const {members, ranges} = await stateOf(ports[0]!)

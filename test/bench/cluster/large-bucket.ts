@@ -1,6 +1,7 @@
 /**
- * One large bucket through all that can happen to it: a move whose target stops half-way, new images in the node's journal and in a data log, a restart, a
- * savefile, compaction, `--load` and replay. A client writes wherever the bucket is served, and all of it is read back wherever it has arrived.
+ * One large bucket through all that can happen to it: a move whose target stops half-way, new images in the node's
+ * journal and in a data log, a restart, a savefile, compaction, `--load` and replay. A client writes wherever the
+ * bucket is served, and all of it is read back wherever it has arrived.
  *
  *   npm run bench -- cluster large-bucket [--size 256mb]     many keys under one hash tag
  *   npm run bench -- cluster large-list [--size 256mb]       one list

@@ -1,4 +1,7 @@
-/** The content of one large bucket: numbered values, of which the oldest are taken as new ones are added, so that what it must hold is always known. */
+/**
+ * The content of one large bucket: numbered values, of which the oldest are taken as new ones are added, so that what
+ * it must hold is always known.
+ */
 import {keyBucket} from '../../../src/base/crc16.ts'
 import {Router} from '../../../src/client/routing/router.ts'
 import {isError, isList, type Reply} from '../../../src/client/protocol/reply.ts'

@@ -1,12 +1,13 @@
 /**
- * Worker: SETs as fast as the masters take them, or at a fixed rate, on any number of connections. Hot path: what is sent was encoded
- * beforehand, replies are counted and not built, so that this process is not what is measured.
+ * Worker: SETs as fast as the masters take them, or at a fixed rate, on any number of connections. Hot path: what is
+ * sent was encoded beforehand, replies are counted and not built, so that this process is not what is measured.
  *
  *   closed loop   a connection sends a unit (a pipeline of writes), waits for all of its replies, sends the next
- *   rate          units are sent when they are due, whatever is still unanswered; latency counts from when one is handed to its socket
+ *   rate          units are sent when they are due, whatever is still unanswered; latency counts from when one is
+ *                 handed to its socket
  *
- * `wait` puts Redis' `WAIT 1 0` after each write, or after each pipeline: the way to get there what every write of ours promises. A connection
- * that is told MOVED goes where it is pointed to.
+ * `wait` puts Redis' `WAIT 1 0` after each write, or after each pipeline: the way to get there what every write of ours
+ * promises. A connection that is told MOVED goes where it is pointed to.
  */
 import {createHistogram, type RecordableHistogram} from 'node:perf_hooks'
 import {setTimeout as sleep} from 'node:timers/promises'

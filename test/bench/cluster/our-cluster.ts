@@ -1,4 +1,7 @@
-/** A cluster of ours for benchmarks: ready only when nothing moves any more, so that nothing but what is measured goes on in it. */
+/**
+ * A cluster of ours for benchmarks: ready only when nothing moves any more, so that nothing but what is measured goes
+ * on in it.
+ */
 import {parseState, type ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 import {replyText} from '../../../src/client/protocol/reply.ts'
 import {waitFor} from '../../support/wait.ts'
@@ -20,7 +23,10 @@ export async function startOurCluster(replicas = 1): Promise<ProcessCluster> {
   }
 }
 
-/** Resolves when all nodes are there, every bucket has its copies, and nothing is moved or about to be. Errors: not within two minutes. */
+/**
+ * Resolves when all nodes are there, every bucket has its copies, and nothing is moved or about to be. Errors: not
+ * within two minutes.
+ */
 export async function untilCalm({ports}: {readonly ports: readonly number[]}): Promise<void> {
   const isCalm = async (): Promise<boolean> => {
     const state = await stateOf(ports[0]!)

@@ -1,8 +1,10 @@
 /**
- * Worker: writes and reads a fixed set of keys and times every request until it succeeded, following whatever the cluster says meanwhile
- * (MOVED, ASK, TRYAGAIN). It sends at a fixed rate, whether or not the earlier requests are answered.
+ * Worker: writes and reads a fixed set of keys and times every request until it succeeded, following whatever the
+ * cluster says meanwhile (MOVED, ASK, TRYAGAIN). It sends at a fixed rate, whether or not the earlier requests are
+ * answered.
  *
- * Latency counts from the moment a request is first handed to its connection. Timers fire a millisecond late, and that is ours.
+ * Latency counts from the moment a request is first handed to its connection. Timers fire a millisecond late, and that
+ * is ours.
  */
 import {createHistogram, type RecordableHistogram} from 'node:perf_hooks'
 import {setTimeout as sleep} from 'node:timers/promises'
@@ -31,7 +33,9 @@ export interface ProbeReport {
   readonly p99: number
   readonly p999: number
   readonly max: number
-  /** Requests that failed in a way that a client cannot follow: closed connections, other errors. They were tried again. */
+  /**
+   * Requests that failed in a way that a client cannot follow: closed connections, other errors. They were tried again.
+   */
   readonly failures: number
   readonly firstFailure: string | null
   /** Requests that were sent to another node, or told to wait. */

@@ -1,6 +1,6 @@
 /**
- * A cluster of redis-server processes, three masters with a replica each (or none), nothing on disk but their own configuration: what
- * ours is measured beside. Its settings are Redis' defaults, except where the caller names others.
+ * A cluster of redis-server processes, three masters with a replica each (or none), nothing on disk but their own
+ * configuration: what ours is measured beside. Its settings are Redis' defaults, except where the caller names others.
  */
 import {mkdirSync} from 'node:fs'
 import {join} from 'node:path'
@@ -57,7 +57,10 @@ class RedisNode {
 export class RedisCluster {
   readonly nodes: RedisNode[] = []
 
-  /** `settings`: words of the command line of each server, such as `--cluster-node-timeout 1000`; `replicas`: of each master. */
+  /**
+   * `settings`: words of the command line of each server, such as `--cluster-node-timeout 1000`; `replicas`: of each
+   * master.
+   */
   static async start(settings: readonly string[] = [], replicas = 1, program = 'redis-server'): Promise<RedisCluster> {
     const cluster = new RedisCluster()
     const folder = tempDir('redis').path

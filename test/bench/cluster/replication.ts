@@ -1,7 +1,8 @@
 /**
- * What synchronous replication costs: pipelined SETs as fast as they go, and latency at a fixed moderate rate, with one replica and with none,
- * beside Redis without a promise and Redis where `WAIT 1` follows (each write, as one that wants ours' promise has to do it; and once for each
- * pipeline, which is the cheapest way to nearly the same). All clusters run all the time; one after the other gets the load.
+ * What synchronous replication costs: pipelined SETs as fast as they go, and latency at a fixed moderate rate, with one
+ * replica and with none, beside Redis without a promise and Redis where `WAIT 1` follows (each write, as one that wants
+ * ours' promise has to do it; and once for each pipeline, which is the cheapest way to nearly the same). All clusters
+ * run all the time; one after the other gets the load.
  *
  *   npm run bench -- cluster replication [--rounds 3]
  */

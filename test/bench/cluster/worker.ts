@@ -1,6 +1,7 @@
 /**
- * Load generators run in processes of their own, so that they and the one who measures do not hold each other up. A worker is a file that
- * calls `serve` with what it can be asked; `startWorker` starts it and asks. It ends with its parent, whatever happens to that.
+ * Load generators run in processes of their own, so that they and the one who measures do not hold each other up. A
+ * worker is a file that calls `serve` with what it can be asked; `startWorker` starts it and asks. It ends with its
+ * parent, whatever happens to that.
  */
 import {fork, type ChildProcess} from 'node:child_process'
 import {once} from 'node:events'
@@ -68,7 +69,10 @@ export function startWorker(file: string, options: unknown): Worker {
   }
 }
 
-/** The worker's side: answers questions until its parent is gone. `make` gets the options and gives what it can be asked. */
+/**
+ * The worker's side: answers questions until its parent is gone. `make` gets the options and gives what it can be
+ * asked.
+ */
 export function serve<O>(make: (options: O) => Readonly<Record<string, () => unknown>>): void {
   process.once('message', (beginning) => {
     const handlers = make((beginning as Beginning).options as O)

@@ -1,6 +1,7 @@
 /**
- * What reads a whole log: replay into an empty cluster of three nodes, then compaction, of one log of five million changes of a million keys. Replay comes first,
- * because compaction leaves another log. Both run as a user runs them (`bin/kv`), so seconds and memory are those of the whole process.
+ * What reads a whole log: replay into an empty cluster of three nodes, then compaction, of one log of five million
+ * changes of a million keys. Replay comes first, because compaction leaves another log. Both run as a user runs them
+ * (`bin/kv`), so seconds and memory are those of the whole process.
  */
 import {join} from 'node:path'
 import {tempDir} from '../../support/temp.ts'

@@ -1,7 +1,8 @@
 /**
- * What an asynchronous data log costs the masters: CPU time of the data nodes for each write at full speed, in two clusters that differ only in that one has a
- * log node. They get the load in turns (A B B A ...), so that a noisy neighbour hits both alike. Once with one data node and no replica, where all that a record
- * costs is the log's; once as clusters are by default, two copies of each bucket, where the record is made for the replica anyway.
+ * What an asynchronous data log costs the masters: CPU time of the data nodes for each write at full speed, in two
+ * clusters that differ only in that one has a log node. They get the load in turns (A B B A ...), so that a noisy
+ * neighbour hits both alike. Once with one data node and no replica, where all that a record costs is the log's; once
+ * as clusters are by default, two copies of each bucket, where the record is made for the replica anyway.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {median} from '../processes.ts'

@@ -1,4 +1,7 @@
-/** Valkey takes writes at a steady rate. A replica of its own follows it, or `kv migrate start` does. All processes share both cores. */
+/**
+ * Valkey takes writes at a steady rate. A replica of its own follows it, or `kv migrate start` does. All processes
+ * share both cores.
+ */
 import {once} from 'node:events'
 import {connect} from 'node:net'
 import {setTimeout as sleep} from 'node:timers/promises'

@@ -1,6 +1,6 @@
 /**
- * A small cluster with or without a data-log node. Data nodes are pinned to one core, the log node and the load to the other: what the master computes is
- * counted by the kernel for its process alone, whoever else is on the machine.
+ * A small cluster with or without a data-log node. Data nodes are pinned to one core, the log node and the load to the
+ * other: what the master computes is counted by the kernel for its process alone, whoever else is on the machine.
  */
 import {join} from 'node:path'
 import {replyText} from '../../../src/client/protocol/reply.ts'
@@ -115,7 +115,10 @@ export class LoggedCluster {
     return this.dataPids.reduce((sum, pid) => sum + cpuUs(pid), 0)
   }
 
-  /** Pipelined SETs of 64-byte values to the masters of keys in all buckets. `rate`: pipelines a second; null: as fast as it goes. */
+  /**
+   * Pipelined SETs of 64-byte values to the masters of keys in all buckets. `rate`: pipelines a second; null: as fast
+   * as it goes.
+   */
   async startLoad(rate: number | null): Promise<LoadHandle> {
     const load = await startLoad({
       ...{masters: await this.#keys(), connections: CONNECTIONS, pipeline: PIPELINE, value: VALUE},

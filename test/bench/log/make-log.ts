@@ -1,4 +1,7 @@
-/** Makes the log of a long life in a short time: SETs of random keys, in all buckets, appended as a log node appends what masters send. */
+/**
+ * Makes the log of a long life in a short time: SETs of random keys, in all buckets, appended as a log node appends
+ * what masters send.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {keyBucket} from '../../../src/base/crc16.ts'
 import {Prng} from '../../../src/base/prng.ts'

@@ -1,4 +1,7 @@
-/** Valkey saves an RDB file. Then Valkey and kv start from it, and `kv import` brings it into a running node. Each has both cores. */
+/**
+ * Valkey saves an RDB file. Then Valkey and kv start from it, and `kv import` brings it into a running node. Each has
+ * both cores.
+ */
 import {execFileSync} from 'node:child_process'
 import {statSync} from 'node:fs'
 import {join} from 'node:path'

@@ -1,6 +1,7 @@
 /**
- * How long a log node takes to be back, with a gigabyte of sealed segments: from the start of the process (`bin/kv log start`) to its line "data log open", after
- * an orderly stop and after kill -9, and until it has everything again. And what of the folder is opened for that: only its end, whatever its size.
+ * How long a log node takes to be back, with a gigabyte of sealed segments: from the start of the process (`bin/kv log
+ * start`) to its line "data log open", after an orderly stop and after kill -9, and until it has everything again. And
+ * what of the folder is opened for that: only its end, whatever its size.
  */
 import {readdir, stat} from 'node:fs/promises'
 import {join} from 'node:path'

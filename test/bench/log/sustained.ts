@@ -1,6 +1,7 @@
 /**
- * What one log node takes: one master at full write load for some seconds; records and bytes that the log node has put on its disk, from the first sample to
- * the one at which it has everything again. The lag on the way is shown: a rate that is reached by falling behind is none.
+ * What one log node takes: one master at full write load for some seconds; records and bytes that the log node has put
+ * on its disk, from the first sample to the one at which it has everything again. The lag on the way is shown: a rate
+ * that is reached by falling behind is none.
  */
 import {readdir, stat} from 'node:fs/promises'
 import {join} from 'node:path'

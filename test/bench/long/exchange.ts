@@ -1,4 +1,7 @@
-/** Sends many requests at once and reads whatever they are answered with: replies, pushes, or one message for each argument. */
+/**
+ * Sends many requests at once and reads whatever they are answered with: replies, pushes, or one message for each
+ * argument.
+ */
 import {encodeCommand, type Arg, type RawConnection} from '../../support/raw-connection.ts'
 
 const END = 'end of the exchange'

@@ -1,6 +1,7 @@
 /**
- * The CPU time of every command at 100,000 and 1,000,000 elements or arguments, beside Valkey. It counts all threads of the server, and the background work
- * that a command leaves behind. Neither server writes to disk. `--only` selects cases by "suite: line".
+ * The CPU time of every command at 100,000 and 1,000,000 elements or arguments, beside Valkey. It counts all threads of
+ * the server, and the background work that a command leaves behind. Neither server writes to disk. `--only` selects
+ * cases by "suite: line".
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {rawConnection, withConnection, type RawConnection} from '../../support/raw-connection.ts'
@@ -19,7 +20,10 @@ const SMALL = 100_000
 const QUICK_SMALL = 10_000
 const FACTOR = 10
 const TIMEOUT_MS = 60_000
-/** kv's cost may grow by so much more than Valkey's: caches and garbage collection alone make up to twice the difference. */
+/**
+ * kv's cost may grow by so much more than Valkey's: caches and garbage collection alone make up to twice the
+ * difference.
+ */
 const TOLERANCE = 3
 /** Below this, one garbage collection decides the result. */
 const NOISE_MS = 50

@@ -16,9 +16,15 @@ export interface Suite {
   readonly name: string
   /** Builds the data. Brackets stand for n repetitions here, sent in several requests. */
   readonly data: readonly string[]
-  /** Small requests, each sent for up to 1,000 different elements. They share the data, so a line must leave most of it alone. */
+  /**
+   * Small requests, each sent for up to 1,000 different elements. They share the data, so a line must leave most of it
+   * alone.
+   */
   readonly each?: readonly string[]
-  /** Requests that are sent once. Brackets stand for n arguments in all. The data is built again after a line that may change it. */
+  /**
+   * Requests that are sent once. Brackets stand for n arguments in all. The data is built again after a line that may
+   * change it.
+   */
   readonly once?: readonly string[]
   /** Divides n: kv limits the number, or Valkey's own cost is quadratic. */
   readonly divisor?: number

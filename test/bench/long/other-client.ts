@@ -1,4 +1,7 @@
-/** A worker thread that reads from database 1 until it is told to stop, then posts its longest wait in ms. An error counts as an endless wait. */
+/**
+ * A worker thread that reads from database 1 until it is told to stop, then posts its longest wait in ms. An error
+ * counts as an endless wait.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {parentPort, workerData} from 'node:worker_threads'
 import {encodeCommand, rawConnection} from '../../support/raw-connection.ts'

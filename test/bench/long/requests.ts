@@ -1,6 +1,7 @@
 /**
- * Long requests beside Valkey. kv runs as three nodes with data dirs, and the client talks to one that is not the master of its database. Valkey runs alone,
- * with its append-only file. Meanwhile a client of another database reads from the master's node, in a thread of its own.
+ * Long requests beside Valkey. kv runs as three nodes with data dirs, and the client talks to one that is not the
+ * master of its database. Valkey runs alone, with its append-only file. Meanwhile a client of another database reads
+ * from the master's node, in a thread of its own.
  */
 import {once} from 'node:events'
 import {Worker} from 'node:worker_threads'
@@ -75,7 +76,9 @@ function longRequests(divisor: number, bytes: number): LongRequest[] {
   ]
 }
 
-/** Runs the action while another client reads from database 1 at this port; returns that client's longest wait, in ms. */
+/**
+ * Runs the action while another client reads from database 1 at this port; returns that client's longest wait, in ms.
+ */
 async function longestWait(port: number, action: () => Promise<void>): Promise<number> {
   const worker = new Worker(new URL('other-client.ts', import.meta.url), {workerData: port})
   try {
@@ -110,7 +113,10 @@ async function run({data, requests, reply}: LongRequest, port: number, otherPort
   }
 }
 
-/** Which nodes are up and which hold each bucket. The map's revision would not do: it also rises when a master reports that a bucket has become heavy. */
+/**
+ * Which nodes are up and which hold each bucket. The map's revision would not do: it also rises when a master reports
+ * that a bucket has become heavy.
+ */
 async function placement(port: number): Promise<string> {
   const {members, ranges} = await stateOf(port)
   return JSON.stringify([members.map(({incarnation, isDown}) => [incarnation, isDown]), ranges])

@@ -14,7 +14,10 @@ const VALUE_BYTES = 4_000
 const BATCH = 250
 const PATIENCE_MS = 1_800_000
 
-/** Each client counts up a key of its own. Errors: an acknowledged count is lost or doubled, or any error but that of an unknown outcome. */
+/**
+ * Each client counts up a key of its own. Errors: an acknowledged count is lost or doubled, or any error but that of an
+ * unknown outcome.
+ */
 async function underLoad(
   name: string,
   clients: readonly RawConnection[],

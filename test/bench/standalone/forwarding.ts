@@ -1,4 +1,7 @@
-/** What a forwarded request costs in two builds. Each has a master, a replica and an entry node, all on one core; the load has the other. */
+/**
+ * What a forwarded request costs in two builds. Each has a master, a replica and an entry node, all on one core; the
+ * load has the other.
+ */
 import {UsageError, type PartOptions} from '../options.ts'
 import {SERVER_CORE, cpuUs, pin, redisBenchmark, sum} from '../processes.ts'
 import {kvProgram, type Program} from '../programs.ts'

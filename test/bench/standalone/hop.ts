@@ -1,4 +1,7 @@
-/** What the standalone port costs, on the database's master and one hop away. All servers share one core, the load has the other. */
+/**
+ * What the standalone port costs, on the database's master and one hop away. All servers share one core, the load has
+ * the other.
+ */
 import {printTable, type Cell} from '../report.ts'
 import type {PartOptions} from '../options.ts'
 import {kvBench} from '../kv-bench.ts'

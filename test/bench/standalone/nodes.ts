@@ -1,4 +1,7 @@
-/** Clusters of built nodes with standalone ports; database 0 is pinned to the first. Without replicas that one has all buckets. */
+/**
+ * Clusters of built nodes with standalone ports; database 0 is pinned to the first. Without replicas that one has all
+ * buckets.
+ */
 import {moveDatabase} from '../../e2e/support/moves.ts'
 import {NodeProcess, ProcessCluster} from '../../e2e/support/processes.ts'
 import {startChild, type Child} from '../../support/child.ts'

@@ -1,4 +1,7 @@
-/** What `kv proxy` costs beside twemproxy, before the same node. The proxies have one core; the node and the load share the other. */
+/**
+ * What `kv proxy` costs beside twemproxy, before the same node. The proxies have one core; the node and the load share
+ * the other.
+ */
 import {startChild, type Child} from '../../support/child.ts'
 import {rssBytes} from '../../support/process-memory.ts'
 import {waitFor} from '../../support/wait.ts'

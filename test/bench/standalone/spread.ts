@@ -1,4 +1,7 @@
-/** What a spread database costs, beside twemproxy before three Valkeys, and how evenly its nodes share the work. Both sides have logs and one replica. */
+/**
+ * What a spread database costs, beside twemproxy before three Valkeys, and how evenly its nodes share the work. Both
+ * sides have logs and one replica.
+ */
 import {waitFor} from '../../support/wait.ts'
 import {cpuUs, median, onLoadCore, pin, redisBenchmark, SERVER_CORE, sum} from '../processes.ts'
 import {kvProgram, requirePeer, type Program} from '../programs.ts'

@@ -1,4 +1,6 @@
-/** The rows about CPU time for each request. The servers take turns on one core, and redis-benchmark runs on the other. */
+/**
+ * The rows about CPU time for each request. The servers take turns on one core, and redis-benchmark runs on the other.
+ */
 import {tagPrefix} from '../../../src/base/database-tag.ts'
 import {waitFor} from '../../support/wait.ts'
 import {BOTH_CORES, cpuUs, median, pin, redisBenchmark, SERVER_CORE, sum} from '../processes.ts'
@@ -102,7 +104,10 @@ export async function startReplicated(start: typeof Server.start, program: Progr
   return [master, replica]
 }
 
-/** CPU µs of these servers for each request of one round. A rewrite of the journal that began in the round belongs to it. */
+/**
+ * CPU µs of these servers for each request of one round. A rewrite of the journal that began in the round belongs to
+ * it.
+ */
 export async function sample(servers: readonly Server[], setup: Setup, one: Case, requests: number): Promise<number> {
   const usedUs = (): number => sum(servers.map(({pid}) => cpuUs(pid)))
   const beforeUs = usedUs()

@@ -10,7 +10,9 @@ import type {Row, Run, Section} from './row.ts'
 
 /** A server gets so long to give memory back, after its start and after the load. */
 const MEMORY_SETTLE_MS = 2_000
-/** A data dir has settled when its size stays the same for so long. kv rests between the segments that it compresses. */
+/**
+ * A data dir has settled when its size stays the same for so long. kv rests between the segments that it compresses.
+ */
 const DISK_QUIET_MS = 5_000
 const DISK_WAIT_MS_PER_KEY = 0.04
 const DISK_SAMPLE_MS = 50

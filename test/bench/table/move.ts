@@ -1,4 +1,7 @@
-/** The rows about moves: `kv buckets move` beside Valkey's CLUSTER MIGRATESLOTS. The buckets go to the other node while it is idle, and back under a probe. */
+/**
+ * The rows about moves: `kv buckets move` beside Valkey's CLUSTER MIGRATESLOTS. The buckets go to the other node while
+ * it is idle, and back under a probe.
+ */
 import {execFile} from 'node:child_process'
 import {promisify} from 'node:util'
 import {formatBuckets} from '../../../src/base/bucket-ranges.ts'

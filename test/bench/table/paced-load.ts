@@ -1,4 +1,7 @@
-/** Sends requests at a fixed rate, at random moments as independent clients do. It polls the clock, because timers would send them in bursts. */
+/**
+ * Sends requests at a fixed rate, at random moments as independent clients do. It polls the clock, because timers would
+ * send them in bursts.
+ */
 import {once} from 'node:events'
 import {connect, type Socket} from 'node:net'
 import {setImmediate as nextTurn} from 'node:timers/promises'

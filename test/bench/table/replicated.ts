@@ -1,4 +1,7 @@
-/** The rows about what users run: three nodes with data dirs, beside a master and its replica. The rows share their servers, which the first one finds cold. */
+/**
+ * The rows about what users run: three nodes with data dirs, beside a master and its replica. The rows share their
+ * servers, which the first one finds cold.
+ */
 import {dirname, join} from 'node:path'
 import {encodeRequest} from '../../../src/client/protocol/encoder.ts'
 import {sleep, waitFor} from '../../support/wait.ts'
@@ -35,7 +38,10 @@ function isKv(group: Group): boolean {
   return group[0]!.program.isKv
 }
 
-/** kv always waits for its replica. A peer's client sends WAIT together with each write, which only Valkey's load generator can do. */
+/**
+ * kv always waits for its replica. A peer's client sends WAIT together with each write, which only Valkey's load
+ * generator can do.
+ */
 function waitingSets(group: Group, count: number, node = 0): undefined {
   if (isKv(group)) return void redisBenchmark(group[node]!.port, count, 1, KEYS, SET)
   const program = join(dirname(requirePeer('Valkey').path), 'valkey-benchmark')

@@ -8,7 +8,10 @@ export interface Row {
   readonly unit: string
   /** The highest ratio to the better peer that meets the goal. */
   readonly wanted?: number | undefined
-  /** `at least`: more is better, and `wanted` is the lowest ratio. `absolute`: `wanted` is the highest figure, in the row's unit. */
+  /**
+   * `at least`: more is better, and `wanted` is the lowest ratio. `absolute`: `wanted` is the highest figure, in the
+   * row's unit.
+   */
   readonly kind?: 'at least' | 'absolute'
 }
 

@@ -1,4 +1,7 @@
-/** kv as shipped beside Valkey and Redis: the main table of src/docs/performance.md. The table goes to stdout, and progress to stderr. */
+/**
+ * kv as shipped beside Valkey and Redis: the main table of src/docs/performance.md. The table goes to stdout, and
+ * progress to stderr.
+ */
 import {writeFileSync} from 'node:fs'
 import {UsageError, type PartOptions} from '../options.ts'
 import {programsOf, type Program} from '../programs.ts'
@@ -24,7 +27,10 @@ function goalCells({wanted, kind, unit}: Row, judged: number): string[] {
   return [`at most ${wanted}${kind === 'absolute' ? ` ${unit}` : ''}`, judged > wanted ? 'missed' : '']
 }
 
-/** A row's cells: its name, each program's figure, each kv's ratio to the better peer, the goal, and a mark if kv misses it. */
+/**
+ * A row's cells: its name, each program's figure, each kv's ratio to the better peer, the goal, and a mark if kv misses
+ * it.
+ */
 export function cellsOf(row: Row, programs: readonly Program[], figures: readonly number[]): string[] {
   const {name, unit, kind} = row
   const ours = figures.filter((_, i) => programs[i]!.isKv)

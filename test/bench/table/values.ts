@@ -1,4 +1,7 @@
-/** Keys and values that resemble an application's. A run of one letter would compress to nothing, and flatter every figure about disks. */
+/**
+ * Keys and values that resemble an application's. A run of one letter would compress to nothing, and flatter every
+ * figure about disks.
+ */
 import {Prng} from '../../../src/base/prng.ts'
 
 const NAMES = ['Amara', 'Bruno', 'Chen', 'Dalia', 'Emil', 'Farah', 'Goran', 'Hana', 'Ivo', 'Julia', 'Kofi', 'Lena']

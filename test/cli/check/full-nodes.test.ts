@@ -1,5 +1,6 @@
 /**
- * What an operator sees of three nearly full nodes: the warnings, refusals and exit codes of the commands, readiness and metrics.
+ * What an operator sees of three nearly full nodes: the warnings, refusals and exit codes of the commands, readiness
+ * and metrics.
  *
  * @module-tag release
  */
@@ -30,7 +31,10 @@ async function run(node: NodeChild, ...args: string[]): Promise<{exit: unknown; 
   return {exit, text: stdout + stderr}
 }
 
-/** A healthy cluster may still move buckets: a new node is master of none yet, and a sum of DBSIZE misses those on their way. */
+/**
+ * A healthy cluster may still move buckets: a new node is master of none yet, and a sum of DBSIZE misses those on their
+ * way.
+ */
 async function untilAtRest(node: NodeChild): Promise<void> {
   await waitFor('the cluster is healthy', async () => (await run(node, 'cluster', 'check')).exit === 0, WAIT)
   await waitFor('no bucket moves', async () => isAtRest(await call(node, 'CLUSTER', 'STATE')), WAIT)

@@ -1,6 +1,7 @@
 /**
- * A cluster for the command line to look after: the engine's own answers over TCP, on a map that the test drives by hand. The other members
- * are only addresses; their part, copying and handing over, is played with each look at the state.
+ * A cluster for the command line to look after: the engine's own answers over TCP, on a map that the test drives by
+ * hand. The other members are only addresses; their part, copying and handing over, is played with each look at the
+ * state.
  */
 import type {Socket} from 'node:net'
 import {ClusterStage, idOf, memberInfo, SELF_ID} from '../../core/commands/cluster/cluster-support.ts'

@@ -1,5 +1,6 @@
 /**
- * Most voters' disks are gone: `kv cluster recover` lets the rest go on with all that it has, and nobody who was given up comes back into it.
+ * Most voters' disks are gone: `kv cluster recover` lets the rest go on with all that it has, and nobody who was given
+ * up comes back into it.
  *
  * @module-tag release
  */
@@ -58,7 +59,10 @@ async function killed(nodes: readonly NodeChild[]): Promise<void> {
   await Promise.all(nodes.map(({exited}) => exited))
 }
 
-/** The node with the most buckets that `node` lacks: when it dies, `node` is given fewer than these, however the planner has laid them out. */
+/**
+ * The node with the most buckets that `node` lacks: when it dies, `node` is given fewer than these, however the planner
+ * has laid them out.
+ */
 async function leastLike(node: NodeChild, nodes: readonly NodeChild[]): Promise<NodeChild> {
   const reply = await (await connectTo(node.port)).call('CLUSTER', 'STATE')
   const state = JSON.parse(reply.slice(reply.indexOf('{'))) as ClusterState

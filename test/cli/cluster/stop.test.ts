@@ -6,7 +6,10 @@ import type {ClusterState} from '../../../src/tools/cluster/cluster-state.ts'
 
 const NO_LEADER = '-REFUSED no leader answers\r\n'
 
-/** It gives these answers to SHUTDOWN in turn, and ends after one that is no error. Undefined: it ends without an answer. */
+/**
+ * It gives these answers to SHUTDOWN in turn, and ends after one that is no error. Undefined: it ends without an
+ * answer.
+ */
 async function node(...answers: (string | undefined)[]): Promise<ScriptedServer> {
   const server = await startScriptedServer(([name]) => {
     if (name !== 'SHUTDOWN') return undefined

@@ -1,5 +1,6 @@
 /**
- * Whatever Redis refuses a login, kv refuses too, or it stops and says why: after a start, after a restart with another file, and in a migration.
+ * Whatever Redis refuses a login, kv refuses too, or it stops and says why: after a start, after a restart with another
+ * file, and in a migration.
  *
  * @module-tag ci
  * @module-tag scaled

@@ -1,5 +1,6 @@
 /**
- * `kv dashboard` in Chromium, beside real nodes that are killed and started again. With KV_TESTS_SCREENSHOTS=FOLDER it also saves pictures of the page.
+ * `kv dashboard` in Chromium, beside real nodes that are killed and started again. With KV_TESTS_SCREENSHOTS=FOLDER it
+ * also saves pictures of the page.
  *
  * @module-tag release
  */

@@ -1,4 +1,7 @@
-/** One page in Debian's chromium without a window, driven over the DevTools protocol on a pipe. The page keeps its own security policy. */
+/**
+ * One page in Debian's chromium without a window, driven over the DevTools protocol on a pipe. The page keeps its own
+ * security policy.
+ */
 import {spawn} from 'node:child_process'
 import {once} from 'node:events'
 import type {Readable, Writable} from 'node:stream'

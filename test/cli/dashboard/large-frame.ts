@@ -1,4 +1,7 @@
-/** A frame of more nodes than a small machine can run as processes. One node is down, and replicas of its buckets are being made. */
+/**
+ * A frame of more nodes than a small machine can run as processes. One node is down, and replicas of its buckets are
+ * being made.
+ */
 import {BUCKET_COUNT} from '../../../src/constants.ts'
 import type {Frame, FrameNode, Sample} from '../../../src/cli/dashboard/frame.ts'
 

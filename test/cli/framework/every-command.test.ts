@@ -1,5 +1,6 @@
 /**
- * What every command of kv keeps to, seen from a shell. The list is the manifest's, so that no command can be forgotten; shapes of `--json` are written down here.
+ * What every command of kv keeps to, seen from a shell. The list is the manifest's, so that no command can be
+ * forgotten; shapes of `--json` are written down here.
  *
  * @module-tag release
  */
@@ -56,7 +57,10 @@ describe.each(NAMES)('kv %s', (name) => {
   })
 })
 
-/** A name stands for a type; an object for exactly these fields; a list for what each of its items is; `?`: null as well. */
+/**
+ * A name stands for a type; an object for exactly these fields; a list for what each of its items is; `?`: null as
+ * well.
+ */
 type Shape = string | readonly [] | readonly [Shape] | {readonly [field: string]: Shape}
 
 function misfits(value: unknown, shape: Shape, at = '$'): string[] {

@@ -1,5 +1,6 @@
 /**
- * Commands that ask a person for what is missing, on a real terminal; without one they say what is missing (base.test.ts).
+ * Commands that ask a person for what is missing, on a real terminal; without one they say what is missing
+ * (base.test.ts).
  *
  * @module-tag release
  */

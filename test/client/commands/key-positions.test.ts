@@ -1,4 +1,7 @@
-/** The client library routes a typed command by the key that the server routes it by, and repeats only what the server calls a read. */
+/**
+ * The client library routes a typed command by the key that the server routes it by, and repeats only what the server
+ * calls a read.
+ */
 import {readFileSync} from 'node:fs'
 import {expect, test} from 'vitest'
 import {keyPlaces, keysAt} from '../../../src/client/commands/key-positions.ts'

@@ -1,4 +1,7 @@
-/** What the client library leaves behind: connections that hang, that are not open yet, or that somebody still has when the client is closed. */
+/**
+ * What the client library leaves behind: connections that hang, that are not open yet, or that somebody still has when
+ * the client is closed.
+ */
 import {afterEach, describe, expect, test} from 'vitest'
 import {formatAddress} from '../../../src/base/address.ts'
 import {connect} from '../../../src/client/index.ts'

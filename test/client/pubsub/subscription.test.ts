@@ -1,5 +1,6 @@
 /**
- * Subscriptions at kv and at redis-server: all kinds, with a slow reader; over a restart. That a bucket moves meanwhile: test/e2e/client-subscription.test.ts.
+ * Subscriptions at kv and at redis-server: all kinds, with a slow reader; over a restart. That a bucket moves
+ * meanwhile: test/e2e/client-subscription.test.ts.
  *
  * @module-tag release
  */

@@ -1,5 +1,6 @@
 /**
- * LangGraph, LangChain, Redis OM, RedisVL and node-redis, unchanged, through the proxy to three nodes. Database 0 is spread.
+ * LangGraph, LangChain, Redis OM, RedisVL and node-redis, unchanged, through the proxy to three nodes. Database 0 is
+ * spread.
  *
  * @module-tag ci
  */

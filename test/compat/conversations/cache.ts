@@ -33,7 +33,9 @@ export class Cache {
     this.#isExcepted = argument === 'CACHING' && isOk
   }
 
-  /** With NOLOOP a client gets no invalidation for its own writes, so it drops the keys of its other requests itself. */
+  /**
+   * With NOLOOP a client gets no invalidation for its own writes, so it drops the keys of its other requests itself.
+   */
   #dropOwn(words: readonly Word[]): void {
     if (!this.#options.includes('NOLOOP')) return
     if (words[0] === 'FLUSHDB') this.entries.clear()

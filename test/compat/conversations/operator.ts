@@ -29,7 +29,9 @@ const READS: Readonly<Record<string, (key: string) => Arg[]>> = {
   stream: (key) => ['XRANGE', key, '-', '+'],
 }
 
-/** The request that gives `default` a password, or none. A restarted node forgets `requirepass`, and keeps its users. */
+/**
+ * The request that gives `default` a password, or none. A restarted node forgets `requirepass`, and keeps its users.
+ */
 export function passwordChange(work: Work, password: string): string[] {
   if (work !== 'restarts') return ['CONFIG', 'SET', 'requirepass', password]
   return ['ACL', 'SETUSER', 'default', 'resetpass', password === '' ? 'nopass' : `>${password}`]

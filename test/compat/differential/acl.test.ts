@@ -1,6 +1,6 @@
 /**
- * Random users and random requests, judged by kv and by redis-server. kv has the words of 7.2; those of an older server are translated, so with a newer one
- * first on the PATH they are compared as they are.
+ * Random users and random requests, judged by kv and by redis-server. kv has the words of 7.2; those of an older server
+ * are translated, so with a newer one first on the PATH they are compared as they are.
  *
  * @module-tag ci
  * @module-tag scaled

@@ -1,6 +1,7 @@
 /**
- * Several connections at once, each to the standalone port of another node, beside the same connections to one redis-server. With VALKEY_SERVER the reference is
- * that program instead. The nodes are processes: in the test's own process they would take turns with the clients, and hide races.
+ * Several connections at once, each to the standalone port of another node, beside the same connections to one
+ * redis-server. With VALKEY_SERVER the reference is that program instead. The nodes are processes: in the test's own
+ * process they would take turns with the clients, and hide races.
  *
  * @module-tag release
  */

@@ -1,6 +1,7 @@
 /**
- * Workloads of several connections at once. Their timing differs from run to run, but on a correct server their summaries do not: so kv's can be compared with
- * the reference's. Each is repeated often enough to lose a race that the server allows.
+ * Workloads of several connections at once. Their timing differs from run to run, but on a correct server their
+ * summaries do not: so kv's can be compared with the reference's. Each is repeated often enough to lose a race that the
+ * server allows.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {encodeCommand, type Arg, type RawConnection} from '../../support/raw-connection.ts'
@@ -27,7 +28,9 @@ function onEach<T>(open: Open, use: (connection: RawConnection, number: number) 
   return Promise.all(ALL.map(async (number) => use(await open(number), number)))
 }
 
-/** The invalidation must be in the same read as the reply: a client library resolves the write before it reads again. */
+/**
+ * The invalidation must be in the same read as the reply: a client library resolves the write before it reads again.
+ */
 const ownWrites: Race = (open) =>
   onEach(open, async (client, number) => {
     await client.call('HELLO', 3)

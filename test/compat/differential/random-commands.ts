@@ -1,7 +1,7 @@
 /**
  * Random commands whose replies are the same on every right server: few keys, so that types and values meet in every
- * way; no random picks; times only absolute, and far away or long ago. Keys whose time is over are nobody's to read, but DBSIZE counts them until a
- * server has cleaned up: it is asked only in the end, when all keys were looked at.
+ * way; no random picks; times only absolute, and far away or long ago. Keys whose time is over are nobody's to read,
+ * but DBSIZE counts them until a server has cleaned up: it is asked only in the end, when all keys were looked at.
  */
 import {sortedSetMakers} from './random-sorted-sets.ts'
 import {streamMakers} from './random-streams.ts'

@@ -1,4 +1,7 @@
-/** Random commands of families that need data of their own to do anything: HyperLogLogs, positions, things to sort, long strings. */
+/**
+ * Random commands of families that need data of their own to do anything: HyperLogLogs, positions, things to sort, long
+ * strings.
+ */
 import {RANDOM_KEYS} from './random-commands.ts'
 import type {Random} from '../../support/random.ts'
 

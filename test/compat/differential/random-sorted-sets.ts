@@ -1,4 +1,7 @@
-/** Random commands on sorted sets, for random-commands.ts. Scores are numbers that all versions of Redis write in the same way. */
+/**
+ * Random commands on sorted sets, for random-commands.ts. Scores are numbers that all versions of Redis write in the
+ * same way.
+ */
 import type {Random} from '../../support/random.ts'
 
 const MEMBERS = ['a', 'b', 'c', 'd', 'aa', '', '\xff\x00', 'm'.repeat(70)]

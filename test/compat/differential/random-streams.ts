@@ -1,4 +1,7 @@
-/** Random commands on streams, for random-commands.ts. Ids are few and small, so that they meet; nothing depends on the time. */
+/**
+ * Random commands on streams, for random-commands.ts. Ids are few and small, so that they meet; nothing depends on the
+ * time.
+ */
 import type {Random} from '../../support/random.ts'
 
 const GROUPS = ['g', 'h', '']

@@ -41,8 +41,8 @@ const CHUNK_BYTES_MAX = 40
 type Sent = CommandStep | RawStep
 
 /**
- * Waits until the server has read what was sent so far: by the time it closes a new, empty connection, it has turned to the
- * older ones. A command would not do, because MONITOR shows it and CLIENT PAUSE holds it.
+ * Waits until the server has read what was sent so far: by the time it closes a new, empty connection, it has turned to
+ * the older ones. A command would not do, because MONITOR shows it and CLIENT PAUSE holds it.
  */
 async function untilCaughtUp(port: number): Promise<void> {
   await withConnection(port, (connection) => {

@@ -11,7 +11,8 @@
  *   = :1                         hand-written reply of the step above (more lines: any of them)
  *   [match x] .receive           sends nothing, takes the next frame (a push)
  *   .raw 1 "PING\r\n"            these very bytes; so many replies
- *   .packet 1 "*1\r\n$x\r\n..."    like .raw, but at once in every delivery: what follows an error may reset the connection
+ *   .packet 1 "*1\r\n$x\r\n..."    like .raw, but at once in every delivery: what follows an error may reset the
+ *                                  connection
  *   .sleep 30                    milliseconds
  *   .closed  .closed 2           the server closes the connection now
  *   .open  .open 2               a new connection under an old number

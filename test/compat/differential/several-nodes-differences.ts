@@ -1,4 +1,7 @@
-/** Where connections to several nodes get other answers than connections to one server (several-nodes.test.ts), each with its reason. */
+/**
+ * Where connections to several nodes get other answers than connections to one server (several-nodes.test.ts), each
+ * with its reason.
+ */
 import {KNOWN_DIFFERENCES, type KnownDifference} from './known-differences.ts'
 
 /** Sections that are left out, as `family: title`. */

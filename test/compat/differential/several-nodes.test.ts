@@ -1,6 +1,6 @@
 /**
- * The scripts with several connections, each to the standalone port of another node, beside the same connections to one redis-server. With VALKEY_SERVER the reference is that
- * program instead.
+ * The scripts with several connections, each to the standalone port of another node, beside the same connections to one
+ * redis-server. With VALKEY_SERVER the reference is that program instead.
  *
  * @module-tag release
  */

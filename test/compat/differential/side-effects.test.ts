@@ -1,6 +1,6 @@
 /**
- * What a command does beside its reply, for each command and each kind of key: the events that subscribers are told, hits and misses, whether a
- * client that tracks may keep what it was told. All of it must be as with redis-server.
+ * What a command does beside its reply, for each command and each kind of key: the events that subscribers are told,
+ * hits and misses, whether a client that tracks may keep what it was told. All of it must be as with redis-server.
  *
  * @module-tag ci
  */

@@ -1,7 +1,7 @@
 /**
- * The spread database of three nodes beside a redis-server that is no cluster. With VALKEY_SERVER the reference is that program instead.
- * Where Valkey and Redis disagree, as on hexadecimal numbers and the words of errors, kv must answer as one of them does.
- * A step may get CROSSSLOT if the same program refuses it as a cluster.
+ * The spread database of three nodes beside a redis-server that is no cluster. With VALKEY_SERVER the reference is that
+ * program instead. Where Valkey and Redis disagree, as on hexadecimal numbers and the words of errors, kv must answer
+ * as one of them does. A step may get CROSSSLOT if the same program refuses it as a cluster.
  *
  * @module-tag release
  */
@@ -18,7 +18,10 @@ import type {TestServer} from '../../support/server.ts'
 
 const VALKEY = process.env['VALKEY_SERVER']
 const MODE = {protocol: 2, delivery: 'whole', seed: SEED} as const
-/** Sections that meet a limit of src/docs/databases.md or see the replica, as `family: title`, with the reply that shows it. */
+/**
+ * Sections that meet a limit of src/docs/databases.md or see the replica, as `family: title`, with the reply that shows
+ * it.
+ */
 const LIMITS: Readonly<Record<string, RegExp>> = {
   'scan: Many keys of many buckets': /no key may begin with \{1\}/,
   'scripts: shebangs': /declare a key/,

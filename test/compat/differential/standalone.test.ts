@@ -1,5 +1,6 @@
 /**
- * The standalone port beside a redis-server that is no cluster: on a single node, and through a node that is not the master of database 0.
+ * The standalone port beside a redis-server that is no cluster: on a single node, and through a node that is not the
+ * master of database 0.
  *
  * @module-tag release
  * @module-tag scaled

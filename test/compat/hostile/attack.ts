@@ -6,7 +6,10 @@ import {hostileCase, strangers} from './corpus.ts'
 const LANES = 12
 /** How long a reply to garbage is waited for: not all garbage gets one. */
 const PATIENCE_MS = 2
-/** One case in so many is given the time that a busy machine may take to answer: these show how much of the garbage is answered at all. */
+/**
+ * One case in so many is given the time that a busy machine may take to answer: these show how much of the garbage is
+ * answered at all.
+ */
 export const SAMPLE_EVERY = 10
 const SAMPLE_PATIENCE_MS = 100
 const REPLY_TIMEOUT_MS = 10_000
@@ -30,7 +33,9 @@ export async function mustServe(server: TestServer, context: string, timeoutMs =
   })
 }
 
-/** One case on a connection of its own: sent in one or two packets, then cut off (by a reset, or we run out of ports). */
+/**
+ * One case on a connection of its own: sent in one or two packets, then cut off (by a reset, or we run out of ports).
+ */
 async function attackOnce(server: TestServer, seed: number, index: number): Promise<number> {
   const bytes = hostileCase(seed, index)
   const patienceMs = index % SAMPLE_EVERY === 0 ? SAMPLE_PATIENCE_MS : PATIENCE_MS

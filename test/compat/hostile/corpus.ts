@@ -8,7 +8,10 @@
 import {encodeCommand} from '../../support/raw-connection.ts'
 import {seededRandom, type Random} from '../../support/random.ts'
 
-/** Commands that neither end the server or the connection, nor make it wait or fall silent, nor hand out open-ended work. */
+/**
+ * Commands that neither end the server or the connection, nor make it wait or fall silent, nor hand out open-ended
+ * work.
+ */
 const NAMES = (
   'SET GET GETEX GETDEL GETSET SETNX SETEX PSETEX MSET MSETNX MGET APPEND STRLEN GETRANGE SETRANGE SUBSTR INCR DECR ' +
   'INCRBY DECRBY INCRBYFLOAT LCS HSET HMSET HSETNX HGET HMGET HGETALL HDEL HLEN HSTRLEN HKEYS HVALS HEXISTS HINCRBY ' +

@@ -1,6 +1,7 @@
 /**
- * Requests that nobody would send, to every command of the table, on a made-up driver: 40,000 in plain loops over a seeded generator.
- * Each gets exactly one whole reply (or waits), none throws, and another client is still served. `KV_FUZZ_SEED` repeats a run.
+ * Requests that nobody would send, to every command of the table, on a made-up driver: 40,000 in plain loops over a
+ * seeded generator. Each gets exactly one whole reply (or waits), none throws, and another client is still served.
+ * `KV_FUZZ_SEED` repeats a run.
  *
  * @module-tag scaled
  */

@@ -1,6 +1,7 @@
 /**
- * Flipped bits and cuts over copies of a small log: each is detected, or harmless. Harmless means that the same entries are read; a cut of the last segment,
- * which is open, may also look like a crash before the rest was written, which nobody can tell apart.
+ * Flipped bits and cuts over copies of a small log: each is detected, or harmless. Harmless means that the same entries
+ * are read; a cut of the last segment, which is open, may also look like a crash before the rest was written, which
+ * nobody can tell apart.
  */
 import {expect, test} from 'vitest'
 import {Prng} from '../../../src/base/prng.ts'
@@ -37,7 +38,10 @@ async function outcomeOf(files: Record<string, Buffer>): Promise<Outcome> {
   }
 }
 
-/** How many entries salvage does not give back; fails if it gives any that are not of the log, or loses some without telling. */
+/**
+ * How many entries salvage does not give back; fails if it gives any that are not of the log, or loses some without
+ * telling.
+ */
 async function lostBySalvage(files: Record<string, Buffer>): Promise<number> {
   const damage: LogDamage[] = []
   const read = plain(await readAll(MemoryDisk.of(files).fs, {onDamage: (found) => damage.push(found)}))
@@ -60,7 +64,9 @@ async function readOrRefuse(on: MemoryDisk): Promise<string[] | null> {
   }
 }
 
-/** A writer refuses the files, or goes on from what a reader reads, and heals nothing unseen. Says whether it went on. */
+/**
+ * A writer refuses the files, or goes on from what a reader reads, and heals nothing unseen. Says whether it went on.
+ */
 async function checkWriter(files: Record<string, Buffer>): Promise<boolean> {
   const before = await readOrRefuse(MemoryDisk.of(files))
   const copy = MemoryDisk.of(files)

@@ -42,7 +42,10 @@ const mixed = fc
   )
   .map(([commands, logs]) => ({commands, logs}))
 
-/** Plays commands and what happens to the log meanwhile; tells what the log should hold at each moment before time passes. */
+/**
+ * Plays commands and what happens to the log meanwhile; tells what the log should hold at each moment before time
+ * passes.
+ */
 function play(
   recorder: Recorder,
   {

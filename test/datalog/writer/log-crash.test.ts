@@ -1,6 +1,7 @@
 /**
- * A writer dies at every call to the disk: while it appends, seals, begins a segment, compresses and removes. With the process only, or with the power and all
- * that was not synced. Whoever comes next finds every entry that was acknowledged, no other, in order; and what is needed to rebuild the present.
+ * A writer dies at every call to the disk: while it appends, seals, begins a segment, compresses and removes. With the
+ * process only, or with the power and all that was not synced. Whoever comes next finds every entry that was
+ * acknowledged, no other, in order; and what is needed to rebuild the present.
  *
  * @module-tag release
  */
@@ -78,7 +79,8 @@ async function checkNext(disk: MemoryDisk, durable: number): Promise<LogCut | nu
   const first = await openWriter(disk.fs, {segmentBytes: SEGMENT_BYTES, onCut: (found) => (cut = found)})
   const before = plain(await readAll(disk.fs))
   await first.close()
-  // From some entry on (older segments may have been removed), without a hole, at least to the last one that was acknowledged.
+  // From some entry on (older segments may have been removed), without a hole, at least to the last one that was
+  // acknowledged.
   const start = before.length === 0 ? 0 : PLAIN.indexOf(before[0]!)
   expect(before).toEqual(PLAIN.slice(start, start + before.length))
   expect(start + before.length).toBeGreaterThanOrEqual(durable)
@@ -94,7 +96,10 @@ async function checkNext(disk: MemoryDisk, durable: number): Promise<LogCut | nu
   return cut
 }
 
-/** The first entry that a rebuild of the present needs, if the log ends before entry `end`: nothing after it may be removed. */
+/**
+ * The first entry that a rebuild of the present needs, if the log ends before entry `end`: nothing after it may be
+ * removed.
+ */
 function neededEntry(end: number): number {
   const kinds = ENTRIES.slice(0, end).map(({kind, body}, i) => ({
     kind,

@@ -1,5 +1,6 @@
 /**
- * A log that is written is read as it was written, whatever the segments, the starts between, and whoever reads meanwhile.
+ * A log that is written is read as it was written, whatever the segments, the starts between, and whoever reads
+ * meanwhile.
  *
  * @module-tag scaled
  */

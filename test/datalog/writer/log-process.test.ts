@@ -1,5 +1,6 @@
 /**
- * Two processes and one log: a writer that is killed again and again, a second writer that is kept out, a reader that follows.
+ * Two processes and one log: a writer that is killed again and again, a second writer that is kept out, a reader that
+ * follows.
  *
  * @module-tag ci
  */

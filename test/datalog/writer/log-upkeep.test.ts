@@ -1,5 +1,6 @@
 /**
- * Compressed segments are read as plain ones are; retention removes what is old or too much, and nothing that the present needs.
+ * Compressed segments are read as plain ones are; retention removes what is old or too much, and nothing that the
+ * present needs.
  *
  * @module-tag scaled
  */
@@ -241,7 +242,10 @@ test('retention keeps the last complete image, though a later one has begun, and
 
 const SNAPSHOT_BYTES = 50_000
 
-/** A log with a limit of one byte, whose owner renews each image that it is asked for, except those of the buckets in `away`. */
+/**
+ * A log with a limit of one byte, whose owner renews each image that it is asked for, except those of the buckets in
+ * `away`.
+ */
 async function renewingLog(options: Partial<LogWriterOptions>) {
   const disk = new MemoryDisk()
   const asked = new Set<number>()
@@ -302,7 +306,8 @@ test.for([
     for (let i = 0; i < 20; i++) await log.snapshot(2, SNAPSHOT_GAP)
     expect(log.renewals() - before).toBeLessThanOrEqual(1)
     log.away.clear()
-    // Each step waits for a seal: the late bucket ends its round, the next round renews the others, and the segments go.
+    // Each step waits for a seal: the late bucket ends its round, the next round renews the others, and the segments
+    // go.
     for (let step = 0; step < 3; step++) await log.snapshot(2, SNAPSHOT_GAP)
     expect(log.bytes()).toBeLessThan(3 * buckets.length * SNAPSHOT_BYTES)
     await log.close()

@@ -1,6 +1,7 @@
 /**
- * Applications that know no cluster, as they come, each with a database of its own. All are connected to one node of three, while their databases are moved and
- * their master is stopped and killed. That node stays: a reply that is lost on a worker's own socket is lost with any server.
+ * Applications that know no cluster, as they come, each with a database of its own. All are connected to one node of
+ * three, while their databases are moved and their master is stopped and killed. That node stays: a reply that is lost
+ * on a worker's own socket is lost with any server.
  *
  * @module-tag ci
  */

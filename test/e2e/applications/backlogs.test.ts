@@ -1,5 +1,6 @@
 /**
- * Job queues with a backlog, whose scripts run for a long time. The client's node is not the master of its database, and no node may fail over.
+ * Job queues with a backlog, whose scripts run for a long time. The client's node is not the master of its database,
+ * and no node may fail over.
  *
  * @module-tag release
  * @module-tag scaled

@@ -1,8 +1,10 @@
 /**
- * Three nodes with data dirs are backed up while clients write, buckets move and a node is killed. Then the file is restored, and must show one moment:
+ * Three nodes with data dirs are backed up while clients write, buckets move and a node is killed. Then the file is
+ * restored, and must show one moment:
  *
  *   transfers   move amounts between the accounts of a ledger, whose sum never changes
- *   a chain     one client writes 1, 2, 3 ... to keys on all nodes in turn, so the keys are those of some moment only if no number is skipped
+ *   a chain     one client writes 1, 2, 3 ... to keys on all nodes in turn, so the keys are those of some moment only
+ *               if no number is skipped
  */
 import assert from 'node:assert/strict'
 import {randomBytes} from 'node:crypto'

@@ -1,4 +1,7 @@
-/** A worker of bullmq in a process of its own, for a test to kill: `bullmq-worker.ts PORT...`. It prints the id of each job that it begins. */
+/**
+ * A worker of bullmq in a process of its own, for a test to kill: `bullmq-worker.ts PORT...`. It prints the id of each
+ * job that it begins.
+ */
 import {writeSync} from 'node:fs'
 import {setTimeout as sleep} from 'node:timers/promises'
 import {Worker} from 'bullmq'

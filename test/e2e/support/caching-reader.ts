@@ -1,7 +1,7 @@
 /**
- * A reader that keeps what it reads (CLIENT TRACKING over RESP3), with one connection to each node, as every client-side cache does: what the
- * server says is taken strictly in order, a reply fills the cache and an invalidation empties it; a lost connection takes with it what was
- * read over it.
+ * A reader that keeps what it reads (CLIENT TRACKING over RESP3), with one connection to each node, as every
+ * client-side cache does: what the server says is taken strictly in order, a reply fills the cache and an invalidation
+ * empties it; a lost connection takes with it what was read over it.
  */
 import {connect, type Socket} from 'node:net'
 import {keyBucket} from '../../../src/base/crc16.ts'

@@ -1,4 +1,7 @@
-/** What a whole cluster, ours or Redis', holds: every key with its value or fields and all times, so that two can be compared. */
+/**
+ * What a whole cluster, ours or Redis', holds: every key with its value or fields and all times, so that two can be
+ * compared.
+ */
 import {Connection} from '../../../src/client/connection/connection.ts'
 import {isError, isList, replyPairs, replyText, type Reply} from '../../../src/client/protocol/reply.ts'
 import {rangesOf} from '../../bench/cluster/redis-cluster.ts'
@@ -19,7 +22,9 @@ export interface Content {
 
 export type Contents = ReadonlyMap<string, Content>
 
-/** `hasFieldTimes` false: the servers know no expiry of fields. Errors: a reply is an error, or a node does not answer. */
+/**
+ * `hasFieldTimes` false: the servers know no expiry of fields. Errors: a reply is an error, or a node does not answer.
+ */
 export async function contentsOf(port: number, hasFieldTimes = true): Promise<Contents> {
   const masters = new Set((await rangesOf(port)).map(({master}) => master))
   const contents = new Map<string, Content>()
@@ -80,7 +85,10 @@ function textOf(reply: Reply | undefined): string {
   return text
 }
 
-/** The same without fields that expire, and without maps that have no others: what a server without their expiry can hold. */
+/**
+ * The same without fields that expire, and without maps that have no others: what a server without their expiry can
+ * hold.
+ */
 export function withoutFieldTimes(contents: Contents): Contents {
   const kept = new Map<string, Content>()
   for (const [key, content] of contents) {

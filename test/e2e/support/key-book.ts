@@ -1,7 +1,8 @@
 /**
- * What the keys of one client must hold. Each cell (a key, or a field of a map) has one writer, which has one write of it in flight: a read
- * must give the last value that was acknowledged, or one whose write ended without an answer that says what became of it. Such a write stays
- * possible for good, since it may lie in the socket buffer of a node that is paused; once it was read, what was acknowledged before it is not.
+ * What the keys of one client must hold. Each cell (a key, or a field of a map) has one writer, which has one write of
+ * it in flight: a read must give the last value that was acknowledged, or one whose write ended without an answer that
+ * says what became of it. Such a write stays possible for good, since it may lie in the socket buffer of a node that is
+ * paused; once it was read, what was acknowledged before it is not.
  */
 
 interface Cell {

@@ -1,6 +1,6 @@
 /**
- * Clients that write and read registers all the time and write down what they were told; at the end the history must be linearizable. Each has
- * one request in flight, and nothing is sent twice.
+ * Clients that write and read registers all the time and write down what they were told; at the end the history must be
+ * linearizable. Each has one request in flight, and nothing is sent twice.
  */
 import {Router} from '../../../src/client/routing/router.ts'
 import {KvError} from '../../../src/errors.ts'
@@ -57,7 +57,10 @@ export class Load {
     await waitFor(`${writes} more writes are acknowledged`, () => this.writes >= wanted, {timeoutMs})
   }
 
-  /** Ends the load, reads every key once more, and judges. Throws if a key cannot be read any more: it may be what was lost. */
+  /**
+   * Ends the load, reads every key once more, and judges. Throws if a key cannot be read any more: it may be what was
+   * lost.
+   */
   async end(): Promise<readonly Finding[]> {
     this.#isStopped = true
     await Promise.all(this.#workers)

@@ -1,5 +1,6 @@
 /**
- * A data-log node as a user starts it, `kv log start`, and what is asked about it: how far it is behind, and what `kv log` does with its files.
+ * A data-log node as a user starts it, `kv log start`, and what is asked about it: how far it is behind, and what `kv
+ * log` does with its files.
  */
 import {Connection} from '../../../src/client/connection/connection.ts'
 import {replyText} from '../../../src/client/protocol/reply.ts'

@@ -1,7 +1,7 @@
 /**
- * Clients that change everything there is to change: strings and maps, small and large, times of keys and of fields, deletes, copies, renames, and
- * transactions in one bucket. Nothing is checked here; whoever copies the cluster meanwhile is compared with it in the end. Errors are what
- * faults cost, and are counted.
+ * Clients that change everything there is to change: strings and maps, small and large, times of keys and of fields,
+ * deletes, copies, renames, and transactions in one bucket. Nothing is checked here; whoever copies the cluster
+ * meanwhile is compared with it in the end. Errors are what faults cost, and are counted.
  */
 import {Prng} from '../../../src/base/prng.ts'
 import {keyBucket} from '../../../src/base/crc16.ts'

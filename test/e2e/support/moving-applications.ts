@@ -1,4 +1,6 @@
-/** Applications that work through a migration, with ioredis' defaults, and what must be true of their data afterwards. */
+/**
+ * Applications that work through a migration, with ioredis' defaults, and what must be true of their data afterwards.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {Queue, Worker} from 'bullmq'
 import {Redis, type Cluster} from 'ioredis'
@@ -153,7 +155,10 @@ export function jobs(runs: string[]): Application {
   })
 }
 
-/** All jobs that the fenced source has are completed, none has failed, and each acknowledged one has run once. The worker must still run. */
+/**
+ * All jobs that the fenced source has are completed, none has failed, and each acknowledged one has run once. The
+ * worker must still run.
+ */
 export async function expectJobs(kv: Client, old: Client, runs: string[], ids: readonly number[]): Promise<void> {
   const kept = (await old.keys(`bull:${QUEUE}:job-*`)).map((key) => key.split(':')[2]!)
   const added = ids.map((id) => `job-${id}`)

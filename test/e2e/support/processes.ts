@@ -1,4 +1,7 @@
-/** A cluster of real node processes on this machine, each with its own data dir, that tests stop, kill, pause and start again. */
+/**
+ * A cluster of real node processes on this machine, each with its own data dir, that tests stop, kill, pause and start
+ * again.
+ */
 import {fileURLToPath} from 'node:url'
 import {join} from 'node:path'
 import {startChild, type Child} from '../../support/child.ts'
@@ -127,8 +130,8 @@ export class ProcessCluster {
   }
 
   /**
-   * Resolves when every bucket has so many copies, nothing moves any more, all nodes that run are members and no others, and each of them
-   * knows it: the next fault does not come on top of the last one.
+   * Resolves when every bucket has so many copies, nothing moves any more, all nodes that run are members and no
+   * others, and each of them knows it: the next fault does not come on top of the last one.
    */
   async settled(copies: number, timeoutMs = 60_000): Promise<void> {
     let said: unknown = ''

@@ -125,7 +125,9 @@ export async function lettuceSteps(setup: SentinelSetup): Promise<RoundTrip> {
   return (value) => writeAndRead(setup, nodes[0]!, nodes[1]!, 'lettuce', value)
 }
 
-/** What StackExchange.Redis takes a server for: a sentinel if SENTINEL MASTERS is answered, unless INFO says otherwise. */
+/**
+ * What StackExchange.Redis takes a server for: a sentinel if SENTINEL MASTERS is answered, unless INFO says otherwise.
+ */
 export async function detectedKind(port: number, ...login: readonly Words[]): Promise<string> {
   const masters = await ask(port, ...login, ['SENTINEL', 'MASTERS']).catch(() => null)
   const info = await ask(port, ...login, ['INFO', 'server']).catch(() => '')

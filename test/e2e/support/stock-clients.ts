@@ -1,11 +1,14 @@
 /**
- * The stock clients of JavaScript in cluster mode, each as its documentation shows it, behind the few calls that the load makes. Nothing is set
- * but where the cluster is and how to get in; what each does by itself when a node goes away is therefore part of what is tested:
+ * The stock clients of JavaScript in cluster mode, each as its documentation shows it, behind the few calls that the
+ * load makes. Nothing is set but where the cluster is and how to get in; what each does by itself when a node goes away
+ * is therefore part of what is tested:
  *
- *   ioredis 6, iovalkey 0.4   follow 16 redirections; a command whose connection closed is sent again after 100 ms, as is one that was told
- *                             CLUSTERDOWN or TRYAGAIN; connections to nodes are not made again; the slots are read again after each MOVED
- *   redis 6                   follows 16 redirections, reading the slots at each; listens to SMIGRATED; connections are made again, 50 ms to
- *                             2 s later; a command whose connection closed is NOT sent again: the caller gets the error
+ *   ioredis 6, iovalkey 0.4   follow 16 redirections; a command whose connection closed is sent again after 100 ms, as
+ *                             is one that was told CLUSTERDOWN or TRYAGAIN; connections to nodes are not made again;
+ *                             the slots are read again after each MOVED
+ *   redis 6                   follows 16 redirections, reading the slots at each; listens to SMIGRATED; connections are
+ *                             made again, 50 ms to 2 s later; a command whose connection closed is NOT sent again: the
+ *                             caller gets the error
  *
  * redis-py is a process of its own: stock_load.py.
  */

@@ -1,8 +1,10 @@
 /**
- * Load from stock clients: ioredis, redis, iovalkey and redis-py, all at once, each writing unique values to keys of its own and reading them
- * back, at once and later. What each was told, and what it read that it must not have read, is counted for each.
+ * Load from stock clients: ioredis, redis, iovalkey and redis-py, all at once, each writing unique values to keys of
+ * its own and reading them back, at once and later. What each was told, and what it read that it must not have read, is
+ * counted for each.
  *
- * One operation is one call of a user, however often the client sends it again by itself: an error is one that the user sees.
+ * One operation is one call of a user, however often the client sends it again by itself: an error is one that the user
+ * sees.
  */
 import {fileURLToPath} from 'node:url'
 import {startChild, type Child} from '../../support/child.ts'

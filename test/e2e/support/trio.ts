@@ -1,4 +1,7 @@
-/** Three `kv node start` processes with data dirs and the same `--bootstrap-expect 3` line, as the deployment files run them on three machines. */
+/**
+ * Three `kv node start` processes with data dirs and the same `--bootstrap-expect 3` line, as the deployment files run
+ * them on three machines.
+ */
 import {rmSync} from 'node:fs'
 import {expect, onTestFinished} from 'vitest'
 import {kv, startKv} from '../../cli/kv-command.ts'

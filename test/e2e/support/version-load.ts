@@ -1,6 +1,7 @@
 /**
- * Clients that write version after version of what is theirs alone, and write down which were acknowledged: what a log gives back in the end is
- * judged by it. Each has one request in flight, nothing is sent twice, and a version whose fate is unknown is never used again.
+ * Clients that write version after version of what is theirs alone, and write down which were acknowledged: what a log
+ * gives back in the end is judged by it. Each has one request in flight, nothing is sent twice, and a version whose
+ * fate is unknown is never used again.
  */
 import {keyBucket} from '../../../src/base/crc16.ts'
 import {Router} from '../../../src/client/routing/router.ts'
@@ -79,7 +80,9 @@ export class VersionLoad {
     return {wrong, missing, examples: examples.slice(0, 10)}
   }
 
-  /** Until it is ended, or its node is gone: what became of the write is unknown then, and of more nobody would learn. */
+  /**
+   * Until it is ended, or its node is gone: what became of the write is unknown then, and of more nobody would learn.
+   */
   async #work(number: number, client: Router): Promise<void> {
     const own = Array.from({length: KEYS_PER_CLIENT}, (_, i): Register => {
       const kind = (['string', 'field', 'pair'] as const)[i % 3]!

@@ -1,4 +1,7 @@
-/** A strict reader of Prometheus' text format 0.0.4, written from its description: it throws at anything that a scraper could stumble over. */
+/**
+ * A strict reader of Prometheus' text format 0.0.4, written from its description: it throws at anything that a scraper
+ * could stumble over.
+ */
 
 export interface ReadFamily {
   readonly type: string

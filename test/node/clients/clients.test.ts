@@ -105,7 +105,10 @@ describe('the idle timeout', () => {
   })
 })
 
-/** When the kernel looks next whether the other end of the node's connections is there, s from now; -1 = never, or it waits for something else first. */
+/**
+ * When the kernel looks next whether the other end of the node's connections is there, s from now; -1 = never, or it
+ * waits for something else first.
+ */
 function keepAliveOf(port: number): number[] {
   const lines = readFileSync('/proc/net/tcp', 'latin1').split('\n')
   const ours = lines.map((line) => line.trim().split(/\s+/)).filter(([, local]) => local?.endsWith(hexPort(port)))

@@ -1,5 +1,6 @@
 /**
- * Replies that wait until the copies have what they speak of: the client gets them all the same, whatever it does meanwhile.
+ * Replies that wait until the copies have what they speak of: the client gets them all the same, whatever it does
+ * meanwhile.
  *
  * @module-tag ci
  */

@@ -1,5 +1,6 @@
 /**
- * A blocked client that leaves takes nothing, also while its connection lasts because earlier replies wait for a slow replica.
+ * A blocked client that leaves takes nothing, also while its connection lasts because earlier replies wait for a slow
+ * replica.
  *
  * @module-tag ci
  */

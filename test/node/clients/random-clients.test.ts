@@ -1,7 +1,7 @@
 /**
- * Many clients at once, each with pipelines of its own, cut at random, some of whose requests wait: for a pause, for a job of
- * several turns. Whatever is served together in a turn of the loop, everybody gets exactly their own replies, in order.
- * `KV_FUZZ_SEED` repeats the requests of a run.
+ * Many clients at once, each with pipelines of its own, cut at random, some of whose requests wait: for a pause, for a
+ * job of several turns. Whatever is served together in a turn of the loop, everybody gets exactly their own replies, in
+ * order. `KV_FUZZ_SEED` repeats the requests of a run.
  *
  * @module-tag release
  */

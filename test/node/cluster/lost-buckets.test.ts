@@ -1,5 +1,6 @@
 /**
- * What a cluster has lost (rule R8) stays so, whatever is stopped, saved and started, until somebody brings it back or gives it up.
+ * What a cluster has lost (rule R8) stays so, whatever is stopped, saved and started, until somebody brings it back or
+ * gives it up.
  *
  * @module-tag release
  */
@@ -42,7 +43,10 @@ async function stopped(node: NodeChild): Promise<void> {
   expect(await node.exited).toBe(0)
 }
 
-/** A cluster that has lost what one of its two nodes had, and ended then. Returns the flags of its last node, and what was lost. */
+/**
+ * A cluster that has lost what one of its two nodes had, and ended then. Returns the flags of its last node, and what
+ * was lost.
+ */
 async function endedWithLoss(): Promise<{readonly last: Partial<NodeOptions>; readonly lost: string}> {
   const folder = makeFolder()
   const last = {dataDir: `${folder}/last`, saveFile: `${folder}/kv.save`, replicas: 0, fsync: 'no'} as const

@@ -1,5 +1,6 @@
 /**
- * CLUSTER MEET and `kv cluster join`: a running node that is alone and empty becomes a member of another cluster; whoever cannot stays as he was.
+ * CLUSTER MEET and `kv cluster join`: a running node that is alone and empty becomes a member of another cluster;
+ * whoever cannot stays as he was.
  *
  * @module-tag release
  */

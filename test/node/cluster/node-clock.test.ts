@@ -2,7 +2,10 @@
 import {expect, test} from 'vitest'
 import {NodeClock} from '../../../src/node/cluster/node-clock.ts'
 
-/** A machine whose clocks the test moves; `slept` is what the node takes for time that its monotonic clock did not count. */
+/**
+ * A machine whose clocks the test moves; `slept` is what the node takes for time that its monotonic clock did not
+ * count.
+ */
 class Machine {
   now = 5_000.25
   wallMs = 1_800_000_000_000

@@ -1,6 +1,6 @@
 /**
- * A cluster is stopped whole, node by node: the last one has everything in its savefile, and its cluster begins again from there. The others come back to it,
- * whoever is started first.
+ * A cluster is stopped whole, node by node: the last one has everything in its savefile, and its cluster begins again
+ * from there. The others come back to it, whoever is started first.
  *
  * @module-tag release
  */

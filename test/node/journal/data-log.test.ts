@@ -1,5 +1,6 @@
 /**
- * A node that keeps the data log: it joins, writes what it hears, goes on after a restart, is read through its client port, and stops when its disk fails.
+ * A node that keeps the data log: it joins, writes what it hears, goes on after a restart, is read through its client
+ * port, and stops when its disk fails.
  *
  * @module-tag release
  */

@@ -1,5 +1,6 @@
 /**
- * The disk on which a node keeps what it holds takes nothing for a while: nobody is told what is not so, and the node goes on by itself.
+ * The disk on which a node keeps what it holds takes nothing for a while: nobody is told what is not so, and the node
+ * goes on by itself.
  *
  * @module-tag release
  */

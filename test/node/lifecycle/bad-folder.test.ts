@@ -1,5 +1,6 @@
 /**
- * Data dirs that a node must not go on with: it says what happened, why, and what to type, and nothing of them is half loaded.
+ * Data dirs that a node must not go on with: it says what happened, why, and what to type, and nothing of them is half
+ * loaded.
  *
  * @module-tag release
  */

@@ -1,5 +1,6 @@
 /**
- * A restore is complete, or says what it lacks; protected data does not come back open; and what kv advises leads to the data.
+ * A restore is complete, or says what it lacks; protected data does not come back open; and what kv advises leads to
+ * the data.
  *
  * @module-tag release
  */

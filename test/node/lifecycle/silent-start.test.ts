@@ -1,5 +1,6 @@
 /**
- * A node whose cluster has no majority says so to whoever connects, instead of keeping them waiting for as long as it waits itself.
+ * A node whose cluster has no majority says so to whoever connects, instead of keeping them waiting for as long as it
+ * waits itself.
  *
  * @module-tag release
  */

@@ -1,4 +1,7 @@
-/** A node that looks for one that is gone, and finds another at its address, was not turned away: others may still let it in. */
+/**
+ * A node that looks for one that is gone, and finds another at its address, was not turned away: others may still let
+ * it in.
+ */
 import {expect, onTestFinished, test} from 'vitest'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import {PeerNet} from '../../../src/node/peer/peer-net.ts'

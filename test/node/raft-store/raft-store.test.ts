@@ -1,4 +1,7 @@
-/** What Raft was told is done survives death at any byte and at any call; what is damaged is refused; one sync serves many. */
+/**
+ * What Raft was told is done survives death at any byte and at any call; what is damaged is refused; one sync serves
+ * many.
+ */
 import {existsSync, readdirSync, readFileSync, statSync, unlinkSync, writeFileSync} from 'node:fs'
 import {mkdir, writeFile} from 'node:fs/promises'
 import {join} from 'node:path'
@@ -144,7 +147,10 @@ describe('death', () => {
   })
 })
 
-/** Writes to a file system whose call of this number fails, and says what may be found then: what was done, or a part of the next write. */
+/**
+ * Writes to a file system whose call of this number fails, and says what may be found then: what was done, or a part of
+ * the next write.
+ */
 async function writeUntilFailure(
   dir: string,
   number: number,

@@ -1,5 +1,6 @@
 /**
- * No start, stop or SAVE destroys the only copy of anything: what the new savefile lacks stays, under a name of its own, and somebody is told.
+ * No start, stop or SAVE destroys the only copy of anything: what the new savefile lacks stays, under a name of its
+ * own, and somebody is told.
  *
  * @module-tag release
  */

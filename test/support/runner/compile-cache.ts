@@ -1,6 +1,7 @@
 /**
- * Tests start thousands of processes, most of them nodes that run from the source. What Node.js makes of a file is kept for the next process, between runs, too: a
- * node is up in a third of the processor's time. The cache goes by the content of files, so that an old one does no harm.
+ * Tests start thousands of processes, most of them nodes that run from the source. What Node.js makes of a file is kept
+ * for the next process, between runs, too: a node is up in a third of the processor's time. The cache goes by the
+ * content of files, so that an old one does no harm.
  */
 import {execFileSync} from 'node:child_process'
 import {join} from 'node:path'

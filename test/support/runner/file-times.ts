@@ -1,4 +1,6 @@
-/** Appends the time of each test file to the file that KV_TESTS_TIMES names. `.ci/run` prints the slowest at its end. */
+/**
+ * Appends the time of each test file to the file that KV_TESTS_TIMES names. `.ci/run` prints the slowest at its end.
+ */
 import {appendFileSync} from 'node:fs'
 import type {Reporter, TestModule} from 'vitest/node'
 

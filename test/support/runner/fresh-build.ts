@@ -1,6 +1,6 @@
 /**
- * Runs once before all tests: builds dist/ if a source is newer than it. Tests that start `./bin/kv` run what was built,
- * and a test of yesterday's program proves nothing.
+ * Runs once before all tests: builds dist/ if a source is newer than it. Tests that start `./bin/kv` run what was
+ * built, and a test of yesterday's program proves nothing.
  */
 import {execFileSync} from 'node:child_process'
 import {lstatSync, readdirSync, statSync} from 'node:fs'

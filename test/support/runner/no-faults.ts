@@ -1,4 +1,7 @@
-/** A node that contains a fault goes on, so a test might not notice. Every node that a test starts names its faults in a file, and they fail the test. */
+/**
+ * A node that contains a fault goes on, so a test might not notice. Every node that a test starts names its faults in a
+ * file, and they fail the test.
+ */
 import {existsSync, readFileSync, rmSync} from 'node:fs'
 import {tmpdir} from 'node:os'
 import {join} from 'node:path'

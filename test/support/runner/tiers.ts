@@ -1,5 +1,6 @@
 /**
- * The three tiers of tests. A tag in a file's first comment (`@module-tag ci`) or in a test's options (`{tags: ['ci']}`) chooses the tier.
+ * The three tiers of tests. A tag in a file's first comment (`@module-tag ci`) or in a test's options (`{tags:
+ * ['ci']}`) chooses the tier.
  *
  *   no tag    npm test
  *   ci        .ci/run; it wins over `release`, so a release file can give single tests to CI

@@ -1,4 +1,7 @@
-/** `kv backup` of one node: what the file has, and what is left when it cannot be written or read. e2e/backup.test.ts has clusters under load. */
+/**
+ * `kv backup` of one node: what the file has, and what is left when it cannot be written or read. e2e/backup.test.ts
+ * has clusters under load.
+ */
 import {readdirSync, readFileSync, statSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {crc32} from 'node:zlib'

@@ -1,6 +1,6 @@
 /**
- * Random commands with every option run on a real server. The follower must end with what a real replica has, and an import of the append-only file with what
- * a real server loads from it.
+ * Random commands with every option run on a real server. The follower must end with what a real replica has, and an
+ * import of the append-only file with what a real server loads from it.
  *
  * @module-tag release
  * @module-tag scaled
@@ -32,7 +32,10 @@ function caseOf(random: Random, command: Documented, name: string): string[][] {
   return [['SELECT', `${random.below(3)}`], ...fill, ...requests.flatMap((request) => [['MULTI'], request, ['EXEC']])]
 }
 
-/** Tries a command until enough of its cases have succeeded, since only those say something. Returns them by their names. */
+/**
+ * Tries a command until enough of its cases have succeeded, since only those say something. Returns them by their
+ * names.
+ */
 async function findCases(client: RawConnection, random: Random, command: Documented): Promise<[string, string[][]][]> {
   const found: [string, string[][]][] = []
   for (let tries = 0; found.length < CASES_PER_COMMAND && tries < TRIES_MAX; tries += TRIES_AT_ONCE) {
@@ -66,8 +69,8 @@ interface Stream {
 }
 
 /**
- * Two things that only Redis 8 does, and kv does as 7.0 (docs/redis-files.md). An entry that XNACK gave back has no consumer there, and one with an empty name
- * in kv. And it lowers an ENTRIESREAD that is more than the stream ever had.
+ * Two things that only Redis 8 does, and kv does as 7.0 (docs/redis-files.md). An entry that XNACK gave back has no
+ * consumer there, and one with an empty name in kv. And it lowers an ENTRIESREAD that is more than the stream ever had.
  */
 function withoutRedis8(content: Content): Content {
   for (const [type, , stream] of Object.values(content) as [string, number, Stream][]) {

@@ -1,4 +1,7 @@
-/** `kv restore` into one node in the test's process: what arrives, what is refused, and what a failure leaves. e2e/restore.test.ts has clusters and pipes. */
+/**
+ * `kv restore` into one node in the test's process: what arrives, what is refused, and what a failure leaves.
+ * e2e/restore.test.ts has clusters and pipes.
+ */
 import {readFileSync, writeFileSync} from 'node:fs'
 import {afterAll, beforeAll, describe, expect, test} from 'vitest'
 import {problemsOf} from '../../../src/cli/check/cluster-check.ts'

@@ -1,4 +1,6 @@
-/** Values as people type and paste them: each means what the clean form does, or the message has the form that works. */
+/**
+ * Values as people type and paste them: each means what the clean form does, or the message has the form that works.
+ */
 import {describe, expect, test} from 'vitest'
 import {nodeAddresses, requireAddress, requireHost} from '../../../src/tools/text/addresses.ts'
 import {parseMix} from '../../../src/cli/bench/mix.ts'

@@ -1,4 +1,7 @@
-/** The checker in its thread: what it is given is checked, what is wrong is told without asking, and its death is not silent. */
+/**
+ * The checker in its thread: what it is given is checked, what is wrong is told without asking, and its death is not
+ * silent.
+ */
 import {writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {pathToFileURL} from 'node:url'

@@ -1,4 +1,7 @@
-/** What the tester's client makes of what servers say, or do not say: done, certainly not done, or unknown. Nothing is ever sent twice. */
+/**
+ * What the tester's client makes of what servers say, or do not say: done, certainly not done, or unknown. Nothing is
+ * ever sent twice.
+ */
 import {createServer, type Server, type Socket} from 'node:net'
 import {afterEach, expect, test} from 'vitest'
 import {Prng} from '../../../src/base/prng.ts'

@@ -1,4 +1,7 @@
-/** A driver whose cluster is the servers of fake-server.ts: no process, quick faults, and what it says about itself can be chosen. */
+/**
+ * A driver whose cluster is the servers of fake-server.ts: no process, quick faults, and what it says about itself can
+ * be chosen.
+ */
 import {FakeCluster} from './fake-server.ts'
 import type {Address} from '../../../src/base/address.ts'
 import type {Prng} from '../../../src/base/prng.ts'

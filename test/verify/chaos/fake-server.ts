@@ -1,6 +1,7 @@
 /**
- * Servers in this process that share one map and know the commands of the workload; buckets are dealt out by their number, and the others answer MOVED. Faults are
- * switches: a write is acknowledged and lost, a read is answered with the value before the last.
+ * Servers in this process that share one map and know the commands of the workload; buckets are dealt out by their
+ * number, and the others answer MOVED. Faults are switches: a write is acknowledged and lost, a read is answered with
+ * the value before the last.
  */
 import {createServer, type Server, type Socket} from 'node:net'
 import {keyBucket} from '../../../src/base/crc16.ts'

@@ -1,6 +1,7 @@
 /**
- * `npm run chaos:plants -- --only a,b --seed S`: every planted bug that processes on one machine can show, hunted by `kv chaos` with real processes for two minutes at most. A row
- * for each; exit code 1 if one was not found. Most are found within 35 s.
+ * `npm run chaos:plants -- --only a,b --seed S`: every planted bug that processes on one machine can show, hunted by
+ * `kv chaos` with real processes for two minutes at most. A row for each; exit code 1 if one was not found. Most are
+ * found within 35 s.
  *
  * Real processes do not reveal these, which show only if:
  *

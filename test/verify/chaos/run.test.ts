@@ -1,5 +1,6 @@
 /**
- * Whole runs of the tester on a cluster that is only pretended: what is right passes, what is wrong is found, and what proves nothing is void.
+ * Whole runs of the tester on a cluster that is only pretended: what is right passes, what is wrong is found, and what
+ * proves nothing is void.
  *
  * @module-tag release
  */
@@ -19,7 +20,8 @@ const SETTINGS: Settings = {
   nodes: 3,
   replicas: 0,
   hasLogNode: false,
-  // So many that writing them first and reading them at the end is enough for a verdict, however little a busy machine lets its clients do between.
+  // So many that writing them first and reading them at the end is enough for a verdict, however little a busy machine
+  // lets its clients do between.
   keys: 1_000,
   clients: 10,
   rate: 600,

@@ -1,5 +1,6 @@
 /**
- * Seeds of the simulator as `kv chaos` runs them: what their code throws is a violation of that seed, and what proves nothing is void.
+ * Seeds of the simulator as `kv chaos` runs them: what their code throws is a violation of that seed, and what proves
+ * nothing is void.
  *
  * @module-tag release
  */

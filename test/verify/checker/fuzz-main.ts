@@ -1,4 +1,7 @@
-/** `npm run fuzz:checker -- --histories N --seed S`: N random histories of each kind of key, judged by the on-line checker and by trying every order. */
+/**
+ * `npm run fuzz:checker -- --histories N --seed S`: N random histories of each kind of key, judged by the on-line
+ * checker and by trying every order.
+ */
 import {parseArgs} from 'node:util'
 import {fuzz, SUBJECTS} from './fuzz.ts'
 

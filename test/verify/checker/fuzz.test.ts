@@ -1,5 +1,6 @@
 /**
- * The quick part of `npm run fuzz:checker`: random small histories, judged by the on-line checkers and by trying every order.
+ * The quick part of `npm run fuzz:checker`: random small histories, judged by the on-line checkers and by trying every
+ * order.
  *
  * @module-tag release
  */

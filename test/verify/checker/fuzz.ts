@@ -1,6 +1,8 @@
 /**
- * Random small histories, judged by the on-line checkers and by trying every order. A history is made by letting a few clients use a real object, so that most of it is in order,
- * and is then spoiled here and there: an answer is another one, a write that was acknowledged or refused did the opposite, an answer is lost. Some are not made by any object at all.
+ * Random small histories, judged by the on-line checkers and by trying every order. A history is made by letting a few
+ * clients use a real object, so that most of it is in order, and is then spoiled here and there: an answer is another
+ * one, a write that was acknowledged or refused did the opposite, an answer is lost. Some are not made by any object at
+ * all.
  */
 import {Prng} from '../../../src/base/prng.ts'
 import {CellChecker} from '../../../src/verify/checker/online-cells.ts'
@@ -50,7 +52,10 @@ export function fuzz(subject: Subject, count: number, seed: number): FuzzResult 
   return result
 }
 
-/** What a checker says of a history of one key that it is given piece by piece, with a floor that rises as far as it may. */
+/**
+ * What a checker says of a history of one key that it is given piece by piece, with a floor that rises as far as it
+ * may.
+ */
 function isAccepted(make: (report: Report) => RuleChecker, history: readonly Operation[], random: Prng): boolean {
   const findings: Finding[] = []
   const checker = make((finding) => findings.push(finding))
@@ -180,7 +185,10 @@ class Writer {
   }
 }
 
-/** One answer becomes another: a corrupted or stale read, a write that is lost or was refused and happened, two that are told the same. */
+/**
+ * One answer becomes another: a corrupted or stale read, a write that is lost or was refused and happened, two that are
+ * told the same.
+ */
 function spoil(drafts: readonly Draft[], writer: Writer, random: Prng): void {
   const draft = drafts[random.below(drafts.length)]!
   const choice = random.below(3)

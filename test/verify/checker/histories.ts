@@ -1,7 +1,10 @@
 /** The plain way to judge a history: try every order. */
 import type {Operation} from '../../../src/verify/checker/history.ts'
 
-/** True if the operations of one key can have happened one after the other, each within its time, from nothing (a counter: from 0). Unknown ones may be left out. */
+/**
+ * True if the operations of one key can have happened one after the other, each within its time, from nothing (a
+ * counter: from 0). Unknown ones may be left out.
+ */
 export function canHaveHappened(operations: readonly Operation[]): boolean {
   const real = operations.filter(({hasFailed, kind, end}) => !hasFailed && !(kind === 'read' && end === Infinity))
   const known = real.reduce((bits, {end}, i) => (end === Infinity ? bits : bits | (1 << i)), 0)

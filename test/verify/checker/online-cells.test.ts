@@ -1,4 +1,7 @@
-/** Keys that are deleted and expire, on line: what must be accepted and rejected, and when it gives up. (At random: fuzz.test.ts.) */
+/**
+ * Keys that are deleted and expire, on line: what must be accepted and rejected, and when it gives up. (At random:
+ * fuzz.test.ts.)
+ */
 import {describe, expect, test} from 'vitest'
 import {check, failed, faultOf, make} from './online.ts'
 import type {Line} from './online.ts'

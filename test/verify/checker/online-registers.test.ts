@@ -1,4 +1,6 @@
-/** Registers, compare and set, and the ledger on line: what must be accepted and rejected. (At random: fuzz.test.ts.) */
+/**
+ * Registers, compare and set, and the ledger on line: what must be accepted and rejected. (At random: fuzz.test.ts.)
+ */
 import {describe, expect, test} from 'vitest'
 import {OnlineChecker, CHECKER_SWEEP_STAMPS} from '../../../src/verify/checker/online-checker.ts'
 import {failed, faultOf, found, make} from './online.ts'

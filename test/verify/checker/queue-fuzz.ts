@@ -1,6 +1,6 @@
 /**
- * Random small histories of a queue, judged by the checker and by trying every order. The checker looks at each answer once, so it may miss what only several answers together rule out;
- * what it calls wrong must be wrong.
+ * Random small histories of a queue, judged by the checker and by trying every order. The checker looks at each answer
+ * once, so it may miss what only several answers together rule out; what it calls wrong must be wrong.
  */
 import {Prng} from '../../../src/base/prng.ts'
 import {QueueChecker} from '../../../src/verify/checker/online-queues.ts'

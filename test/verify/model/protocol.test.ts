@@ -1,7 +1,8 @@
 /**
- * The models of the protocol, explored whole: protocol.pml is the core (copies, epochs, in-sync sets, crash, failover), handoff.pml how
- * copies come, go and hand over as built, disks.pml what a disk is good for when its process comes back. What each leaves out, and how many states it has, is in its head comment. Each rule that a
- * model has can be switched off, and must then be missed: a model in which nothing can go wrong proves nothing.
+ * The models of the protocol, explored whole: protocol.pml is the core (copies, epochs, in-sync sets, crash, failover),
+ * handoff.pml how copies come, go and hand over as built, disks.pml what a disk is good for when its process comes
+ * back. What each leaves out, and how many states it has, is in its head comment. Each rule that a model has can be
+ * switched off, and must then be missed: a model in which nothing can go wrong proves nothing.
  *
  * @module-tag release
  */

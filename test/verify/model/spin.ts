@@ -1,6 +1,7 @@
 /**
- * Runs the model checker Spin (Holzmann, The SPIN Model Checker, 2003): a model is translated to C, compiled, and the program, `pan`, walks
- * through every state that the model can reach. What `pan` prints is taken apart here; what to expect of it the tests say.
+ * Runs the model checker Spin (Holzmann, The SPIN Model Checker, 2003): a model is translated to C, compiled, and the
+ * program, `pan`, walks through every state that the model can reach. What `pan` prints is taken apart here; what to
+ * expect of it the tests say.
  *
  *   model.pml --spin -a--> pan.c --gcc--> pan --> states, errors, gaps in the search
  */

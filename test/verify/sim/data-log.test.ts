@@ -1,5 +1,6 @@
 /**
- * A data-log node that was away goes on from what it has, if its masters still have the rest; and what a log node is for: all data nodes gone at once.
+ * A data-log node that was away goes on from what it has, if its masters still have the rest; and what a log node is
+ * for: all data nodes gone at once.
  *
  * @module-tag release
  */
@@ -64,7 +65,8 @@ test.each([1, 2, 3])(
     const sim = begin(seed, 'sync')
     expect(logNode(sim).cluster.map.member(logNode(sim).id)).toMatchObject({log: 'sync', isLogOn: true})
     const data = sim.running().filter((node) => node !== logNode(sim))
-    // What was acknowledged of each bucket at the moment of death is at most this; the invariants have held it against the disk all along.
+    // What was acknowledged of each bucket at the moment of death is at most this; the invariants have held it against
+    // the disk all along.
     const acknowledged = new Map<number, number>()
     for (const {cluster, engine} of data) {
       for (const bucket of sim.workload.buckets) {

@@ -1,5 +1,6 @@
 /**
- * The mode of the disks changes again and again, among faults that a cluster without disks survives: every log takes what it is given, and gives back what its node holds.
+ * The mode of the disks changes again and again, among faults that a cluster without disks survives: every log takes
+ * what it is given, and gives back what its node holds.
  *
  * @module-tag release
  */

@@ -1,4 +1,7 @@
-/** After all nodes were killed, the cluster waits for no lease once all of them are back. It still waits while one is missing. */
+/**
+ * After all nodes were killed, the cluster waits for no lease once all of them are back. It still waits while one is
+ * missing.
+ */
 import {describe, expect, test} from 'vitest'
 import {ELECTION_TIMEOUT_MS, LEASE_MS_MAX} from '../../../src/constants.ts'
 import {runScenario} from '../../../src/verify/sim/scenario.ts'

@@ -1,5 +1,6 @@
 /**
- * Seeds in which the buckets of the workload count as heavy: their copies outlast broken links and are placed by weight, under every kind of fault.
+ * Seeds in which the buckets of the workload count as heavy: their copies outlast broken links and are placed by
+ * weight, under every kind of fault.
  *
  * @module-tag release
  */

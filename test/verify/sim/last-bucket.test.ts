@@ -1,4 +1,7 @@
-/** A node that leaves hands its last bucket over some time after the others: clients that drop who is master of nothing have nothing on the way there by then. */
+/**
+ * A node that leaves hands its last bucket over some time after the others: clients that drop who is master of nothing
+ * have nothing on the way there by then.
+ */
 import {expect, test} from 'vitest'
 import {runScenario} from '../../../src/verify/sim/scenario.ts'
 import {HANDOFF_LAST_MS} from '../../../src/core/cluster/replication/master.ts'

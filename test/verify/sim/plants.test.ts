@@ -1,6 +1,7 @@
 /**
- * Every injected bug is found by the simulator: a checker that never fails proves nothing. For each the kinds of faults that bring it out and the first seed that
- * is known to find it; from there on a few more are tried, since any change of the code makes other histories of the seeds.
+ * Every injected bug is found by the simulator: a checker that never fails proves nothing. For each the kinds of faults
+ * that bring it out and the first seed that is known to find it; from there on a few more are tried, since any change
+ * of the code makes other histories of the seeds.
  *
  * @module-tag release
  */

@@ -1,6 +1,7 @@
 /**
- * Every scenario holds: a node is lost exactly at a step, and the cluster heals with nothing lost, stale or served twice. To run one with its trace, give its
- * name, or a part of it: `SCENARIO='vshard#576' npx vitest run test/verify/sim/scenarios.test.ts`.
+ * Every scenario holds: a node is lost exactly at a step, and the cluster heals with nothing lost, stale or served
+ * twice. To run one with its trace, give its name, or a part of it: `SCENARIO='vshard#576' npx vitest run
+ * test/verify/sim/scenarios.test.ts`.
  *
  * @module-tag release
  */

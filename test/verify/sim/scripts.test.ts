@@ -1,5 +1,6 @@
 /**
- * Compare-and-set and transfers by script, through the simulator's faults: with disks, data logs, and two versions side by side.
+ * Compare-and-set and transfers by script, through the simulator's faults: with disks, data logs, and two versions side
+ * by side.
  *
  * @module-tag release
  */

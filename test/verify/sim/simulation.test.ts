@@ -1,5 +1,6 @@
 /**
- * A fixed set of seeds of the simulator, every one of which must pass; and what makes a simulation worth something: it is repeatable, and faults do happen.
+ * A fixed set of seeds of the simulator, every one of which must pass; and what makes a simulation worth something: it
+ * is repeatable, and faults do happen.
  *
  * @module-tag scaled
  */
@@ -54,7 +55,8 @@ test(
     for (let seed = 1; seed <= PLANNED_SEEDS; seed++) {
       // A cluster of two versions refuses the newer types until its level rises.
       const planned = {seconds: 10, faults: ['move', 'join', 'leave'], pace: 5, clients: 12, isMixed: false}
-      // A simulated node that has left ends without sending its standalone clients away. standalone.test.ts has their moves.
+      // A simulated node that has left ends without sending its standalone clients away. standalone.test.ts has their
+      // moves.
       const {violations, operations, faults} = runSeed(seed, {...planned, isStandalone: false})
       expect(violations, `seed ${seed}`).toEqual([])
       expect(Object.keys(faults).length, `seed ${seed}`).toBeGreaterThan(0)

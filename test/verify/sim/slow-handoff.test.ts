@@ -1,4 +1,6 @@
-/** The two nodes of a handoff learn of it at different times. A client that follows MOVED must not go round in circles. */
+/**
+ * The two nodes of a handoff learn of it at different times. A client that follows MOVED must not go round in circles.
+ */
 import {expect, test} from 'vitest'
 import {ROLE_FOREIGN} from '../../../src/core/cluster/replication/roles.ts'
 import {runScenario} from '../../../src/verify/sim/scenario.ts'

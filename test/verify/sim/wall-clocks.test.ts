@@ -1,5 +1,6 @@
 /**
- * Wall clocks that somebody sets, or that differ: keys expire by them, no answer is wrong because of it, and nothing else notices.
+ * Wall clocks that somebody sets, or that differ: keys expire by them, no answer is wrong because of it, and nothing
+ * else notices.
  *
  * @module-tag release
  */

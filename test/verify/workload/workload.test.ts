@@ -1,4 +1,7 @@
-/** The workload on a server that is always right, and on virtual time: what it asks, what it writes down, and what it says may be forgotten. */
+/**
+ * The workload on a server that is always right, and on virtual time: what it asks, what it writes down, and what it
+ * says may be forgotten.
+ */
 import {describe, expect, test} from 'vitest'
 import {Prng} from '../../../src/base/prng.ts'
 import {runSeed} from '../../../src/verify/sim/seed.ts'

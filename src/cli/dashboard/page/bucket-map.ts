@@ -1,6 +1,6 @@
 /**
- * The 16,384 buckets as cells in their masters' colours. A bucket that lacks a copy is pale, and one that no node serves is red. The planner gives out runs of 64
- * buckets, so each run is a square tile, and the tiles go row by row.
+ * The 16,384 buckets as cells in their masters' colours. A bucket that lacks a copy is pale, and one that no node
+ * serves is red. The planner gives out runs of 64 buckets, so each run is a square tile, and the tiles go row by row.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {counted, formatCount} from '../../../tools/text/units.ts'

@@ -1,10 +1,14 @@
-/** Builds the page's elements. Strings become text nodes and are never parsed, so a key named `<script>` is only a name. */
+/**
+ * Builds the page's elements. Strings become text nodes and are never parsed, so a key named `<script>` is only a name.
+ */
 
 export type Content = Node | string
 
 export interface Column<Row> {
   readonly title: string
-  /** Classes of style.css: `number`, `text` (it wraps), and `extra`, `minor` and `wide` (ever smaller screens drop it). */
+  /**
+   * Classes of style.css: `number`, `text` (it wraps), and `extra`, `minor` and `wide` (ever smaller screens drop it).
+   */
   readonly style?: string
   readonly cell: (row: Row) => Content | readonly Content[]
 }

@@ -1,4 +1,7 @@
-/** The dashboard in the browser: it shows each frame that its server sends. The browser opens the stream again when it breaks. */
+/**
+ * The dashboard in the browser: it shows each frame that its server sends. The browser opens the stream again when it
+ * breaks.
+ */
 import {SAMPLES_MAX, type Frame, type Sample} from '../frame.ts'
 import {BucketMap} from './bucket-map.ts'
 import {makeCharts} from './charts.ts'

@@ -1,6 +1,7 @@
 /**
- * A node's work for the catalog outside Raft. It writes the libraries, users, settings and database tags to its log, and finds out when the other nodes have applied an
- * entry. That is needed because a client may call a script on any node right after loading it, and Raft only confirms a majority.
+ * A node's work for the catalog outside Raft. It writes the libraries, users, settings and database tags to its log,
+ * and finds out when the other nodes have applied an entry. That is needed because a client may call a script on any
+ * node right after loading it, and Raft only confirms a majority.
  */
 import {HEARTBEAT_MS} from '../../../constants.ts'
 import {encodeCatalog} from '../../../record/catalog.ts'
@@ -42,7 +43,10 @@ export class CatalogDuty {
     this.#c = owner
   }
 
-  /** True if all members that are not down have applied the entries up to this index; asks those of which that is not known. */
+  /**
+   * True if all members that are not down have applied the entries up to this index; asks those of which that is not
+   * known.
+   */
   isEverywhere(index: number): boolean {
     const c = this.#c
     const late = c

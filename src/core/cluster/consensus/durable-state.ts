@@ -1,6 +1,6 @@
 /**
- * Raft's state on disk, as data: the initial state, and how a write changes it. The storage driver, the simulator and the tests share this one interpretation
- * of `RaftWrite`.
+ * Raft's state on disk, as data: the initial state, and how a write changes it. The storage driver, the simulator and
+ * the tests share this one interpretation of `RaftWrite`.
  */
 import {assert} from '../../../base/assert.ts'
 import type {RaftState, RaftWrite} from './types.ts'

@@ -1,10 +1,11 @@
 /**
- * Decides when a node campaigns, and for how long it stays loyal to its leader. Usually both follow from the leader's silence, and a random timeout keeps voters
- * from campaigning together.
+ * Decides when a node campaigns, and for how long it stays loyal to its leader. Usually both follow from the leader's
+ * silence, and a random timeout keeps voters from campaigning together.
  *
- * If the leader's process seems to have ended, the voters do not wait for that timeout. They take turns instead, in the order of the configuration. A voter asks
- * again at each tick of its turn, because the others may learn of the loss a moment later. A wrong guess is harmless: a turn starts only a pre-vote, and voters
- * that still reach the leader ignore it.
+ * If the leader's process seems to have ended, the voters do not wait for that timeout. They take turns instead, in the
+ * order of the configuration. A voter asks again at each tick of its turn, because the others may learn of the loss a
+ * moment later. A wrong guess is harmless: a turn starts only a pre-vote, and voters that still reach the leader ignore
+ * it.
  */
 import {crc16} from '../../../base/crc16.ts'
 import {Prng} from '../../../base/prng.ts'

@@ -1,4 +1,7 @@
-/** A follower's handling of the leader's entries and snapshots: how they change the log, and when it may reply. raft.ts has already checked terms and roles. */
+/**
+ * A follower's handling of the leader's entries and snapshots: how they change the log, and when it may reply. raft.ts
+ * has already checked terms and roles.
+ */
 import type {RaftLog} from './log.ts'
 import type {Output} from './output.ts'
 import type {AppendMessage, RaftMessage, SnapshotMessage} from './types.ts'
@@ -41,9 +44,9 @@ export function answerSnapshot(log: RaftLog, output: Output, from: string, messa
 }
 
 /**
- * Who speaks in an older term learns ours: a leader steps down, a candidate catches up. Without this a node that was cut
- * off with a higher term could never come back, for it obeys no leader and nobody heeds its pre-votes. Answers of the
- * past mean nothing.
+ * Who speaks in an older term learns ours: a leader steps down, a candidate catches up. Without this a node that was
+ * cut off with a higher term could never come back, for it obeys no leader and nobody heeds its pre-votes. Answers of
+ * the past mean nothing.
  */
 export function answerStale(term: number, output: Output, from: string, message: RaftMessage): void {
   if (message.type === 'append' || message.type === 'snapshot') {

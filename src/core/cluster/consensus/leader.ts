@@ -1,6 +1,6 @@
 /**
- * The leader's work: it sends its log to its peers, tracks their progress, confirms that it is still the leader, and transfers leadership. Each term of
- * leadership gets a new object, so that no state of an old term survives.
+ * The leader's work: it sends its log to its peers, tracks their progress, confirms that it is still the leader, and
+ * transfers leadership. Each term of leadership gets a new object, so that no state of an old term survives.
  *
  *      every heartbeat:   round n  --append-->  peers  --appendReply, round n-->  quorumAt = start of round n
  *      a proposal:        append to log, one batch in flight to each peer; a reply lets the next one go
@@ -68,7 +68,9 @@ export class Leader {
     this.#countRounds()
   }
 
-  /** Heartbeats and the end of a transfer that did not come about. False if no majority was heard within the timeout. */
+  /**
+   * Heartbeats and the end of a transfer that did not come about. False if no majority was heard within the timeout.
+   */
   tick(now: number): boolean {
     if (this.#transfer !== null && now >= this.#transfer.until) this.#transfer = null
     const {electionTimeoutMs, heartbeatMs, ago} = this.#options
@@ -148,7 +150,9 @@ export class Leader {
     return true
   }
 
-  /** Before a leader that is no longer a voter steps down: the voter with the longest log need not wait for a timeout. */
+  /**
+   * Before a leader that is no longer a voter steps down: the voter with the longest log need not wait for a timeout.
+   */
   bequeath(): void {
     const successors = this.#log.config.voters.filter((id) => this.#peers.has(id))
     const matchOf = (id: string): number => this.#peers.get(id)!.match

@@ -4,9 +4,9 @@
  *      1 ........ base | base+1 ... snapshot ... commit ... last
  *      forgotten       | kept in memory      committed  not yet
  *
- * On disk a snapshot replaces everything up to its index. In memory some entries before it stay, so that a follower that
- * is a little behind gets those instead of the whole state machine. Changes are gathered until `takeUnwritten` hands
- * them over for one durable write.
+ * On disk a snapshot replaces everything up to its index. In memory some entries before it stay, so that a follower
+ * that is a little behind gets those instead of the whole state machine. Changes are gathered until `takeUnwritten`
+ * hands them over for one durable write.
  */
 import {assert} from '../../../base/assert.ts'
 import {ConfigHistory, NO_CONFIG} from './membership.ts'
@@ -119,8 +119,8 @@ export class RaftLog {
   }
 
   /**
-   * The last index up to `index` whose term is at most `term`, as far as terms are known. Where two logs differ, no later
-   * index can match, so whole terms are skipped with one message (an idea of Ongaro, 3.5, sharpened in etcd).
+   * The last index up to `index` whose term is at most `term`, as far as terms are known. Where two logs differ, no
+   * later index can match, so whole terms are skipped with one message (an idea of Ongaro, 3.5, sharpened in etcd).
    */
   lastWithTermUpTo(index: number, term: number): number {
     let candidate = index

@@ -1,6 +1,7 @@
 /**
- * Raft's configurations along the log. A configuration takes effect when its entry is appended, not when it is committed (Ongaro, "Consensus: Bridging Theory
- * and Practice", 4.1). So when its entry is truncated, the previous configuration applies again.
+ * Raft's configurations along the log. A configuration takes effect when its entry is appended, not when it is
+ * committed (Ongaro, "Consensus: Bridging Theory and Practice", 4.1). So when its entry is truncated, the previous
+ * configuration applies again.
  */
 import {assert} from '../../../base/assert.ts'
 import type {RaftConfig} from './types.ts'

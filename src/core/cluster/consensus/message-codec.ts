@@ -1,6 +1,6 @@
 /**
- * Encodes Raft messages as JSON, because they are few and small, and a captured one is readable. Incoming messages are validated and copied field by field, so
- * that the rest of Raft can trust their types.
+ * Encodes Raft messages as JSON, because they are few and small, and a captured one is readable. Incoming messages are
+ * validated and copied field by field, so that the rest of Raft can trust their types.
  */
 import {assert} from '../../../base/assert.ts'
 import {RAFT_MESSAGE_BYTES_MAX} from '../../../constants.ts'
@@ -9,14 +9,20 @@ import type {RaftEntry, RaftMessage, RaftSnapshot} from './types.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** The bytes of a message. A snapshot beyond `RAFT_MESSAGE_BYTES_MAX` breaks an assertion: the state machine is too large. */
+/**
+ * The bytes of a message. A snapshot beyond `RAFT_MESSAGE_BYTES_MAX` breaks an assertion: the state machine is too
+ * large.
+ */
 export function encodeMessage(message: RaftMessage): Buffer {
   const bytes = Buffer.from(JSON.stringify(message))
   assert(bytes.length <= RAFT_MESSAGE_BYTES_MAX, 'a message keeps its limit')
   return bytes
 }
 
-/** The message in these bytes, all of them; null on anything that `encodeMessage` does not write. Unknown fields are dropped. */
+/**
+ * The message in these bytes, all of them; null on anything that `encodeMessage` does not write. Unknown fields are
+ * dropped.
+ */
 export function decodeMessage(bytes: Buffer): RaftMessage | null {
   if (bytes.length > RAFT_MESSAGE_BYTES_MAX) return null
   let value: unknown

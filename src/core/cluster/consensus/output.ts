@@ -1,7 +1,7 @@
 /**
- * Raft's output to its host. During a call the state changes and messages collect. `settle` then emits everything in a fixed order: at most one durable write,
- * the messages that need not wait for it, the role, and the committed entries. Messages that must stay true after a crash are held here until their write is
- * durable.
+ * Raft's output to its host. During a call the state changes and messages collect. `settle` then emits everything in a
+ * fixed order: at most one durable write, the messages that need not wait for it, the role, and the committed entries.
+ * Messages that must stay true after a crash are held here until their write is durable.
  */
 import {assert} from '../../../base/assert.ts'
 import {WriteQueue} from './write-queue.ts'
@@ -124,7 +124,9 @@ export class Output {
     }
   }
 
-  /** Takes a snapshot when the log has grown enough since the last. As many entries stay in memory for slow followers. */
+  /**
+   * Takes a snapshot when the log has grown enough since the last. As many entries stay in memory for slow followers.
+   */
   #compact(): boolean {
     const {compactAfterEntries} = this.#options
     if (this.#appliedIndex - (this.#log.snapshot?.index ?? 0) < compactAfterEntries) return false

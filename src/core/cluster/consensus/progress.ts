@@ -4,8 +4,8 @@
  *      1 ... match | ... unknown ... | next ... last
  *
  * While `next` is beyond `match + 1`, either the peer's disk is behind its memory, or the leader is searching for the
- * point where the logs diverge. Each refusal lowers `next`. One batch or snapshot is in flight at a time. Meanwhile only
- * heartbeats are sent, which are empty and prove only that both sides are alive.
+ * point where the logs diverge. Each refusal lowers `next`. One batch or snapshot is in flight at a time. Meanwhile
+ * only heartbeats are sent, which are empty and prove only that both sides are alive.
  */
 import type {RaftEntry} from './types.ts'
 
@@ -68,7 +68,10 @@ export class Progress {
     this.#flight = {upTo, sentAt: now, resendAt: now + resendAfterMs}
   }
 
-  /** Whether the next batch has to wait. To a peer that has not been heard since the last one, nothing large is sent again. */
+  /**
+   * Whether the next batch has to wait. To a peer that has not been heard since the last one, nothing large is sent
+   * again.
+   */
   isWaiting(now: number): boolean {
     return this.#flight !== null && (now < this.#flight.resendAt || this.#heardAt <= this.#flight.sentAt)
   }
@@ -88,8 +91,9 @@ export class Progress {
   }
 
   /**
-   * No match at `index`; `candidate` is the last that may. False if this is old news, for answers may be reordered. A refusal of a `round` that began after the
-   * match was known is not old: the peer has lost entries, because it runs on an older copy of its data dir. The search then starts again.
+   * No match at `index`; `candidate` is the last that may. False if this is old news, for answers may be reordered. A
+   * refusal of a `round` that began after the match was known is not old: the peer has lost entries, because it runs on
+   * an older copy of its data dir. The search then starts again.
    */
   rejected(index: number, candidate: number, round = 0): boolean {
     if (index <= this.#match && round > this.#matchRound) [this.#match, this.#next] = [0, index + 1]

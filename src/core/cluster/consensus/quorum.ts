@@ -1,4 +1,7 @@
-/** Majorities, as arithmetic on lists. It imports nothing from Raft, so that each function can be checked against a count by hand. */
+/**
+ * Majorities, as arithmetic on lists. It imports nothing from Raft, so that each function can be checked against a
+ * count by hand.
+ */
 import {assert} from '../../../base/assert.ts'
 
 /** How many of `count` voters are a majority. */
@@ -21,7 +24,9 @@ export interface Ballot {
 
 export type Outcome = 'won' | 'lost' | 'open'
 
-/** How a ballot stands. Answers of others than the voters do not count; `lost` when no majority can be reached any more. */
+/**
+ * How a ballot stands. Answers of others than the voters do not count; `lost` when no majority can be reached any more.
+ */
 export function outcomeOf(voters: readonly string[], {granted, refused}: Ballot): Outcome {
   const needed = majorityOf(voters.length)
   if (voters.filter((id) => granted.has(id)).length >= needed) return 'won'

@@ -1,6 +1,7 @@
 /**
- * Raft: a few voters agree on a log of opaque entries. It follows Ongaro's thesis ("Consensus: Bridging Theory and Practice", 2014; numbers in comments are its
- * sections). As in etcd's library, messages, ticks and completed writes come in, and all effects go out through the host.
+ * Raft: a few voters agree on a log of opaque entries. It follows Ongaro's thesis ("Consensus: Bridging Theory and
+ * Practice", 2014; numbers in comments are its sections). As in etcd's library, messages, ticks and completed writes
+ * come in, and all effects go out through the host.
  *
  *                 timeout               majority would vote          majority voted
  *      follower ----------> pre-candidate ----------> candidate ----------> leader
@@ -8,8 +9,8 @@
  *         +----------------------+------------------------+--------------------+
  *           a leader or a higher term is seen, the ballot is lost, no majority answers the leader
  *
- * Each call changes the state first and emits afterwards (output.ts): at most one write, then the messages, then the committed entries. Messages that must stay
- * true after a crash are held until the write is durable.
+ * Each call changes the state first and emits afterwards (output.ts): at most one write, then the messages, then the
+ * committed entries. Messages that must stay true after a crash are held until the write is durable.
  */
 import {assert, unreachable} from '../../../base/assert.ts'
 import {RAFT_ENTRY_BYTES_MAX} from '../../../constants.ts'
@@ -90,7 +91,10 @@ export class Raft {
     return this.#log.commitIndex
   }
 
-  /** True once an entry of the present term is committed: what the leader has applied is then all that was ever agreed (3.6.2). */
+  /**
+   * True once an entry of the present term is committed: what the leader has applied is then all that was ever agreed
+   * (3.6.2).
+   */
   get hasCommittedInTerm(): boolean {
     return this.#log.termAt(this.#log.commitIndex) === this.#term
   }
@@ -125,7 +129,10 @@ export class Raft {
     return this.#leading?.quorumAt ?? -Infinity
   }
 
-  /** Ms since a peer was last heard of; of one that never answered, since we began to lead, or it to belong. Infinity: we do not lead, or it is no peer. */
+  /**
+   * Ms since a peer was last heard of; of one that never answered, since we began to lead, or it to belong. Infinity:
+   * we do not lead, or it is no peer.
+   */
   lastHeardAt(peer: string): number {
     return this.#now - (this.#leading?.heardAt(peer) ?? -Infinity)
   }
@@ -179,7 +186,8 @@ export class Raft {
   changeConfig(config: RaftConfig, now: number): boolean {
     return this.#run(now, () => {
       if (this.#leading === null || this.#leading.isTransferring || !this.#log.isConfigCommitted) return false
-      // Without this two leaders in turn could each use a configuration that the other never saw (Ongaro, raft-dev, 2015).
+      // Without this two leaders in turn could each use a configuration that the other never saw (Ongaro, raft-dev,
+      // 2015).
       if (this.#log.termAt(this.#log.commitIndex) !== this.#term) return false
       if (!isConfig(config) || !isSingleStep(this.config, config)) return false
       const {voters, learners} = config
@@ -190,7 +198,9 @@ export class Raft {
     })
   }
 
-  /** Begins to hand over to another voter; given up after an election timeout. False: we do not lead, or already are. */
+  /**
+   * Begins to hand over to another voter; given up after an election timeout. False: we do not lead, or already are.
+   */
   transfer(to: string, now: number): boolean {
     return this.#run(now, () => this.#leading?.transfer(to, this.#now) ?? false)
   }
@@ -217,7 +227,8 @@ export class Raft {
     const isAlone = voters.length === 1 && this.isVoter
     if (isAlone && this.#role === 'follower' && this.#leader === null) return this.#campaign(false)
     if (!this.#timer.isDue(this.#now)) return
-    // Who was removed campaigns until it knows that this is committed: its log may be the only one with the entry, and then nobody else can be elected (4.2.2).
+    // Who was removed campaigns until it knows that this is committed: its log may be the only one with the entry, and
+    // then nobody else can be elected (4.2.2).
     if (!this.#log.mayBeVoter(this.id)) return this.#becomeFollower(this.#term, null)
     // Our own vote is not on disk, so nobody was asked yet; asking in yet another term would only queue more writes.
     if (this.#ballot?.kind === 'vote' && this.isVoter && !this.#ballot.granted.has(this.id)) return
@@ -372,7 +383,9 @@ export class Raft {
 
   // Commitment
 
-  /** A leader commits what a majority has durably, if it is of its own term: older entries may yet be replaced (3.6.2). */
+  /**
+   * A leader commits what a majority has durably, if it is of its own term: older entries may yet be replaced (3.6.2).
+   */
   #commit(): void {
     if (this.#leading === null) return
     const log = this.#log

@@ -1,6 +1,6 @@
 /**
- * Raft's types: its state, its messages and the interface of its host. All of it is plain data that survives JSON, so that a scenario can be read, sent, stored
- * and compared directly.
+ * Raft's types: its state, its messages and the interface of its host. All of it is plain data that survives JSON, so
+ * that a scenario can be read, sent, stored and compared directly.
  */
 
 /** Who takes part. Voters elect and commit; learners get the log and count for nothing. Node ids, each once. */
@@ -75,7 +75,10 @@ export interface RaftOptions {
   /** The least time without a leader before an election; each wait is drawn from once to twice this. */
   readonly electionTimeoutMs: number
   readonly heartbeatMs: number
-  /** The moment since which this node has been running for `ms`. It hears no peer during a stall of its own, so a peer's silence is measured with this. */
+  /**
+   * The moment since which this node has been running for `ms`. It hears no peer during a stall of its own, so a peer's
+   * silence is measured with this.
+   */
   readonly ago: (ms: number, now: number) => number
   /** A snapshot is taken when this many entries were applied since the last one. */
   readonly compactAfterEntries: number
@@ -95,7 +98,9 @@ export interface AppendMessage {
   readonly entries: readonly RaftEntry[]
 }
 
-/** ok: everything up to `index` equals the leader's and is durable. Not ok: there is no match at `index`, try the hint. */
+/**
+ * ok: everything up to `index` equals the leader's and is durable. Not ok: there is no match at `index`, try the hint.
+ */
 export interface AppendReplyMessage {
   readonly type: 'appendReply'
   readonly term: number

@@ -1,7 +1,9 @@
 /**
- * Pending disk writes, and the messages that must wait for them. A vote or acknowledgement that a crash can undo could elect two leaders.
+ * Pending disk writes, and the messages that must wait for them. A vote or acknowledgement that a crash can undo could
+ * elect two leaders.
  *
- * Writes complete in order. So one number says what is durable, and a message only needs the number of the write that it waits for.
+ * Writes complete in order. So one number says what is durable, and a message only needs the number of the write that
+ * it waits for.
  */
 import {assert} from '../../../base/assert.ts'
 import type {RaftMessage} from './types.ts'

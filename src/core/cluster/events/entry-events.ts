@@ -1,6 +1,7 @@
 /**
- * The events that follow from an entry of the Raft log. They depend only on the map and the entry, so all nodes derive the same ones. To give a type of entry
- * an event, add a case to `changeOf`. For a released type that needs a new feature level: nodes of two versions would number their events differently.
+ * The events that follow from an entry of the Raft log. They depend only on the map and the entry, so all nodes derive
+ * the same ones. To give a type of entry an event, add a case to `changeOf`. For a released type that needs a new
+ * feature level: nodes of two versions would number their events differently.
  */
 import type {Spread} from '../../../base/spread.ts'
 import {formatAddress} from '../../../base/address.ts'

@@ -1,11 +1,13 @@
 /**
  * A node's part in the cluster's history. An event gets there in one of two ways:
  *
- *   derived    it follows from an entry of the Raft log, such as a failover (entry-events.ts). It is agreed on with the change itself.
- *   reported   one node has seen it, such as a long script. That node calls `report`, and proposes the entry `events` until the history has it.
+ *   derived    it follows from an entry of the Raft log, such as a failover (entry-events.ts). It is agreed on with the
+ *              change itself.
+ *   reported   one node has seen it, such as a long script. That node calls `report`, and proposes the entry `events`
+ *              until the history has it.
  *
- * Every node announces each new event of the history: it logs it and counts it. Below LEVEL_EVENTS nothing is stamped, sent or stored. Then each node
- * announces what it derives or reports, with the time of its own clock.
+ * Every node announces each new event of the history: it logs it and counts it. Below LEVEL_EVENTS nothing is stamped,
+ * sent or stored. Then each node announces what it derives or reports, with the time of its own clock.
  */
 import {formatAddress} from '../../../base/address.ts'
 import {applyWithEvents} from './entry-events.ts'
@@ -55,7 +57,10 @@ export class Events {
   #moves = new MoveTally()
   /** When each process last sent a message of Raft, by its incarnation; monotonic ms. */
   readonly #heardAt = new Map<string, number>()
-  /** The same of any other leader. Followers hear only the leader, which would have declared down a node that fell silent much earlier. */
+  /**
+   * The same of any other leader. Followers hear only the leader, which would have declared down a node that fell
+   * silent much earlier.
+   */
   #leaderHeardAt = Number.NEGATIVE_INFINITY
   #ledTerm = 0
   #diskProblem = ''
@@ -65,7 +70,10 @@ export class Events {
     this.#startedAt = startedAt
   }
 
-  /** Adds an event that only this node knows of. It is about this node, unless it says otherwise. May be called at any time. `level`: the feature level that brought its kind. */
+  /**
+   * Adds an event that only this node knows of. It is about this node, unless it says otherwise. May be called at any
+   * time. `level`: the feature level that brought its kind.
+   */
   report(facts: EventFacts, level = LEVEL_EVENTS): void {
     const {cluster, effects} = this.#engine
     const event = timed({...(cluster && aboutNode(cluster.self)), ...facts}, effects.time)

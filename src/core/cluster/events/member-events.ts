@@ -1,6 +1,7 @@
 /**
- * The events of an entry that changes the members: nodes that joined, left, died or returned, failovers, and lost buckets. They come from comparing the map
- * before and after the entry, whatever its type. So a process that is replaced before its lease runs out has died as well, though no entry `down` names it.
+ * The events of an entry that changes the members: nodes that joined, left, died or returned, failovers, and lost
+ * buckets. They come from comparing the map before and after the entry, whatever its type. So a process that is
+ * replaced before its lease runs out has died as well, though no entry `down` names it.
  */
 import {formatAddress} from '../../../base/address.ts'
 import {bucketsWhere} from '../../../base/bucket-ranges.ts'

@@ -1,6 +1,7 @@
 /**
- * Sums up a move. A rebalance takes hundreds of entries, and is one event: the tally begins with the first order, and ends when nothing has been under way for
- * a second. Every node keeps one in memory, so a new leader can report a move that began under the old one.
+ * Sums up a move. A rebalance takes hundreds of entries, and is one event: the tally begins with the first order, and
+ * ends when nothing has been under way for a second. Every node keeps one in memory, so a new leader can report a move
+ * that began under the old one.
  */
 import {formatAddress} from '../../../base/address.ts'
 import {bucketsWhere} from '../../../base/bucket-ranges.ts'

@@ -1,6 +1,7 @@
 /**
- * The reports of this process that the history does not have yet. A proposal may be lost, so each one carries all of them, and is repeated with growing pauses.
- * The queue and the pace of proposals are limited, so that a flood of events cannot flood the Raft log.
+ * The reports of this process that the history does not have yet. A proposal may be lost, so each one carries all of
+ * them, and is repeated with growing pauses. The queue and the pace of proposals are limited, so that a flood of events
+ * cannot flood the Raft log.
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import type {TimedEvent} from '../../../base/monitoring/cluster-event.ts'

@@ -1,11 +1,12 @@
 /**
- * The cluster map (map-state.ts) as a deterministic state machine: every node applies the same Raft entries in the same order and gets the same map. Proposals
- * may arrive late, twice or never, so an entry whose condition no longer holds is refused, bucket by bucket if it names several.
+ * The cluster map (map-state.ts) as a deterministic state machine: every node applies the same Raft entries in the same
+ * order and gets the same map. Proposals may arrive late, twice or never, so an entry whose condition no longer holds
+ * is refused, bucket by bucket if it names several.
  *
  * member-loss.ts says how failed nodes leave their buckets; snapshot.ts writes the map as text.
  *
- * `syncing` and `target` are orders that the master carries out. They go through Raft like the rest, so they survive the loss of the leader or master that was
- * working on them, and one entry cancels them.
+ * `syncing` and `target` are orders that the master carries out. They go through Raft like the rest, so they survive
+ * the loss of the leader or master that was working on them, and one entry cancels them.
  */
 import {LEVEL_FIRST, levelOf, tooOld} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT, MEMBERS_MAX} from '../../../constants.ts'
@@ -230,7 +231,10 @@ export class ClusterMap extends MapState {
     this.members[index] = {...known, incarnation, host, port, peerHost, peerPort, isDown: false}
   }
 
-  /** A log node that is in step is waited for from now on; one that is late not any more: never without this entry, or its being down. */
+  /**
+   * A log node that is in step is waited for from now on; one that is late not any more: never without this entry, or
+   * its being down.
+   */
   #logSync({node, incarnation, isOn}: Entry<'log-sync'>): string | null {
     const member = this.member(node)
     if (member?.incarnation !== incarnation || member.log !== 'sync') return 'no such member any more'
@@ -290,7 +294,8 @@ export class ClusterMap extends MapState {
   #removed({node, incarnation}: Entry<'removed'>): string | null {
     const member = this.member(node)
     if (!member) return 'no such member'
-    // It left, was killed before it was out, and has come back as a new process: what was meant for the old one must not hit that.
+    // It left, was killed before it was out, and has come back as a new process: what was meant for the old one must
+    // not hit that.
     if (incarnation !== undefined && (member.incarnation !== incarnation || !member.isLeaving)) return 'it stays'
     if (!member.isDown && this.#holdsCopies(member.index)) return 'it is alive and holds buckets: stop it first'
     removeCopies(this, member.index, true)

@@ -1,9 +1,9 @@
 /**
- * Entries of the Raft log, as JSON. Each is one change of the cluster map, with the conditions under which it applies (cluster-map.ts). They come from disk and
- * from peers, so every field is validated.
+ * Entries of the Raft log, as JSON. Each is one change of the cluster map, with the conditions under which it applies
+ * (cluster-map.ts). They come from disk and from peers, so every field is validated.
  *
- * All nodes must accept the same entries, including nodes of older versions. So the check of a type that they know may never become stricter, and what they do
- * not know is listed in `SINCE`.
+ * All nodes must accept the same entries, including nodes of older versions. So the check of a type that they know may
+ * never become stricter, and what they do not know is listed in `SINCE`.
  */
 import {LEVEL_FIRST, LEVEL_MAX, LEVEL_SEARCH} from '../../../base/feature-level.ts'
 import {FSYNC_MODES, type FsyncMode} from '../../../base/fsync-mode.ts'
@@ -51,7 +51,10 @@ export type MapEntry =
       readonly clusterId: string
       readonly replicas: number
       readonly member: MemberInfo
-      /** Only these have a master; the others are lost from the start. The simulator's: a cluster with few buckets costs little. */
+      /**
+       * Only these have a master; the others are lost from the start. The simulator's: a cluster with few buckets costs
+       * little.
+       */
       readonly buckets?: string
       /** The feature level that it begins at; absent: the first. */
       readonly level?: number
@@ -64,7 +67,10 @@ export type MapEntry =
   | CatalogEntry
   | ReportsEntry
   | {readonly type: 'joined'; readonly member: MemberInfo}
-  /** As `joined`, of a process that has on its disk what the life before it (`previous`) held: `whole` are the buckets of which that is so. See returning-members.ts. */
+  /**
+   * As `joined`, of a process that has on its disk what the life before it (`previous`) held: `whole` are the buckets
+   * of which that is so. See returning-members.ts.
+   */
   | {readonly type: 'returned'; readonly member: MemberInfo; readonly previous: string; readonly whole: string}
   /** Who goes on with the buckets that only these have, at this revision of the map. */
   | {
@@ -75,7 +81,10 @@ export type MapEntry =
       /** Copies that have less than the master, and are out of sync therefore; from LEVEL_BEHIND on. */
       readonly behind?: readonly {readonly node: string; readonly buckets: string}[]
     }
-  /** A person lets the others go on without these, and where they have no copy in sync, with older ones; see forced-recovery.ts. `mark`: of this recovery alone. */
+  /**
+   * A person lets the others go on without these, and where they have no copy in sync, with older ones; see
+   * forced-recovery.ts. `mark`: of this recovery alone.
+   */
   | {
       readonly type: 'given-up'
       readonly nodes: readonly string[]
@@ -95,7 +104,10 @@ export type MapEntry =
     }
   | {readonly type: 'up'; readonly node: string; readonly incarnation: string}
   | {readonly type: 'leaving'; readonly node: string; readonly incarnation: string; readonly isLeaving: boolean}
-  /** With an incarnation: only if that process is still leaving. One that was killed meanwhile and has come back, or stays after all, is not removed. */
+  /**
+   * With an incarnation: only if that process is still leaving. One that was killed meanwhile and has come back, or
+   * stays after all, is not removed.
+   */
   | {readonly type: 'removed'; readonly node: string; readonly incarnation?: string}
   /** This and the next four: see stops.ts. With `voters`, the entry is refused if the restart would stop service. */
   | {
@@ -304,7 +316,10 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
   },
 }
 
-/** The feature level that brought a type; older nodes pass over its entries as if they were not there. Those of the first are not listed. */
+/**
+ * The feature level that brought a type; older nodes pass over its entries as if they were not there. Those of the
+ * first are not listed.
+ */
 const SINCE: Partial<Record<MapEntry['type'], number>> = {
   level: 2,
   password: 2,

@@ -2,10 +2,12 @@
  * Changes the cluster map when members are given up permanently and the majority is lost with them (survivor.ts).
  *
  *   a survivor has an in-sync copy                          the bucket continues with that copy
- *   none has, but a disk has a copy that fell out of sync   the bucket continues with that older copy, as the operator has decided
+ *   none has, but a disk has a copy that fell out of sync   the bucket continues with that older copy, as the operator
+ *                                                           has decided
  *   no node has a copy                                      the bucket is lost (rule R8)
  *
- * Every epoch jumps beyond any that the lost members can have reached unknown to the survivors. So nothing that they sent or wrote is valid any more.
+ * Every epoch jumps beyond any that the lost members can have reached unknown to the survivors. So nothing that they
+ * sent or wrote is valid any more.
  */
 import {BUCKET_COUNT, EPOCH_MAX} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
@@ -14,7 +16,10 @@ import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import type {MapEntry} from './entry.ts'
 import type {MapState} from './map-state.ts'
 
-/** So far the epochs of all buckets leap when members are given up for good: a bucket never had so many masters meanwhile. */
+/**
+ * So far the epochs of all buckets leap when members are given up for good: a bucket never had so many masters
+ * meanwhile.
+ */
 export const EPOCH_LEAP = 1_000_000
 
 type GivenUp = Extract<MapEntry, {type: 'given-up'}>

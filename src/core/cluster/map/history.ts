@@ -1,8 +1,8 @@
 /**
  * The cluster's history. It is part of the cluster map, so every node has the same one, and Raft keeps it on disk.
  *
- * Each kind of event has its own limit. So a flood of one kind pushes out only older events of that kind, and the whole history adds less than 1 MB to a
- * snapshot of the map.
+ * Each kind of event has its own limit. So a flood of one kind pushes out only older events of that kind, and the whole
+ * history adds less than 1 MB to a snapshot of the map.
  */
 import {
   isEventKind,
@@ -98,7 +98,10 @@ export class History {
     return this.#receipts.find((receipt) => receipt.incarnation === incarnation)?.number ?? 0
   }
 
-  /** `isMember`: says whether the map has this process. Reports of other processes are dropped, and so are their receipts. */
+  /**
+   * `isMember`: says whether the map has this process. Reports of other processes are dropped, and so are their
+   * receipts.
+   */
   addReports(entry: ReportsEntry, isMember: (node: string, incarnation: string) => boolean): void {
     const {node, incarnation, first, reports} = entry
     const fresh = reports.slice(Math.max(0, this.reportCount(incarnation) - first + 1))

@@ -1,6 +1,7 @@
 /**
- * How long leases last, as the cluster map has it. There are two times, because a new leader must outwait every lease that an earlier leader may have granted.
- * Each entry `lease` changes one of them, so that the wait always covers the longest lease that may be running:
+ * How long leases last, as the cluster map has it. There are two times, because a new leader must outwait every lease
+ * that an earlier leader may have granted. Each entry `lease` changes one of them, so that the wait always covers the
+ * longest lease that may be running:
  *
  *   shorter   grantMs falls ... the old leases run out ... waitMs falls
  *   longer    waitMs rises, and then grantMs

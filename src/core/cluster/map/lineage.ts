@@ -1,12 +1,12 @@
 /**
- * Tells which history of the cluster a node belongs to. When most voters are lost for good, an operator may let the others continue without them (survivor.ts).
- * The members that were given up can return with their old disks and form a majority among themselves. So each recovery gives the cluster a new internal name,
- * which those members do not know.
+ * Tells which history of the cluster a node belongs to. When most voters are lost for good, an operator may let the
+ * others continue without them (survivor.ts). The members that were given up can return with their old disks and form a
+ * majority among themselves. So each recovery gives the cluster a new internal name, which those members do not know.
  *
  *   X   as it was created   --recovery-->   X.1.ab12cd34   --recovery-->   X.2.09fe87ba
  *
- * A member that was away during a recovery, but was not given up, returns under the old name. Of two nodes, the one that knows of more recoveries decides
- * whether to accept the other.
+ * A member that was away during a recovery, but was not given up, returns under the old name. Of two nodes, the one
+ * that knows of more recoveries decides whether to accept the other.
  */
 
 export interface Past {

@@ -1,11 +1,12 @@
 /**
- * The content of the cluster map: the members, and for each bucket `{epoch, master, inSync[], syncing, target}`. Only entries of the Raft log change it
- * (cluster-map.ts).
+ * The content of the cluster map: the members, and for each bucket `{epoch, master, inSync[], syncing, target}`. Only
+ * entries of the Raft log change it (cluster-map.ts).
  *
  *   epoch    +1 whenever the master changes         master   an index; NO_NODE = the bucket is lost
  *   inSync   the copies that have every acknowledged change; the master first, then the others ascending
  *   syncing  the member that is being given a copy  target   the member that becomes master once it is in sync
- *   assignment   identifies the order to make that copy: the revision that it led to, 0 = none. A copy made for an older order does not count
+ *   assignment   identifies the order to make that copy: the revision that it led to, 0 = none. A copy made for an
+ *                older order does not count
  *
  * An index is a member's small number, kept as long as it is a member.
  */
@@ -77,8 +78,8 @@ export class MapState {
   }
 
   /**
-   * Members that may hold buckets: there, staying, and with a disk that works. If all are leaving, one keeps everything: the last one saves it. If no disk
-   * works, none counts: memory is better than nothing.
+   * Members that may hold buckets: there, staying, and with a disk that works. If all are leaving, one keeps
+   * everything: the last one saves it. If no disk works, none counts: memory is better than nothing.
    */
   isUsable(index: number): boolean {
     const member = this.members[index]
@@ -89,8 +90,9 @@ export class MapState {
   }
 
   /**
-   * Of nodes that all want to leave the one that must be the last, NO_NODE if somebody stays: the one with the most copies. They rarely ask in the same moment,
-   * and what the first has given away by then would have to be copied back to it.
+   * Of nodes that all want to leave the one that must be the last, NO_NODE if somebody stays: the one with the most
+   * copies. They rarely ask in the same moment, and what the first has given away by then would have to be copied back
+   * to it.
    */
   #keeper(): number {
     const candidates = this.members.filter((member) => member !== null && !member.isDown && !member.isVoterOnly)

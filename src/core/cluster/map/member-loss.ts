@@ -1,13 +1,16 @@
 /**
- * Reassigns the buckets of a node that has failed. There are two cases. A node that is *down* may return with all its data. A node is *gone* if its memory is
- * lost: a new incarnation has joined, or the node was removed.
+ * Reassigns the buckets of a node that has failed. There are two cases. A node that is *down* may return with all its
+ * data. A node is *gone* if its memory is lost: a new incarnation has joined, or the node was removed.
  *
  *   other in-sync copies are alive:      the one with the fewest buckets becomes master, and the node loses its copy
- *   other in-sync copies are all down:   down: it stays, so the first node to return serves; gone: the first of them is master when it returns
- *   there is no other copy:              down: it stays master, and the bucket waits for it; gone: the bucket is lost (rule R8)
+ *   other in-sync copies are all down:   down: it stays, so the first node to return serves; gone: the first of them is
+ *                                        master when it returns
+ *   there is no other copy:              down: it stays master, and the bucket waits for it; gone: the bucket is lost
+ *                                        (rule R8)
  *
- * A copy of a heavy bucket (weights.ts) is too expensive to discard because of a broken link. So a node that is only down stays in `syncing`, and an in-sync
- * replica moves there. Writes do not wait for it, but the master keeps streaming to it (replication/copier.ts) until the leader gives up (awaited-copies.ts).
+ * A copy of a heavy bucket (weights.ts) is too expensive to discard because of a broken link. So a node that is only
+ * down stays in `syncing`, and an in-sync replica moves there. Writes do not wait for it, but the master keeps
+ * streaming to it (replication/copier.ts) until the leader gives up (awaited-copies.ts).
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
@@ -34,7 +37,10 @@ export function removeCopies(map: MapState, index: number, isGone: boolean | ((b
   }
 }
 
-/** A replica was just taken out of the in-sync set: of a heavy bucket it is the one that is being given a copy now, unless another node is. */
+/**
+ * A replica was just taken out of the in-sync set: of a heavy bucket it is the one that is being given a copy now,
+ * unless another node is.
+ */
 export function keepSyncing(map: MapState, bucket: number, index: number): void {
   const isWorthIt = map.weights.has(bucket) && isAlive(map, map.master[bucket]!)
   if (isWorthIt && map.syncing[bucket] === NO_NODE) map.beginSyncing(bucket, index)
@@ -69,7 +75,9 @@ function removeCopy(map: MapState, bucket: number, index: number, isGone: boolea
   return true
 }
 
-/** Returns a function that takes a bucket from this master, if a live replica can take over. It returns true if it did. */
+/**
+ * Returns a function that takes a bucket from this master, if a live replica can take over. It returns true if it did.
+ */
 export function deposer(map: MapState, index: number): (bucket: number) => boolean {
   const masters = countMasters(map)
   return (bucket) => {

@@ -1,6 +1,6 @@
 /**
- * The cluster map records that clients need a password, but not the password itself. This keeps a node that was started without one from serving the cluster's
- * data to everybody.
+ * The cluster map records that clients need a password, but not the password itself. This keeps a node that was started
+ * without one from serving the cluster's data to everybody.
  *
  *   a node with a password is admitted, or a member gets one   --> wanted          a node is told to run without one   --> not wanted
  *

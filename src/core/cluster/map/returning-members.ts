@@ -1,14 +1,17 @@
 /**
  * Handles processes that restart with the data of their previous incarnation on disk.
  *
- *   `returned`    A copy in memory is newer than one on disk, so the process loses its copy if a live one exists. Otherwise it stays in the in-sync
- *                 set as *recovering*: it counts as down until the nodes that may have more data have had time to return.
- *   `recovered`   The leader has the positions of all nodes that returned (recovery.ts), and names the master of each of their buckets.
+ *   `returned`    A copy in memory is newer than one on disk, so the process loses its copy if a live one exists.
+ *                 Otherwise it stays in the in-sync set as *recovering*: it counts as down until the nodes that may
+ *                 have more data have had time to return.
+ *   `recovered`   The leader has the positions of all nodes that returned (recovery.ts), and names the master of each
+ *                 of their buckets.
  *
- * If the disk is not from the incarnation that the map knows, its data is outdated, and the process joins as if it had none.
+ * If the disk is not from the incarnation that the map knows, its data is outdated, and the process joins as if it had
+ * none.
  *
- * An epoch belongs to one incarnation, so each bucket continues in a new epoch. Otherwise a restarted master could reuse the seqs of unacknowledged changes,
- * while a data log still has the original changes.
+ * An epoch belongs to one incarnation, so each bucket continues in a new epoch. Otherwise a restarted master could
+ * reuse the seqs of unacknowledged changes, while a data log still has the original changes.
  */
 import {levelOf, tooOld} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'

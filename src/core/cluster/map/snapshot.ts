@@ -1,4 +1,7 @@
-/** The cluster map as JSON, in which adjacent buckets with the same line are one item. The parser is strict and throws on invalid input. */
+/**
+ * The cluster map as JSON, in which adjacent buckets with the same line are one item. The parser is strict and throws
+ * on invalid input.
+ */
 import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT, EPOCH_MAX, MEMBERS_MAX} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'

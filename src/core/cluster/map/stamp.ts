@@ -1,6 +1,6 @@
 /**
- * What an entry of the Raft log says about its circumstances. The map cannot read a clock, so the leader writes the time into each entry, and every node
- * derives the same events from it. Entries have a stamp from LEVEL_EVENTS on.
+ * What an entry of the Raft log says about its circumstances. The map cannot read a clock, so the leader writes the
+ * time into each entry, and every node derives the same events from it. Entries have a stamp from LEVEL_EVENTS on.
  */
 import {levelNeeded, type MapEntry} from './entry.ts'
 

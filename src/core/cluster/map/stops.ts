@@ -1,11 +1,15 @@
 /**
- * What the cluster map records about planned stops. stop-duty.ts proposes these entries, and planner/absences.ts acts on them.
+ * What the cluster map records about planned stops. stop-duty.ts proposes these entries, and planner/absences.ts acts
+ * on them.
  *
- *   `stopping`      The process hands over its masters, and gets no new copies. It still votes and replicates. If all data nodes are stopping and keep
- *                   logs, the entry stops the cluster instead, because no node would be left to take the buckets.
- *   `away`          The process has given up its lease and counts as down. Its *absence* lists the buckets that it gets back.
+ *   `stopping`      The process hands over its masters, and gets no new copies. It still votes and replicates. If all
+ *                   data nodes are stopping and keep logs, the entry stops the cluster instead, because no node would
+ *                   be left to take the buckets.
+ *   `away`          The process has given up its lease and counts as down. Its *absence* lists the buckets that it gets
+ *                   back.
  *   `away-ended`    The node has its buckets again, or the wait for it is over.
- *   `cluster-stop`  All running processes stop in place. The in-sync sets stay as they are, so every copy on a disk counts at the next start.
+ *   `cluster-stop`  All running processes stop in place. The in-sync sets stay as they are, so every copy on a disk
+ *                   counts at the next start.
  *   `drained`       In a cluster stop: the process owes no reply, and its replicas have all its changes.
  *
  * A refusal is decided when the entry is applied, because two nodes can both pass any earlier check.
@@ -80,7 +84,10 @@ function goAway(map: MapState, member: Member, entry: StopEntry): string | null 
   return null
 }
 
-/** These members have just gone down, and still have their places. A planned stop starts its wait. A failure ends all waits, because copies are scarce now. */
+/**
+ * These members have just gone down, and still have their places. A planned stop starts its wait. A failure ends all
+ * waits, because copies are scarce now.
+ */
 export function noteDown(map: MapState, members: readonly Member[], entry: MapEntry): void {
   const hasFailed = ({isVoterOnly, stop, absence}: Member): boolean => !isVoterOnly && !(stop && absence)
   if (members.some(hasFailed)) return endWaits(map)
@@ -112,7 +119,10 @@ function sinceOf(entry: MapEntry): Pick<Absence, 'since'> {
   return {since: stampOf(entry).time ?? 0}
 }
 
-/** What the member has now, and what it still has to get back from an earlier restart. It claims no master that it keeps for another node, or is handing over. */
+/**
+ * What the member has now, and what it still has to get back from an earlier restart. It claims no master that it keeps
+ * for another node, or is handing over.
+ */
 function absenceOf(map: MapState, {index, absence: earlier}: Member, waitMs: number): Absence {
   const isLent = new Set(map.members.flatMap((other) => (other?.absence ? parseBuckets(other.absence.masters)! : [])))
   const hadCopy = new Set(parseBuckets(earlier?.copies ?? ''))
@@ -170,7 +180,10 @@ function mustCopyFirst(map: MapState, member: Member, minCopies: number): boolea
   return minCopies > 1 && minCopies === map.replicas + 1 && holders.length >= minCopies
 }
 
-/** Why a restart of this member would stop service, or null. `voters`: as they will be then. `minCopies`: a write needs this many copies. */
+/**
+ * Why a restart of this member would stop service, or null. `voters`: as they will be then. `minCopies`: a write needs
+ * this many copies.
+ */
 export function restartProblem(
   map: MapState,
   member: Member,

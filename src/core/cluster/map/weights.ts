@@ -1,6 +1,7 @@
 /**
- * Heavy buckets in the cluster map: those that their masters have found to be far larger than the others (weigher.ts). The weights go through Raft, so that
- * every leader plans with the same ones (heavy-buckets.ts) and every node knows which copies are worth waiting for (member-loss.ts).
+ * Heavy buckets in the cluster map: those that their masters have found to be far larger than the others (weigher.ts).
+ * The weights go through Raft, so that every leader plans with the same ones (heavy-buckets.ts) and every node knows
+ * which copies are worth waiting for (member-loss.ts).
  *
  * A new weight moves nothing by itself. It takes effect the next time that buckets are assigned.
  */

@@ -1,18 +1,21 @@
 /**
- * Decides what a node with `--bootstrap-expect` does while it is not a member: join, create the cluster, or wait. node/cluster/bootstrap.ts asks the other nodes.
+ * Decides what a node with `--bootstrap-expect` does while it is not a member: join, create the cluster, or wait.
+ * node/cluster/bootstrap.ts asks the other nodes.
  *
- * Each round, the node asks every address that it knows. It joins as soon as one answer comes from a running cluster. It creates a cluster only if
+ * Each round, the node asks every address that it knows. It joins as soon as one answer comes from a running cluster.
+ * It creates a cluster only if
  *
  *   1. every address answered, because a silent node may have a cluster on its disk;
  *   2. all of them wait too, and together they are at least the expected number;
  *   3. all of them saw the same processes in their own last round;
  *   4. its process has the lowest name among those that can create a cluster.
  *
- * A node that has left a cluster with logs asks in the same way, but does not say that it waits. By rule 2 it keeps the others from creating a cluster, which
- * would be empty while the old one's data may still exist.
+ * A node that has left a cluster with logs asks in the same way, but does not say that it waits. By rule 2 it keeps the
+ * others from creating a cluster, which would be empty while the old one's data may still exist.
  *
- * Rule 3 covers a node that restarts during a round. Its new process may have a lower name than the node that is about to create the cluster, but that node has
- * not seen the new process yet. A process that has decided never says again that it waits.
+ * Rule 3 covers a node that restarts during a round. Its new process may have a lower name than the node that is about
+ * to create the cluster, but that node has not seen the new process yet. A process that has decided never says again
+ * that it waits.
  */
 import {sha1} from '../../../base/sha1.ts'
 

@@ -1,11 +1,15 @@
 /**
- * The Raft leader's duties to the cluster. It grants leases, detects nodes that fail or return, admits new ones, chooses voters, and proposes the planner's
- * orders. Any leader can do all this from the cluster map alone. A new leader does not know when nodes were last heard or which leases are running, so it waits
- * at least one lease before it takes anything away (rule R7). It need not wait if every member has restarted, because a lease ends with its process (restarts.ts).
+ * The Raft leader's duties to the cluster. It grants leases, detects nodes that fail or return, admits new ones,
+ * chooses voters, and proposes the planner's orders. Any leader can do all this from the cluster map alone. A new
+ * leader does not know when nodes were last heard or which leases are running, so it waits at least one lease before it
+ * takes anything away (rule R7). It need not wait if every member has restarted, because a lease ends with its process
+ * (restarts.ts).
  *
- * A silent member is declared down after the failure timeout. A member whose port refuses connections is declared down as soon as its lease has run out.
+ * A silent member is declared down after the failure timeout. A member whose port refuses connections is declared down
+ * as soon as its lease has run out.
  *
- * It grants no lease to a member that is down, or that it has proposed as down, because the promoted replicas do not wait for that member's lease.
+ * It grants no lease to a member that is down, or that it has proposed as down, because the promoted replicas do not
+ * wait for that member's lease.
  *
  * A member whose watchdog reports that it is busy is declared down later (stalls.ts). It gets no lease for that.
  */
@@ -55,7 +59,10 @@ export class Leader {
   #sleptAt = Number.NEGATIVE_INFINITY
   readonly #heardAt = new Map<string, number>()
   readonly leases: Leases
-  /** Whom a proposal of ours takes its buckets from, and the index of that: no lease until it is applied or known to be void. */
+  /**
+   * Whom a proposal of ours takes its buckets from, and the index of that: no lease until it is applied or known to be
+   * void.
+   */
   readonly #endingAt = new Map<string, number>()
   /** When another incarnation of this id first asked to be let in. */
   readonly #knockedAt = new Map<string, number>()
@@ -72,7 +79,10 @@ export class Leader {
     this.#planning = new Planning(context, (voters, at) => this.#handOn(voters, at))
   }
 
-  /** True when it knows everything that was ever agreed, and every live member has had time to answer. Old leases have run out by then. */
+  /**
+   * True when it knows everything that was ever agreed, and every live member has had time to answer. Old leases have
+   * run out by then.
+   */
   isReady(now: number): boolean {
     return this.#hasCaughtUp && now - this.#since >= DOWN_MS
   }
@@ -88,8 +98,9 @@ export class Leader {
   }
 
   /**
-   * The lease that may be given now, to anybody or to itself. Not to one who is down, or about to be: its buckets go to others without waiting for a
-   * lease of it (the simulator's seed 2504: a master that was cut off came back, and read on while its successor wrote).
+   * The lease that may be given now, to anybody or to itself. Not to one who is down, or about to be: its buckets go to
+   * others without waiting for a lease of it (the simulator's seed 2504: a master that was cut off came back, and read
+   * on while its successor wrote).
    */
   grant(id: string, incarnation: string, now: number): Grant {
     const {raft} = this.#c
@@ -129,7 +140,8 @@ export class Leader {
     if (its < level) return {status: 'refused', reason: tooOld(its, level)}
     const known = this.#c.map().member(info.id)
     if (known?.incarnation === info.incarnation) {
-      // It does not know yet that it is in, so it asks for no lease: one that lives is not to be declared down with a dead one for that.
+      // It does not know yet that it is in, so it asks for no lease: one that lives is not to be declared down with a
+      // dead one for that.
       if (!known.isDown) this.#heardAt.set(info.id, now)
       if (!sameAddress(known, info)) this.#c.propose({type: 'joined', member: info})
       return {status: 'admitted', reason: ''}
@@ -164,7 +176,10 @@ export class Leader {
     return {status: 'wait', reason: 'being agreed on'}
   }
 
-  /** Of some member that counts as alive it is not known that it is. This node itself is one of them until its present life is in the map. */
+  /**
+   * Of some member that counts as alive it is not known that it is. This node itself is one of them until its present
+   * life is in the map.
+   */
   #isAnyUnclear(asker: Member, now: number): boolean {
     const {selfId, incarnation, stalls} = this.#c
     // A short lease ends so soon that a member which died with the asker's last process may not be missed yet.
@@ -192,7 +207,10 @@ export class Leader {
     if (this.isReady(now)) this.#planning.propose(now)
   }
 
-  /** The processes of a cluster stop exit at different times. Until the last has, nothing may change: the first would lose their places in the in-sync sets. */
+  /**
+   * The processes of a cluster stop exit at different times. Until the last has, nothing may change: the first would
+   * lose their places in the in-sync sets.
+   */
   #isClusterStopping(now: number): boolean {
     const {selfId, incarnation} = this.#c
     const isRunning = (member: Member): boolean =>
@@ -254,9 +272,10 @@ export class Leader {
   }
 
   /**
-   * Who is silent is down when its last lease has run out. All of them in one entry, and not while it is unclear of others: with one after the
-   * other, the first's buckets would be left to the second alone, which may be dead, while the first comes back with all it had. The last life of this
-   * node is one of the dead: what its disk has may be less than what theirs have.
+   * Who is silent is down when its last lease has run out. All of them in one entry, and not while it is unclear of
+   * others: with one after the other, the first's buckets would be left to the second alone, which may be dead, while
+   * the first comes back with all it had. The last life of this node is one of the dead: what its disk has may be less
+   * than what theirs have.
    */
   #declareDown(now: number): void {
     const members = this.#c.map().members.filter((member) => member !== null)
@@ -274,8 +293,9 @@ export class Leader {
   }
 
   /**
-   * Members whose port refuses are down when their leases have run out, for they may be serving behind a firewall. Every other member must have been heard since:
-   * one that died with them must not be promoted. True if that is proposed.
+   * Members whose port refuses are down when their leases have run out, for they may be serving behind a firewall.
+   * Every other member must have been heard since: one that died with them must not be promoted. True if that is
+   * proposed.
    */
   #declareRefusing(up: readonly Member[], now: number): boolean {
     const map = this.#c.map()
@@ -294,7 +314,10 @@ export class Leader {
     return true
   }
 
-  /** `up`: the processes that the map takes for alive, other than this one. If all of them have ended, no lease is left to wait for. */
+  /**
+   * `up`: the processes that the map takes for alive, other than this one. If all of them have ended, no lease is left
+   * to wait for.
+   */
   #declareRestarted(up: readonly Member[]): void {
     const {selfId} = this.#c
     const hasEnded = (member: Member): boolean => !this.#heardAt.has(member.id) && this.#restarts.has(member)
@@ -310,7 +333,8 @@ export class Leader {
     const {id: node, incarnation} = first
     this.#c.propose({type: 'down', node, incarnation, ...(also.length > 0 ? {also} : {})})
     for (const {node: id} of [{node}, ...also]) this.#noteEnding(id)
-    // Its masters went to whoever had the copies, and copies are made again: load is spread without anybody's help. If it comes back, once more.
+    // Its masters went to whoever had the copies, and copies are made again: load is spread without anybody's help. If
+    // it comes back, once more.
     if (![first, ...rest].every(({stop, absence}) => stop && absence)) this.#c.propose({type: 'rebalance'})
   }
 

@@ -1,12 +1,14 @@
 /**
- * What one leader knows of running leases: those that it has granted, and those that earlier leaders may have granted. It also moves the terms in the cluster map
- * (map/lease-terms.ts) toward the setting `lease-ms`. All times are monotonic ms.
+ * What one leader knows of running leases: those that it has granted, and those that earlier leaders may have granted.
+ * It also moves the terms in the cluster map (map/lease-terms.ts) toward the setting `lease-ms`. All times are
+ * monotonic ms.
  *
- * A lease counts from its request, so on a slow link a short one has ended when it arrives. That node would serve nothing, and would not be declared down either.
- * So the leases of all nodes become the longest while any round trip takes more than a third of the setting. A node for which even those come too late counts as silent.
+ * A lease counts from its request, so on a slow link a short one has ended when it arrives. That node would serve
+ * nothing, and would not be declared down either. So the leases of all nodes become the longest while any round trip
+ * takes more than a third of the setting. A node for which even those come too late counts as silent.
  *
- * A lease counts from the start of a round that a majority answered, and no other leader was elected before that moment. So every lease of an earlier leader ends
- * within `waitMs` of this leader's election.
+ * A lease counts from the start of a round that a majority answered, and no other leader was elected before that
+ * moment. So every lease of an earlier leader ends within `waitMs` of this leader's election.
  */
 import {LEASE_MARGIN_MS, LEASE_MS_MAX} from '../../../constants.ts'
 import {LEVEL_SHORT_LEASE, type LeaseTerms} from '../map/lease-terms.ts'
@@ -54,8 +56,9 @@ export class Leases {
   }
 
   /**
-   * Call it for each request. True: the node has been late for a whole lease (own-lease.ts), so the request does not count. That time begins again
-   * unless a majority has answered a recent round, at `quorumAt`, because otherwise the slow link may be the leader's. A node that is master of nothing needs no lease.
+   * Call it for each request. True: the node has been late for a whole lease (own-lease.ts), so the request does not
+   * count. That time begins again unless a majority has answered a recent round, at `quorumAt`, because otherwise the
+   * slow link may be the leader's. A node that is master of nothing needs no lease.
    */
   isHopeless(id: string, isLate: boolean, quorumAt: number, map: ClusterMap, now: number): boolean {
     // A node that was declared down while it was late stays down until an answer reaches it in time.
@@ -81,7 +84,10 @@ export class Leases {
     return now >= this.#electedAt + lease.waitMs + LEASE_MARGIN_MS
   }
 
-  /** The next step toward leases of the wanted length; null: none is due. The map must have every entry of the log, or the step may follow other terms than these. */
+  /**
+   * The next step toward leases of the wanted length; null: none is due. The map must have every entry of the log, or
+   * the step may follow other terms than these.
+   */
   nextTerms({lease, level}: ClusterMap, settingMs: number, now: number): LeaseTerms | null {
     if (this.#longestTripMs > settingMs / 3) this.#slowAt = now
     this.#longestTripMs = 0

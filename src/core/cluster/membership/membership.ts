@@ -1,10 +1,13 @@
 /**
- * A node's requests to the leader, and the answers: to join, to leave, and for a lease, several times within its length. They travel as loose messages, which may be lost. So
- * a node repeats each request until the cluster map or a lease shows that it was granted.
+ * A node's requests to the leader, and the answers: to join, to leave, and for a lease, several times within its
+ * length. They travel as loose messages, which may be lost. So a node repeats each request until the cluster map or a
+ * lease shows that it was granted.
  *
- *   JOIN (id, incarnation, addresses, password or none, what is on the disk)   -> JOIN_REPLY, and the entry `joined` or `returned`
+ *   JOIN (id, incarnation, addresses, password or none, what is on the disk)   -> JOIN_REPLY, and the entry `joined` or
+ *                                                                              `returned`
  *   HELD (the positions of the copies that were loaded from disk)               -> the entry `recovered`
- *   LEASE (when it was requested, how the earlier ones fared) -> GRANT (its duration from then; valid once the log is applied up to its index)
+ *   LEASE (when it was requested, how the earlier ones fared) -> GRANT (its duration from then; valid once the log is
+ *   applied up to its index)
  */
 import {
   MESSAGE_GRANT,
@@ -102,8 +105,8 @@ export class Membership {
   }
 
   /**
-   * So much time has passed that `now` does not count: the machine slept. What this node was granted ends that much sooner, and a new lease is asked for at
-   * once; what it owes to others' leases it still waits for by `now`.
+   * So much time has passed that `now` does not count: the machine slept. What this node was granted ends that much
+   * sooner, and a new lease is asked for at once; what it owes to others' leases it still waits for by `now`.
    */
   slept(ms: number): void {
     this.#lease.slept(ms)
@@ -180,7 +183,8 @@ export class Membership {
     const leader = this.#c.leader()
     if (entry?.type !== 'joined' || !leader) return
     const clusterId = asked?.['clusterId']
-    // After a restart of all, a leader does not know its own before it has applied its log; it lets nobody in until then.
+    // After a restart of all, a leader does not know its own before it has applied its log; it lets nobody in until
+    // then.
     const own = this.#c.map().clusterId
     const isForeign = typeof clusterId === 'string' && clusterId !== '' && own !== '' && clusterId !== own
     const foreign = {status: 'refused', reason: 'it belongs to another cluster'}
@@ -211,7 +215,8 @@ export class Membership {
     if (raft.role === 'leader') return this.renewOwn()
     const request = {...due, incarnation: self.incarnation}
     if (raft.leader !== null) return sendJson(links.connectedTo(raft.leader), MESSAGE_LEASE, request)
-    // Whoever leads answers. One that was removed while it was cut off hears of no leader any more, and only so of its removal.
+    // Whoever leads answers. One that was removed while it was cut off hears of no leader any more, and only so of its
+    // removal.
     for (const link of links.all) sendJson(link, MESSAGE_LEASE, request)
   }
 
@@ -241,7 +246,10 @@ export class Membership {
     for (const link of links.all) sendJson(link, MESSAGE_JOIN, {member: self, clusterId, hasPassword, kept})
   }
 
-  /** True once after each event that may change the answer to JOIN: a new leader has caught up, or this node's last process was declared down. */
+  /**
+   * True once after each event that may change the answer to JOIN: a new leader has caught up, or this node's last
+   * process was declared down.
+   */
   #hasNewChance(known: Member | null): boolean {
     if (this.#c.isAdmitted()) return false
     const {term, hasCommittedInTerm} = this.#c.raft()

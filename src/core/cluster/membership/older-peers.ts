@@ -1,7 +1,8 @@
 /**
- * Limits what Raft tells processes that do not support the feature level. A former member, or a node that was just downgraded, may still be connected when the
- * level rises. It would skip the entry, and might write a snapshot without it, from which a newer process could later start. So it is never told that the entry
- * is committed, and it gets no messages after that.
+ * Limits what Raft tells processes that do not support the feature level. A former member, or a node that was just
+ * downgraded, may still be connected when the level rises. It would skip the entry, and might write a snapshot without
+ * it, from which a newer process could later start. So it is never told that the entry is committed, and it gets no
+ * messages after that.
  */
 import {levelOf} from '../../../base/feature-level.ts'
 import {encodeMessage} from '../consensus/message-codec.ts'

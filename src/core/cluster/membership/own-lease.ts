@@ -1,8 +1,10 @@
 /**
- * A node's side of its lease: when to ask, what a grant is worth, and what the leader must know about the link (leases.ts). All times are monotonic ms.
+ * A node's side of its lease: when to ask, what a grant is worth, and what the leader must know about the link
+ * (leases.ts). All times are monotonic ms.
  *
- * A grant counts from its request, and only once the log is applied up to its index. So a node may be answered all the time and never hold a lease. It then
- * says that it is late. A refusal is judged like a grant of REFUSAL_MS, so that a node which is down learns when its link is good again.
+ * A grant counts from its request, and only once the log is applied up to its index. So a node may be answered all the
+ * time and never hold a lease. It then says that it is late. A refusal is judged like a grant of REFUSAL_MS, so that a
+ * node which is down learns when its link is good again.
  */
 import {CLOCK_DRIFT, HEARTBEAT_MS} from '../../../constants.ts'
 import {REFUSAL_MS, type Grant} from './leases.ts'
@@ -10,7 +12,10 @@ import type {Gate} from '../replication/gate.ts'
 
 /** A node asks so often within one lease, and at least at every heartbeat. */
 const RENEWALS = 6
-/** The round trip that a node reports is the shortest of so long a time, so that one stall does not look like a slow link. */
+/**
+ * The round trip that a node reports is the shortest of so long a time, so that one stall does not look like a slow
+ * link.
+ */
 const TRIP_WINDOW_MS = 250
 
 export interface LeaseRequest {
@@ -35,7 +40,10 @@ interface OwnLeaseContext {
 export class OwnLease {
   readonly #c: OwnLeaseContext
   #askedAt = Number.NEGATIVE_INFINITY
-  /** They count when the log is applied up to their index. A newer one replaces no older one: a node that follows a growing log would never reach it. */
+  /**
+   * They count when the log is applied up to their index. A newer one replaces no older one: a node that follows a
+   * growing log would never reach it.
+   */
   #pending: Answer[] = []
   /** The end of the latest answer that came in time. */
   #answeredUntil = Number.NEGATIVE_INFINITY

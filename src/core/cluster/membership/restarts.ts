@@ -1,6 +1,7 @@
 /**
- * Tracks the processes in the cluster map that the leader knows have ended. Only one process at a time can lock a data dir. So if a process asks to join, and
- * its data dir lists the process in the map as an earlier user, then that earlier process and its lease have ended.
+ * Tracks the processes in the cluster map that the leader knows have ended. Only one process at a time can lock a data
+ * dir. So if a process asks to join, and its data dir lists the process in the map as an earlier user, then that
+ * earlier process and its lease have ended.
  */
 import type {Member} from '../map/member.ts'
 import type {Kept} from '../recovery/recovery.ts'
@@ -9,7 +10,9 @@ export class Restarts {
   /** The incarnation that has ended, by node id. */
   readonly #ended = new Map<string, string>()
 
-  /** Another process of this member asks to be admitted. A member without buckets reports no disk, and answers no reads. */
+  /**
+   * Another process of this member asks to be admitted. A member without buckets reports no disk, and answers no reads.
+   */
   note({id, incarnation, isVoterOnly}: Member, kept: Kept | null): void {
     if (isVoterOnly || kept?.lives.includes(incarnation)) this.#ended.set(id, incarnation)
   }

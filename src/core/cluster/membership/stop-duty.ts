@@ -1,15 +1,18 @@
 /**
- * A node's own part in a planned stop. It proposes the entries of map/stops.ts until the map shows them. The host watches `phase`, deals with its clients, calls
- * `withdraw`, and syncs its log and exits when `isDone`.
+ * A node's own part in a planned stop. It proposes the entries of map/stops.ts until the map shows them. The host
+ * watches `phase`, deals with its clients, calls `withdraw`, and syncs its log and exits when `isDone`.
  *
  *   running -> announcing -> refused
  *                         -> handing-over -> leaving      a plain stop: membership.ts asks to be removed
  *                                         -> handed-over  a restart; after `withdraw` it goes away
- *                                         -> in-place     the others have no majority without it, so it keeps its places in the in-sync sets
- *   any phase -> cluster-stop                             the map says so; after `withdraw` it reports that it is drained, and waits for the others
+ *                                         -> in-place     the others have no majority without it, so it keeps its
+ *                                                         places in the in-sync sets
+ *   any phase -> cluster-stop                             the map says so; after `withdraw` it reports that it is
+ *                                                         drained, and waits for the others
  *   any phase of a stop -> in-place                       it has had no lease for too long
  *
- * Signals to several nodes arrive apart. So a node gives up no copy and no vote at first: if the others stop too, all of them stop in place.
+ * Signals to several nodes arrive apart. So a node gives up no copy and no vote at first: if the others stop too, all
+ * of them stop in place.
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {levelNeeded, type MapEntry} from '../map/entry.ts'
@@ -27,7 +30,10 @@ import type {Membership} from './membership.ts'
 export const GATHER_MS = 1_300
 /** Without a lease for this long, the node expects no more answers from a leader. */
 export const NO_LEASE_MS = 5_000
-/** With no order under way for this long, the planner can do no more for the node. A new leader plans only after one lease. */
+/**
+ * With no order under way for this long, the planner can do no more for the node. A new leader plans only after one
+ * lease.
+ */
 const IDLE_MS = 2_000
 /** The longest wait for the vote to move, and in a cluster stop for the replicas and the other nodes. */
 const VOTE_MS = 5_000

@@ -1,6 +1,6 @@
 /**
- * Chooses the voters, as a pure function that any leader can call. It picks an odd number of live members that are not leaving, spreads them over the zones,
- * and prefers current voters to new ones.
+ * Chooses the voters, as a pure function that any leader can call. It picks an odd number of live members that are not
+ * leaving, spreads them over the zones, and prefers current voters to new ones.
  */
 import {zoneOf} from '../../../base/zone.ts'
 import {VOTERS_MAX} from '../../../constants.ts'
@@ -13,10 +13,12 @@ import type {Member} from '../map/member.ts'
 const VOTERS_MIN = 3
 
 /**
- * If they are even, a present voter that is down makes them odd: it may come back. Who is down never becomes a voter: with it the others might not have a
- * majority any more. Of two the one with the data votes: it could do nothing without the other, and the other is of no use without it.
+ * If they are even, a present voter that is down makes them odd: it may come back. Who is down never becomes a voter:
+ * with it the others might not have a majority any more. Of two the one with the data votes: it could do nothing
+ * without the other, and the other is of no use without it.
  *
- * If one machine restarts and the others have no majority without it, its votes move to them first. `restarting`: a member that is about to announce its restart.
+ * If one machine restarts and the others have no majority without it, its votes move to them first. `restarting`: a
+ * member that is about to announce its restart.
  */
 export function wantedVoters(map: ClusterMap, voters: readonly string[], restarting?: Member): string[] {
   const members = map.members.filter((member) => member !== null)
@@ -30,8 +32,8 @@ export function wantedVoters(map: ClusterMap, voters: readonly string[], restart
 }
 
 /**
- * The configuration that is one step closer to the wanted voters, or null. A majority of its voters must just have been heard: a configuration counts once it is
- * in the log, and one that cannot agree is the end.
+ * The configuration that is one step closer to the wanted voters, or null. A majority of its voters must just have been
+ * heard: a configuration counts once it is in the log, and one that cannot agree is the end.
  */
 export function nextConfig(map: ClusterMap, config: RaftConfig, isHeard: (id: string) => boolean): RaftConfig | null {
   const {voters, learners} = config
@@ -45,8 +47,9 @@ export function nextConfig(map: ClusterMap, config: RaftConfig, isHeard: (id: st
 }
 
 /**
- * Those who are down go first: without them the others can agree on the rest. Then data logs, which end without waiting to be relieved of their vote: if all
- * stop at once, one that was left as one of two voters would take the last node's with it.
+ * Those who are down go first: without them the others can agree on the rest. Then data logs, which end without waiting
+ * to be relieved of their vote: if all stop at once, one that was left as one of two voters would take the last node's
+ * with it.
  */
 function withoutOne(map: ClusterMap, voters: readonly string[], wanted: readonly string[]): string[] {
   const surplus = voters.filter((id) => !wanted.includes(id))
@@ -87,7 +90,10 @@ function zoneByZone(members: readonly Member[]): Member[] {
   return placed.sort((a, b) => a.place - b.place).map(({member}) => member)
 }
 
-/** As many of the first as leave no zone with a majority, without which nothing could be agreed on; all of them if that cannot be. */
+/**
+ * As many of the first as leave no zone with a majority, without which nothing could be agreed on; all of them if that
+ * cannot be.
+ */
 function withoutMajority(ranked: readonly Member[]): readonly Member[] {
   for (let count = ranked.length; count >= VOTERS_MIN; count -= 2) {
     const zones = ranked.slice(0, count).map(zoneOf)

@@ -1,6 +1,7 @@
 /**
- * A node's part in keeping copies within the memory limits. It sends and collects the reports (memory-reports.ts), guards its own limit (snapshot-guard.ts),
- * and knows which copies are missing for lack of room. For that it runs the planner, so that every node says what the leader does.
+ * A node's part in keeping copies within the memory limits. It sends and collects the reports (memory-reports.ts),
+ * guards its own limit (snapshot-guard.ts), and knows which copies are missing for lack of room. For that it runs the
+ * planner, so that every node says what the leader does.
  */
 import {levelOf} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT, PLAN_BUCKETS_MAX} from '../../../constants.ts'
@@ -106,7 +107,8 @@ export class ClusterMemory {
     const known = this.#look()
     if (known.shortage !== undefined) return known.shortage
     const {map} = this.#cluster
-    // A leaving node asks all the time, and would do little else than plan. The planner knows of a shortage only when the cluster is at rest.
+    // A leaving node asks all the time, and would do little else than plan. The planner knows of a shortage only when
+    // the cluster is at rest.
     const memory = hasMoves(map) ? null : this.reports.budget()
     return (known.shortage = memory?.isCurrent ? shortageOf(map, {moving: PLAN_BUCKETS_MAX, memory}) : null)
   }

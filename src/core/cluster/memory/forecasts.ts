@@ -1,4 +1,7 @@
-/** Answers operators' questions before they act: would these buckets fit that node, and would the others have room if a node were gone? */
+/**
+ * Answers operators' questions before they act: would these buckets fit that node, and would the others have room if a
+ * node were gone?
+ */
 import {formatAddress} from '../../../base/address.ts'
 import {bucketsWhere} from '../../../base/bucket-ranges.ts'
 import {MEMORY_NEEDED_SHARE} from '../../../constants.ts'
@@ -14,7 +17,9 @@ export interface BudgetSource {
   readonly memory: {readonly reports: Pick<MemoryReports, 'budget'>}
 }
 
-/** Why the member at `index` cannot get copies of these buckets without passing `share` of its limit; null if it can. */
+/**
+ * Why the member at `index` cannot get copies of these buckets without passing `share` of its limit; null if it can.
+ */
 export function moveProblem(
   {map, memory}: BudgetSource,
   index: number,

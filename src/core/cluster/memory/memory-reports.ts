@@ -1,9 +1,9 @@
 /**
- * Every node tells every other its memory limit, its use and the sizes of its buckets. So a new leader can plan at once, and any node can answer an operator.
- * A cluster in which no node has a limit sends nothing.
+ * Every node tells every other its memory limit, its use and the sizes of its buckets. So a new leader can plan at
+ * once, and any node can answer an operator. A cluster in which no node has a limit sends nothing.
  *
- * The reports are loose messages and not entries of the Raft log: they change all the time, and need no agreement. For the same reason they work at any feature
- * level, between the nodes that know them.
+ * The reports are loose messages and not entries of the Raft log: they change all the time, and need no agreement. For
+ * the same reason they work at any feature level, between the nodes that know them.
  */
 import {levelOf} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
@@ -18,7 +18,10 @@ import type {NodeMemory} from '../planner/memory-budget.ts'
 /** The least time between two reports: longer in a large cluster, where each goes to many nodes. */
 const PAUSE_MS_MIN = 100
 const PAUSE_MS_PER_MEMBER = 20
-/** Without news a report is repeated after so many pauses: it may have been lost, and sizes drift. Sooner while the planner may be waiting for it. */
+/**
+ * Without news a report is repeated after so many pauses: it may have been lost, and sizes drift. Sooner while the
+ * planner may be waiting for it.
+ */
 const REPEAT_PAUSES = 50
 const REPEAT_PAUSES_BALANCING = 10
 /** A change of use by this share of the limit is news. */

@@ -1,9 +1,11 @@
 /**
- * A node abandons the snapshots that it is receiving before they push it over its memory limit. The planner orders only what fits, but it works with estimates,
- * clients write meanwhile, and a leader of an older version knows no limits at all.
+ * A node abandons the snapshots that it is receiving before they push it over its memory limit. The planner orders only
+ * what fits, but it works with estimates, clients write meanwhile, and a leader of an older version knows no limits at
+ * all.
  *
- * To the master this looks like a gap in the copy, which all versions handle: it never counts the copy, and starts again. So the node also takes the order
- * back, and refuses the bucket for a while. Its reports name such buckets, and the planner gives them to other nodes.
+ * To the master this looks like a gap in the copy, which all versions handle: it never counts the copy, and starts
+ * again. So the node also takes the order back, and refuses the bucket for a while. Its reports name such buckets, and
+ * the planner gives them to other nodes.
  *
  * In-sync replicas, and copies that catch up from an older state, get no snapshots. They are never refused.
  */
@@ -77,7 +79,10 @@ export class SnapshotGuard {
     return true
   }
 
-  /** A piece of a snapshot has come from `index`, and `moreBytes` are announced. Returns the buckets that were abandoned, of which the sender must be told. */
+  /**
+   * A piece of a snapshot has come from `index`, and `moreBytes` are announced. Returns the buckets that were
+   * abandoned, of which the sender must be told.
+   */
   check(index: number, moreBytes: number): readonly number[] {
     const {replica} = this.#c
     if (this.#c.eviction.maxBytes === 0 || this.#hasRoom(moreBytes)) return []

@@ -1,5 +1,6 @@
 /**
- * Remote procedure calls between nodes. With them a command of the standalone port covers the whole cluster: CLIENT LIST, SLOWLOG, CONFIG SET.
+ * Remote procedure calls between nodes. With them a command of the standalone port covers the whole cluster: CLIENT
+ * LIST, SLOWLOG, CONFIG SET.
  *
  *   CALL     JSON [number, procedure, argument]
  *   RESULT   JSON [number, result], or from level 8 on [number, null, error]
@@ -8,7 +9,8 @@
  * sent before it. A call always ends: a peer that goes down or stays silent has no result. Procedures and callbacks run
  * as background work, while no client is being served.
  *
- * A call and a result each have at most CALL_BYTES_MAX. A larger one, or a procedure that throws, gives an error instead.
+ * A call and a result each have at most CALL_BYTES_MAX. A larger one, or a procedure that throws, gives an error
+ * instead.
  */
 import {formatAddress} from '../../../base/address.ts'
 import {levelOf} from '../../../base/feature-level.ts'
@@ -26,7 +28,9 @@ const LEVEL_ERRORS = 8
 const TOO_LARGE = `is larger than the ${CALL_BYTES_MAX / 2 ** 20} MB that nodes send each other`
 const ERR_LARGE_CALL = `ERR the request ${TOO_LARGE}`
 const ERR_LARGE_RESULT = `ERR the reply ${TOO_LARGE}: ask for less, or ask each node on its cluster port`
-/** About two seconds. Ticks are counted instead of time, so that a stall of the caller does not count against its peers. */
+/**
+ * About two seconds. Ticks are counted instead of time, so that a stall of the caller does not count against its peers.
+ */
 const TIMEOUT_TICKS = 20
 const REPEAT_TICKS = 4
 const EARLY_CALLS_MAX = 256

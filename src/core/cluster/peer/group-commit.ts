@@ -1,6 +1,7 @@
 /**
- * The setting `group-commit`: a master sends its replicas at most one batch a millisecond. At a moderate load nearly every write is a batch of its own
- * otherwise, and pays alone for its packets and log blocks. To everything else the wait looks like a longer turn.
+ * The setting `group-commit`: a master sends its replicas at most one batch a millisecond. At a moderate load nearly
+ * every write is a batch of its own otherwise, and pays alone for its packets and log blocks. To everything else the
+ * wait looks like a longer turn.
  *
  * A lone client never waits, since nobody could join its batch.
  */

@@ -1,11 +1,13 @@
 /**
  * The messages that wait beside a link's stream, one lane for each bucket.
  *
- * A large message would fill the link's buffer and the socket, and delay other buckets, Raft and leases. So it waits in its bucket's
- * lane and enters the stream as PART messages, a window at a time. Later messages about that bucket wait behind it. A peer therefore
- * gets the messages of each bucket in order, while other buckets overtake them. Lanes take turns.
+ * A large message would fill the link's buffer and the socket, and delay other buckets, Raft and leases. So it waits in
+ * its bucket's lane and enters the stream as PART messages, a window at a time. Later messages about that bucket wait
+ * behind it. A peer therefore gets the messages of each bucket in order, while other buckets overtake them. Lanes take
+ * turns.
  *
- * The link's `cleanTicket` does not cover what went through a lane, or one large group would delay the replies of every bucket.
+ * The link's `cleanTicket` does not cover what went through a lane, or one large group would delay the replies of every
+ * bucket.
  */
 import {LOG_ENTRY_BYTES_MAX} from '../../../constants.ts'
 import {bytesOf} from '../../../record/frame-rows.ts'
@@ -69,7 +71,9 @@ export class Lanes {
   #unacked: {readonly position: number; readonly bytes: number}[] = []
   #hasOversized = false
 
-  /** The link must break: the peer is too far behind, or a message is too large for its log. It gets snapshots instead. */
+  /**
+   * The link must break: the peer is too far behind, or a message is too large for its log. It gets snapshots instead.
+   */
   get isOverfull(): boolean {
     return this.#hasOversized || this.queuedBytes > QUEUED_BYTES_MAX
   }

@@ -1,19 +1,23 @@
 /**
- * A reliable, ordered stream to one incarnation of one peer, over packets that may be lost, doubled or swapped, and connections that come
- * and go. Go-back-N, as in any textbook (Tanenbaum, Computer Networks, 3.4.2), with two additions:
+ * A reliable, ordered stream to one incarnation of one peer, over packets that may be lost, doubled or swapped, and
+ * connections that come and go. Go-back-N, as in any textbook (Tanenbaum, Computer Networks, 3.4.2), with two
+ * additions:
  *
- *   - Acknowledging a packet means that the peer has *executed* it, so this is also the acknowledgement of replication. For a data-log node,
- *     executed means durable (`mark`, `release`).
- *   - An acknowledgement takes effect only after the peer's earlier messages (`ackAfter`). So the refusal of a record always
- *     arrives before the cumulative acknowledgement that would cover that record.
+ *   - Acknowledging a packet means that the peer has *executed* it, so this is also the acknowledgement of replication.
+ *     For a data-log node, executed means durable (`mark`, `release`).
+ *   - An acknowledgement takes effect only after the peer's earlier messages (`ackAfter`). So the refusal of a record
+ *     always arrives before the cumulative acknowledgement that would cover that record.
  *
- *   kind u8, more u8, zero u16, session u32, ackSession u32, fromTag u32, toTag u32, seq f64, ack f64, ackAfter f64, messages
+ *   kind u8, more u8, zero u16, session u32, ackSession u32, fromTag u32, toTag u32, seq f64, ack f64, ackAfter f64,
+ *   messages
  *
- * Messages are appended during a turn and sent as one packet at its end (`flush`). Loose messages (Raft, leases) have their own packets, which are neither
- * ordered nor retried. If the peer falls too far behind, the stream breaks and unsent messages are discarded, except refusals. Nothing is sent until the owner calls `restart`,
- * once nothing depends on the peer any more. A new session then begins with seq 1.
+ * Messages are appended during a turn and sent as one packet at its end (`flush`). Loose messages (Raft, leases) have
+ * their own packets, which are neither ordered nor retried. If the peer falls too far behind, the stream breaks and
+ * unsent messages are discarded, except refusals. Nothing is sent until the owner calls `restart`, once nothing depends
+ * on the peer any more. A new session then begins with seq 1.
  *
- * Messages to an asynchronous data log are batched for up to `lazyMs`, and count as its lag. Large messages wait in lanes.ts.
+ * Messages to an asynchronous data log are batched for up to `lazyMs`, and count as its lag. Large messages wait in
+ * lanes.ts.
  */
 import {assert} from '../../../base/assert.ts'
 import {LINK_BUFFER_BYTES_MAX, PEER_PACKET_BYTES_MAX} from '../../../constants.ts'
@@ -30,7 +34,10 @@ export const LINK_LAZY_BYTES = 64 * 1024
 export const LINK_RESEND_MS = 250
 /** A packet is not sent again before it could have arrived at this speed, because each resend copies all of it. */
 const LINK_RESEND_BYTES_PER_MS = 16 * 1024
-/** A peer may have to sync a large message to its disk before it acknowledges anything more. It is not late at this speed. */
+/**
+ * A peer may have to sync a large message to its disk before it acknowledges anything more. It is not late at this
+ * speed.
+ */
 const LINK_DISK_BYTES_PER_MS = 50 * 1024
 /** The lanes of a peer that acknowledges nothing are kept this long. */
 const LINK_LANES_MS = 60_000
@@ -102,7 +109,10 @@ export class Link {
     this.#writer = new PacketWriter(!host.keepsPackets)
   }
 
-  /** Appends a message to the turn's packet; the bytes are copied. `ticket`: of the records in it, see gate.ts; `records`: how many. */
+  /**
+   * Appends a message to the turn's packet; the bytes are copied. `ticket`: of the records in it, see gate.ts;
+   * `records`: how many.
+   */
   append(type: number, body: Buffer, ticket = NO_TICKET, records = 0): void {
     if (this.isBroken || this.isClosed) return
     this.#writer.append(type, body)
@@ -342,7 +352,8 @@ export class Link {
       this.#triedAt = now
     }
     const first = this.#outSeq + 1
-    // All of them: what any of these packets acknowledges counts only when the last of them, which may hold a refusal, was executed.
+    // All of them: what any of these packets acknowledges counts only when the last of them, which may hold a refusal,
+    // was executed.
     this.#outSeq += parts.length
     this.#refusals.sealed(this.#outSeq)
     for (const [i, packet] of parts.entries()) {
@@ -365,7 +376,8 @@ export class Link {
     packet.writeUInt32LE(this.#ownTag, 12)
     packet.writeUInt32LE(this.#peerTag, 16)
     packet.writeDoubleLE(seq, 20)
-    // `ackAfter` covers only sealed messages. While a refusal may be waiting outside of them, the packet acknowledges nothing.
+    // `ackAfter` covers only sealed messages. While a refusal may be waiting outside of them, the packet acknowledges
+    // nothing.
     const mayOweRefusal = this.isBroken ? !this.#refusals.isEmpty : this.#writer.pendingBytes > 0
     packet.writeDoubleLE(mayOweRefusal ? 0 : this.#settledSeq, 28)
     packet.writeDoubleLE(this.#outSeq, 36)

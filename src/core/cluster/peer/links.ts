@@ -1,6 +1,7 @@
 /**
- * This node's links (peer/link.ts): one for each incarnation of a peer that is connected or in the cluster map. A restarted peer has two for a while. The new
- * incarnation may ask to join, and the old one still counts until the map has removed it.
+ * This node's links (peer/link.ts): one for each incarnation of a peer that is connected or in the cluster map. A
+ * restarted peer has two for a while. The new incarnation may ask to join, and the old one still counts until the map
+ * has removed it.
  */
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {PeerAddress} from '../cluster-host.ts'
@@ -86,7 +87,9 @@ export class Links {
     for (const link of this.#byId.get(id)?.values() ?? []) link.disconnected()
   }
 
-  /** Members came, went, or were restarted: links of incarnations that are neither in the map nor connected are closed. */
+  /**
+   * Members came, went, or were restarted: links of incarnations that are neither in the map nor connected are closed.
+   */
   follow(map: ClusterMap, selfId: string): void {
     this.#byIndex.length = 0
     for (const member of map.members) {
@@ -104,8 +107,9 @@ export class Links {
   }
 
   /**
-   * The nodes to be connected with: the members, and who was one and is on the line still. That one may not know yet that it is out, nor that it holds nothing
-   * any more, and would wait for ever to be told so; when it knows it hangs up.
+   * The nodes to be connected with: the members, and who was one and is on the line still. That one may not know yet
+   * that it is out, nor that it holds nothing any more, and would wait for ever to be told so; when it knows it hangs
+   * up.
    */
   peers(map: ClusterMap, selfId: string): readonly PeerAddress[] {
     const members = map.members.filter((member) => member !== null && member.id !== selfId)

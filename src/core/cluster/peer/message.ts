@@ -1,27 +1,35 @@
 /**
- * The messages between nodes, little-endian. Stream messages (link.ts) arrive in order and exactly once. Loose messages may be lost. A decoder returns null for
- * a body that it cannot read, and the caller treats that as corruption.
+ * The messages between nodes, little-endian. Stream messages (link.ts) arrive in order and exactly once. Loose messages
+ * may be lost. A decoder returns null for a body that it cannot read, and the caller treats that as corruption.
  *
  *   RECORDS      frames (record/batch.ts) of whole groups
- *   IMAGE        frames of a bucket that is being copied
- *   SYNC_BEGIN   bucket u16, epoch u32, index f64, positionEpoch u32, seq f64      a copy of the bucket begins; discard what you have
+ *   SNAPSHOT        frames of a bucket that is being copied
+ *   SYNC_BEGIN   bucket u16, epoch u32, index f64, positionEpoch u32, seq f64      a copy of the bucket begins; discard
+ *                                                                                  what you have
  *   SYNC_END     bucket u16, epoch u32                                             you have everything
  *   AGREE        lines of bucket u16, epoch u32, positionEpoch u32, seq f64         a new master asks: are you at my position?
  *   AGREED       lines of bucket u16, epoch u32, isSame u8
  *   REFUSED      lines of bucket u16, epoch u32, reason u8                          your records were not applied
  *   SERVING      lines of bucket u16, epoch u32                                     I answer clients now
- *   LOG_AT       lines as AGREE's                                                  the data log is at this other position: can you resume from it?
+ *   LOG_AT       lines as AGREE's                                                  the data log is at this other
+ *                                                                                  position: can you resume from it?
  *   LOG_RENEW    lines of bucket u16, epoch u32                                     the data log is complete, but wants a new snapshot
- *   HELD         lines as AGREE's, loose                                           to the leader: the positions of the copies that I loaded from disk
+ *   HELD         lines as AGREE's, loose                                           to the leader: the positions of the
+ *                                                                                  copies that I loaded from disk
  *   WHERE        lines of bucket u16, epoch u32                                     you will get a copy: do you have part of it already?
- *   PLACES       lines as AGREE's                                                  my positions; positionEpoch 0: nothing to resume from
- *   SYNC_RESUME  index f64, lines as AGREE's                                       copies resume from these positions: the missing records follow, then SYNC_END
- *   PAST         lines as AGREE's, the last first                                  for a new copy: where the bucket's earlier epochs ended
- *   PART         bucket u16, epoch u32, type u8, totalBytes u32, offset u32, bytes  a piece of a large RECORDS or IMAGE of one bucket (lanes.ts)
+ *   PLACES       lines as AGREE's                                                  my positions; positionEpoch 0:
+ *                                                                                  nothing to resume from
+ *   SYNC_RESUME  index f64, lines as AGREE's                                       copies resume from these positions:
+ *                                                                                  the missing records follow, then
+ *                                                                                  SYNC_END
+ *   PAST         lines as AGREE's, the last first                                  for a new copy: where the bucket's
+ *                                                                                  earlier epochs ended
+ *   PART         bucket u16, epoch u32, type u8, totalBytes u32, offset u32, bytes  a piece of a large RECORDS or SNAPSHOT of one bucket (lanes.ts)
  *   EVICT, EVICTED   a full node asks a master to evict, and the answer: core/cluster/reclaim/eviction-messages.ts
  *   PUBLISH, NUMBERED   published messages, loose: core/execution/pubsub/relay.ts
  *   SUBSCRIBERS  how many each channel has, loose: core/execution/pubsub/roster.ts
- *   AWAITED      index f64, loose                                                  tell me when you have applied the Raft log up to this index
+ *   AWAITED      index f64, loose                                                  tell me when you have applied the
+ *                                                                                  Raft log up to this index
  *   APPLIED      index f64, loose                                                  I have applied it up to this index
  *   FSYNC, FSYNCED   is your log on the disk? Loose: core/cluster/replication/disk-syncs.ts
  *   MEMORY       a node's limit, use and bucket sizes, loose: core/cluster/memory/report-codec.ts

@@ -1,11 +1,13 @@
 /**
- * Builds a link's packets from its messages, and manages their memory. A packet is kept until the peer has executed it, which takes milliseconds if it waits
- * for a disk. Separate buffers would reach the old generation in large numbers and cause several full collections a second. So packets are stored consecutively
- * in slabs, and a slab is reused when its last packet is released.
+ * Builds a link's packets from its messages, and manages their memory. A packet is kept until the peer has executed it,
+ * which takes milliseconds if it waits for a disk. Separate buffers would reach the old generation in large numbers and
+ * cause several full collections a second. So packets are stored consecutively in slabs, and a slab is reused when its
+ * last packet is released.
  *
  *   append, append, ... --> open packet --take--> kept by the link --give--> slab free again
  *
- * If one turn's messages exceed LINK_PACKET_BYTES_MAX, they are split at arbitrary points, and the receiver reassembles them.
+ * If one turn's messages exceed LINK_PACKET_BYTES_MAX, they are split at arbitrary points, and the receiver reassembles
+ * them.
  */
 import {assert} from '../../../base/assert.ts'
 import {LINK_PACKET_BYTES_MAX} from '../../../constants.ts'

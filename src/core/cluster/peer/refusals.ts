@@ -1,6 +1,6 @@
 /**
- * The refusals that a peer has not acknowledged yet. A stream that breaks forgets its messages, but must not forget these: the peer would take the next
- * acknowledgement to mean that its records were applied.
+ * The refusals that a peer has not acknowledged yet. A stream that breaks forgets its messages, but must not forget
+ * these: the peer would take the next acknowledgement to mean that its records were applied.
  */
 
 interface Refusal {

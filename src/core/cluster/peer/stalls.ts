@@ -1,14 +1,17 @@
 /**
  * Stalls: times in which a node's event loop does not turn, for example during a long command or a garbage collection.
  *
- * Stalls of this node. After one, the timers run before the sockets are read, so every peer looks silent and every wait looks overdue.
- * Timeouts therefore count only the time in which this node was running. A lease never does: it runs out in real time.
+ * Stalls of this node. After one, the timers run before the sockets are read, so every peer looks silent and every wait
+ * looks overdue. Timeouts therefore count only the time in which this node was running. A lease never does: it runs out
+ * in real time.
  *
- * Stalls of peers. A stalled peer's watchdog (node/watchdog/) sends notices. A notice only postpones timeouts, and each timeout limits by how much. It grants
- * no lease and acknowledges nothing. Like a request for a lease, it proves only that the process and its memory still exist.
+ * Stalls of peers. A stalled peer's watchdog (node/watchdog/) sends notices. A notice only postpones timeouts, and each
+ * timeout limits by how much. It grants no lease and acknowledges nothing. Like a request for a lease, it proves only
+ * that the process and its memory still exist.
  *
- * Refusals. If a peer's connection breaks and its port then refuses a new one, the peer is not stalled: its process has probably ended. That proves nothing,
- * because a firewall looks the same. So a refusal only skips the failure timeout, and never the wait for a lease.
+ * Refusals. If a peer's connection breaks and its port then refuses a new one, the peer is not stalled: its process has
+ * probably ended. That proves nothing, because a firewall looks the same. So a refusal only skips the failure timeout,
+ * and never the wait for a lease.
  */
 import {DATABASE_PATIENCE_MS, HEARTBEAT_MS, BUSY_MS_MAX} from '../../../constants.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
@@ -17,10 +20,15 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 export const LEVEL_BUSY = 7
 /** A notice is a packet without content. */
 export const BUSY_NOTICE = Buffer.alloc(0)
-/** A peer counts as busy for so long after a notice. Less than the failure timeout: a peer that is declared down for silence is not busy. */
+/**
+ * A peer counts as busy for so long after a notice. Less than the failure timeout: a peer that is declared down for
+ * silence is not busy.
+ */
 const NOTICE_MS = 5 * HEARTBEAT_MS
 
-/** The part of a gap between two ticks that exceeds this is a stall. So a node whose every turn is slow still times out. */
+/**
+ * The part of a gap between two ticks that exceeds this is a stall. So a node whose every turn is slow still times out.
+ */
 const TICK_GAP_MS_MAX = HEARTBEAT_MS
 /** Longer than every timeout that discounts stalls. */
 const REMEMBERED_MS = 60_000
@@ -101,7 +109,9 @@ export class Stalls {
     return this.isBusy(incarnation, now) && since < this.ago(ms, now)
   }
 
-  /** When a process that last answered at `heardAt` was last known to be alive. Notices count for `busyMsMax` from then. */
+  /**
+   * When a process that last answered at `heardAt` was last known to be alive. Notices count for `busyMsMax` from then.
+   */
   aliveAt(incarnation: string, heardAt: number, busyMsMax = BUSY_MS_MAX): number {
     return Math.max(heardAt, Math.min(this.#noticeAt.get(incarnation) ?? heardAt, heardAt + busyMsMax))
   }
@@ -111,7 +121,9 @@ export class Stalls {
     return since < this.ago(DATABASE_PATIENCE_MS, now) && since < this.ago(this.patienceMs(now), now)
   }
 
-  /** Clients wait longer while any peer is busy: it may be their master, or a voter without which there are no leases. */
+  /**
+   * Clients wait longer while any peer is busy: it may be their master, or a voter without which there are no leases.
+   */
   patienceMs(now: number): number {
     // When the peer is back, an election and a new lease may still be needed.
     const recently = this.ago(DATABASE_PATIENCE_MS / 2, now)

@@ -1,5 +1,6 @@
 /**
- * The planner's orders for nodes that stop on purpose (map/stops.ts). A restart ends with every bucket where it was, so it sends only the missed changes.
+ * The planner's orders for nodes that stop on purpose (map/stops.ts). A restart ends with every bucket where it was, so
+ * it sends only the missed changes.
  *
  *   stopping   its masters go to in-sync replicas, and it gets nothing new
  *   away       its missing copies are not made elsewhere
@@ -32,7 +33,10 @@ function absentOf({members}: ClusterMap): Absent[] {
   return members.filter((member): member is Absent => member?.absence !== undefined)
 }
 
-/** Must come before the passes that make copies, which leave the buckets alone that it reserves. Returns the entries for the nodes that have everything back. */
+/**
+ * Must come before the passes that make copies, which leave the buckets alone that it reserves. Returns the entries for
+ * the nodes that have everything back.
+ */
 export function planAbsences(survey: Survey, orders: Orders): MapEntry[] {
   const {map} = survey
   relieveStopping(survey, orders)
@@ -103,7 +107,10 @@ function reserve(survey: Survey, orders: Orders, absent: readonly Absent[]): voi
   }
 }
 
-/** Ends the waits that have lasted too long. The map has the wall time; the leader's own clock limits the wait if the wall clocks differ. */
+/**
+ * Ends the waits that have lasted too long. The map has the wall time; the leader's own clock limits the wait if the
+ * wall clocks differ.
+ */
 export class AbsenceTimer {
   /** Monotonic ms. */
   readonly #seenAt = new WeakMap<Absence, number>()

@@ -1,12 +1,16 @@
 /**
- * Decides how long the leader waits for a node that is down and has a full or partial copy of a heavy bucket (member-loss.ts). If only its link broke, the copy
- * resumes. If the node is dead, waiting delays a new copy. So the leader waits about as long as a new copy would take, which at most doubles the time.
+ * Decides how long the leader waits for a node that is down and has a full or partial copy of a heavy bucket
+ * (member-loss.ts). If only its link broke, the copy resumes. If the node is dead, waiting delays a new copy. So the
+ * leader waits about as long as a new copy would take, which at most doubles the time.
  *
  * Only the leader's memory has these times, so a new leader starts waiting again.
  */
 import type {ClusterMap} from '../map/cluster-map.ts'
 
-/** The leader waits for a node that is down as long as a new copy of its heavy bucket would take at this speed, within these bounds. */
+/**
+ * The leader waits for a node that is down as long as a new copy of its heavy bucket would take at this speed, within
+ * these bounds.
+ */
 const COPY_WAIT_BYTES_PER_MS = 100 * 1024
 export const COPY_WAIT_MS_MIN = 5_000
 const COPY_WAIT_MS_MAX = 60_000

@@ -1,8 +1,9 @@
 /**
  * Estimates how much memory buckets take, in small steps, so that no command has to count anything.
  *
- * A sample would miss one large queue among a million small keys. So every key is visited, but in a bucket with many keys only a portion at a time. The
- * estimate is then the size of the large keys found, plus the mean size of the small keys for all the rest.
+ * A sample would miss one large queue among a million small keys. So every key is visited, but in a bucket with many
+ * keys only a portion at a time. The estimate is then the size of the large keys found, plus the mean size of the small
+ * keys for all the rest.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {SAMPLES_DEFAULT} from '../../storage/types/type.ts'
@@ -63,7 +64,10 @@ export class BucketSizes {
     return true
   }
 
-  /** The last estimate, scaled to the keys that the bucket has now, with its index. Null: there is none, or the bucket was empty then. */
+  /**
+   * The last estimate, scaled to the keys that the bucket has now, with its index. Null: there is none, or the bucket
+   * was empty then.
+   */
   presentBytes(bucket: number): number | null {
     const {keyspace} = this.#effects
     if (this.#keys[bucket] === 0) return null

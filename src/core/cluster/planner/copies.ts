@@ -1,9 +1,9 @@
 /**
  * The planner's orders about copies: which to cancel, drop, create, or move for balance.
  *
- * A copy moves in three steps, whose only state is the cluster map. The node with the fewest copies is assigned one. Once that is in sync, the bucket has one
- * too many. Then one is dropped. The same rule chooses it twice: as a forecast while the new copy is being made, so that the giving node's load is known, and
- * for real when it is done.
+ * A copy moves in three steps, whose only state is the cluster map. The node with the fewest copies is assigned one.
+ * Once that is in sync, the bucket has one too many. Then one is dropped. The same rule chooses it twice: as a forecast
+ * while the new copy is being made, so that the giving node's load is known, and for real when it is done.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
@@ -41,7 +41,10 @@ export function shedExtra(survey: Survey, orders: Orders): void {
   }
 }
 
-/** A leaving node's copy goes when others hold what is wanted, or more than was ever wished for (there must be room for the next). */
+/**
+ * A leaving node's copy goes when others hold what is wanted, or more than was ever wished for (there must be room for
+ * the next).
+ */
 function shedLeaving(survey: Survey, orders: Orders, bucket: number): void {
   const {map, wanted} = survey
   if (map.target[bucket] !== NO_NODE || orders.has(bucket)) return
@@ -83,7 +86,8 @@ function shedUsable(survey: Survey, orders: Orders, bucket: number, extra: numbe
 }
 
 function giveAway(survey: Survey, orders: Orders, bucket: number, master: number): void {
-  // The same one for a whole run, as far as that goes: masters that alternate bucket by bucket would make CLUSTER SLOTS endless.
+  // The same one for a whole run, as far as that goes: masters that alternate bucket by bucket would make CLUSTER SLOTS
+  // endless.
   const last = Survey.isSameRun(survey.givenBucket, bucket) ? survey.givenTo : NO_NODE
   const to = successor(survey, bucket, last)
   if (to === NO_NODE) return
@@ -94,10 +98,11 @@ function giveAway(survey: Survey, orders: Orders, bucket: number, master: number
 }
 
 /**
- * Which copy of a bucket is one too many: its place in the list, or -1. Replicas above the mean go before a master above the mean, for they
- * cost no handoff. A node at the larger of the two permitted loads goes only if nobody is above it. `last` is taken
- * again while it has too much for sure, to keep ranges whole. `taken`: bits of places that are gone already. The copy that an operator wants where it is
- * is never one too many; of the others those that share a zone go first.
+ * Which copy of a bucket is one too many: its place in the list, or -1. Replicas above the mean go before a master
+ * above the mean, for they cost no handoff. A node at the larger of the two permitted loads goes only if nobody is
+ * above it. `last` is taken again while it has too much for sure, to keep ranges whole. `taken`: bits of places that
+ * are gone already. The copy that an operator wants where it is is never one too many; of the others those that share a
+ * zone go first.
  */
 function victimAt(survey: Survey, bucket: number, taken: number, last: number): number {
   const {map, usable, zones} = survey
@@ -126,7 +131,10 @@ function rankOf(survey: Survey, index: number): number {
   return survey.hasTooMany(index) ? 2 : survey.over(index) > 0 ? 1 : 0
 }
 
-/** Makes copies where some are missing: first (`isUrgent`) where changes have fewer holders than they should, then where holders are leaving. */
+/**
+ * Makes copies where some are missing: first (`isUrgent`) where changes have fewer holders than they should, then where
+ * holders are leaving.
+ */
 export function fillUp(survey: Survey, orders: Orders, isUrgent: boolean): void {
   if (!survey.hasLack) return
   const {map, wanted} = survey
@@ -149,7 +157,10 @@ export function fillUp(survey: Survey, orders: Orders, isUrgent: boolean): void 
   }
 }
 
-/** Gives a bucket whose copies share a zone one in another zone. When that is in sync there is one too many, of those that are too close. */
+/**
+ * Gives a bucket whose copies share a zone one in another zone. When that is in sync there is one too many, of those
+ * that are too close.
+ */
 export function spreadOut(survey: Survey, orders: Orders): void {
   const {map, zones, surplus} = survey
   if (!zones) return
@@ -222,7 +233,10 @@ function moveCopy(
   }
 }
 
-/** Of the bucket's copies (its master's, or one of the others) the one whose node has most too many: its place, or -1. `tried`: bits of places. */
+/**
+ * Of the bucket's copies (its master's, or one of the others) the one whose node has most too many: its place, or -1.
+ * `tried`: bits of places.
+ */
 function giverAt(survey: Survey, bucket: number, isMaster: boolean, tried: number): number {
   const {map, surplus} = survey
   const start = bucket * COPIES_MAX
@@ -244,8 +258,8 @@ interface Receiver {
 }
 
 /**
- * The node that should get a copy of a bucket, instead of the one that `from` has: of those in a zone that has none yet, if there is one, the node that lacks most;
- * `last` again while it lacks any, to keep ranges whole.
+ * The node that should get a copy of a bucket, instead of the one that `from` has: of those in a zone that has none
+ * yet, if there is one, the node that lacks most; `last` again while it lacks any, to keep ranges whole.
  */
 function receiver(survey: Survey, bucket: number, last: number, from = NO_NODE): Receiver {
   const {map, surplus, room, nodes, zones} = survey

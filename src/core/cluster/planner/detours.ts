@@ -1,7 +1,7 @@
 /**
- * Balances copies through a third node. If zones differ in size, every bucket of the node with too many (A) may already have a copy in the zone of the node
- * with too few (C). Then A gives one bucket to B, and B gives another to C. Such a B always exists: a bucket without a copy in C's zone is in a set of zones
- * that A's buckets cannot all cover.
+ * Balances copies through a third node. If zones differ in size, every bucket of the node with too many (A) may already
+ * have a copy in the zone of the node with too few (C). Then A gives one bucket to B, and B gives another to C. Such a
+ * B always exists: a bucket without a copy in C's zone is in a set of zones that A's buckets cannot all cover.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'
@@ -67,7 +67,10 @@ function nextGift({surplus, room, hasMemory}: Survey, orders: Orders, list: Gift
   return undefined
 }
 
-/** Calls for each copy that may move, until its bucket has an order; the zones are those of the others then. A master, which costs a handoff, comes last. */
+/**
+ * Calls for each copy that may move, until its bucket has an order; the zones are those of the others then. A master,
+ * which costs a handoff, comes last.
+ */
 function eachCopy(survey: Survey, orders: Orders, visit: (bucket: number, from: number) => void): void {
   const {map} = survey
   for (let i = 0; i < BUCKET_COUNT; i++) {

@@ -1,6 +1,7 @@
 /**
- * Remembers which buckets restarted members had on disk (the entry `returned`), as a hint for the planner. Such a copy needs only the changes since, while any
- * other needs all the data. This is in the leader's memory, not in the cluster map. A new leader starts without it, which only costs time.
+ * Remembers which buckets restarted members had on disk (the entry `returned`), as a hint for the planner. Such a copy
+ * needs only the changes since, while any other needs all the data. This is in the leader's memory, not in the cluster
+ * map. A new leader starts without it, which only costs time.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {parseBuckets} from '../../../base/bucket-ranges.ts'

@@ -1,6 +1,7 @@
 /**
- * Tracks buckets whose master is new. The old master and the replicas must still confirm that they are at its position (rule R5). If the planner removed one of
- * them before it answered, it might still hold a lease, and the bucket would have to wait until that ends. So surplus copies are dropped a little later.
+ * Tracks buckets whose master is new. The old master and the replicas must still confirm that they are at its position
+ * (rule R5). If the planner removed one of them before it answered, it might still hold a lease, and the bucket would
+ * have to wait until that ends. So surplus copies are dropped a little later.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {parseBuckets, formatBuckets} from '../../../base/bucket-ranges.ts'

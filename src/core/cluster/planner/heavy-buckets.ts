@@ -1,11 +1,13 @@
 /**
- * The planner's orders about heavy buckets. They are placed by weight, and the other buckets level out what is left (node-weights.ts).
+ * The planner's orders about heavy buckets. They are placed by weight, and the other buckets level out what is left
+ * (node-weights.ts).
  *
  *   a missing copy   goes to the node with the smallest burden
  *   a copy moves     only if the other buckets cannot level two nodes out, and one at a time
  *   a master moves   to a replica with a smaller burden of masters: that copies nothing
  *
- * Why it terminates: a bucket moves only between nodes whose burdens differ by more than its weight, so the sum of the squares of all burdens falls.
+ * Why it terminates: a bucket moves only between nodes whose burdens differ by more than its weight, so the sum of the
+ * squares of all burdens falls.
  */
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
 import type {Orders} from './orders.ts'
@@ -38,7 +40,10 @@ export function placeHeavy(survey: Survey, orders: Orders): void {
   }
 }
 
-/** True if no heavy bucket is left to be ordered elsewhere: only then it is known how many other buckets each node shall have. */
+/**
+ * True if no heavy bucket is left to be ordered elsewhere: only then it is known how many other buckets each node shall
+ * have.
+ */
 export function balanceHeavy(survey: Survey, orders: Orders): boolean {
   const {map, burdens, usable} = survey
   const move = bestMove(survey, orders)

@@ -26,8 +26,9 @@ export interface MemberBalance {
 }
 
 /**
- * Entries that make a node master of these buckets: of each it gets a copy first, if it has none. Buckets that cannot go there now (lost, their
- * master down, or with no room for another copy) are left out; if that leaves none it is an error.
+ * Entries that make a node master of these buckets: of each it gets a copy first, if it has none. Buckets that cannot
+ * go there now (lost, their master down, or with no room for another copy) are left out; if that leaves none it is an
+ * error.
  */
 export function planMove(map: ClusterMap, buckets: readonly number[], toId: string): MovePlan {
   const to = map.member(toId)

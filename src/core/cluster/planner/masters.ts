@@ -1,9 +1,10 @@
 /**
- * The planner's orders about masters: move them off leaving nodes, and spread them evenly. A master can only move to an in-sync replica, so this is a flow
- * problem: node A can give to B if it is master of a bucket that B holds. Most moves are direct. Once all copies are in place, the rest follow shortest paths
- * (A gives to B, B gives to C) from a node with too many to a node with room. The paths are found by breadth-first search, as in Edmonds and Karp ("Theoretical
- * Improvements in Algorithmic Efficiency for Network Flow Problems", 1972). If the copies are evenly spread, an even spread of masters exists, and such paths
- * lead to it.
+ * The planner's orders about masters: move them off leaving nodes, and spread them evenly. A master can only move to an
+ * in-sync replica, so this is a flow problem: node A can give to B if it is master of a bucket that B holds. Most moves
+ * are direct. Once all copies are in place, the rest follow shortest paths (A gives to B, B gives to C) from a node
+ * with too many to a node with room. The paths are found by breadth-first search, as in Edmonds and Karp ("Theoretical
+ * Improvements in Algorithmic Efficiency for Network Flow Problems", 1972). If the copies are evenly spread, an even
+ * spread of masters exists, and such paths lead to it.
  */
 import {assert} from '../../../base/assert.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
@@ -15,8 +16,8 @@ import type {Orders} from './orders.ts'
 const PATHS_MAX = 8
 
 /**
- * Who should be master of a bucket instead of its present master: of the usable in-sync copies the one with the fewest masters; `last`
- * again while it has too few. NO_NODE if nobody can now.
+ * Who should be master of a bucket instead of its present master: of the usable in-sync copies the one with the fewest
+ * masters; `last` again while it has too few. NO_NODE if nobody can now.
  */
 export function successor(survey: Survey, bucket: number, last: number): number {
   const {map, usable, room, masters} = survey
@@ -133,7 +134,10 @@ function addEdges({map, wanted}: Survey, edges: Int32Array, bucket: number, coun
   for (let i = start + 1; i < start + wanted; i++) edges[row + map.inSync[i]!]! += count
 }
 
-/** The shortest way from one that may give, of these from the one with the most, to one that may take; null if there is none. */
+/**
+ * The shortest way from one that may give, of these from the one with the most, to one that may take; null if there is
+ * none.
+ */
 function findPath(survey: Survey, edges: Int32Array, bounds: Bounds): number[] | null {
   const {masters, nodes, room} = survey
   const size = survey.map.members.length

@@ -1,11 +1,13 @@
 /**
- * How much each node may still be given, for the planner and for operators' moves. It is built from the nodes' reports (memory/memory-reports.ts).
+ * How much each node may still be given, for the planner and for operators' moves. It is built from the nodes' reports
+ * (memory/memory-reports.ts).
  *
  *   use of a node   what it reported, plus each bucket that the map gives it and that it did not have when it reported
- *   cost of a copy  the bucket's estimated size; nothing if the node still has an older copy, which its use already includes
+ *   cost of a copy  the bucket's estimated size; nothing if the node still has an older copy, which its use already
+ *                   includes
  *
- * A half-made copy counts twice, and a dropped one until the next report. Both errors are on the safe side, and both end when the cluster is at rest. So only
- * a budget that `isCurrent` proves that something does not fit.
+ * A half-made copy counts twice, and a dropped one until the next report. Both errors are on the safe side, and both
+ * end when the cluster is at rest. So only a budget that `isCurrent` proves that something does not fit.
  */
 import {BUCKET_COUNT, MEMORY_COPY_SHARE} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
@@ -32,7 +34,10 @@ export interface NodeMemory {
   readonly hasLog: boolean
   /** It has seen replicas missing for the whole wait. */
   readonly isOverdue: boolean
-  /** Estimated bytes of each bucket of which it has a complete or an older copy; NOT_HELD for the others. Each node gets many reports a second, so it is no `Map`. */
+  /**
+   * Estimated bytes of each bucket of which it has a complete or an older copy; NOT_HELD for the others. Each node gets
+   * many reports a second, so it is no `Map`.
+   */
   readonly held: Float32Array
   /** Buckets whose snapshots it has abandoned lately. */
   readonly refused: ReadonlySet<number>
@@ -56,7 +61,9 @@ export class MemoryBudget {
   readonly #isCache: readonly boolean[]
   readonly #isOverdue: boolean
 
-  /** A silent node is assumed to be set up like the node with the largest limit, since the manual asks for equal nodes. */
+  /**
+   * A silent node is assumed to be set up like the node with the largest limit, since the manual asks for equal nodes.
+   */
   constructor(map: ClusterMap, nodes: MemoryByMember) {
     this.#map = map
     this.#reports = nodes.map((node) => (node === 'silent' ? undefined : node))
@@ -97,8 +104,8 @@ export class MemoryBudget {
   }
 
   /**
-   * The two cases in which a copy is made although it does not fit. A cache is always full, and would never get a missing replica back. And a leaving node
-   * without a log would take the whole bucket with it.
+   * The two cases in which a copy is made although it does not fit. A cache is always full, and would never get a
+   * missing replica back. And a leaving node without a log would take the whole bucket with it.
    */
   mayOverflow(index: number, bucket: number, wanted: number): boolean {
     const map = this.#map
@@ -112,7 +119,10 @@ export class MemoryBudget {
     return this.#reports[index]?.held[bucket] ?? NOT_HELD
   }
 
-  /** Only a master weighs its buckets, so its word counts first. A bucket that only silent nodes have counts as an average one. */
+  /**
+   * Only a master weighs its buckets, so its word counts first. A bucket that only silent nodes have counts as an
+   * average one.
+   */
   #estimateSizes(): void {
     const {inSync, weights} = this.#map
     const unknown: number[] = []

@@ -1,6 +1,7 @@
 /**
- * The weight of heavy buckets (weights.ts) on each node, for the planner's survey, and how many fewer ordinary buckets the node should get for it. The unit is
- * one ordinary bucket. Like all counts of the survey, these include moves in progress.
+ * The weight of heavy buckets (weights.ts) on each node, for the planner's survey, and how many fewer ordinary buckets
+ * the node should get for it. The unit is one ordinary bucket. Like all counts of the survey, these include moves in
+ * progress.
  */
 import {NO_NODE} from '../map/layout.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
@@ -50,7 +51,10 @@ export class Burdens {
     for (const heavy of this.buckets) this.victims.set(heavy.bucket, this.#shed(survey, heavy))
   }
 
-  /** The node with the largest burden gives its copy up; of equal ones a replica, which costs no handoff. Zones and operators count as for any bucket. */
+  /**
+   * The node with the largest burden gives its copy up; of equal ones a replica, which costs no handoff. Zones and
+   * operators count as for any bucket.
+   */
   #shed(survey: Surveyed, {bucket, weight}: HeavyBucket): number[] {
     const {map, usable, zones} = survey
     const holders = map.copies(bucket)
@@ -73,8 +77,9 @@ export class Burdens {
 }
 
 /**
- * Shares `total` buckets among nodes so that burden and buckets together are level (water-filling), but no node has less than a part of the even share or
- * more than `most` says. Returns for each node how many it gets fewer than the node that gets most.
+ * Shares `total` buckets among nodes so that burden and buckets together are level (water-filling), but no node has
+ * less than a part of the even share or more than `most` says. Returns for each node how many it gets fewer than the
+ * node that gets most.
  */
 export function handicaps(
   nodes: readonly number[],

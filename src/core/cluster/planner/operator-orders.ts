@@ -1,10 +1,12 @@
 /**
- * Remembers where operators want buckets while the leader balances. The map shows that a node has more than its share, but not that an operator asked for it.
- * The planner would take buckets away as fast as `kv buckets move` brings them, and neither would finish. So the leader remembers the requested master of each
- * bucket, and balances with the other buckets.
+ * Remembers where operators want buckets while the leader balances. The map shows that a node has more than its share,
+ * but not that an operator asked for it. The planner would take buckets away as fast as `kv buckets move` brings them,
+ * and neither would finish. So the leader remembers the requested master of each bucket, and balances with the other
+ * buckets.
  *
- * This is in the leader's memory, not in the cluster map. A new leader starts without it, so a caller that waits for an order repeats it (cli/buckets/move.ts,
- * commands/cluster/cluster-move.ts). An order expires shortly after the balancing ends, or when a newer one replaces it.
+ * This is in the leader's memory, not in the cluster map. A new leader starts without it, so a caller that waits for an
+ * order repeats it (cli/buckets/move.ts, commands/cluster/cluster-move.ts). An order expires shortly after the
+ * balancing ends, or when a newer one replaces it.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'
@@ -22,7 +24,10 @@ export class OperatorOrders {
   /** Monotonic ms; null: not counted yet. */
   #keptUntil: number | null = null
 
-  /** Somebody else than the planner proposes this; whether it holds does not matter: a bucket that is there already shall stay there. */
+  /**
+   * Somebody else than the planner proposes this; whether it holds does not matter: a bucket that is there already
+   * shall stay there.
+   */
   note(entry: MapEntry, map: ClusterMap): void {
     if (entry.type === 'rebalance') this.#forget()
     if (entry.type !== 'target') return

@@ -23,7 +23,10 @@ export class Orders {
     return this.#buckets.has(type)
   }
 
-  /** A bucket that has its order gets no other kind in the same plan: what comes next depends on what becomes of the first. */
+  /**
+   * A bucket that has its order gets no other kind in the same plan: what comes next depends on what becomes of the
+   * first.
+   */
   has(bucket: number): boolean {
     return this.#isOrdered[bucket] === 1
   }

@@ -1,23 +1,28 @@
 /**
- * The planner computes the entries that bring the cluster map closer to its goal. It is a pure function that the Raft leader calls repeatedly. All work in
- * progress is in the map, so any leader can continue where another stopped.
+ * The planner computes the entries that bring the cluster map closer to its goal. It is a pure function that the Raft
+ * leader calls repeatedly. All work in progress is in the map, so any leader can continue where another stopped.
  *
- *   goal      each bucket has min(replicas + 1, usable nodes) copies, all on usable nodes (neither down, leaving nor voter-only);
- *             in different zones where possible (zones.ts); each usable node has as many copies and masters as the others, or one
- *             more, where zones permit, but fewer if it has heavy buckets (heavy-buckets.ts); a leaving node has nothing
- *   always    orders for leaving nodes are cancelled; surplus copies are dropped; missing copies are made, and those that share a zone moved apart;
- *             leaving nodes give up their masters, then their copies (which are replaced first); a leaving node that is empty is removed
- *   balance   copies, then masters. Only while the map asks for it, so that what an operator moved by hand stays in place. Buckets that an
- *             operator moves meanwhile are left alone (operator-orders.ts)
- *   memory    a copy goes only to a node that has room for it (memory-budget.ts). Without room, buckets keep fewer copies (shortage.ts)
+ *   goal      each bucket has min(replicas + 1, usable nodes) copies, all on usable nodes (neither down, leaving nor
+ *             voter-only); in different zones where possible (zones.ts); each usable node has as many copies and
+ *             masters as the others, or one more, where zones permit, but fewer if it has heavy buckets
+ *             (heavy-buckets.ts); a leaving node has nothing
+ *   always    orders for leaving nodes are cancelled; surplus copies are dropped; missing copies are made, and those
+ *             that share a zone moved apart; leaving nodes give up their masters, then their copies (which are replaced
+ *             first); a leaving node that is empty is removed
+ *   balance   copies, then masters. Only while the map asks for it, so that what an operator moved by hand stays in
+ *             place. Buckets that an operator moves meanwhile are left alone (operator-orders.ts)
+ *   memory    a copy goes only to a node that has room for it (memory-budget.ts). Without room, buckets keep fewer
+ *             copies (shortage.ts)
  *
  * A bucket whose only copy is on a node that is down is left alone: nothing can be done without its data.
  *
- * Why it terminates: an order is given only for what is neither done nor in progress, and the counts include moves in progress (survey.ts). A copy moves only
- * from a node with too many to one with too few, and a surplus copy is taken from a node with too many. So the total surplus falls with each batch. Masters
- * move afterwards, and change no copies. Copies in different zones never move back into one.
+ * Why it terminates: an order is given only for what is neither done nor in progress, and the counts include moves in
+ * progress (survey.ts). A copy moves only from a node with too many to one with too few, and a surplus copy is taken
+ * from a node with too many. So the total surplus falls with each batch. Masters move afterwards, and change no copies.
+ * Copies in different zones never move back into one.
  *
- * copies.ts and masters.ts give the orders, manual-moves.ts those of an operator, and absences.ts those for nodes that restart.
+ * copies.ts and masters.ts give the orders, manual-moves.ts those of an operator, and absences.ts those for nodes that
+ * restart.
  */
 import {assert} from '../../../base/assert.ts'
 import {hasAbsences, planAbsences} from './absences.ts'
@@ -38,7 +43,10 @@ export {describeBalance, planMove} from './manual-moves.ts'
 export interface PlanOptions {
   /** Buckets with a copy or a master on the way to one node at once, at most. */
   readonly moving: number
-  /** Who shall be master of a bucket because an operator wants it, by member index; NO_NODE: whoever suits the balance. Null: nothing is wanted. */
+  /**
+   * Who shall be master of a bucket because an operator wants it, by member index; NO_NODE: whoever suits the balance.
+   * Null: nothing is wanted.
+   */
   readonly homes?: Uint8Array | null
   /** Who still has some past of a bucket, and so can have a copy for little; null: nobody. */
   readonly formers?: Formers | null
@@ -49,8 +57,8 @@ export interface PlanOptions {
 }
 
 /**
- * The next entries towards the goal; none when it is reached, or while all that can be done is under way. In the moment when nothing is left
- * to do and the map is still balancing: the one entry `balanced`.
+ * The next entries towards the goal; none when it is reached, or while all that can be done is under way. In the moment
+ * when nothing is left to do and the map is still balancing: the one entry `balanced`.
  */
 export function plan(map: ClusterMap, options: PlanOptions): MapEntry[] {
   const {survey, orders, returns, shortage} = draft(map, options)
@@ -66,7 +74,10 @@ export function plan(map: ClusterMap, options: PlanOptions): MapEntry[] {
   return [{type: 'balanced', revision: map.revision}]
 }
 
-/** The copies that stay missing for lack of memory; null if there are none, or while the planner still has something to try. */
+/**
+ * The copies that stay missing for lack of memory; null if there are none, or while the planner still has something to
+ * try.
+ */
 export function shortageOf(map: ClusterMap, options: PlanOptions): Shortage | null {
   return draft(map, options).shortage
 }

@@ -1,13 +1,16 @@
 /**
- * Makes the planner prefer cheap copies. While a node that restarted with its disk has too few copies, it gets the buckets of which it has older data
- * (former-copies.ts). This file does not decide how many it gets.
+ * Makes the planner prefer cheap copies. While a node that restarted with its disk has too few copies, it gets the
+ * buckets of which it has older data (former-copies.ts). This file does not decide how many it gets.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'
 import type {Orders} from './orders.ts'
 import type {Survey} from './survey.ts'
 
-/** The node that had the bucket and has too few copies, for one in place of that of `from`; NO_NODE: nobody. `hasRoom`: it can take it now. */
+/**
+ * The node that had the bucket and has too few copies, for one in place of that of `from`; NO_NODE: nobody. `hasRoom`:
+ * it can take it now.
+ */
 export function returner(survey: Survey, bucket: number, from = NO_NODE, hasRoom = false): number {
   const {formers, map, zones, usable, surplus, room} = survey
   if (!formers) return NO_NODE
@@ -21,8 +24,8 @@ export function returner(survey: Survey, bucket: number, from = NO_NODE, hasRoom
 }
 
 /**
- * Calls `balance` while nodes that had buckets of which something is under way take nothing else: these may come back to them when that has ended. Something is under way
- * then, so the planner is asked again.
+ * Calls `balance` while nodes that had buckets of which something is under way take nothing else: these may come back
+ * to them when that has ended. Something is under way then, so the planner is asked again.
  */
 export function keepingRoom(survey: Survey, orders: Orders, balance: () => void): void {
   const {room} = survey

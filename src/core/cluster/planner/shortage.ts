@@ -1,8 +1,9 @@
 /**
- * The planner's orders when memory is short. Ordinary copying fills a node up to MEMORY_COPY_SHARE of its limit. When that has come to rest and copies are still
- * missing, the planner goes on in this order:
+ * The planner's orders when memory is short. Ordinary copying fills a node up to MEMORY_COPY_SHARE of its limit. When
+ * that has come to rest and copies are still missing, the planner goes on in this order:
  *
- *   1  it fills nodes up to MEMORY_NEEDED_SHARE: for last copies of leaving nodes, and for replicas if all missing ones then fit
+ *   1  it fills nodes up to MEMORY_NEEDED_SHARE: for last copies of leaving nodes, and for replicas if all missing ones
+ *      then fit
  *   2  it makes the copies that may overflow a node (`MemoryBudget.mayOverflow`)
  *   3  it takes the replicas of leaving nodes away without replacing them
  *
@@ -69,8 +70,8 @@ function placeMissing(survey: Survey, orders: Orders): void {
 }
 
 /**
- * Step 3. The map refuses a `drop` that leaves too few copies, so these are `out-of-sync` entries in the name of the master. Nodes of all versions know
- * them, and they are void once the bucket has another master.
+ * Step 3. The map refuses a `drop` that leaves too few copies, so these are `out-of-sync` entries in the name of the
+ * master. Nodes of all versions know them, and they are void once the bucket has another master.
  */
 export function releaseLeaving(map: ClusterMap, buckets: readonly number[]): MapEntry[] {
   const isUsable = map.members.map((_, index) => map.isUsable(index))

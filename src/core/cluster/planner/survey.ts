@@ -1,9 +1,10 @@
 /**
- * The planner's counts for each node and each bucket, in typed arrays, taken in one pass over the cluster map. They include moves in progress: a copy that is
- * being made counts as a copy, and a target as the master. Each order updates the counts, so that nothing is ordered twice.
+ * The planner's counts for each node and each bucket, in typed arrays, taken in one pass over the cluster map. They
+ * include moves in progress: a copy that is being made counts as a copy, and a target as the master. Each order updates
+ * the counts, so that nothing is ordered twice.
  *
- * The same pass finds out which of the planner's other passes are needed. The planner runs up to forty times a second while buckets move, and most of its
- * passes look for rare cases.
+ * The same pass finds out which of the planner's other passes are needed. The planner runs up to forty times a second
+ * while buckets move, and most of its passes look for rare cases.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
@@ -192,8 +193,9 @@ export class Survey {
   }
 
   /**
-   * Decides how many copies each node shall have: floor or ceil of the mean, and ceil for those that have the most, so that as
-   * few as possible move. The one choice that is left when loads are within one of each other is the one that moves nothing.
+   * Decides how many copies each node shall have: floor or ceil of the mean, and ceil for those that have the most, so
+   * that as few as possible move. The one choice that is left when loads are within one of each other is the one that
+   * moves nothing.
    */
   setGoals(): void {
     for (const {nodes, copies} of this.#pools) {
@@ -203,7 +205,10 @@ export class Survey {
     }
   }
 
-  /** True if the node has the memory for a copy of the bucket. Ask this last: a no counts as a shortage. shortage.ts replaces the rule for its passes. */
+  /**
+   * True if the node has the memory for a copy of the bucket. Ask this last: a no counts as a shortage. shortage.ts
+   * replaces the rule for its passes.
+   */
   hasMemory = (index: number, bucket: number): boolean => {
     if (!this.memory || this.memory.fits(index, bucket)) return true
     this.memory.isDenied = true

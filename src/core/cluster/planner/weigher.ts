@@ -1,8 +1,10 @@
 /**
- * A master estimates the sizes of its buckets in rounds (bucket-sizes.ts), and proposes the entry `weights` when the map is wrong about a heavy one.
+ * A master estimates the sizes of its buckets in rounds (bucket-sizes.ts), and proposes the entry `weights` when the
+ * map is wrong about a heavy one.
  *
- * The map follows slowly, so that a queue that fills and drains keeps the weight of its peaks. A weight rises when the bucket has grown by a quarter, and falls
- * when it has stayed below half for a while. While the leader balances, only new heavy buckets are reported, so that its goal stays fixed.
+ * The map follows slowly, so that a queue that fills and drains keeps the weight of its peaks. A weight rises when the
+ * bucket has grown by a quarter, and falls when it has stayed below half for a while. While the leader balances, only
+ * new heavy buckets are reported, so that its goal stays fixed.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {BucketSizes} from './bucket-sizes.ts'
@@ -25,7 +27,10 @@ const WEIGH_PAUSE_MS_MAX = 60_000
 export const WEIGHT_FALL_MS = 60_000
 const RISE = 1.25
 const FALL = 0.5
-/** An empty bucket has its share of the requests and of the data to come: it counts for this part of the lightest heavy one. */
+/**
+ * An empty bucket has its share of the requests and of the data to come: it counts for this part of the lightest heavy
+ * one.
+ */
 const USUAL_SHARE_MIN = 1 / 1024
 
 export interface WeigherContext {

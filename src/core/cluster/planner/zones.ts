@@ -1,12 +1,14 @@
 /**
- * The planner's rules for zones (base/zone.ts): where a copy may go so that each bucket's copies stay apart, and how many copies each node should then have.
+ * The planner's rules for zones (base/zone.ts): where a copy may go so that each bucket's copies stay apart, and how
+ * many copies each node should then have.
  *
  *   rule     a bucket's copies are in as many zones as there are copies, or zones with usable nodes
  *   adding   a new copy goes to a zone where the bucket has none, if there is one
  *   dropping a copy that shares its zone with another is dropped first
  *
- * So copies that are apart stay apart, each step brings a bucket closer to the rule, and no step is undone. The rule takes priority over an even load: with one
- * node in one zone and three in another, the single node has a copy of every bucket.
+ * So copies that are apart stay apart, each step brings a bucket closer to the rule, and no step is undone. The rule
+ * takes priority over an even load: with one node in one zone and three in another, the single node has a copy of every
+ * bucket.
  */
 import {zoneOf} from '../../../base/zone.ts'
 import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
@@ -56,7 +58,10 @@ export class Zones {
     return new Zones(map, usable, [...byName.values()])
   }
 
-  /** Looks at the copies of a bucket, those under way included. `but`: the index of one that does not count; `gone`: bits of places that do not. */
+  /**
+   * Looks at the copies of a bucket, those under way included. `but`: the index of one that does not count; `gone`:
+   * bits of places that do not.
+   */
   look(bucket: number, but: number, gone = 0): void {
     const {inSync, syncing} = this.#map
     this.#copies.fill(0, 0, this.#nodes.length)
@@ -96,8 +101,9 @@ export class Zones {
   }
 
   /**
-   * Who shares how many copies. Evenly over all nodes, but a zone has no more than one of each bucket (`served`) while there are zones enough for all copies, and
-   * no fewer if there are not: those that would be beyond that have just so many, and the others share the rest.
+   * Who shares how many copies. Evenly over all nodes, but a zone has no more than one of each bucket (`served`) while
+   * there are zones enough for all copies, and no fewer if there are not: those that would be beyond that have just so
+   * many, and the others share the rest.
    */
   pools(copies: number, served: number, wanted: number): Pool[] {
     const isCapped = this.#nodes.length >= wanted

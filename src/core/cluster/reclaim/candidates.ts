@@ -1,10 +1,10 @@
 /**
- * Takes random samples of the keys that this node may evict from some of its buckets. It draws a bucket by its number of keys, then a key of that
- * bucket, so replicas of other nodes' buckets cost nothing however large they are.
+ * Takes random samples of the keys that this node may evict from some of its buckets. It draws a bucket by its number
+ * of keys, then a key of that bucket, so replicas of other nodes' buckets cost nothing however large they are.
  *
- * Where few keys have an expiry, a volatile policy meets too few of them that way. It then looks in the expiry wheel. Replicas and hash fields may
- * hide the keys there too, so the last resort is to scan a bucket. The keys of a restore may hide the others
- * under any policy.
+ * Where few keys have an expiry, a volatile policy meets too few of them that way. It then looks in the expiry wheel.
+ * Replicas and hash fields may hide the keys there too, so the last resort is to scan a bucket. The keys of a restore
+ * may hide the others under any policy.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {isFresh} from './receipt-age.ts'

@@ -1,7 +1,8 @@
 /**
  * The two messages of shared-eviction.ts. All fields are float64, little-endian.
  *
- *   EVICT     serial, samples, bytes, rank                     evict this much from the buckets that I replicate; no samples: only describe them
+ *   EVICT     serial, samples, bytes, rank                     evict this much from the buckets that I replicate; no
+ *                                                              samples: only describe them
  *   EVICTED   serial, freedBytes, order, keyCount, ranks...    done, and this is what is left
  */
 

@@ -1,9 +1,10 @@
 /**
- * Makes room when memory is full. As in Redis, the coldest key of a small sample is evicted; the delete is replicated like any other. A node never
- * evicts from its replicas of other nodes' buckets. While their masters have keys to evict, shared-eviction.ts decides which node evicts how much.
+ * Makes room when memory is full. As in Redis, the coldest key of a small sample is evicted; the delete is replicated
+ * like any other. A node never evicts from its replicas of other nodes' buckets. While their masters have keys to
+ * evict, shared-eviction.ts decides which node evicts how much.
  *
- * One call does a bounded amount of work. The rest, such as freeing a large hash or reaching a lowered limit, goes on in the background. Writes are
- * let through meanwhile, as in Redis: each of them makes more room than it takes.
+ * One call does a bounded amount of work. The rest, such as freeing a large hash or reaching a lowered limit, goes on
+ * in the background. Writes are let through meanwhile, as in Redis: each of them makes more room than it takes.
  */
 import {Candidates} from './candidates.ts'
 import {BY_FREQUENCY, POLICIES, rankOf, type MaxMemoryPolicy, type Policy} from './policy.ts'
@@ -17,8 +18,8 @@ import type {Client, WritePause} from '../clients.ts'
 const ROOM_BUDGET = 2048
 const EVICTION_COST = 8
 /**
- * While a helper is late, a write evicts only enough for itself, and nothing is evicted in the background. Otherwise one slow answer would cost this
- * node all its hot keys, to make room for a replica of cold ones.
+ * While a helper is late, a write evicts only enough for itself, and nothing is evicted in the background. Otherwise
+ * one slow answer would cost this node all its hot keys, to make room for a replica of cold ones.
  */
 const LATE_BUDGET = 2 * EVICTION_COST
 /** Freed per round when a large hash waits to be freed: it counts as used until then. */
@@ -86,7 +87,9 @@ export class Eviction {
     return this.#pause.isOn
   }
 
-  /** True above the limit, and where there is none: when no more memory can be addressed. False while writes are paused. */
+  /**
+   * True above the limit, and where there is none: when no more memory can be addressed. False while writes are paused.
+   */
   get isOver(): boolean {
     if (this.#pause.isOn) return false
     return (this.maxBytes > 0 && this.excessBytes > 0) || this.#effects.keyspace.memory.isNearlyFull
@@ -113,7 +116,10 @@ export class Eviction {
     return this.#free(this.helpers?.isLate ? LATE_BUDGET : ROOM_BUDGET) >= 0 || this.isShared
   }
 
-  /** Frees and evicts about `budget` nodes' worth until memory is below the limit; returns what is left, -1 if it cannot go on. */
+  /**
+   * Frees and evicts about `budget` nodes' worth until memory is below the limit; returns what is left, -1 if it cannot
+   * go on.
+   */
   work(budget: number): number {
     this.helpers?.work()
     return this.helpers?.isLate ? -1 : this.#free(budget)

@@ -1,8 +1,10 @@
 /**
- * Active expiry: deletes expired keys in steps. A key or part that is read first is deleted at that read. Either way the master decides, and writes a delete
- * record. Parked keys are not deleted, because a job is working on them. Nothing is deleted while writes are paused.
+ * Active expiry: deletes expired keys in steps. A key or part that is read first is deleted at that read. Either way
+ * the master decides, and writes a delete record. Parked keys are not deleted, because a job is working on them.
+ * Nothing is deleted while writes are paused.
  *
- * Keys expire by the wall clock, as in Redis. Replicas, savefiles and logs store an absolute time. Nothing else depends on that clock.
+ * Keys expire by the wall clock, as in Redis. Replicas, savefiles and logs store an absolute time. Nothing else depends
+ * on that clock.
  */
 import {TYPE_PART, isLarge, keyLength, keyOffset, ownerOf, pageBytes, typeOf} from '../../storage/keyspace/node.ts'
 import type {Effects} from '../../storage/changes/effects.ts'

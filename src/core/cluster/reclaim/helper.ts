@@ -1,4 +1,7 @@
-/** A full node's state for one master of its replicas: that master's last offer, and whether an answer is outstanding (shared-eviction.ts). */
+/**
+ * A full node's state for one master of its replicas: that master's last offer, and whether an answer is outstanding
+ * (shared-eviction.ts).
+ */
 import {MESSAGE_EVICT} from '../peer/message.ts'
 import {encodeEvict, type Evicted, type Offer, type Quota} from './eviction-messages.ts'
 import {NO_QUOTA} from './quotas.ts'

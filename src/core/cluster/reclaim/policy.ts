@@ -29,7 +29,9 @@ export const POLICIES: Readonly<Record<MaxMemoryPolicy, Policy | null>> = {
   noeviction: null,
 }
 
-/** The key with the highest rank is evicted first. Ranks of different nodes can be compared if their order is the same. */
+/**
+ * The key with the highest rank is evicted first. Ranks of different nodes can be compared if their order is the same.
+ */
 export function rankOf({usage, memory}: Keyspace, order: number, node: number): number {
   if (order === BY_IDLE_TIME) return usage.idleSeconds(node)
   if (order === BY_FREQUENCY) return -usage.frequency(node)

@@ -1,7 +1,8 @@
 /**
- * Divides a round of eviction among nodes as if one server held all their keys. It samples the ranks of their offers, each offer as often as its
- * share of the keys, and the node with the coldest key of a sample wins that draw. So the colder side evicts more, and where keys rank alike, as
- * under the random policies, each side evicts in proportion to its keys.
+ * Divides a round of eviction among nodes as if one server held all their keys. It samples the ranks of their offers,
+ * each offer as often as its share of the keys, and the node with the coldest key of a sample wins that draw. So the
+ * colder side evicts more, and where keys rank alike, as under the random policies, each side evicts in proportion to
+ * its keys.
  */
 import type {Prng} from '../../../base/prng.ts'
 import type {Offer, Quota} from './eviction-messages.ts'

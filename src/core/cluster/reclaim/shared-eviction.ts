@@ -1,6 +1,7 @@
 /**
- * Evicts the coldest keys that a node holds, wherever their master is. A node cannot choose among its replicas' keys by itself: replicas see no
- * reads, and only a master may delete. So a nearly full node works in rounds with the masters of its replicas, its *helpers*:
+ * Evicts the coldest keys that a node holds, wherever their master is. A node cannot choose among its replicas' keys by
+ * itself: replicas see no reads, and only a master may delete. So a nearly full node works in rounds with the masters
+ * of its replicas, its *helpers*:
  *
  *   full node                                               helper
  *   divides the bytes by the offers (quotas.ts)
@@ -8,8 +9,8 @@
  *   applies the deletes                     <-- RECORDS --
  *   the round ends                          <-- EVICTED --  with a new offer
  *
- * Rounds begin a little below the limit, so writes rarely meet it. Those that do are parked until the round ends. If no helper has anything to evict,
- * the node evicts its own keys or refuses writes, like a node without replicas.
+ * Rounds begin a little below the limit, so writes rarely meet it. Those that do are parked until the round ends. If no
+ * helper has anything to evict, the node evicts its own keys or refuses writes, like a node without replicas.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'
@@ -63,7 +64,9 @@ export class SharedEviction implements Helpers {
   /** What writes may still add above the limit without waiting, and the memory in use at the last of them. */
   #creditBytes = 0
   #usedBytes = 0
-  /** As a helper: what each peer's replicas hold, the requests that are to be done, and the answers that are to be sent. */
+  /**
+   * As a helper: what each peer's replicas hold, the requests that are to be done, and the answers that are to be sent.
+   */
   readonly #candidates = new WeakMap<Link, Candidates>()
   readonly #requests = new Map<Link, Evict & {readonly index: number}>()
   readonly #answers = new Map<Link, Buffer>()
@@ -91,7 +94,10 @@ export class SharedEviction implements Helpers {
     return this.#excessBytes > 0 && this.#helpers.some((helper) => helper.isLate(now))
   }
 
-  /** After a round, writes may use half of what it freed. So they go on while a lowered limit is being reached, and memory still falls. */
+  /**
+   * After a round, writes may use half of what it freed. So they go on while a lowered limit is being reached, and
+   * memory still falls.
+   */
   parks(session: Client): boolean {
     const {usedBytes} = this.#engine.effects.keyspace.memory
     this.#creditBytes -= Math.max(0, usedBytes - this.#usedBytes)
@@ -116,7 +122,10 @@ export class SharedEviction implements Helpers {
     this.#freedBytes += answer.freedBytes
   }
 
-  /** Called at the end of each turn, when the links have the turn's records. It evicts nothing, because a client may be half served. */
+  /**
+   * Called at the end of each turn, when the links have the turn's records. It evicts nothing, because a client may be
+   * half served.
+   */
   flush(now: number): void {
     const gapMs = Math.min(now - this.#flushedAt, TURN_GAP_MS_MAX)
     this.#flushedAt = now
@@ -211,7 +220,8 @@ export class SharedEviction implements Helpers {
       this.#candidates.set(link, candidates)
       const freedBytes = link.isClosed || link.isBroken ? 0 : eviction.evict(candidates, request)
       const offer = eviction.offer(candidates)
-      // An empty offer would make the peer evict its own hot keys, although the cold ones here are free again in a moment.
+      // An empty offer would make the peer evict its own hot keys, although the cold ones here are free again in a
+      // moment.
       if (freedBytes === 0 && offer.ranks.length === 0 && candidates.isHindered) {
         this.#retryAt = this.#host.now() + RETRY_MS
         continue
@@ -221,7 +231,10 @@ export class SharedEviction implements Helpers {
     }
   }
 
-  /** An answer must not overtake its deletes, or the peer would ask for the same bytes again. They may wait behind a large group in a lane. */
+  /**
+   * An answer must not overtake its deletes, or the peer would ask for the same bytes again. They may wait behind a
+   * large group in a lane.
+   */
   #sendAnswers(): void {
     for (const [link, answer] of this.#answers) {
       const [bucket = -1] = link.lanes.sending

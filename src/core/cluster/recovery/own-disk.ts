@@ -1,10 +1,11 @@
 /**
- * Manages this node's own log (replication/journal.ts) for the cluster: when it is written, what was loaded from it, and what happens to the node's buckets
- * while the disk fails.
+ * Manages this node's own log (replication/journal.ts) for the cluster: when it is written, what was loaded from it,
+ * and what happens to the node's buckets while the disk fails.
  *
- *   fails   the log writes nothing --> shortly after, the node proposes `disk`: the planner moves its buckets away, as for a leaving node
- *           with `always`, writes wait for that; if no node takes over, writes that would reach no disk are refused
- *           with `everysec`, a bucket that loses its last other disk makes writes wait for one more try of this disk
+ *   fails   the log writes nothing --> shortly after, the node proposes `disk`: the planner moves its buckets away, as
+ *           for a leaving node with `always`, writes wait for that; if no node takes over, writes that would reach no
+ *           disk are refused with `everysec`, a bucket that loses its last other disk makes writes wait for one more
+ *           try of this disk
  *   works   the log catches up --> everything is on disk: the node reports that in the map, and buckets come back
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
@@ -25,7 +26,10 @@ import type {Kept} from './recovery.ts'
 import type {MemberInfo} from '../map/member.ts'
 import type {ClusterEngine} from '../engine-port.ts'
 
-/** A node's own disk that fails for longer costs it its buckets; and with `everysec` changes that are on no other disk are refused then. */
+/**
+ * A node's own disk that fails for longer costs it its buckets; and with `everysec` changes that are on no other disk
+ * are refused then.
+ */
 export const DISK_GRACE_MS = 1_000
 /** With `always`, writes wait while other nodes take the buckets. They are refused if none has left for so long. */
 const RELIEF_MS = 5_000
@@ -158,8 +162,9 @@ export class OwnDisk {
   }
 
   /**
-   * Proposes what the map is to say of this disk until it does. Not of a node that nobody could relieve: it would have to be written to the same disk. `isMute`: the
-   * agreed log is not written either, and each step of a move reaches this node late. With `everysec` it stays then, since others have its changes on their disks.
+   * Proposes what the map is to say of this disk until it does. Not of a node that nobody could relieve: it would have
+   * to be written to the same disk. `isMute`: the agreed log is not written either, and each step of a move reaches
+   * this node late. With `everysec` it stays then, since others have its changes on their disks.
    */
   tick(
     map: ClusterMap,

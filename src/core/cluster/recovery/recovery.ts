@@ -1,11 +1,13 @@
 /**
  * The leader's choice of each bucket's master, after processes have restarted with data on disk (returning-members.ts).
  *
- *   each recovering node reports its positions (HELD) ... all copies of all buckets are back, or the wait is over --> `recovered`
+ *   each recovering node reports its positions (HELD) ... all copies of all buckets are back, or the wait is over -->
+ *   `recovered`
  *
- * The most advanced copy wins. With `always`, any in-sync copy has every acknowledged change, and the leader waits for the others only to avoid copying them
- * again. With `everysec`, a missing node may have up to a second more, so the leader waits longer. It also waits while a node is making progress reading its
- * log, but not for one that an empty node has replaced. A returned copy that is behind the winner leaves the in-sync set, because it could otherwise be
+ * The most advanced copy wins. With `always`, any in-sync copy has every acknowledged change, and the leader waits for
+ * the others only to avoid copying them again. With `everysec`, a missing node may have up to a second more, so the
+ * leader waits longer. It also waits while a node is making progress reading its log, but not for one that an empty
+ * node has replaced. A returned copy that is behind the winner leaves the in-sync set, because it could otherwise be
  * promoted next.
  */
 import {BUCKET_COUNT, RETURN_EVERYSEC_MS} from '../../../constants.ts'
@@ -17,9 +19,15 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {Position} from '../peer/message.ts'
 
-/** After all copies of a bucket died, one that is back with everything waits so long for the others: they are spared a new copy. */
+/**
+ * After all copies of a bucket died, one that is back with everything waits so long for the others: they are spared a
+ * new copy.
+ */
 export const RETURN_ALWAYS_MS = 1_000
-/** One that may lack the last second waits RETURN_EVERYSEC_MS, and longer for one that is still reading its log, if it has come further within this. */
+/**
+ * One that may lack the last second waits RETURN_EVERYSEC_MS, and longer for one that is still reading its log, if it
+ * has come further within this.
+ */
 const RETURN_READING_MS = 5_000
 
 /** What a process that asks to be let in has on its disk. */
@@ -118,7 +126,10 @@ export class Recovery {
   }
 }
 
-/** The members that share a bucket with one that is back, and are not back themselves. It runs with every tick of the wait, so it allocates little. */
+/**
+ * The members that share a bucket with one that is back, and are not back themselves. It runs with every tick of the
+ * wait, so it allocates little.
+ */
 function missingCopies({inSync, members}: ClusterMap, back: readonly Member[]): Member[] {
   if (back.length === 0) return []
   const isBack = new Uint8Array(NO_NODE + 1)
@@ -133,7 +144,10 @@ function missingCopies({inSync, members}: ClusterMap, back: readonly Member[]): 
   return members.filter((member) => member !== null).filter(({index}) => shares[index] === 1 && isBack[index] === 0)
 }
 
-/** An empty node runs at its address, so its disk is lost. One that has copies may only have got the address, as pods do. */
+/**
+ * An empty node runs at its address, so its disk is lost. One that has copies may only have got the address, as pods
+ * do.
+ */
 function isReplaced({members, inSync}: ClusterMap, missing: Member, isHeard: (member: Member) => boolean): boolean {
   return members.some(
     (other) => other !== null && sameAddress(other, missing) && isHeard(other) && !inSync.includes(other.index),

@@ -1,6 +1,7 @@
 /**
- * Keeps the latest records of all local buckets, as they were sent or received. A data-log node or a restarted node catches up from them, if it has not missed
- * too much. Replicas keep a backlog too, because they are asked once the master dies. The records are in chunks, and the oldest chunk is reused first.
+ * Keeps the latest records of all local buckets, as they were sent or received. A data-log node or a restarted node
+ * catches up from them, if it has not missed too much. Replicas keep a backlog too, because they are asked once the
+ * master dies. The records are in chunks, and the oldest chunk is reused first.
  *
  * Writing costs one copy of the bytes. The index of each bucket's records (record-index.ts) is built on demand.
  */
@@ -74,7 +75,10 @@ export class Backlog {
     if (bytesOf(rows) <= BACKLOG_PUSH_BYTES_MAX) for (const row of rows) this.push(row)
   }
 
-  /** To be called before `pick` until it returns true, so that no step is long: looks where records lie, in some of the chunks. */
+  /**
+   * To be called before `pick` until it returns true, so that no step is long: looks where records lie, in some of the
+   * chunks.
+   */
   prepare(): boolean {
     const unknown = this.#chunks.filter(({index}) => index === null)
     for (const chunk of unknown.slice(0, CHUNKS_PER_STEP)) this.#indexOf(chunk)
@@ -89,8 +93,9 @@ export class Backlog {
   }
 
   /**
-   * Adds these records to those that `take` will give, in order; returns their bytes, or -1 if they are not all there or have more than `bytesMax`: then none is
-   * added. `epoch`: they are to be given as if they had been made in this one.
+   * Adds these records to those that `take` will give, in order; returns their bytes, or -1 if they are not all there
+   * or have more than `bytesMax`: then none is added. `epoch`: they are to be given as if they had been made in this
+   * one.
    */
   pick(span: Span, bytesMax: number, epoch?: number): number {
     const found = this.#find(span, bytesMax)
@@ -99,8 +104,8 @@ export class Backlog {
   }
 
   /**
-   * As `pick`, for a span of any length: adds its next whole groups, up to about a chunk beyond `bytesMax`. `firstChunk`: from the last call's result, or 0.
-   * Returns null if a record is missing.
+   * As `pick`, for a span of any length: adds its next whole groups, up to about a chunk beyond `bytesMax`.
+   * `firstChunk`: from the last call's result, or 0. Returns null if a record is missing.
    */
   pickNext(span: Span, firstChunk: number, bytesMax: number, epoch: number): (Progress & {bytes: number}) | null {
     const {bucket, from, to, epochOf} = span

@@ -1,16 +1,18 @@
 /**
- * Lets a node that restarted with its disk catch up, since it already has most of the data. The copier (copier.ts) asks any process that is not its node's
- * first incarnation:
+ * Lets a node that restarted with its disk catch up, since it already has most of the data. The copier (copier.ts) asks
+ * any process that is not its node's first incarnation:
  *
  *   WHERE (many buckets) ... PLACES      its position in each of them
- *   it is on our history (history.ts), and the backlog has the rest:  SYNC_RESUME, those records, then live ones; SYNC_END as after a snapshot
+ *   it is on our history (history.ts), and the backlog has the rest:  SYNC_RESUME, those records, then live ones;
+ *                                                                     SYNC_END as after a snapshot
  *   otherwise, or if it does not answer:                              a snapshot
  *
- * The records travel in windows. Meanwhile the bucket's new records go only to the backlog. The window that reaches its end switches to live records in the
- * same step, so there is no gap. If the backlog drops a record first, the peer gets a snapshot.
+ * The records travel in windows. Meanwhile the bucket's new records go only to the backlog. The window that reaches its
+ * end switches to live records in the same step, so there is no gap. If the backlog drops a record first, the peer gets
+ * a snapshot.
  *
- * The records are sent with the current epoch, so that the peer accepts them like live ones. A node at (epoch, seq) has what this master had at that seq, even
- * if that was before it became master.
+ * The records are sent with the current epoch, so that the peer accepts them like live ones. A node at (epoch, seq) has
+ * what this master had at that seq, even if that was before it became master.
  */
 import {SYNC_WINDOW_BYTES} from '../../../constants.ts'
 import {
@@ -89,8 +91,9 @@ export class CatchUp {
   }
 
   /**
-   * True if the peer has nothing of the bucket that could be gone on with, or will not say: an answer comes before the acknowledgement of its question, or is lost with the
-   * peer's stream. No clock decides: a busy peer would be given images, and be busier.
+   * True if the peer has nothing of the bucket that could be gone on with, or will not say: an answer comes before the
+   * acknowledgement of its question, or is lost with the peer's stream. No clock decides: a busy peer would be given
+   * images, and be busier.
    */
   needsSnapshot({askedAt, place}: Asked, link: Link | null): boolean {
     if (place !== null) return place.positionEpoch === 0
@@ -98,8 +101,9 @@ export class CatchUp {
   }
 
   /**
-   * Gives the peer one window of what it lacks of these copies; all that was executed must have been sent. Returns those that now have everything. The others
-   * wait for the next call, or need snapshots. `index`: up to which the agreed log is applied here.
+   * Gives the peer one window of what it lacks of these copies; all that was executed must have been sent. Returns
+   * those that now have everything. The others wait for the next call, or need snapshots. `index`: up to which the
+   * agreed log is applied here.
    */
   give<T extends Asked>(link: Link, copies: readonly T[], index: number): readonly T[] {
     const begun: Position[] = []
@@ -127,7 +131,9 @@ export class CatchUp {
     return complete
   }
 
-  /** Picks the next records after this place. Null: the place is on another history, or the backlog no longer has them. */
+  /**
+   * Picks the next records after this place. Null: the place is on another history, or the backlog no longer has them.
+   */
   #pick({bucket, epoch, positionEpoch, seq}: Position, progress: Progress | null): (Progress & {bytes: number}) | null {
     const history = this.#history
     const to = this.#effects.seq[bucket]!

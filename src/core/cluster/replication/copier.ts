@@ -1,18 +1,21 @@
 /**
- * Copies buckets to peers, at the pace of copy-pace.ts. Each peer gets one bucket after another, and a large bucket takes turns with the others:
+ * Copies buckets to peers, at the pace of copy-pace.ts. Each peer gets one bucket after another, and a large bucket
+ * takes turns with the others:
  *
  *   SYNC_BEGIN, then the snapshot in steps between the bucket's live records, SYNC_END ... acknowledged -> in sync
  *
- * SYNC_END costs the peer a sync of its disk, and the cluster an entry of the Raft log. So while more buckets follow, several end together.
+ * SYNC_END costs the peer a sync of its disk, and the cluster an entry of the Raft log. So while more buckets follow,
+ * several end together.
  *
  * A peer that has older data of the bucket may get only what it lacks, instead of the snapshot (catch-up.ts).
  *
- * Everything travels in one stream, so it arrives in the order in which it happened. After any failure (a gap, a lost stream, a change of peer) the copy starts
- * over. Nothing relies on it before the cluster map lists it.
+ * Everything travels in one stream, so it arrives in the order in which it happened. After any failure (a gap, a lost
+ * stream, a change of peer) the copy starts over. Nothing relies on it before the cluster map lists it.
  *
- * A broken connection is not such a failure: the link keeps unacknowledged packets, and the snapshot waits for the window. So copying continues while the map
- * wants it and the link has room for the live records. A replica of a heavy bucket that fell out of sync keeps *following* in the same way, and needs no
- * snapshot. When it has caught up, SYNC_RESUME makes it check that it is at the master's position, and SYNC_END follows.
+ * A broken connection is not such a failure: the link keeps unacknowledged packets, and the snapshot waits for the
+ * window. So copying continues while the map wants it and the link has room for the live records. A replica of a heavy
+ * bucket that fell out of sync keeps *following* in the same way, and needs no snapshot. When it has caught up,
+ * SYNC_RESUME makes it check that it is at the master's position, and SYNC_END follows.
  */
 import {SYNC_WINDOW_BYTES} from '../../../constants.ts'
 import {RecordWriter} from '../../../record/codec.ts'
@@ -80,7 +83,10 @@ export interface CopierContext {
   catchUp(index: number): CatchUp | null
   /** There is something to send again. */
   requestWork(): void
-  /** A count that rises while clients use this node, as master or as replica. Absent: the pace is the same with and without clients. */
+  /**
+   * A count that rises while clients use this node, as master or as replica. Absent: the pace is the same with and
+   * without clients.
+   */
   activity?(): number
   now(): number
 }
@@ -205,9 +211,9 @@ export class Copier {
   }
 
   /**
-   * Something was acknowledged: which copies are whole now? In two steps. When the image is there the peer begins to count; but
-   * changes that were acknowledged without it while the image travelled may still be on their way, and until it has those, too, it
-   * must not be called in sync: the simulator's seed 56 lost a write there.
+   * Something was acknowledged: which copies are whole now? In two steps. When the image is there the peer begins to
+   * count; but changes that were acknowledged without it while the image travelled may still be on their way, and until
+   * it has those, too, it must not be called in sync: the simulator's seed 56 lost a write there.
    */
   progress(): void {
     if (this.#copies.size + this.#endings.size === 0) return

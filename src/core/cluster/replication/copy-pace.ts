@@ -1,9 +1,10 @@
 /**
- * How fast a master sends snapshots to its peers. Without clients it sends as fast as the peer takes them. While clients are active it
- * takes a quarter of the time and keeps little on the way, because their replicated writes queue behind it.
+ * How fast a master sends snapshots to its peers. Without clients it sends as fast as the peer takes them. While
+ * clients are active it takes a quarter of the time and keeps little on the way, because their replicated writes queue
+ * behind it.
  *
- * A copy never starves. A rest is at most REST_MS_MAX long, and live records cannot close the window for good: whenever the peer has
- * acknowledged the last piece, another window may follow.
+ * A copy never starves. A rest is at most REST_MS_MAX long, and live records cannot close the window for good: whenever
+ * the peer has acknowledged the last piece, another window may follow.
  */
 import {SYNC_WINDOW_BYTES} from '../../../constants.ts'
 import type {Link} from '../peer/link.ts'
@@ -72,7 +73,10 @@ export class CopyPace {
     this.#flights.delete(link)
   }
 
-  /** The host says when a slice of background work began and ended. Returns after how many ms it is to offer the next one; 0: copying does not rest. */
+  /**
+   * The host says when a slice of background work began and ended. Returns after how many ms it is to offer the next
+   * one; 0: copying does not rest.
+   */
   worked(began: number, ended: number): number {
     if (this.#hasSent && this.#isPaced) {
       const from = Math.max(this.#restUntil, began - CREDIT_MS_MAX)

@@ -1,11 +1,12 @@
 /**
- * Finds out when changes are on the disks of this node and its replicas, for WAITAOF. Only with `--fsync always` does an acknowledgement say so.
+ * Finds out when changes are on the disks of this node and its replicas, for WAITAOF. Only with `--fsync always` does
+ * an acknowledgement say so.
  *
  *   FSYNC     number f64, loose   sync your log now, and tell me
  *   FSYNCED   number f64, loose   my log is durable as far as it was when that question came
  *
- * A master asks only after the replica has acknowledged the records, so that they are in its log. Its questions are numbered, and an answer holds
- * for all earlier ones too. A node that writes no log never answers.
+ * A master asks only after the replica has acknowledged the records, so that they are in its log. Its questions are
+ * numbered, and an answer holds for all earlier ones too. A node that writes no log never answers.
  */
 import {HEARTBEAT_MS} from '../../../constants.ts'
 import {MESSAGE_FSYNC, MESSAGE_FSYNCED} from '../peer/message.ts'
@@ -29,7 +30,10 @@ interface Question {
 export class DiskSyncs {
   readonly #owner: SyncOwner
   readonly #questions = new WeakMap<Link, Question>()
-  /** Of each peer, the question that waits for this node's disk. A later one is ignored meanwhile, and the peer repeats it. */
+  /**
+   * Of each peer, the question that waits for this node's disk. A later one is ignored meanwhile, and the peer repeats
+   * it.
+   */
   readonly #owed = new Map<Link, {readonly number: number; readonly mark: number}>()
   #number = 0
 

@@ -1,6 +1,7 @@
 /**
- * Limits the data that a node's own log has accepted but not yet made durable. Memory is faster than a disk, and the pending data is a second copy. It is
- * counted in portions, and each is synced when it is full. One large entry counts as one portion, so that it delays no other client.
+ * Limits the data that a node's own log has accepted but not yet made durable. Memory is faster than a disk, and the
+ * pending data is a second copy. It is counted in portions, and each is synced when it is full. One large entry counts
+ * as one portion, so that it delays no other client.
  *
  *   4 portions wait   snapshots wait, here and at the masters that send them
  *   6                 clients' writes and acknowledgements to masters wait; reads continue

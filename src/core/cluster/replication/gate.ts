@@ -1,14 +1,14 @@
 /**
- * Decides when a reply may be sent. Every in-sync replica must have acknowledged all data that the reply depends on (rules R3 and R6). The lease must also be
- * valid, which is checked after the value was read (R7).
+ * Decides when a reply may be sent. Every in-sync replica must have acknowledged all data that the reply depends on
+ * (rules R3 and R6). The lease must also be valid, which is checked after the value was read (R7).
  *
  *   execute ... touch(bucket)      the reply depends on these keys of this bucket, or on all of it
  *   end of the chunk: seal         nothing unacknowledged, lease good -> the replies go out as they are;
  *                                  else a barrier: the connection keeps them, and those behind them
  *   acknowledgements, leases       open barriers, in any order; a connection sends from the front
  *
- * A record that a replica refused, because there is a newer epoch, may or may not survive. The sessions that wait for it are disconnected, so that their
- * clients know that the outcome is unknown.
+ * A record that a replica refused, because there is a newer epoch, may or may not survive. The sessions that wait for
+ * it are disconnected, so that their clients know that the outcome is unknown.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {GroupCommit} from '../peer/group-commit.ts'
@@ -47,11 +47,16 @@ export class Gate {
   readonly #renewLease: (now: number) => void
   #barriers: Barrier[] = []
   #buckets: number[] = []
-  /** Of these the first `#touchedCount` count: an array that is emptied gives its room away, and each chunk would make it again. */
+  /**
+   * Of these the first `#touchedCount` count: an array that is emptied gives its room away, and each chunk would make
+   * it again.
+   */
   readonly #touched: number[] = []
   #touchedCount = 0
   #ticket = 0
-  /** Buckets that fell since anybody who waits was looked at, and whether all of their changes were acknowledged then. */
+  /**
+   * Buckets that fell since anybody who waits was looked at, and whether all of their changes were acknowledged then.
+   */
   readonly #fallen = new Map<number, boolean>()
   /** Their barriers are dropped together: a tunnel takes thousands of sessions with it. */
   readonly #gone = new Set<Client>()
@@ -95,7 +100,10 @@ export class Gate {
     if (length === 0 || this.#buckets[length - 1] !== bucket) this.#buckets.push(bucket)
   }
 
-  /** Others who change the bucket do not hold up who reads something else in it: with disks, or a large bucket, that would be nearly everybody. */
+  /**
+   * Others who change the bucket do not hold up who reads something else in it: with disks, or a large bucket, that
+   * would be nearly everybody.
+   */
   #ticketOfKeys(bucket: number, command: KeyPositions, request: Request): number {
     const effects = this.#effects
     const {buf, off, len} = request
@@ -133,8 +141,8 @@ export class Gate {
   }
 
   /**
-   * The replies of one session end here. Null: they may leave. Else they wait for the barrier. `now`: monotonic ms, read
-   * after the commands were executed.
+   * The replies of one session end here. Null: they may leave. Else they wait for the barrier. `now`: monotonic ms,
+   * read after the commands were executed.
    */
   seal(session: Client, now: number): Barrier | null {
     const count = this.#touchedCount
@@ -172,9 +180,10 @@ export class Gate {
   }
 
   /**
-   * This node is not the bucket's master any more. Cuts those off who wait for changes of it that are not acknowledged, since nobody knows
-   * what becomes of them, and those who wait for a lease with what they read in it: the next lease, which comes with the news
-   * of the new master, does not make an old value true (the simulator's seed 302). `isClean`: all changes are acknowledged.
+   * This node is not the bucket's master any more. Cuts those off who wait for changes of it that are not acknowledged,
+   * since nobody knows what becomes of them, and those who wait for a lease with what they read in it: the next lease,
+   * which comes with the news of the new master, does not make an old value true (the simulator's seed 302). `isClean`:
+   * all changes are acknowledged.
    *
    * It is done before any barrier is opened or added, for all buckets that fell: often they all fall at once.
    */

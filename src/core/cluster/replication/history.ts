@@ -1,8 +1,10 @@
 /**
- * Records where the recent epochs of each local bucket ended. An epoch belongs to one incarnation, so a position (epoch, seq) identifies one state of the
- * bucket. A copy is on our history if its epoch is one of ours and had not ended before its seq. Such a copy lacks only the later changes:
+ * Records where the recent epochs of each local bucket ended. An epoch belongs to one incarnation, so a position
+ * (epoch, seq) identifies one state of the bucket. A copy is on our history if its epoch is one of ours and had not
+ * ended before its seq. Such a copy lacks only the later changes:
  *
- *   here    epoch 5 up to seq 100, then 6 up to 200        (5, 90) and (6, 150) are on it; (5, 105) is not: its last five changes never were acknowledged
+ *   here    epoch 5 up to seq 100, then 6 up to 200        (5, 90) and (6, 150) are on it; (5, 105) is not: its last
+ *                                                          five changes never were acknowledged
  *
  * A position that is older than the recorded epochs counts as a different history.
  */

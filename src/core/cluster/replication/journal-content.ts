@@ -1,6 +1,7 @@
 /**
- * Loads a node's own log (journal.ts). Its entries are applied once, in order, as they are read. A bucket whose last snapshot is unfinished is incomplete, and
- * is discarded. A snapshot that only renews an older one changes nothing, finished or not. Entries before a bucket's last complete snapshot are skipped.
+ * Loads a node's own log (journal.ts). Its entries are applied once, in order, as they are read. A bucket whose last
+ * snapshot is unfinished is incomplete, and is discarded. A snapshot that only renews an older one changes nothing,
+ * finished or not. Entries before a bucket's last complete snapshot are skipped.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {bucketsWhere} from '../../../base/bucket-ranges.ts'
@@ -48,7 +49,10 @@ export class JournalContent {
     this.#replay = new Replay(effects)
   }
 
-  /** Returns what is wrong with the entry, or null. What earlier entries have deleted is freed first: a log may hold a large bucket several times. */
+  /**
+   * Returns what is wrong with the entry, or null. What earlier entries have deleted is freed first: a log may hold a
+   * large bucket several times.
+   */
   take(kind: number, body: Buffer, segment = 0): string | null {
     this.#effects.keyspace.collect(Number.MAX_SAFE_INTEGER)
     if (kind === LOG_RECORDS || kind === LOG_SNAPSHOT) {

@@ -1,4 +1,7 @@
-/** The snapshots that a node's own log (journal.ts) still has to write. A bucket that a long change holds is passed over, so that it delays no other. */
+/**
+ * The snapshots that a node's own log (journal.ts) still has to write. A bucket that a long change holds is passed
+ * over, so that it delays no other.
+ */
 import {RECORD_WRITER_KEEP_BYTES_MAX} from '../../../constants.ts'
 import {RecordWriter} from '../../../record/codec.ts'
 import {BucketSnapshot} from '../../storage/keyspace/bucket-snapshot.ts'
@@ -9,7 +12,10 @@ const STEP_BUDGET = 200
 /** Renewals that begin together, so that one entry announces them all. */
 const RENEWALS_MAX = 256
 
-/** Snapshots are written so many times as fast as changes, in bytes, or the log would grow for as long as clients are busy ... */
+/**
+ * Snapshots are written so many times as fast as changes, in bytes, or the log would grow for as long as clients are
+ * busy ...
+ */
 const PACE = 3
 /** ... but take at most so many times their budget in one turn. */
 const ROUNDS_MAX = 12

@@ -1,22 +1,28 @@
 /**
- * A node's own log, of the buckets that it holds as master or replica. It has the format of a data log (record/log-entry.ts).
+ * A node's own log, of the buckets that it holds as master or replica. It has the format of a data log
+ * (record/log-entry.ts).
  *
  *   as master   the turn's records, as they go to the replicas          as replica   what the master sends, as it is applied
- *   a bucket that is not in the log yet: IMAGE_BEGIN at once, so that no record precedes it; then its snapshot in steps, interleaved with its
- *   changes; IMAGE_END
- *   old files can be deleted once their buckets have new snapshots (`renew`). Until such a snapshot ends, the old one and the later changes apply
+ *   a bucket that is not in the log yet: SNAPSHOT_BEGIN at once, so that no record precedes it; then its snapshot in
+ *   steps, interleaved with its
+ *   changes; SNAPSHOT_END
+ *   old files can be deleted once their buckets have new snapshots (`renew`). Until such a snapshot ends, the old one
+ *   and the later changes apply
  *
  * What must be durable before what, by the mode of the cluster (ClusterMap.syncMode):
  *
- *   always     the change is on this disk before it is acknowledged, by a master to its client or by a replica to its master
- *   everysec   a bucket's complete snapshot is on disk before this node counts as a copy; changes follow within a second
+ *   always     the change is on this disk before it is acknowledged, by a master to its client or by a replica to its
+ *              master
+ *   everysec   a bucket's complete snapshot is on disk before this node counts as a copy; changes follow within a
+ *              second
  *   no         nothing is written
  *
  * The sink numbers its input, and reports by these numbers what is durable (`Cluster.logged`).
  *
- * While the disk fails (`fail`), nothing is written or buffered. With `always`, only what is already durable is acknowledged. With `everysec`, the node
- * continues as if it had no disk. When the disk works again (`resume`), each bucket's position in the log is compared with memory. The log continues if they
- * are equal, and otherwise gets a new snapshot.
+ * While the disk fails (`fail`), nothing is written or buffered. With `always`, only what is already durable is
+ * acknowledged. With `everysec`, the node continues as if it had no disk. When the disk works again (`resume`), each
+ * bucket's position in the log is compared with memory. The log continues if they are equal, and otherwise gets a new
+ * snapshot.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {bytesOf, joinRows} from '../../../record/frame-rows.ts'
@@ -76,12 +82,17 @@ export class Journal {
   readonly window: DiskWindow
   /** Buckets whose image is not durable, with its mark when that is known. */
   readonly #unsaved = new Map<number, number>()
-  /** Buckets of which masters were told less than they wait for: no copy is acknowledged until their images are durable. */
+  /**
+   * Buckets of which masters were told less than they wait for: no copy is acknowledged until their images are durable.
+   */
   readonly #owed = new Set<number>()
   #released = 0
   /** Buckets that are not here any more, and whose last complete snapshot must stay in the files. */
   readonly kept = new Set<number>()
-  /** Buckets that begin empty, and at which seq: they are whole there as soon as their beginning is written, though memory may be further by then. */
+  /**
+   * Buckets that begin empty, and at which seq: they are whole there as soon as their beginning is written, though
+   * memory may be further by then.
+   */
   readonly #empty = new Map<number, number>()
   /** Injected bugs. */
   acksEarly = false
@@ -126,7 +137,10 @@ export class Journal {
     }
   }
 
-  /** A write failed: what was appended and is not known to be durable counts as lost, whatever the system says of it later. */
+  /**
+   * A write failed: what was appended and is not known to be durable counts as lost, whatever the system says of it
+   * later.
+   */
   fail(): void {
     this.isBroken = true
     this.#lines = []
@@ -212,7 +226,9 @@ export class Journal {
     )
   }
 
-  /** Of these buckets there is only an old image, in files that are to go. Those that are not here any more need none. */
+  /**
+   * Of these buckets there is only an old image, in files that are to go. Those that are not here any more need none.
+   */
   renew(buckets: readonly number[]): void {
     if (this.isBroken) return
     for (const bucket of buckets) {
@@ -234,7 +250,10 @@ export class Journal {
     if (isOurs && this.mode === 'always') this.#unsaved.set(bucket, this.#mark + 1)
   }
 
-  /** What is here of the bucket is not continued. `isGone`: the log says so, and no restore takes its old state for the current one. */
+  /**
+   * What is here of the bucket is not continued. `isGone`: the log says so, and no restore takes its old state for the
+   * current one.
+   */
   forget(bucket: number, isGone = false): void {
     if (isGone && this.#isWriting && this.#state[bucket] !== OFF && !this.kept.has(bucket))
       this.#line(LOG_SNAPSHOT_BEGIN, bucket, SNAPSHOT_DROPPED)
@@ -246,7 +265,10 @@ export class Journal {
     this.#snapshots.stale.delete(bucket)
   }
 
-  /** The log's copy of the bucket outlasts `forget`, until `release` or a new complete snapshot. Its files cannot be deleted meanwhile. */
+  /**
+   * The log's copy of the bucket outlasts `forget`, until `release` or a new complete snapshot. Its files cannot be
+   * deleted meanwhile.
+   */
   keep(bucket: number): void {
     if (this.#state[bucket] === WHOLE) this.kept.add(bucket)
   }

@@ -2,16 +2,19 @@
  * A master's stream to one data-log node: for each of its buckets a snapshot if one is needed, and then every record.
  *
  *   OFF --we become master, or the log node appears---> ASKED --it is at our position--> FOLLOWING
- *                                                        --it is elsewhere--> COPYING --the snapshot is durable there--> FOLLOWING
- *                                                        --it is behind, and the backlog has the rest, sent with a second question--> RESUMED
- *   RESUMED --the answer to the first question--> ASKED_AGAIN --yes--> SETTLING --what came from the backlog is durable there--> FOLLOWING
+ *                                                        --it is elsewhere--> COPYING --the snapshot is durable
+ *                                                        there--> FOLLOWING
+ *                                                        --it is behind, and the backlog has the rest, sent with a
+ *                                                        second question--> RESUMED
+ *   RESUMED --the answer to the first question--> ASKED_AGAIN --yes--> SETTLING --what came from the backlog is durable
+ *   there--> FOLLOWING
  *                                                             --no--> COPYING
  *
- * A log node that misses nothing may still want a new snapshot, so that it can delete old segments. It gets it while it follows, after all buckets that miss
- * something.
+ * A log node that misses nothing may still want a new snapshot, so that it can delete old segments. It gets it while it
+ * follows, after all buckets that miss something.
  *
- * The bucket's records follow the question in the same stream, so none is missing if the answer is yes. If the log node cannot keep up, its link breaks
- * (peer/link.ts) and the feed starts over. The snapshots then contain what it missed.
+ * The bucket's records follow the question in the same stream, so none is missing if the answer is yes. If the log node
+ * cannot keep up, its link breaks (peer/link.ts) and the feed starts over. The snapshots then contain what it missed.
  */
 import {ACK_TIMEOUT_MS, BUCKET_COUNT, PROPOSAL_RETRY_MS, SYNC_WINDOW_BYTES} from '../../../constants.ts'
 import {MESSAGE_AGREE, MESSAGE_RECORDS, encodePositions} from '../peer/message.ts'
@@ -32,7 +35,10 @@ const LOG_LAZY_MS = 5
 const LOG_REACH_BYTES = 32 * 1024 * 1024
 /** ... and it gets no more than this. */
 const LOG_REST_BYTES_MAX = 16 * 1024 * 1024
-/** Images of buckets that a master sends to one data-log node without an answer. Each round waits for a disk, and most buckets are small; bytes have a limit of their own. */
+/**
+ * Images of buckets that a master sends to one data-log node without an answer. Each round waits for a disk, and most
+ * buckets are small; bytes have a limit of their own.
+ */
 const LOG_SNAPSHOTS_MAX = 1_024
 /** Bytes of snapshots on the way to an asynchronous data-log node. Each round takes a sync of its disk. */
 const LOG_WINDOW_BYTES = 4 * 1024 * 1024
@@ -194,7 +200,10 @@ export class LogFeed {
     if (this.#state[bucket] !== OFF) this.#copy(bucket)
   }
 
-  /** One that is late is not counted on any more, by agreement; if its link broke all begins again: what was on its way is lost. */
+  /**
+   * One that is late is not counted on any more, by agreement; if its link broke all begins again: what was on its way
+   * is lost.
+   */
   tick(link: Link, now: number): void {
     if (this.isOn && (link.isBroken || link.lateness(now) > ACK_TIMEOUT_MS)) {
       if (now - this.#gaveUpAt < PROPOSAL_RETRY_MS) return
@@ -217,7 +226,8 @@ export class LogFeed {
     this.#copier.pace.windowBytes = this.isOn ? SYNC_WINDOW_BYTES : LOG_WINDOW_BYTES
     this.#copier.progress()
     if (link) link.lazyMs = this.isOn ? 0 : LOG_LAZY_MS
-    // What came from the backlog carries no ticket: until it is on the disk there, the bucket is not followed (the simulator's seed 1383).
+    // What came from the backlog carries no ticket: until it is on the disk there, the bucket is not followed (the
+    // simulator's seed 1383).
     for (const [bucket, restAt] of this.#restAt) {
       if (this.#state[bucket] === SETTLING && link?.isAcked(restAt)) this.#follow(bucket)
     }

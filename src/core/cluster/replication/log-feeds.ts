@@ -1,9 +1,11 @@
 /**
- * A master's feeds (log-feed.ts), one for each data-log node. An asynchronous log node only receives (replica-sets.ts). A synchronous one that is counted on
- * (`Member.isLogOn` in the cluster map) holds up replies like an in-sync replica. Until it follows a bucket, no change of that bucket counts as acknowledged.
- * If it lags, a Raft entry stops masters from waiting for it.
+ * A master's feeds (log-feed.ts), one for each data-log node. An asynchronous log node only receives (replica-sets.ts).
+ * A synchronous one that is counted on (`Member.isLogOn` in the cluster map) holds up replies like an in-sync replica.
+ * Until it follows a bucket, no change of that bucket counts as acknowledged. If it lags, a Raft entry stops masters
+ * from waiting for it.
  *
- * A data-log node that stops stays a member, so masters keep a backlog for it. They also keep one for nodes that have their own logs.
+ * A data-log node that stops stays a member, so masters keep a backlog for it. They also keep one for nodes that have
+ * their own logs.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {Backlog} from './backlog.ts'
@@ -138,7 +140,10 @@ export class LogFeeds {
     })
   }
 
-  /** Whoever keeps a log, and so does each node while the cluster writes to disks, comes back with something. A node alone gives nobody anything. */
+  /**
+   * Whoever keeps a log, and so does each node while the cluster writes to disks, comes back with something. A node
+   * alone gives nobody anything.
+   */
   keepBacklog(): void {
     const {sets, replica} = this.#c
     const {members, syncMode} = this.#c.map()

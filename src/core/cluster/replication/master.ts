@@ -8,12 +8,12 @@
  *   a replica lags, refuses or differs --> proposed as out-of-sync; counted until the map has removed it (R3)
  *   map: master = another, or a peer knows a newer epoch --> resign at once
  *
- * The peers that hold up replies are always at least those of the committed map: a peer that is being added counts before it is proposed, one
- * that is being removed counts until the removal is committed.
+ * The peers that hold up replies are always at least those of the committed map: a peer that is being added counts
+ * before it is proposed, one that is being removed counts until the removal is committed.
  *
- * A new replica is proposed only when it has executed everything sent so far. Changes that were acknowledged without it, during its snapshot, may still be on
- * their way to it. A replica that differs from a new master is copied from scratch, not reconciled record by record. With one replica that never happens at a
- * failover.
+ * A new replica is proposed only when it has executed everything sent so far. Changes that were acknowledged without
+ * it, during its snapshot, may still be on their way to it. A replica that differs from a new master is copied from
+ * scratch, not reconciled record by record. With one replica that never happens at a failover.
  */
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
 import {
@@ -47,7 +47,10 @@ import type {Roles} from './roles.ts'
 import type {Member} from '../map/member.ts'
 import type {ParkedWork} from '../clients.ts'
 
-/** A busy replica is removed at most this much later than a silent one. It is short, because writes wait for the replica. */
+/**
+ * A busy replica is removed at most this much later than a silent one. It is short, because writes wait for the
+ * replica.
+ */
 const BUSY_REPLICA_MS_MAX = 2_000
 /** A handoff that is not decided by then is withdrawn. */
 const HANDOFF_TIMEOUT_MS = 500
@@ -414,7 +417,10 @@ export class Master {
     this.#tryReady(bucket)
   }
 
-  /** The peer that is to be given a copy was in sync until this very entry (member-loss.ts), so all records of the bucket are in its stream. */
+  /**
+   * The peer that is to be given a copy was in sync until this very entry (member-loss.ts), so all records of the
+   * bucket are in its stream.
+   */
   #wasReplica(bucket: number, kind: MapEntry['type'] | 'snapshot'): boolean {
     const {assignment, revision} = this.#c.map()
     return (kind === 'down' || kind === 'out-of-sync') && assignment[bucket] === revision
@@ -426,7 +432,8 @@ export class Master {
     for (const index of [...agreement.pending]) {
       if (map.isInSync(bucket, index)) continue
       agreement.pending.delete(index)
-      // Declared down: the leader has waited for its lease. Away: it has given that up. Else it may still answer reads, if it has not heard of the new epoch.
+      // Declared down: the leader has waited for its lease. Away: it has given that up. Else it may still answer reads,
+      // if it has not heard of the new epoch.
       if (kind !== 'down' && kind !== 'away' && !agreement.different.has(index)) {
         agreement.readyAt = this.#c.now() + LEASE_MS_MAX * (1 + 2 * CLOCK_DRIFT)
       }
@@ -488,7 +495,8 @@ export class Master {
   #lostCopy(bucket: number, index: number): void {
     const map = this.#c.map()
     if (map.isInSync(bucket, index)) {
-      // Its acknowledgements are worth nothing. Who waits for them waits until the map does not have it any more: the others have it all.
+      // Its acknowledgements are worth nothing. Who waits for them waits until the map does not have it any more: the
+      // others have it all.
       this.#c.sets.doubt(bucket, true)
       const agreement = this.#agreements.get(bucket) ?? this.#newAgreement(NO_NODE)
       agreement.pending.add(index)
@@ -549,8 +557,9 @@ export class Master {
   }
 
   /**
-   * The last bucket of a node goes some time after the others. With it the node leaves the list of masters, and there are clients that cut a
-   * connection as soon as they read that, and give up what they have sent on it: by then they shall have nothing to send here any more.
+   * The last bucket of a node goes some time after the others. With it the node leaves the list of masters, and there
+   * are clients that cut a connection as soon as they read that, and give up what they have sent on it: by then they
+   * shall have nothing to send here any more.
    */
   #isKeptBack(now: number): boolean {
     if (this.#c.roles.servingCount > 1) return false

@@ -1,6 +1,7 @@
 /**
- * Asks a peer whether it is at our position in these buckets (AGREE). Its yes may cover records that are not on its disk yet. So all existing data counts as
- * changed now, and as acknowledged together with the question. By then the peer's disk has what it must have.
+ * Asks a peer whether it is at our position in these buckets (AGREE). Its yes may cover records that are not on its
+ * disk yet. So all existing data counts as changed now, and as acknowledged together with the question. By then the
+ * peer's disk has what it must have.
  */
 import {MESSAGE_AGREE, encodePositions} from '../peer/message.ts'
 import type {Effects} from '../../storage/changes/effects.ts'

@@ -1,7 +1,8 @@
 /**
- * Proposes the changes of the cluster map that this node wants as a master. They are grouped by kind and peer, with one entry for many buckets, and repeated
- * until the map shows them or they become pointless. Only one entry per kind and peer is in flight, and later changes collect for the next. So a thousand
- * buckets cost a few dozen entries and fsyncs. A proposal may be lost or arrive late, and its conditions (epoch, master, incarnation) make a late one harmless.
+ * Proposes the changes of the cluster map that this node wants as a master. They are grouped by kind and peer, with one
+ * entry for many buckets, and repeated until the map shows them or they become pointless. Only one entry per kind and
+ * peer is in flight, and later changes collect for the next. So a thousand buckets cost a few dozen entries and fsyncs.
+ * A proposal may be lost or arrive late, and its conditions (epoch, master, incarnation) make a late one harmless.
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {formatBuckets} from '../../../base/bucket-ranges.ts'

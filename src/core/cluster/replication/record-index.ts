@@ -1,4 +1,7 @@
-/** Indexes the records of each bucket in a growing sequence of frames. Each record links to the previous one of its bucket. */
+/**
+ * Indexes the records of each bucket in a growing sequence of frames. Each record links to the previous one of its
+ * bucket.
+ */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {assert} from '../../../base/assert.ts'
 import {RecordCursor, walkSealed} from '../../../record/codec.ts'

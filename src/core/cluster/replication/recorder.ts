@@ -1,16 +1,20 @@
 /**
- * The receiving side of a data-log node. It writes down what a replica would apply, for every bucket of the cluster (record/log-entry.ts).
+ * The receiving side of a data-log node. It writes down what a replica would apply, for every bucket of the cluster
+ * (record/log-entry.ts).
  *
- *   unknown --SYNC_BEGIN--> begun --SYNC_END--> complete        a gap, or a master at another position --> cannot continue: needs a snapshot
+ *   unknown --SYNC_BEGIN--> begun --SYNC_END--> complete        a gap, or a master at another position --> cannot
+ *                                                               continue: needs a snapshot
  *
- * A master asks for the log's position in each of its buckets (AGREE), and sends its records right after the question. If the positions match, the log follows.
- * Otherwise it refuses once, and then ignores that bucket until the snapshot begins. It uses the same fences as a replica, so a deposed master writes nothing
- * here.
+ * A master asks for the log's position in each of its buckets (AGREE), and sends its records right after the question.
+ * If the positions match, the log follows. Otherwise it refuses once, and then ignores that bucket until the snapshot
+ * begins. It uses the same fences as a replica, so a deposed master writes nothing here.
  *
- * To delete old segments, the log asks for new snapshots of buckets that it has completely. Such a snapshot is written as it arrives, interleaved with the
- * changes, and the old one stays valid until it ends. Below LEVEL_OPEN_RENEWALS it is buffered until it is complete (renewals.ts).
+ * To delete old segments, the log asks for new snapshots of buckets that it has completely. Such a snapshot is written
+ * as it arrives, interleaved with the changes, and the old one stays valid until it ends. Below LEVEL_OPEN_RENEWALS it
+ * is buffered until it is complete (renewals.ts).
  *
- * The master gets its acknowledgement when the data is durable. The sink numbers its input, and `Link` waits for the number.
+ * The master gets its acknowledgement when the data is durable. The sink numbers its input, and `Link` waits for the
+ * number.
  */
 import {assert} from '../../../base/assert.ts'
 import {LEVEL_FIRST} from '../../../base/feature-level.ts'

@@ -1,12 +1,16 @@
 /**
- * Buffers the snapshots that renew buckets in a data log, while an early version of kv may still have to read that log. Each is held until it is complete, with
- * the changes that arrived meanwhile, and is then appended in one piece. So the log always has every acknowledged change. For that version, a snapshot left
- * unfinished by the death of this process or the master would hide the changes after it.
+ * Buffers the snapshots that renew buckets in a data log, while an early version of kv may still have to read that log.
+ * Each is held until it is complete, with the changes that arrived meanwhile, and is then appended in one piece. So the
+ * log always has every acknowledged change. For that version, a snapshot left unfinished by the death of this process
+ * or the master would hide the changes after it.
  */
 import {RecordPicker} from '../../../record/codec.ts'
 import type {RecordCursor} from '../../../record/codec.ts'
 
-/** Below feature level 5 a bucket of which a data-log node wants a new image, though it misses nothing, may be this large: it is held in memory until it is whole. */
+/**
+ * Below feature level 5 a bucket of which a data-log node wants a new image, though it misses nothing, may be this
+ * large: it is held in memory until it is whole.
+ */
 const LOG_RENEWAL_BYTES_MAX = 1024 * 1024 * 1024
 
 interface Renewal {
@@ -42,7 +46,10 @@ export class Renewals {
     this.#renewals.delete(bucket)
   }
 
-  /** Takes a record of a message, be it of the image or a change, if its bucket is being renewed. `endMessage` must follow. */
+  /**
+   * Takes a record of a message, be it of the image or a change, if its bucket is being renewed. `endMessage` must
+   * follow.
+   */
   take(cursor: RecordCursor): void {
     if (this.#renewals.size === 0) return
     const renewal = this.#renewals.get(cursor.bucket)

@@ -1,13 +1,15 @@
 /**
  * Which peers get a bucket's records. Buckets with the same peers share a set, a record writer and so one frame a turn.
  *
- *   effects -> the set's writer ... flush -> one RECORDS message for each peer of the set, stamped with the turn's ticket
+ *   effects -> the set's writer ... flush -> one RECORDS message for each peer of the set, stamped with the turn's
+ *   ticket
  *
- * `required` peers hold up replies until they have executed the records (rule R3). `receiving` peers are still being copied, and only get the records. When a
- * bucket's required peers have executed everything up to ticket t, its changes up to t are acknowledged. A bucket needs no other bookkeeping.
+ * `required` peers hold up replies until they have executed the records (rule R3). `receiving` peers are still being
+ * copied, and only get the records. When a bucket's required peers have executed everything up to ticket t, its changes
+ * up to t are acknowledged. A bucket needs no other bookkeeping.
  *
- * A large group is sorted out of the turn's records and goes to its bucket's lane of each link (peer/lanes.ts), and so do the
- * bucket's later records while that lane is sending.
+ * A large group is sorted out of the turn's records and goes to its bucket's lane of each link (peer/lanes.ts), and so
+ * do the bucket's later records while that lane is sending.
  */
 import {BUCKET_COUNT, LOG_ENTRY_BYTES_MAX} from '../../../constants.ts'
 import {RecordWriter} from '../../../record/codec.ts'
@@ -93,8 +95,8 @@ export class ReplicaSets {
   }
 
   /**
-   * The turn's records so far go to the old peers and to this node's log first. The rest of the turn may write other things of the bucket to the log, such as
-   * a new master's snapshot, and the log takes no older record after those.
+   * The turn's records so far go to the old peers and to this node's log first. The rest of the turn may write other
+   * things of the bucket to the log, such as a new master's snapshot, and the log takes no older record after those.
    */
   #switch(bucket: number, set: ReplicaSet | null): void {
     const before = this.#setOf[bucket]
@@ -127,7 +129,10 @@ export class ReplicaSets {
     return !this.#hasPeers && this.#doubted.size === 0 && this.journal?.mode !== 'always'
   }
 
-  /** True if every required peer has executed the bucket's records up to this ticket, and (`isOnDisk`) this node's own disk has them, where that is agreed. */
+  /**
+   * True if every required peer has executed the bucket's records up to this ticket, and (`isOnDisk`) this node's own
+   * disk has them, where that is agreed.
+   */
   isClean(bucket: number, ticket: number, isOnDisk = this.journal?.mode === 'always'): boolean {
     if (this.#doubted.size > 0 && this.#doubted.has(bucket)) return false
     if (ticket === 0) return true
@@ -144,7 +149,10 @@ export class ReplicaSets {
     return missing <= (this.acksMajority ? set.required.length / 2 : 0)
   }
 
-  /** Of records that may wait (peer/group-commit.ts); Infinity if a reply may leave before some of them. All sets wait or none, because they share the ticket. */
+  /**
+   * Of records that may wait (peer/group-commit.ts); Infinity if a reply may leave before some of them. All sets wait
+   * or none, because they share the ticket.
+   */
   get delayableBytes(): number {
     let bytes = 0
     for (const {writer, required} of this.#sets.values())
@@ -206,7 +214,10 @@ export class ReplicaSets {
     }
   }
 
-  /** The turn's records do not fit one entry of the log. A bucket with a group that fits none gets a new snapshot instead. */
+  /**
+   * The turn's records do not fit one entry of the log. A bucket with a group that fits none gets a new snapshot
+   * instead.
+   */
   #logApart({rest, portions}: SortedRecords, ticket: number): void {
     const oversized = new Set<number>()
     for (const rows of runsOf(rest)) this.journal?.changedRows(rows, ticket)

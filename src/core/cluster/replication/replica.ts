@@ -1,17 +1,19 @@
 /**
  * The replica's side of replication: it checks what masters send, and applies it.
  *
- * For each bucket, `fence` is the highest epoch that this node has seen in the cluster map or in a message, and `source` is the master of that epoch. A message
- * from a lower epoch is refused and its sender is told (rule R2), so a deposed master can complete nothing, whatever its clock says. A message from a higher
- * epoch raises the fence.
+ * For each bucket, `fence` is the highest epoch that this node has seen in the cluster map or in a message, and
+ * `source` is the master of that epoch. A message from a lower epoch is refused and its sender is told (rule R2), so a
+ * deposed master can complete nothing, whatever its clock says. A message from a higher epoch raises the fence.
  *
  *   copy:  NONE --SYNC_BEGIN--> SYNCING --SYNC_END--> WHOLE        dropped by the map, or started over --> NONE
- *          WHOLE --a gap, or a new master is elsewhere--> KEPT     becomes master, or a newer master is at its position --> WHOLE
+ *          WHOLE --a gap, or a new master is elsewhere--> KEPT     becomes master, or a newer master is at its position
+ *                                                                  --> WHOLE
  *          KEPT --the map has moved on without it--> STALE --SYNC_RESUME--> SYNCING        nothing needs it any more (cluster/stale-copies.ts) --> NONE
  *
- * A bucket's records must arrive without a gap. After a gap the copy accepts nothing more, but it is kept until the map removes it: it has every change that it
- * acknowledged, and may be the last copy that does. A copy loaded from this node's disk is treated the same way. While buckets are still being assigned, its
- * master may want it here again, and may then send only what it lacks (catch-up.ts).
+ * A bucket's records must arrive without a gap. After a gap the copy accepts nothing more, but it is kept until the map
+ * removes it: it has every change that it acknowledged, and may be the last copy that does. A copy loaded from this
+ * node's disk is treated the same way. While buckets are still being assigned, its master may want it here again, and
+ * may then send only what it lacks (catch-up.ts).
  */
 import {bucketsWhere} from '../../../base/bucket-ranges.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
@@ -88,7 +90,10 @@ export class Replica {
     this.#host = host
   }
 
-  /** What the last message had that this version does not know, in words; null: nothing. The feature level keeps that from happening. */
+  /**
+   * What the last message had that this version does not know, in words; null: nothing. The feature level keeps that
+   * from happening.
+   */
   takeUnreadable(): string | null {
     return this.reader.takeUnreadable()
   }
@@ -102,7 +107,9 @@ export class Replica {
     return true
   }
 
-  /** A peer knows this newer epoch of the bucket. Older lines of the log, and older masters, do not count here any more. */
+  /**
+   * A peer knows this newer epoch of the bucket. Older lines of the log, and older masters, do not count here any more.
+   */
   raise(bucket: number, epoch: number): void {
     if (epoch <= this.fence[bucket]!) return
     this.fence[bucket] = epoch
@@ -181,7 +188,10 @@ export class Replica {
     if (this.journal?.isOn && this.#effects.keyspace.bucketCount(bucket) > 0) this.#loaded.add(bucket)
   }
 
-  /** True until the log has all that was loaded. Before that a crash loses those buckets with every write to them, so clients are told LOADING. */
+  /**
+   * True until the log has all that was loaded. Before that a crash loses those buckets with every write to them, so
+   * clients are told LOADING.
+   */
   get isLoading(): boolean {
     if (this.#loaded.size === 0) return false
     for (const bucket of this.#loaded) {
@@ -240,7 +250,10 @@ export class Replica {
     return 0
   }
 
-  /** The copy lacks something that its master takes for granted, such as the first parts of a large message. Returns REFUSED_GAP. */
+  /**
+   * The copy lacks something that its master takes for granted, such as the first parts of a large message. Returns
+   * REFUSED_GAP.
+   */
   protected missed(bucket: number): number {
     this.#spoil(bucket)
     return REFUSED_GAP
@@ -294,7 +307,10 @@ export class Replica {
     return true
   }
 
-  /** Discards the part of a snapshot that `index` has sent so far; false if none is under way. The sender must be told of the gap. */
+  /**
+   * Discards the part of a snapshot that `index` has sent so far; false if none is under way. The sender must be told
+   * of the gap.
+   */
   abandonSnapshot(index: number, bucket: number): boolean {
     if (this.copy[bucket] !== COPY_SYNCING || this.#isPast[bucket] === 1 || this.source[bucket] !== index) return false
     this.forget(bucket)
@@ -325,7 +341,8 @@ export class Replica {
   resume(index: number, {bucket, epoch, positionEpoch, seq, index: logIndex}: SyncBegin): number {
     if (!this.admit(bucket, epoch, index)) return REFUSED_STALE
     const place = this.placeOf({bucket, epoch})
-    // An older master may have changed the copy since this one asked. The records and the SYNC_END that follow must not count then.
+    // An older master may have changed the copy since this one asked. The records and the SYNC_END that follow must not
+    // count then.
     if (place.positionEpoch !== positionEpoch || place.seq !== seq) return this.missed(bucket)
     this.resumeCount++
     this.staging.discard(bucket)
@@ -399,7 +416,10 @@ export class Replica {
     this.#hasStale = true
   }
 
-  /** The copy cannot go on. What was whole until here is kept for the map to decide about; the beginning of one is worth nothing. */
+  /**
+   * The copy cannot go on. What was whole until here is kept for the map to decide about; the beginning of one is worth
+   * nothing.
+   */
   #spoil(bucket: number): void {
     if (this.copy[bucket] === COPY_WHOLE) {
       this.copy[bucket] = COPY_KEPT

@@ -34,7 +34,10 @@ export class Roles {
   servingCount = BUCKET_COUNT
   /** This node has had no lease for a while (routing/cut-off.ts). */
   isCutOff = false
-  /** Some buckets are followed (execution/database/following.ts); the standalone port passes its commands to the old server. */
+  /**
+   * Some buckets are followed (execution/database/following.ts); the standalone port passes its commands to the old
+   * server.
+   */
   isFollowing = false
   isPassing = false
   /** A restore into one database fences only these keys of the followed buckets. Null: all their keys are fenced. */

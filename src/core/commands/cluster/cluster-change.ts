@@ -1,7 +1,8 @@
 /**
- * The CLUSTER subcommands with which operators change the cluster: CHANGE, FORGET, FAILOVER, MEET. Each proposes an entry to the Raft log, here or at the
- * leader. `+OK` means only that it was proposed: the entry may be lost, or its condition may no longer hold when it is applied. To be sure, a caller checks the
- * map and repeats the command, which is idempotent.
+ * The CLUSTER subcommands with which operators change the cluster: CHANGE, FORGET, FAILOVER, MEET. Each proposes an
+ * entry to the Raft log, here or at the leader. `+OK` means only that it was proposed: the entry may be lost, or its
+ * condition may no longer hold when it is applied. To be sure, a caller checks the map and repeats the command, which
+ * is idempotent.
  */
 import {assert} from '../../../base/assert.ts'
 import {BUCKET_COUNT, CLUSTER_CHANGE_BYTES_MAX, MEMORY_NEEDED_SHARE} from '../../../constants.ts'
@@ -90,7 +91,8 @@ function entryProblem(c: Context, entry: MapEntry): string | null {
   }
   if (entry.type === 'restore') return staleProblem(c, entry)
   if (entry.type === 'assign') {
-    // `kv buckets move` has checked the whole move against the lower mark. The margin is for estimates that change meanwhile.
+    // `kv buckets move` has checked the whole move against the lower mark. The margin is for estimates that change
+    // meanwhile.
     const problem = moveProblem(c.engine.cluster!, member.index, parseBuckets(entry.buckets)!, MEMORY_NEEDED_SHARE)
     return problem && `ERR ${problem}`
   }
@@ -127,7 +129,10 @@ export function forget(c: Context): void {
   c.out.ok()
 }
 
-/** CLUSTER FAILOVER: the buckets of the master of which this node is a replica come here. A dead master is replaced without being asked. */
+/**
+ * CLUSTER FAILOVER: the buckets of the master of which this node is a replica come here. A dead master is replaced
+ * without being asked.
+ */
 export function failover(c: Context): void {
   const isKnown = c.argc === 2 || (c.argc === 3 && (c.is(2, 'FORCE') || c.is(2, 'TAKEOVER')))
   if (!isKnown) return c.fail(ERR_SYNTAX)
@@ -152,7 +157,10 @@ function isIpAddress(text: string): boolean {
   return /^\d{1,3}(\.\d{1,3}){3}$/.test(text) || (text.includes(':') && /^[0-9a-fA-F:.]+$/.test(text))
 }
 
-/** CLUSTER MEET: this node, alone and empty, asks to be let into the cluster of the one at the address. A member meets nobody: others ask it. */
+/**
+ * CLUSTER MEET: this node, alone and empty, asks to be let into the cluster of the one at the address. A member meets
+ * nobody: others ask it.
+ */
 export function meet(c: Context): void {
   if (!isIpAddress(c.text(2))) return c.fail(`ERR Invalid node address specified: ${c.latin1(2)}:${c.latin1(3)}`)
   const port = c.integer(3)

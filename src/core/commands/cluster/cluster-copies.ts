@@ -1,7 +1,8 @@
 /**
- * `CLUSTER COPYHASH first last` hashes this node's copies of these buckets, as master or as replica, so that a tester can compare copies while no client
- * writes. It is internal and returns JSON: `[[bucket, epoch, seq, hash], ...]`, ascending. Equal hashes mean equal keys, values and expiries, whatever their
- * layout in memory. Each bucket is serialized in one step, so the range is limited. Do not use it on a node with large buckets.
+ * `CLUSTER COPYHASH first last` hashes this node's copies of these buckets, as master or as replica, so that a tester
+ * can compare copies while no client writes. It is internal and returns JSON: `[[bucket, epoch, seq, hash], ...]`,
+ * ascending. Equal hashes mean equal keys, values and expiries, whatever their layout in memory. Each bucket is
+ * serialized in one step, so the range is limited. Do not use it on a node with large buckets.
  */
 import {crc32} from 'node:zlib'
 import {BUCKET_COUNT, COPYHASH_BUCKETS_MAX} from '../../../constants.ts'
@@ -21,7 +22,9 @@ export function copyhash(c: Context): void {
   c.out.bulkString(JSON.stringify(copies))
 }
 
-/** A copy that is still being made, or that has missed something, is none. A node outside of any cluster has them all. */
+/**
+ * A copy that is still being made, or that has missed something, is none. A node outside of any cluster has them all.
+ */
 function hasCopy({cluster}: CommandPort, bucket: number): boolean {
   return cluster === null || (cluster.replica.copy[bucket] === COPY_WHOLE && !cluster.replica.isApplying(bucket))
 }

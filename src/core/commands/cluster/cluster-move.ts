@@ -1,6 +1,7 @@
 /**
- * The commands that list and move buckets: LISTBUCKETS, REQUESTMOVE, DUMPBUCKET, BUCKETMOVED. A move goes through Raft: its orders (from planMove) are
- * proposed, and proposed again if they are lost. A waiting client gets its reply when the map shows the new master.
+ * The commands that list and move buckets: LISTBUCKETS, REQUESTMOVE, DUMPBUCKET, BUCKETMOVED. A move goes through Raft:
+ * its orders (from planMove) are proposed, and proposed again if they are lost. A waiting client gets its reply when
+ * the map shows the new master.
  */
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import {BUCKET_COUNT, MEMORY_COPY_SHARE, PROPOSAL_RETRY_MS} from '../../../constants.ts'
@@ -108,8 +109,9 @@ export function bucketmoved(c: Context): void {
 }
 
 /**
- * One order to make a node master of a bucket, as the map shows it. A master that cannot hand over in time withdraws the order, and so does a copy that
- * could not be made: it is given again then. A target that is put in the place of ours is somebody's newer order, which counts: the planner never does that.
+ * One order to make a node master of a bucket, as the map shows it. A master that cannot hand over in time withdraws
+ * the order, and so does a copy that could not be made: it is given again then. A target that is put in the place of
+ * ours is somebody's newer order, which counts: the planner never does that.
  */
 class Order {
   readonly #map: () => ClusterMap
@@ -197,7 +199,10 @@ class WantedMoves implements Wait {
     return this.#wanted.size === 0 ? () => undefined : null
   }
 
-  /** The planner may have given the same order first. The leader must still hear of ours, or its balancing may take the bucket away again. */
+  /**
+   * The planner may have given the same order first. The leader must still hear of ours, or its balancing may take the
+   * bucket away again.
+   */
   #claim(): void {
     const fresh = [...this.#wanted].filter(([, {isNew}]) => isNew)
     for (const [, wanted] of fresh) wanted.isNew = false

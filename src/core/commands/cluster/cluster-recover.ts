@@ -1,6 +1,7 @@
 /**
- * CLUSTER RECOVER, an internal command for a cluster that has lost its majority. It reports a node's state, so that `kv cluster recover` can choose a survivor,
- * and it tells that node to continue without the lost members (cluster/survivor.ts).
+ * CLUSTER RECOVER, an internal command for a cluster that has lost its majority. It reports a node's state, so that `kv
+ * cluster recover` can choose a survivor, and it tells that node to continue without the lost members
+ * (cluster/survivor.ts).
  */
 import {CLUSTER_CHANGE_BYTES_MAX} from '../../../constants.ts'
 import {levelNeeded, parseEntry} from '../../cluster/map/entry.ts'

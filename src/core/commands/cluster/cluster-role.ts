@@ -1,10 +1,12 @@
 /**
- * Gives a node one role, as Redis has, although in kv each bucket has its own master. A node that is master of any bucket is called a master, and its replicas
- * are all nodes with copies of its buckets. Any other node is called a replica of the master from which it has the most buckets. Offsets count this node's
- * changes. A reply is sent only when every in-sync replica has its changes, so no replica is shown as behind.
+ * Gives a node one role, as Redis has, although in kv each bucket has its own master. A node that is master of any
+ * bucket is called a master, and its replicas are all nodes with copies of its buckets. Any other node is called a
+ * replica of the master from which it has the most buckets. Offsets count this node's changes. A reply is sent only
+ * when every in-sync replica has its changes, so no replica is shown as behind.
  *
- * While a bucket of a master has no replica, that master lists none. Alerts go by `connected_slaves`, and so does Redisson, which fails a lock if replicas are
- * listed and WAIT answers 0. The standalone port lists the replicas of the selected database.
+ * While a bucket of a master has no replica, that master lists none. Alerts go by `connected_slaves`, and so does
+ * Redisson, which fails a lock if replicas are listed and WAIT answers 0. The standalone port lists the replicas of the
+ * selected database.
  */
 import {MASTER_BUCKET} from '../../execution/sentinel/deployment.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'

@@ -1,4 +1,7 @@
-/** What `CLUSTER STATE` says about memory and refused writes, for `kv cluster check`, `kv node stop` and `kv buckets move`. */
+/**
+ * What `CLUSTER STATE` says about memory and refused writes, for `kv cluster check`, `kv node stop` and `kv buckets
+ * move`.
+ */
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {MEMORY_COPY_SHARE} from '../../../constants.ts'
 import {forecastLosses, moveProblem} from '../../cluster/memory/forecasts.ts'
@@ -19,7 +22,10 @@ export function roomFields(engine: ClusterPort): object {
   return {refusedWrites: refusedWrites(engine), ...(noRoom && {noRoom})}
 }
 
-/** `CLUSTER STATE ROOM`: what the loss of each node would leave without room. With a node and buckets: why they cannot move there. */
+/**
+ * `CLUSTER STATE ROOM`: what the loss of each node would leave without room. With a node and buckets: why they cannot
+ * move there.
+ */
 export function room(c: Context): void {
   const {cluster, minReplicas} = c.engine
   if (c.argc === 3)

@@ -1,7 +1,8 @@
 /**
- * CLUSTERSCAN: one scan over the keys of the whole cluster, bucket by bucket. Its cursor is `table-{tag}-position`, as in Valkey. The tag hashes
- * to the bucket where the scan goes on, so a client routes the cursor as it would a key. A position means something only in the hash tables of one
- * process, which `table` names: after a move or a failover the bucket is scanned again from its start.
+ * CLUSTERSCAN: one scan over the keys of the whole cluster, bucket by bucket. Its cursor is `table-{tag}-position`, as
+ * in Valkey. The tag hashes to the bucket where the scan goes on, so a client routes the cursor as it would a key. A
+ * position means something only in the hash tables of one process, which `table` names: after a move or a failover the
+ * bucket is scanned again from its start.
  */
 import {keyBucket} from '../../../base/crc16.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
@@ -23,7 +24,10 @@ const TAG_CHARS = Buffer.from('0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklm
 const TAGGED_PATTERN = /^[^*?[\\{]*(\{[^*?[\\}]+\})/
 const TYPE_NAMES = ['string', 'list', 'set', 'zset', 'hash', 'stream', JSON_TYPE_NAME, BLOOM_TYPE_NAME]
 
-/** By bucket, the first text of letters and digits that hashes to it. It is filled as far as needed; no tag has more than three characters. */
+/**
+ * By bucket, the first text of letters and digits that hashes to it. It is filled as far as needed; no tag has more
+ * than three characters.
+ */
 const tags = new Map<number, string>()
 let triedCount = 0
 

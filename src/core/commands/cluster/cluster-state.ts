@@ -1,8 +1,9 @@
 /**
- * The cluster's state as JSON, for kv's own tools. A joining node first asks `CLUSTER PEERS`. `kv cluster status` and related commands use `CLUSTER STATE`.
- * Both are internal, and may gain fields with `version`.
+ * The cluster's state as JSON, for kv's own tools. A joining node first asks `CLUSTER PEERS`. `kv cluster status` and
+ * related commands use `CLUSTER STATE`. Both are internal, and may gain fields with `version`.
  *
- * `CLUSTER STATE PLAN` adds what a rebalance would do. It runs the planner on a copy of the map, one round per tick, because a round visits every bucket.
+ * `CLUSTER STATE PLAN` adds what a rebalance would do. It runs the planner on a copy of the map, one round per tick,
+ * because a round visits every bucket.
  */
 import {awaitedNodes} from '../../cluster/events/awaited-nodes.ts'
 import {levelNeeded} from '../../cluster/map/entry.ts'
@@ -190,8 +191,9 @@ function membersLine(engine: ClusterPort, member: Member, moves: readonly Move[]
 }
 
 /**
- * What is under way. While copies that were there are missing it stands in a field of its own, and those of the first version say that nothing is: its
- * `kv cluster check` takes whatever is under way for a reason to be content, and the operator who relies on that loses the buckets that have one copy.
+ * What is under way. While copies that were there are missing it stands in a field of its own, and those of the first
+ * version say that nothing is: its `kv cluster check` takes whatever is under way for a reason to be content, and the
+ * operator who relies on that loses the buckets that have one copy.
  */
 function activity(map: ClusterMap, moves: readonly Move[], lacksCopies: boolean): object {
   const underWay = {isBalancing: map.isBalancing, moves}

@@ -1,9 +1,11 @@
 /**
- * The cluster as clients see it: SLOTS, SHARDS, NODES, INFO, REPLICAS, LINKS. All replies come from the committed map, so all nodes give
- * the same. SLOTS and SHARDS are written once for each revision of the map and protocol, and copied from then on.
+ * The cluster as clients see it: SLOTS, SHARDS, NODES, INFO, REPLICAS, LINKS. All replies come from the committed map,
+ * so all nodes give the same. SLOTS and SHARDS are written once for each revision of the map and protocol, and copied
+ * from then on.
  *
- * SLOTS, SHARDS and NODES give each node one role (see view.ts), and never list a master as a replica of other buckets. If they did, redis-py
- * and node-redis would keep the role of a node's first mention and skip it in commands for all masters, and redis-rb would send writes to it.
+ * SLOTS, SHARDS and NODES give each node one role (see view.ts), and never list a master as a replica of other buckets.
+ * If they did, redis-py and node-redis would keep the role of a node's first mention and skip it in commands for all
+ * masters, and redis-rb would send writes to it.
  */
 import {namedZoneOf} from '../../../base/zone.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
@@ -47,7 +49,9 @@ export function slots(c: Context): void {
   replyOnce(c, view, 'slots', (out) => writeSlots(out, view, c.session))
 }
 
-/** Only what a client can use: ranges whose master is up, and replicas that are up and hold all buckets of that master. */
+/**
+ * Only what a client can use: ranges whose master is up, and replicas that are up and hold all buckets of that master.
+ */
 function writeSlots(out: ReplyWriter, view: ClusterView, session: Session): void {
   // The nodes of a shard are the same bytes in each of its ranges.
   const parts = new ReplyWriter()

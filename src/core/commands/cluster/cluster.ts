@@ -1,6 +1,7 @@
 /**
- * Dispatches the subcommands of CLUSTER, and implements those about the keys of one bucket. The others are in cluster-topology.ts (for clients),
- * cluster-state.ts (for kv's tools), cluster-change.ts (changes by operators), cluster-move.ts (moving buckets) and slot-stats.ts (bucket statistics).
+ * Dispatches the subcommands of CLUSTER, and implements those about the keys of one bucket. The others are in
+ * cluster-topology.ts (for clients), cluster-state.ts (for kv's tools), cluster-change.ts (changes by operators),
+ * cluster-move.ts (moving buckets) and slot-stats.ts (bucket statistics).
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {keyBucket} from '../../../base/crc16.ts'
@@ -31,7 +32,10 @@ function keyslot(c: Context): void {
   c.out.integer(keyBucket(buf, off[2]!, len[2]!))
 }
 
-/** A master hides its replicas of other masters' buckets, unless the client has sent READONLY: redis-cli takes a master with keys of a slot for its owner. */
+/**
+ * A master hides its replicas of other masters' buckets, unless the client has sent READONLY: redis-cli takes a master
+ * with keys of a slot for its owner.
+ */
 function showsKeys({engine, session}: Context, bucket: number): boolean {
   const {cluster} = engine
   if (cluster === null || cluster.map.master[bucket] === cluster.selfIndex || session.isReadonly) return true

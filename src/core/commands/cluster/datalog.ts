@@ -1,8 +1,9 @@
 /**
- * DATALOG READ segment offset [COUNT bytes] returns the entries of this node's data log from that position on, as they are in its files. It is internal: `kv
- * log tail` uses it to read a log on another machine.
+ * DATALOG READ segment offset [COUNT bytes] returns the entries of this node's data log from that position on, as they
+ * are in its files. It is internal: `kv log tail` uses it to read a log on another machine.
  *
- *   reply: [segment, offset of the next READ, number of the last segment, then one array for each entry: segment, offset, time, kind, body]
+ *   reply: [segment, offset of the next READ, number of the last segment, then one array for each entry: segment,
+ *   offset, time, kind, body]
  */
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {requireAllKeys} from '../../execution/admission/guard.ts'

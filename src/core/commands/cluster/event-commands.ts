@@ -1,4 +1,7 @@
-/** CLUSTER EVENTS reads the history, and CLUSTER REPORT adds to it. Both are internal: `kv events`, `kv backup` and related commands send them. */
+/**
+ * CLUSTER EVENTS reads the history, and CLUSTER REPORT adds to it. Both are internal: `kv events`, `kv backup` and
+ * related commands send them.
+ */
 import {CLIENT_EVENT_KINDS, type HistoryPage} from '../../../base/monitoring/cluster-event.ts'
 import {viewOf} from '../../execution/topology/view.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'

@@ -1,6 +1,7 @@
 /**
- * CLUSTER SLOT-STATS: statistics of this node's buckets, with the field names of Valkey 8. `cpu-usec` is missing, because it would need two clock reads for
- * each command. kv adds `operations` as the last field. The byte counts cover clients, not replication.
+ * CLUSTER SLOT-STATS: statistics of this node's buckets, with the field names of Valkey 8. `cpu-usec` is missing,
+ * because it would need two clock reads for each command. kv adds `operations` as the last field. The byte counts cover
+ * clients, not replication.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {BYTES_IN, BYTES_OUT, OPERATIONS} from '../../execution/stats/bucket-stats.ts'

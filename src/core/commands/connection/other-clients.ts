@@ -1,4 +1,7 @@
-/** CLIENT LIST, KILL, UNBLOCK, PAUSE and UNPAUSE: the subcommands that concern other clients. On the standalone port they reach those of all nodes. */
+/**
+ * CLIENT LIST, KILL, UNBLOCK, PAUSE and UNPAUSE: the subcommands that concern other clients. On the standalone port
+ * they reach those of all nodes.
+ */
 import {userOf} from '../../execution/admission/guard.ts'
 import {ERR_UNBLOCKED} from '../../execution/waiting/blocking.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'

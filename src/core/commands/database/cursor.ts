@@ -1,6 +1,7 @@
 /**
- * Cursors of databases. Each process orders its tables by its own hash, and a standalone client does not learn that the master has changed. So a cursor names
- * the process that issued it, and a scan with another's cursor starts over. It may repeat elements, as SCAN may, but misses none.
+ * Cursors of databases. Each process orders its tables by its own hash, and a standalone client does not learn that the
+ * master has changed. So a cursor names the process that issued it, and a scan with another's cursor starts over. It
+ * may repeat elements, as SCAN may, but misses none.
  */
 import type {Context} from '../../execution/context.ts'
 

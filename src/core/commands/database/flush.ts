@@ -1,6 +1,6 @@
 /**
- * Empties databases atomically, as one group of records. The other keys in a database's bucket stay. It uses whichever way takes fewer records: clearing the
- * bucket and rewriting those keys, or deleting the database's keys one by one.
+ * Empties databases atomically, as one group of records. The other keys in a database's bucket stay. It uses whichever
+ * way takes fewer records: clearing the bucket and rewriting those keys, or deleting the database's keys one by one.
  */
 import {tagOf} from '../../../base/database-tag.ts'
 import {SAMPLES_DEFAULT} from '../../storage/types/type.ts'
@@ -52,7 +52,9 @@ export function dbflush(c: Context): void {
   c.out.ok()
 }
 
-/** At once if all databases are here; else each master empties its own, and the client is told the first error, if any. */
+/**
+ * At once if all databases are here; else each master empties its own, and the client is told the first error, if any.
+ */
 export function flushAll(c: Context): void {
   const {databases, roles, parking} = c.engine
   const flush = newFlush(c)

@@ -1,12 +1,14 @@
 /**
- * MOVE and COPY between databases that may have different masters. The job runs on the source's master, and holds the key:
+ * MOVE and COPY between databases that may have different masters. The job runs on the source's master, and holds the
+ * key:
  *
  *   dump -> the source's replicas have that value -> DBTAKE -> the destination's replicas have it -> delete
  *
  * So a crash may leave the key in both databases, but never in neither. COPY releases the key before DBTAKE.
  *
- * While a MOVE holds its key it never waits for another key or for a handoff, because that could deadlock. DBTAKE replies TRYAGAIN in those cases. The job then
- * ends, and its client waits for the destination without holding anything, and starts over.
+ * While a MOVE holds its key it never waits for another key or for a handoff, because that could deadlock. DBTAKE
+ * replies TRYAGAIN in those cases. The job then ends, and its client waits for the destination without holding
+ * anything, and starts over.
  */
 import {VALUE_BYTES_MAX} from '../../../constants.ts'
 import {LockedKey} from '../../execution/running/locked-key.ts'

@@ -1,6 +1,7 @@
 /**
- * SWAPDB: two databases exchange their tags through Raft, and no key moves. A transaction or script cannot wait for Raft, and its other writes must not survive
- * without the swap. So there the keys themselves are swapped, within its group of records.
+ * SWAPDB: two databases exchange their tags through Raft, and no key moves. A transaction or script cannot wait for
+ * Raft, and its other writes must not survive without the swap. So there the keys themselves are swapped, within its
+ * group of records.
  */
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {ERR_SPREADING} from '../../../protocol/spread-rules.ts'

@@ -1,4 +1,7 @@
-/** MOVE and COPY ... DB: in one step if only this node holds both databases, else as a job (jobs-transfer.ts), whose other half is DBTAKE. */
+/**
+ * MOVE and COPY ... DB: in one step if only this node holds both databases, else as a job (jobs-transfer.ts), whose
+ * other half is DBTAKE.
+ */
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {park} from '../../execution/admission/admission.ts'
 import {isKeyTooLong} from '../shared/arguments.ts'
@@ -76,7 +79,10 @@ function eventOf(mode: string): string {
   return mode === 'MOVE' ? 'move_to' : 'copy_to'
 }
 
-/** DBTAKE key expiry payload mode: OK, or 0 if the key is in the way. LOOK takes nothing, and only says which it would be. */
+/**
+ * DBTAKE key expiry payload mode: OK, or 0 if the key is in the way. LOOK takes nothing, and only says which it would
+ * be.
+ */
 export function dbtake(c: Context): void {
   const mode = c.text(4).toUpperCase()
   const at = c.integer(2)

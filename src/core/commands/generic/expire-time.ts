@@ -57,7 +57,10 @@ export function expiryUnit(c: Context, i: number): ExpiryUnit | null {
   return c.is(i, 'PXAT') ? PXAT : null
 }
 
-/** The same where a time must follow, and `earlier` was named before: it may be said again, and the last time counts. Null: a syntax error. */
+/**
+ * The same where a time must follow, and `earlier` was named before: it may be said again, and the last time counts.
+ * Null: a syntax error.
+ */
 export function nextExpiryUnit(c: Context, i: number, earlier: ExpiryUnit | null): ExpiryUnit | null {
   const unit = expiryUnit(c, i)
   return i + 1 < c.argc && (earlier === null || earlier === unit) ? unit : null

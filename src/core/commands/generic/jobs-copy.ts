@@ -1,6 +1,6 @@
 /**
- * Jobs that write a large value under another key: COPY and RENAME. They write their records while they walk the value's parts, but change the keyspace
- * atomically in the last step. Until then SCAN and snapshots see the old state.
+ * Jobs that write a large value under another key: COPY and RENAME. They write their records while they walk the
+ * value's parts, but change the keyspace atomically in the last step. Until then SCAN and snapshots see the old state.
  */
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {expireAt} from '../../storage/keyspace/node.ts'

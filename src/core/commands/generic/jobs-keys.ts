@@ -1,6 +1,6 @@
 /**
- * KEYS as a job, which goes bucket by bucket while other commands run. A bucket of ordinary size is listed in one step. A very large one is listed with its
- * table's cursor, which may return a key twice if the bucket shrinks meanwhile.
+ * KEYS as a job, which goes bucket by bucket while other commands run. A bucket of ordinary size is listed in one step.
+ * A very large one is listed with its table's cursor, which may return a key twice if the bucket shrinks meanwhile.
  *
  * KEYS of a database parks its bucket, so the reply is that of one moment, as on a single Redis.
  */

@@ -1,4 +1,7 @@
-/** Commands that delete, count and rename keys of any type. Expiry is in expire.ts, SCAN and KEYS in scan.ts, COPY in copy.ts, and OBJECT in object.ts. */
+/**
+ * Commands that delete, count and rename keys of any type. Expiry is in expire.ts, SCAN and KEYS in scan.ts, COPY in
+ * copy.ts, and OBJECT in object.ts.
+ */
 import {ERR_NO_SUCH_KEY, ERR_SYNTAX} from '../../execution/context.ts'
 import {OP_DELETE} from '../../../record/op.ts'
 import {isKeyTooLong} from '../shared/arguments.ts'

@@ -1,6 +1,7 @@
 /**
- * RANDOMKEY. It samples keys and deletes the expired ones that it meets, as Redis does, so each of them costs one call only. If the first samples have
- * no live key, the search goes on as a job, because a million keys may have expired at once.
+ * RANDOMKEY. It samples keys and deletes the expired ones that it meets, as Redis does, so each of them costs one call
+ * only. If the first samples have no live key, the search goes on as a job, because a million keys may have expired at
+ * once.
  */
 import {keyLength, keyOffset, pageBytes} from '../../storage/keyspace/node.ts'
 import {randomServedKey} from '../../execution/sizes/served-keys.ts'
@@ -10,7 +11,10 @@ import type {Database} from '../../execution/database/databases.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
 import type {Steps} from '../../execution/running/generator-job.ts'
 
-/** Samples before the search becomes a job; also the samples in a row that may delete nothing before the job stops sampling. */
+/**
+ * Samples before the search becomes a job; also the samples in a row that may delete nothing before the job stops
+ * sampling.
+ */
 const SAMPLES_MAX = 100
 const SAMPLE_COST = 4
 

@@ -22,8 +22,8 @@ export interface ScanOptions {
 }
 
 /**
- * Argument `i` as a cursor; NaN if it is none, and the error is written. As strtoul reads it: a sign and nothing at all are
- * allowed. A cursor that we never gave may become any other.
+ * Argument `i` as a cursor; NaN if it is none, and the error is written. As strtoul reads it: a sign and nothing at all
+ * are allowed. A cursor that we never gave may become any other.
  */
 export function givenCursor(c: Context, i: number): number {
   const small = c.integer(i)
@@ -73,7 +73,10 @@ export function scanOptions(c: Context, first: number): ScanOptions | null {
   return options
 }
 
-/** True if these bytes match. Redis: the empty string matches only the pattern that asks for nothing (null) and the empty one. */
+/**
+ * True if these bytes match. Redis: the empty string matches only the pattern that asks for nothing (null) and the
+ * empty one.
+ */
 export function isMatch(pattern: Buffer | null, bytes: Buffer, from: number, length: number): boolean {
   if (pattern === null) return true
   if (length === 0) return pattern.length === 0

@@ -1,6 +1,7 @@
 /**
- * SCAN and KEYS walk all keys of the node, bucket by bucket, each in the order of its table's cursor (dict.ts). The cursor of SCAN is the table's cursor *
- * 16,384 + the bucket, and 0 is both the start and the end. A key that exists from the first call to the last is always returned, whatever else changes.
+ * SCAN and KEYS walk all keys of the node, bucket by bucket, each in the order of its table's cursor (dict.ts). The
+ * cursor of SCAN is the table's cursor * 16,384 + the bucket, and 0 is both the start and the end. A key that exists
+ * from the first call to the last is always returned, whatever else changes.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {keyLength, keyOffset, pageBytes} from '../../storage/keyspace/node.ts'
@@ -22,7 +23,10 @@ export function scan(c: Context): void {
   if (options !== null) scanBuckets(c, cursor, BUCKET_COUNT, options, String)
 }
 
-/** Replies with some keys of the buckets below `end`. `cursorText` gives the client's form of the next cursor, which is 0 at the end. */
+/**
+ * Replies with some keys of the buckets below `end`. `cursorText` gives the client's form of the next cursor, which is
+ * 0 at the end.
+ */
 export function scanBuckets(
   c: Context,
   cursor: number,

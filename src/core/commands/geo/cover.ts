@@ -1,6 +1,6 @@
 /**
- * The cells that cover a shape: the cell of its centre and up to eight neighbours. Their size and order match Redis, because a search without ASC or DESC
- * returns members in the order in which it finds them.
+ * The cells that cover a shape: the cell of its centre and up to eight neighbours. Their size and order match Redis,
+ * because a search without ASC or DESC returns members in the order in which it finds them.
  */
 import {DEPTH_MAX, LATITUDE_MAX, LONGITUDE_MAX, cellOf, edgeOf, interleave} from './geohash.ts'
 import type {Shape} from './shapes.ts'

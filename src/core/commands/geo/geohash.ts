@@ -1,6 +1,7 @@
 /**
- * A position is the score of a member of a sorted set: the numbers of its column and row in a grid of 2^26 by 2^26 cells, their bits interleaved.
- * So each cell of a coarser grid is one range of scores. The grid is that of Redis, which ends where the Mercator projection does.
+ * A position is the score of a member of a sorted set: the numbers of its column and row in a grid of 2^26 by 2^26
+ * cells, their bits interleaved. So each cell of a coarser grid is one range of scores. The grid is that of Redis,
+ * which ends where the Mercator projection does.
  */
 import type {Position} from '../../../base/geo/distance.ts'
 

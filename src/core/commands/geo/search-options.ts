@@ -1,4 +1,7 @@
-/** Parses GEOSEARCH, GEORADIUS and related commands. The sorted set is open (`c.node`). A reader that returns null has written the error. */
+/**
+ * Parses GEOSEARCH, GEORADIUS and related commands. The sorted set is open (`c.node`). A reader that returns null has
+ * written the error.
+ */
 import {refuse} from '../shared/arguments.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {findMember} from '../sorted-set/access.ts'

@@ -1,4 +1,7 @@
-/** Finds the members in an area, sorts them, and returns or stores them, all in steps. Until the end it keeps only each member's rank and distance. */
+/**
+ * Finds the members in an area, sorts them, and returns or stores them, all in steps. Until the end it keeps only each
+ * member's rank and distance.
+ */
 import {isKeyTooLong} from '../shared/arguments.ts'
 import {startSteps} from '../../execution/running/generator-job.ts'
 import {LockedKey} from '../../execution/running/locked-key.ts'

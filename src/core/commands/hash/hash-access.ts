@@ -1,6 +1,6 @@
 /**
- * Helpers that the hash commands share. After a command opens its hash, `c.node` is the hash's node, which any change may move or delete. Expired fields are
- * treated as missing, and a command that finds one deletes it.
+ * Helpers that the hash commands share. After a command opens its hash, `c.node` is the hash's node, which any change
+ * may move or delete. Expired fields are treated as missing, and a command that finds one deletes it.
  */
 import {copyBytes} from '../../../base/bytes.ts'
 import {KEY_BYTES_MAX} from '../../../constants.ts'
@@ -15,7 +15,10 @@ import type {Context} from '../../execution/context.ts'
 const pairs = Buffer.alloc(PAIRS_BYTES_MAX)
 const pairsView = new DataView(pairs.buffer)
 
-/** Sets `c.node` to the hash that is key argument 1, 0 if there is none. False (and the error is written) for another type. */
+/**
+ * Sets `c.node` to the hash that is key argument 1, 0 if there is none. False (and the error is written) for another
+ * type.
+ */
 export function openHash(c: Context): boolean {
   const node = c.lookup(1)
   c.node = node
@@ -98,7 +101,10 @@ export function notifyDeleted(c: Context): void {
   if (c.node === 0) c.notify(EVENT_GENERIC, 'del')
 }
 
-/** True (and the error is written) if the key or one of the fields from argument `first` on, each `step`-th, is too long. */
+/**
+ * True (and the error is written) if the key or one of the fields from argument `first` on, each `step`-th, is too
+ * long.
+ */
 export function areNamesTooLong(c: Context, first: number, step: number): boolean {
   const {len, argc} = c.request
   let isTooLong = len[1]! > KEY_BYTES_MAX

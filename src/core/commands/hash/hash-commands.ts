@@ -1,5 +1,6 @@
 /**
- * Hash commands that read and write single fields. Numbers are in hash-number.ts, reads of whole hashes in hash-walk.ts, and field expiry in hash-expire.ts.
+ * Hash commands that read and write single fields. Numbers are in hash-number.ts, reads of whole hashes in
+ * hash-walk.ts, and field expiry in hash-expire.ts.
  *
  * Hot path: HGET and HSET, measured by `npm run bench`; they allocate nothing.
  */

@@ -1,4 +1,7 @@
-/** HGETEX HSETEX HGETDEL: reading or writing fields together with their expiry, as in Redis 8; NX and XX of HSETEX are Valkey's. */
+/**
+ * HGETEX HSETEX HGETDEL: reading or writing fields together with their expiry, as in Redis 8; NX and XX of HSETEX are
+ * Valkey's.
+ */
 import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {expiryUnit} from '../generic/expire-time.ts'
@@ -140,7 +143,10 @@ function refuse(c: Context, error: string): null {
   return null
 }
 
-/** Reads `FIELDS n field value...` at argument `i`, to the end; returns the first field's argument, or -1 after an error. */
+/**
+ * Reads `FIELDS n field value...` at argument `i`, to the end; returns the first field's argument, or -1 after an
+ * error.
+ */
 function countedPairs(c: Context, i: number): number {
   const left = c.argc - i - 2
   const count = left >= 2 ? c.int64(i + 1) : 0n

@@ -1,6 +1,7 @@
 /**
- * Expiry of hash fields: HEXPIRE, HTTL, HPERSIST and related commands, as in Redis 7.4 and 8. The reply has one number per field: -2 no such field, -1 it does
- * not expire, 0 the condition was not met, 1 done, 2 deleted because the time is past.
+ * Expiry of hash fields: HEXPIRE, HTTL, HPERSIST and related commands, as in Redis 7.4 and 8. The reply has one number
+ * per field: -2 no such field, -1 it does not expire, 0 the condition was not met, 1 done, 2 deleted because the time
+ * is past.
  */
 import {NO_EXPIRY} from '../../storage/keyspace/node.ts'
 import {ERR_NOT_INTEGER} from '../../execution/context.ts'
@@ -23,8 +24,8 @@ const CHANGED = 1
 const DELETED = 2
 
 /**
- * Argument `i` as the time at which fields expire, Unix ms; NaN if it is none, and the error is written. `base`: what it counts from, 0
- * or now.
+ * Argument `i` as the time at which fields expire, Unix ms; NaN if it is none, and the error is written. `base`: what
+ * it counts from, 0 or now.
  */
 export function fieldExpireTime(c: Context, i: number, unitMs: number, base: number): number {
   const value = c.int64(i)
@@ -87,7 +88,10 @@ function isConditionMet(c: Context, was: number, at: number): boolean {
   return c.is(3, 'GT') ? at > was : at < was
 }
 
-/** Makes the field that is argument `i`, which must be there, expire at `at` (NO_EXPIRY: never); what is past is deleted. */
+/**
+ * Makes the field that is argument `i`, which must be there, expire at `at` (NO_EXPIRY: never); what is past is
+ * deleted.
+ */
 export function setFieldExpiry(c: Context, i: number, at: number): number {
   if (at <= c.expiredAt) {
     deleteField(c, i)

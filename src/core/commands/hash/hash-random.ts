@@ -1,9 +1,9 @@
 /**
  * HRANDFIELD: random fields of a hash.
  *
- * A positive count returns distinct fields, or all of them if the hash has no more. If many are wanted, it uses selection sampling (Knuth, The Art of Computer
- * Programming 2, algorithm S). Otherwise it draws random fields until it has enough distinct ones. A negative count returns fields that may repeat. Long
- * requests run as jobs (jobs-hash.ts).
+ * A positive count returns distinct fields, or all of them if the hash has no more. If many are wanted, it uses
+ * selection sampling (Knuth, The Art of Computer Programming 2, algorithm S). Otherwise it draws random fields until it
+ * has enough distinct ones. A negative count returns fields that may repeat. Long requests run as jobs (jobs-hash.ts).
  */
 import {REQUEST_ARGS_MAX} from '../../../constants.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'

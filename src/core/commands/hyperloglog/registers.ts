@@ -1,7 +1,9 @@
 /**
- * The arithmetic of a HyperLogLog with 16,384 registers. Hash, seed and estimator are those of Redis, so a value means the same on both.
+ * The arithmetic of a HyperLogLog with 16,384 registers. Hash, seed and estimator are those of Redis, so a value means
+ * the same on both.
  *
- * The hash is MurmurHash64A. The estimator is the improved raw one of Ertl, "New cardinality estimation algorithms for HyperLogLog sketches".
+ * The hash is MurmurHash64A. The estimator is the improved raw one of Ertl, "New cardinality estimation algorithms for
+ * HyperLogLog sketches".
  */
 import {murmur64} from '../shared/murmur.ts'
 
@@ -27,7 +29,10 @@ export function observe(bytes: Buffer, from: number, length: number): {index: nu
   return {index: Number(BigInt.asUintN(INDEX_BITS, hash)), rank}
 }
 
-/** How many different elements these registers, a byte each, have seen. Beyond 63 bits it is the least int64, as in Redis. */
+/**
+ * How many different elements these registers, a byte each, have seen. Beyond 63 bits it is the least int64, as in
+ * Redis.
+ */
 export function estimate(registers: Uint8Array): bigint {
   const histogram = new Uint16Array(REGISTER_MAX + 1)
   for (let i = 0; i < REGISTERS; i++) histogram[registers[i]!]!++

@@ -1,6 +1,7 @@
 /**
- * A working copy of a HyperLogLog. A command changes the copy and then applies what differs, so a value that turns out to be corrupt stays as it was.
- * Runs are split and joined at the same moments as in Redis: the same commands give the same bytes.
+ * A working copy of a HyperLogLog. A command changes the copy and then applies what differs, so a value that turns out
+ * to be corrupt stays as it was. Runs are split and joined at the same moments as in Redis: the same commands give the
+ * same bytes.
  */
 import {patchOf} from '../string/string-patch.ts'
 import {
@@ -41,7 +42,10 @@ export class Sketch {
   /** ... and two at each of these offsets. */
   #changedAt: number[] = []
 
-  /** Begins with this value, which has a header and at most SPARSE_BYTES_MAX; null: with a new one. A sparse one does not grow beyond `sparseBytesMax`. */
+  /**
+   * Begins with this value, which has a header and at most SPARSE_BYTES_MAX; null: with a new one. A sparse one does
+   * not grow beyond `sparseBytesMax`.
+   */
   open(value: Buffer | null, sparseBytesMax: number): this {
     this.#length = (value ?? EMPTY).copy(this.#bytes)
     // The last run may be cut.

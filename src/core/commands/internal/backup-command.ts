@@ -1,5 +1,6 @@
 /**
- * KVBACKUP, which `kv backup` sends to every master (tools/backup/take-backup.ts). Internal. The state belongs to the connection.
+ * KVBACKUP, which `kv backup` sends to every master (tools/backup/take-backup.ts). Internal. The state belongs to the
+ * connection.
  *
  *   FOLLOW ranges   the node follows those of the buckets that it serves, and replies with them
  *   READ            returns the next page of its feed: a `PageHead`, then pieces of records

@@ -1,4 +1,7 @@
-/** KVBATCH, which `kv proxy` and the client library call (protocol/kvbatch.ts). The batches themselves never reach a handler: see routing/batch-receiver.ts. */
+/**
+ * KVBATCH, which `kv proxy` and the client library call (protocol/kvbatch.ts). The batches themselves never reach a
+ * handler: see routing/batch-receiver.ts.
+ */
 import {ERR_NO_MASTER, helloText, type NodeState} from '../../../protocol/kvbatch.ts'
 import {isWaiting} from '../../execution/topology/bucket-health.ts'
 import {selfOf} from '../../execution/topology/view.ts'
@@ -15,7 +18,8 @@ function hello(c: Context, more = ''): void {
   const {databases, roles, cluster} = engine
   const {forwarding, onUnknownOutcome} = databases
   const state = forwarding?.sendsBatches ? 'on' : roles.isPassing ? 'passing' : 'older'
-  // It may not know the feature level yet. `older` would make the sender give up its batches in doubt, and send writes without a header.
+  // It may not know the feature level yet. `older` would make the sender give up its batches in doubt, and send writes
+  // without a header.
   if (state === 'older' && isWaiting(engine)) return c.fail('LOADING This node has not joined its cluster yet')
   forwarding?.takeBatches(session)
   out.simple(helloText({state, stamp: cluster?.appliedIndex ?? 0, onUnknownOutcome}) + more)

@@ -1,4 +1,7 @@
-/** CLUSTER KEYSTATS and CLUSTER HOTKEYS, which `kv keys` sends to every master. Internal. Their queries and replies are JSON (base/monitoring/key-report.ts). */
+/**
+ * CLUSTER KEYSTATS and CLUSTER HOTKEYS, which `kv keys` sends to every master. Internal. Their queries and replies are
+ * JSON (base/monitoring/key-report.ts).
+ */
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {isKeyQuery, SAMPLE_MS_MAX, type KeyQuery} from '../../../base/monitoring/key-report.ts'
 import {requireAllKeys} from '../../execution/admission/guard.ts'
@@ -9,7 +12,10 @@ import {COUNTS_MAX, KeyCount} from '../../execution/stats/hot-keys.ts'
 import type {Context} from '../../execution/context.ts'
 
 const QUERY_BYTES_MAX = 4_096
-/** A key counts as so many nodes of work. So a slice of background work ends after about 200 keys, and clients hardly wait for it. */
+/**
+ * A key counts as so many nodes of work. So a slice of background work ends after about 200 keys, and clients hardly
+ * wait for it.
+ */
 const KEY_COST = 4
 
 /** CLUSTER KEYSTATS ranges query. It fails with TRYAGAIN unless this node serves each bucket while it reads it. */

@@ -1,6 +1,6 @@
 /**
- * LREM. It finds the elements first. A few are deleted one by one. For many, it builds a new list without them in steps, and swaps it in atomically in the last
- * step.
+ * LREM. It finds the elements first. A few are deleted one by one. For many, it builds a new list without them in
+ * steps, and swaps it in atomically in the last step.
  */
 import {Change} from '../../../record/codec.ts'
 import {EVENT_GENERIC, EVENT_LIST} from '../../storage/changes/events.ts'

@@ -1,6 +1,6 @@
 /**
- * Helpers that the list commands share. After a command opens its list, `c.node` is the list's node, which any change may move or delete. An element is changed
- * by its label, which `c.types.lists.cursor` finds.
+ * Helpers that the list commands share. After a command opens its list, `c.node` is the list's node, which any change
+ * may move or delete. An element is changed by its label, which `c.types.lists.cursor` finds.
  */
 import {ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {EVENT_GENERIC, EVENT_LIST} from '../../storage/changes/events.ts'
@@ -15,7 +15,10 @@ import type {Context} from '../../execution/context.ts'
 const name = Buffer.alloc(LABEL_BYTES)
 const end = Buffer.alloc(LABEL_BYTES)
 
-/** Sets `c.node` to the list that is argument `i`, 0 if there is none. False (and the error is written) for another type. */
+/**
+ * Sets `c.node` to the list that is argument `i`, 0 if there is none. False (and the error is written) for another
+ * type.
+ */
 export function openList(c: Context, i = 1): boolean {
   return isList(c, c.lookup(i))
 }
@@ -32,7 +35,10 @@ function isList(c: Context, node: number): boolean {
   return false
 }
 
-/** The value goes to an end of the list that is argument `i`, which it makes if there is none. It must not be a view of the list. */
+/**
+ * The value goes to an end of the list that is argument `i`, which it makes if there is none. It must not be a view of
+ * the list.
+ */
 export function push(c: Context, i: number, isLeft: boolean, value: Buffer, from: number, length: number): void {
   setElement(c, i, labelBeside(c, i, isLeft), value, from, length)
 }
@@ -69,8 +75,8 @@ export function setElement(c: Context, i: number, label: number, value: Buffer, 
 }
 
 /**
- * Deletes `count` elements, the first of which is at this place and has this label, if that is known; the list goes with its last one. Argument `i` was
- * looked up last.
+ * Deletes `count` elements, the first of which is at this place and has this label, if that is known; the list goes
+ * with its last one. Argument `i` was looked up last.
  */
 export function removeElements(c: Context, i: number, position: number, count: number, first = Number.NaN): void {
   const {lists} = c.types
@@ -110,7 +116,8 @@ export function takeElements(c: Context, i: number, isLeft: boolean, count: numb
     if (isLeft) cursor.forward()
     else cursor.back()
   }
-  // The cursor stands at the last that was taken: the first of them in the list, or the only one; else all before some place go, and no label is needed.
+  // The cursor stands at the last that was taken: the first of them in the list, or the only one; else all before some
+  // place go, and no label is needed.
   removeElements(c, i, isLeft ? 0 : total - count, count, cursor.label)
   notifyPopped(c, i, isLeft)
 }

@@ -1,6 +1,6 @@
 /**
- * List commands that push, pop, and access elements by index. Searching for values is in list-search.ts. Moves between lists and blocking commands are in
- * list-move.ts.
+ * List commands that push, pop, and access elements by index. Searching for values is in list-search.ts. Moves between
+ * lists and blocking commands are in list-move.ts.
  *
  * Hot path: LPUSH RPUSH LPOP RPOP, which allocate nothing.
  */
@@ -48,7 +48,9 @@ function llen(c: Context): void {
   if (openListToRead(c)) c.out.integer(c.node === 0 ? 0 : c.types.lists.count(c.node))
 }
 
-/** The place that argument `i` names, from the end if it is negative; -1 if there is none, NaN if the error is written. */
+/**
+ * The place that argument `i` names, from the end if it is negative; -1 if there is none, NaN if the error is written.
+ */
 function placeOf(c: Context, i: number): number {
   const index = c.int64(i)
   if (index === null) {
@@ -94,7 +96,9 @@ function boundsOf(c: Context): readonly [first: number, last: number] | null {
   return null
 }
 
-/** The places from `first` to `last`, negative ones from the end, of so many: where they begin, and how many they are. */
+/**
+ * The places from `first` to `last`, negative ones from the end, of so many: where they begin, and how many they are.
+ */
 function rangeOf([first, last]: readonly [number, number], total: number): readonly [from: number, count: number] {
   const from = Math.max(0, first < 0 ? first + total : first)
   const to = Math.min(total - 1, last < 0 ? last + total : last)

@@ -1,4 +1,7 @@
-/** List commands that move elements between lists, or block for one: LMOVE RPOPLPUSH LMPOP BLPOP BRPOP BLMOVE BRPOPLPUSH BLMPOP. */
+/**
+ * List commands that move elements between lists, or block for one: LMOVE RPOPLPUSH LMPOP BLPOP BRPOP BLMOVE BRPOPLPUSH
+ * BLMPOP.
+ */
 import {EVENT_LIST} from '../../storage/changes/events.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {TYPE_LIST} from '../../storage/keyspace/node.ts'

@@ -1,4 +1,7 @@
-/** Lists: looking for elements by their value. LPOS LREM LINSERT. Each is a job, whose first step is enough for most lists. */
+/**
+ * Lists: looking for elements by their value. LPOS LREM LINSERT. Each is a job, whose first step is enough for most
+ * lists.
+ */
 import {viewOf} from '../../../base/bytes.ts'
 import {OP_PART_SET} from '../../../record/op.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'

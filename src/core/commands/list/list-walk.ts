@@ -1,4 +1,7 @@
-/** Walks a list in steps. The key is parked meanwhile, so the list stays as it is. Its nodes may move, so each step finds its place again by key and label. */
+/**
+ * Walks a list in steps. The key is parked meanwhile, so the list stays as it is. Its nodes may move, so each step
+ * finds its place again by key and label.
+ */
 import {equalBytes} from '../../../base/bytes.ts'
 import {ListCursor} from '../../storage/types/list/list-cursor.ts'
 import {LABEL_BYTES, PART_OF_LIST, writeLabel} from '../../storage/types/list/list-labels.ts'

@@ -30,7 +30,10 @@ const call = inTurn((c) => {
   else libraries.noteSteps(steps)
 })
 
-/** `keep` says which of the present libraries stay, or throws a Refusal. It is asked again if another change comes first. */
+/**
+ * `keep` says which of the present libraries stay, or throws a Refusal. It is asked again if another change comes
+ * first.
+ */
 function changeLibraries(
   c: Context,
   added: Libraries,

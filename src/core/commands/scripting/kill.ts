@@ -1,8 +1,10 @@
 /**
- * SCRIPT KILL and FUNCTION KILL. As in Redis they kill only a script that has run for `busy-reply-threshold`, and wait for a younger one to end or to get
- * there. Unlike in Redis they also kill one that has written, and its writes are undone.
+ * SCRIPT KILL and FUNCTION KILL. As in Redis they kill only a script that has run for `busy-reply-threshold`, and wait
+ * for a younger one to end or to get there. Unlike in Redis they also kill one that has written, and its writes are
+ * undone.
  *
- * The standalone port is one server: the master of the selected database is asked first, and the other masters if that one has no such script.
+ * The standalone port is one server: the master of the selected database is asked first, and the other masters if that
+ * one has no such script.
  */
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {bucketOfEachMaster} from '../../execution/sizes/census.ts'

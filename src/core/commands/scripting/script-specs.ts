@@ -1,4 +1,7 @@
-/** The specs of the commands for scripts and functions. None has Redis' tip to send it to all nodes, because one node is enough in kv. */
+/**
+ * The specs of the commands for scripts and functions. None has Redis' tip to send it to all nodes, because one node is
+ * enough in kv.
+ */
 import {
   ANY_STATE,
   countedKeys,

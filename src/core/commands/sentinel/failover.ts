@@ -1,4 +1,7 @@
-/** SENTINEL FAILOVER: database 0 moves to another machine, as with `kv buckets move`, and all sentinels then name that one. No write is lost. */
+/**
+ * SENTINEL FAILOVER: database 0 moves to another machine, as with `kv buckets move`, and all sentinels then name that
+ * one. No write is lost.
+ */
 import {formatBuckets} from '../../../base/bucket-ranges.ts'
 import {levelNeeded} from '../../cluster/map/entry.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'

@@ -1,8 +1,9 @@
 /**
  * What SENTINEL tells a client, by the port that it came through.
  *
- * The sentinel port presents the deployment that all nodes agree on. The standalone port answers SENTINEL too, for nodes that have no sentinel port:
- * there each node names itself as the master, so a client loses its sentinel together with its master, and asks the next one.
+ * The sentinel port presents the deployment that all nodes agree on. The standalone port answers SENTINEL too, for
+ * nodes that have no sentinel port: there each node names itself as the master, so a client loses its sentinel together
+ * with its master, and asks the next one.
  */
 import {selfOf} from '../../execution/topology/view.ts'
 import {addressOf, instanceOf, isDeparting, without} from '../../execution/sentinel/deployment.ts'
@@ -44,8 +45,9 @@ function standalonePicture(c: Context): Picture {
 }
 
 /**
- * A standalone port says ROLE master, for which Predis and ioredis reject it as a replica. So without replica ports none is listed, and clients read
- * from the master. Lettuce is the exception: it does not ask for the role, and with `ReadFrom.REPLICA` it needs a replica.
+ * A standalone port says ROLE master, for which Predis and ioredis reject it as a replica. So without replica ports
+ * none is listed, and clients read from the master. Lettuce is the exception: it does not ask for the role, and with
+ * `ReadFrom.REPLICA` it needs a replica.
  */
 function replicasFor({engine, session}: Context, standalonePorts: readonly Instance[]): readonly Instance[] {
   const {replicas} = engine.sentinel.deployment

@@ -1,4 +1,7 @@
-/** The replies of SENTINEL that describe instances. Predis reads `ip`, `port` and `flags` by position, so the first five fields are in Redis' order. */
+/**
+ * The replies of SENTINEL that describe instances. Predis reads `ip`, `port` and `flags` by position, so the first five
+ * fields are in Redis' order.
+ */
 import {addressOf} from '../../execution/sentinel/deployment.ts'
 import {DOWN_AFTER_MS} from '../../execution/sentinel/watch.ts'
 import type {Context} from '../../execution/context.ts'

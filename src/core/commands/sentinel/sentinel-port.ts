@@ -1,6 +1,7 @@
 /**
- * The commands of the sentinel port. Its requests never reach admission.ts or the engine's command table, so its password opens no key, no channel
- * of an application and no other client's connection. It also answers while the node loads its data, is paused or is out of memory.
+ * The commands of the sentinel port. Its requests never reach admission.ts or the engine's command table, so its
+ * password opens no key, no channel of an application and no other client's connection. It also answers while the node
+ * loads its data, is paused or is out of memory.
  */
 import {CHANNEL, PATTERN} from '../../execution/session/subscriptions.ts'
 import {PUBSUB_SPECS} from '../pubsub/pubsub-specs.ts'

@@ -1,6 +1,7 @@
 /**
- * The SENTINEL command, of the sentinel port and of the standalone port (picture.ts). It is not in the engine's command table, which the cluster
- * port shares. A node without a majority says so in the way that makes each client go on to the next sentinel.
+ * The SENTINEL command, of the sentinel port and of the standalone port (picture.ts). It is not in the engine's command
+ * table, which the cluster port shares. A node without a majority says so in the way that makes each client go on to
+ * the next sentinel.
  */
 import {matchesGlob} from '../../../base/glob.ts'
 import {lackOf, userOf} from '../../execution/admission/guard.ts'
@@ -59,8 +60,8 @@ function masters(c: Context): void {
 }
 
 /**
- * StackExchange.Redis takes any server that answers SENTINEL MASTERS for a sentinel, until INFO corrects it. So a user who may not run INFO gets no
- * answer on the standalone port, unless the client has said that it is another library.
+ * StackExchange.Redis takes any server that answers SENTINEL MASTERS for a sentinel, until INFO corrects it. So a user
+ * who may not run INFO gets no answer on the standalone port, unless the client has said that it is another library.
  */
 function wouldMistakePort({engine, session, request}: Context): boolean {
   const {isOfSentinelPort, isAuthenticated, libraryName, database} = session

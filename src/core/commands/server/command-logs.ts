@@ -1,6 +1,6 @@
 /**
- * COMMANDLOG, and SLOWLOG, which is its log `slow`. A command is logged on the node that executes it. On the standalone port the logs of all nodes are merged
- * by time, and the entries are numbered as if one server had logged them.
+ * COMMANDLOG, and SLOWLOG, which is its log `slow`. A command is logged on the node that executes it. On the standalone
+ * port the logs of all nodes are merged by time, and the entries are numbered as if one server had logged them.
  */
 import {withSubcommands} from '../../execution/handlers.ts'
 import {helpReply} from '../shared/help.ts'

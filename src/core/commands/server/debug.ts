@@ -55,7 +55,10 @@ function digestValue(c: Context): void {
   }
 }
 
-/** The loop itself never sleeps: data commands wait for so long, and so does the answer. It counts as a command that took as long. */
+/**
+ * The loop itself never sleeps: data commands wait for so long, and so does the answer. It counts as a command that
+ * took as long.
+ */
 function sleep(c: Context): void {
   const seconds = Number(c.latin1(2))
   if (!(seconds >= 0 && seconds <= SLEEP_SECONDS_MAX)) return c.fail('ERR value is not a valid float')
@@ -82,8 +85,8 @@ function sleep(c: Context): void {
 }
 
 /**
- * Redis saves, empties its memory and loads the file, so its clients see the same keys afterwards. A master that did so would make its replicas and
- * logs start from scratch for nothing, so kv only saves.
+ * Redis saves, empties its memory and loads the file, so its clients see the same keys afterwards. A master that did so
+ * would make its replicas and logs start from scratch for nothing, so kv only saves.
  */
 function reload(c: Context): void {
   for (let i = 2; i < c.argc; i++) {

@@ -1,6 +1,6 @@
 /**
- * INFO persistence. To Redis' tools, a node with its own log looks like a server with `appendonly yes`. What they call a rewrite is writing new snapshots of
- * buckets, so that old files can be deleted.
+ * INFO persistence. To Redis' tools, a node with its own log looks like a server with `appendonly yes`. What they call
+ * a rewrite is writing new snapshots of buckets, so that old files can be deleted.
  */
 import type {Context} from '../../execution/context.ts'
 import type {HostFacts} from '../../execution/host.ts'

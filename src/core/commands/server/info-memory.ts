@@ -1,4 +1,7 @@
-/** INFO memory. `used_memory` is what keys, values and their tables take; the rest of the process is in `used_memory_rss`. */
+/**
+ * INFO memory. `used_memory` is what keys, values and their tables take; the rest of the process is in
+ * `used_memory_rss`.
+ */
 import type {Context} from '../../execution/context.ts'
 import type {HostFacts} from '../../execution/host.ts'
 import type {Field} from '../../execution/stats/info-field.ts'

@@ -1,4 +1,6 @@
-/** INFO stats, commandstats, errorstats and latencystats: what was counted since the start, or since CONFIG RESETSTAT. */
+/**
+ * INFO stats, commandstats, errorstats and latencystats: what was counted since the start, or since CONFIG RESETSTAT.
+ */
 import {REASONS, type Reason} from '../../execution/acl/denial-log.ts'
 import {peersOf, procedure} from '../../execution/cluster-wide/whole-cluster.ts'
 import type {Context} from '../../execution/context.ts'
@@ -102,7 +104,10 @@ export function commandstats(c: Context): readonly Field[] {
   return commandFields(countsOf(c))
 }
 
-/** Calls `done` later with the commands of this node's clients, wherever they were executed. False: there is no other node to ask, and it is not called. */
+/**
+ * Calls `done` later with the commands of this node's clients, wherever they were executed. False: there is no other
+ * node to ask, and it is not called.
+ */
 export function clusterCommandstats(c: Context, done: (fields: readonly Field[]) => void): boolean {
   const peers = peersOf(c)
   if (peers.length === 0) return false

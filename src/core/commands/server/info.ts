@@ -1,4 +1,7 @@
-/** INFO: the node's statistics as text, section by section. redis_exporter and dashboards parse these names. An unknown value is left out. */
+/**
+ * INFO: the node's statistics as text, section by section. redis_exporter and dashboards parse these names. An unknown
+ * value is left out.
+ */
 import {KV_VERSION, REDIS_COMPAT_VERSION} from '../../../constants.ts'
 import {isWaiting} from '../../execution/topology/bucket-health.ts'
 import {ownZone} from '../../execution/topology/view.ts'

@@ -1,4 +1,7 @@
-/** LOLWUT: a picture and the version. Redis draws something else in each release; kv draws which node is master of which buckets. */
+/**
+ * LOLWUT: a picture and the version. Redis draws something else in each release; kv draws which node is master of which
+ * buckets.
+ */
 import {BUCKET_COUNT, KV_VERSION, REDIS_COMPAT_VERSION} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {viewOf} from '../../execution/topology/view.ts'

@@ -1,8 +1,9 @@
 /**
- * SYNC, PSYNC and REPLCONF. `redis-cli --rdb` and similar backup jobs get an RDB. A server that was told REPLICAOF gets an error, and no RDB: it would replace
- * its own data with that, and then hear of no further write.
+ * SYNC, PSYNC and REPLCONF. `redis-cli --rdb` and similar backup jobs get an RDB. A server that was told REPLICAOF gets
+ * an error, and no RDB: it would replace its own data with that, and then hear of no further write.
  *
- * Another process makes the RDB from a backup (tools/transfer/rdb-main.ts). It logs in at every node with a password of its own, so the client needs no more than in Redis.
+ * Another process makes the RDB from a backup (tools/transfer/rdb-main.ts). It logs in at every node with a password of
+ * its own, so the client needs no more than in Redis.
  */
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
 import {passwordHash} from '../../../base/password-hash.ts'

@@ -1,9 +1,11 @@
 /**
- * WAIT and WAITAOF. On the standalone port both are about the selected database. On the cluster port they are about the buckets that the connection has
- * written (written-buckets.ts), or about all buckets of this master if it has written none. The count is that of the bucket with the fewest replicas.
+ * WAIT and WAITAOF. On the standalone port both are about the selected database. On the cluster port they are about the
+ * buckets that the connection has written (written-buckets.ts), or about all buckets of this master if it has written
+ * none. The count is that of the bucket with the fewest replicas.
  *
- * A replica counts only if it is in sync, is connected, and has acknowledged the writes. The commands wait for missing replicas, but not for more than the
- * cluster would ever make: Redisson asks for as many as INFO lists, which on the cluster port is every node that has a copy of any bucket of this one.
+ * A replica counts only if it is in sync, is connected, and has acknowledged the writes. The commands wait for missing
+ * replicas, but not for more than the cluster would ever make: Redisson asks for as many as INFO lists, which on the
+ * cluster port is every node that has a copy of any bucket of this one.
  */
 import {levelRefusal} from '../../execution/admission/redirects.ts'
 import {viewOf} from '../../execution/topology/view.ts'
@@ -149,7 +151,10 @@ class Writes {
     }
   }
 
-  /** A bucket moves only when its changes are acknowledged. If it fails over instead, the gate closes the connections that wait for them. */
+  /**
+   * A bucket moves only when its changes are acknowledged. If it fails over instead, the gate closes the connections
+   * that wait for them.
+   */
   #isPending(bucket: number, ticket: number): boolean {
     const {map, selfIndex, sets} = this.#cluster
     return ticket !== 0 && map.master[bucket] === selfIndex && !sets.isClean(bucket, ticket, false)

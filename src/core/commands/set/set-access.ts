@@ -1,4 +1,7 @@
-/** Helpers that the set commands share. After a command opens its set, `c.node` is the set's node, which any change may move or delete. */
+/**
+ * Helpers that the set commands share. After a command opens its set, `c.node` is the set's node, which any change may
+ * move or delete.
+ */
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../execution/context.ts'
@@ -14,7 +17,10 @@ export function isSetOrNone(c: Context, node: number): boolean {
   return false
 }
 
-/** Sets `c.node` to the set that is key argument 1, 0 if there is none. False (and the error is written) for another type. */
+/**
+ * Sets `c.node` to the set that is key argument 1, 0 if there is none. False (and the error is written) for another
+ * type.
+ */
 export function openSet(c: Context): boolean {
   c.node = c.lookup(1)
   return isSetOrNone(c, c.node)
@@ -32,7 +38,10 @@ export function hasMember(c: Context, i: number): boolean {
   return c.node !== 0 && c.types.sets.has(c.node, buf, off[i]!, len[i]!)
 }
 
-/** Argument `i`, of which `hasMember` has just said no, becomes a member of the set that is key argument `key`, looked up last. */
+/**
+ * Argument `i`, of which `hasMember` has just said no, becomes a member of the set that is key argument `key`, looked
+ * up last.
+ */
 export function addMember(c: Context, key: number, i: number): void {
   const {buf, off, len} = c.request
   const change = c.changeOf(key, c.node, OP_PART_SET)

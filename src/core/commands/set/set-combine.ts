@@ -1,4 +1,7 @@
-/** Set commands that return, count or store unions, intersections and differences. All but short ones that return their result run as jobs. */
+/**
+ * Set commands that return, count or store unions, intersections and differences. All but short ones that return their
+ * result run as jobs.
+ */
 import {isKeyTooLong} from '../shared/arguments.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {CombinedSets, DIFFERENCE, INTERSECTION, UNION} from '../../storage/types/set/combined-sets.ts'
@@ -16,7 +19,9 @@ import type {PartVisitor} from '../../storage/types/type.ts'
 
 /** What takes less is done at once. */
 const DIRECT_COST_MAX = 1000
-/** So many members are stored one by one, which packs them. With more, the large set that was built becomes the value. */
+/**
+ * So many members are stored one by one, which packs them. With more, the large set that was built becomes the value.
+ */
 const PACKED_MAX = 512
 const RECORD_COST = 0.5
 const MINUS = 45

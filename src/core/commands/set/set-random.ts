@@ -1,8 +1,9 @@
 /**
  * Commands that return or remove members without naming them: SMEMBERS, SPOP, SRANDMEMBER.
  *
- * Distinct random members are chosen as in hash-random.ts. For a small set or a large count it uses selection sampling (Knuth, algorithm S). Otherwise it draws
- * random members until it has enough distinct ones. Long requests run as jobs (jobs-set.ts).
+ * Distinct random members are chosen as in hash-random.ts. For a small set or a large count it uses selection sampling
+ * (Knuth, algorithm S). Otherwise it draws random members until it has enough distinct ones. Long requests run as jobs
+ * (jobs-set.ts).
  */
 import {REQUEST_ARGS_MAX} from '../../../constants.ts'
 import {INT64_MAX} from '../../../base/numbers.ts'

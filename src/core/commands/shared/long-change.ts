@@ -1,6 +1,6 @@
 /**
- * How a job changes a key whose records take many steps to write. The records form one group (changes/record-feed.ts). No replica or log gets any of them
- * before the job commits, and `longChange` is the only place where it does.
+ * How a job changes a key whose records take many steps to write. The records form one group (changes/record-feed.ts).
+ * No replica or log gets any of them before the job commits, and `longChange` is the only place where it does.
  */
 import {NO_EXPIRY} from '../../../record/codec.ts'
 import {OP_DELETE, OP_EXPIRE_AT} from '../../../record/op.ts'
@@ -10,7 +10,10 @@ import type {LockedKey} from '../../execution/running/locked-key.ts'
 export interface Outcome {
   /** Makes the records come true, unless the steps have done that. */
   readonly commit?: () => void
-  /** Takes back what the steps did to the keyspace, when the job is cancelled or a step throws. It is never called once `commit` has begun. */
+  /**
+   * Takes back what the steps did to the keyspace, when the job is cancelled or a step throws. It is never called once
+   * `commit` has begun.
+   */
   readonly undo?: () => void
 }
 
@@ -58,12 +61,18 @@ export function* recordValue(key: LockedKey, until: number, parts: Steps<unknown
   if (until !== NO_EXPIRY) effects.record(change)
 }
 
-/** Replaces the key's value with a large one that is in no index, and takes over that value. `parts` records its parts, and may add them as it goes. */
+/**
+ * Replaces the key's value with a large one that is in no index, and takes over that value. `parts` records its parts,
+ * and may add them as it goes.
+ */
 export function storeLarge(key: LockedKey, value: number, until: number, parts: Steps<unknown>): Steps {
   return longChange(key, recordValue(key, until, parts), putOrDrop(key, value))
 }
 
-/** Replaces the key's value at once, so that a small one is packed. `fill` makes `key.change` each part in turn and calls `add`. Without parts the key is deleted. */
+/**
+ * Replaces the key's value at once, so that a small one is packed. `fill` makes `key.change` each part in turn and
+ * calls `add`. Without parts the key is deleted.
+ */
 export function storeSmall(key: LockedKey, until: number, fill: (add: () => void) => void): void {
   const {effects, change} = key
   const {usage} = effects.keyspace

@@ -1,7 +1,7 @@
 /**
  * Sums of decimal numbers as Redis' INCRBYFLOAT forms them: each number is a 64-bit-mantissa extended double (x87 `long
- * double`), the sum is rounded to one, and it is printed with 17 digits behind the point (`%.17Lf`), trailing zeros cut.
- * JavaScript has no such type, so it is done with exact integers: a value is mantissa * 2^exponent.
+ * double`), the sum is rounded to one, and it is printed with 17 digits behind the point (`%.17Lf`), trailing zeros
+ * cut. JavaScript has no such type, so it is done with exact integers: a value is mantissa * 2^exponent.
  */
 
 const MANTISSA_BITS = 64

@@ -4,7 +4,9 @@ import {isMatch, scanCursor, scanOptions} from '../generic/scan-options.ts'
 import type {Change} from '../../../record/codec.ts'
 import type {Context} from '../../execution/context.ts'
 
-/** `open` sets `c.node`, or writes an error and returns false. `valueOf` gives what follows a part's name in the reply. */
+/**
+ * `open` sets `c.node`, or writes an error and returns false. `valueOf` gives what follows a part's name in the reply.
+ */
 export function scanValue(c: Context, open: (c: Context) => boolean, valueOf?: (part: Change) => Buffer): void {
   const cursor = scanCursor(c, 2)
   if (Number.isNaN(cursor) || !open(c)) return

@@ -1,4 +1,7 @@
-/** The builders that all specs share: for a command, for the positions of its keys, and for its arguments as COMMAND DOCS describes them. */
+/**
+ * The builders that all specs share: for a command, for the positions of its keys, and for its arguments as COMMAND
+ * DOCS describes them.
+ */
 import type {
   ArgumentSpec,
   CommandFlag,
@@ -24,7 +27,10 @@ interface Family {
   ) => CommandSpec
 }
 
-/** The builders for the commands of one group. `complexity` is the default; `level` is the feature level that the group's writes need. */
+/**
+ * The builders for the commands of one group. `complexity` is the default; `level` is the feature level that the
+ * group's writes need.
+ */
 export function specsOf(
   group: CommandGroup,
   {complexity, level}: Pick<CommandSpec, 'complexity' | 'level'> = {},

@@ -1,7 +1,7 @@
 /**
- * Removes many parts of a large value, but not all: SPOP, ZPOPMIN, ZREMRANGEBYSCORE and related commands. It deletes in place and in steps, so time and records
- * grow with what is removed, not with what stays. Nothing sees the value meanwhile: its key is parked, and snapshots wait. A cancelled job restores the parts
- * from its undo log.
+ * Removes many parts of a large value, but not all: SPOP, ZPOPMIN, ZREMRANGEBYSCORE and related commands. It deletes in
+ * place and in steps, so time and records grow with what is removed, not with what stays. Nothing sees the value
+ * meanwhile: its key is parked, and snapshots wait. A cancelled job restores the parts from its undo log.
  */
 import {RecordCursor, RecordWriter, walkSealed, type Change} from '../../../record/codec.ts'
 import {OP_PART_DELETE} from '../../../record/op.ts'

@@ -29,8 +29,8 @@ export function waitUntil(c: Context, i: number): number {
 }
 
 /**
- * The command, which found nothing, waits for one of its keys to have a value of this type (TYPE_*). Not in a transaction. `group`: see
- * BlockedRequest.
+ * The command, which found nothing, waits for one of its keys to have a value of this type (TYPE_*). Not in a
+ * transaction. `group`: see BlockedRequest.
  */
 export function waitForKeys(c: Context, type: number, until: number, group?: string): void {
   const {session, command, bucket} = c

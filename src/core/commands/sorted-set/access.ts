@@ -1,4 +1,7 @@
-/** Helpers that the sorted set commands share. After a command opens its set, `c.node` is the set's node, which any change may move or delete. */
+/**
+ * Helpers that the sorted set commands share. After a command opens its set, `c.node` is the set's node, which any
+ * change may move or delete.
+ */
 import {KEY_BYTES_MAX} from '../../../constants.ts'
 import {EVENT_GENERIC, EVENT_SORTED_SET} from '../../storage/changes/events.ts'
 import {ERR_TOO_LONG, ERR_WRONG_TYPE} from '../../execution/context.ts'
@@ -9,7 +12,10 @@ import {replyScore} from './score.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../../execution/context.ts'
 
-/** Sets `c.node` to the sorted set that is key argument `i`, 0 if there is none. False (and the error is written) for another type. */
+/**
+ * Sets `c.node` to the sorted set that is key argument `i`, 0 if there is none. False (and the error is written) for
+ * another type.
+ */
 export function openSet(c: Context, i = 1): boolean {
   return isSortedSet(c, c.lookup(i))
 }
@@ -68,7 +74,10 @@ export function notifyDeleted(c: Context, event: string, i = 1): void {
   if (c.node === 0) c.notify(EVENT_GENERIC, 'del', i)
 }
 
-/** True (and the error is written) if the key or one of the members from argument `first` on, each `step`-th, is too long. */
+/**
+ * True (and the error is written) if the key or one of the members from argument `first` on, each `step`-th, is too
+ * long.
+ */
 export function areNamesTooLong(c: Context, first: number, step: number): boolean {
   const {len, argc} = c.request
   let isTooLong = len[1]! > KEY_BYTES_MAX

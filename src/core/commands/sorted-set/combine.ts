@@ -1,6 +1,6 @@
 /**
- * Union, intersection and difference of sorted sets. Plain sets may be among the inputs, and their members have the score 1. It reads keys only through the
- * common type interface (type.ts), so it does not know how a set is stored.
+ * Union, intersection and difference of sorted sets. Plain sets may be among the inputs, and their members have the
+ * score 1. It reads keys only through the common type interface (type.ts), so it does not know how a set is stored.
  */
 import {copyBytes, viewOf} from '../../../base/bytes.ts'
 import {Change} from '../../../record/codec.ts'
@@ -103,7 +103,10 @@ export class CombinedMembers {
     }
   }
 
-  /** 0: there is no such key. Nodes move between steps, and a step looks up only the keys that it uses: there may be a million. */
+  /**
+   * 0: there is no such key. Nodes move between steps, and a step looks up only the keys that it uses: there may be a
+   * million.
+   */
   #nodeOf(input: Input): number {
     if (input.count === 0) return 0
     if (input.foundIn !== this.#step) input.node = input.key.find()
@@ -130,8 +133,8 @@ export class CombinedMembers {
   }
 
   /**
-   * Visits the input's next members; `#cursor` is 0 after the last. A sorted set is read in its order: the result's tree then grows in one place, which is
-   * several times faster than at random places.
+   * Visits the input's next members; `#cursor` is 0 after the last. A sorted set is read in its order: the result's
+   * tree then grows in one place, which is several times faster than at random places.
    */
   #readPortion(input: Input, visit: MemberVisitor): void {
     const {types} = this.#keyspace
@@ -147,7 +150,9 @@ export class CombinedMembers {
       )
   }
 
-  /** Goes on over the first key, and looks for its members in the others: few at a time, since those may be thousands. */
+  /**
+   * Goes on over the first key, and looks for its members in the others: few at a time, since those may be thousands.
+   */
   #choose(target: number): number {
     if (this.#waiting.length === 0) this.#readOn()
     let cost = 1

@@ -1,4 +1,7 @@
-/** Removes many members of a large sorted set, in steps. It deletes them one by one, or builds a new set from the rest if most are removed (jobs-store.ts). */
+/**
+ * Removes many members of a large sorted set, in steps. It deletes them one by one, or builds a new set from the rest
+ * if most are removed (jobs-store.ts).
+ */
 import {EVENT_GENERIC, EVENT_SORTED_SET} from '../../storage/changes/events.ts'
 import {startSteps} from '../../execution/running/generator-job.ts'
 import {LockedKey} from '../../execution/running/locked-key.ts'
@@ -11,7 +14,10 @@ import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
 import type {RangeFormat} from './jobs-range.ts'
 import type {Ranks} from './range.ts'
 
-/** Deletes these members of the set that is key argument `i`. The reply has them in this format; without one it is their number. */
+/**
+ * Deletes these members of the set that is key argument `i`. The reply has them in this format; without one it is their
+ * number.
+ */
 export function startRemove(c: Context, i: number, ranks: Ranks, event: string, format?: RangeFormat): void {
   const key = new LockedKey(c, i)
   startSteps(c, {isReadOnly: false}, (job) => remove(job, key, ranks, event, format))

@@ -1,6 +1,6 @@
 /**
- * Replaces a key's value with a new sorted set: for ZRANGESTORE, ZUNIONSTORE and related commands, and for the rest of a large set that loses most members. The
- * new set is built separately, in steps, and becomes visible in the last step.
+ * Replaces a key's value with a new sorted set: for ZRANGESTORE, ZUNIONSTORE and related commands, and for the rest of
+ * a large set that loses most members. The new set is built separately, in steps, and becomes visible in the last step.
  */
 import {EVENT_GENERIC, EVENT_SORTED_SET} from '../../storage/changes/events.ts'
 import {NO_EXPIRY} from '../../../record/codec.ts'

@@ -24,7 +24,10 @@ function numberOf(text: string): number {
   return text.startsWith('-') ? -size : size
 }
 
-/** Digits with at most one point between them, so few that one division gives the nearest double (Clinger 1990); NaN for all else. */
+/**
+ * Digits with at most one point between them, so few that one division gives the nearest double (Clinger 1990); NaN for
+ * all else.
+ */
 function plainNumber(bytes: Buffer, from: number, length: number): number {
   if (length === 0 || length > EXACT_DIGITS) return Number.NaN
   let value = 0
@@ -53,7 +56,10 @@ export function scoreArgument(c: Context, i: number, error = ERR_NOT_FLOAT): num
   return Number.NaN
 }
 
-/** A limit of a range, where more is let pass: blanks in front, nothing at all, what is out of range, and whatever follows a zero byte. */
+/**
+ * A limit of a range, where more is let pass: blanks in front, nothing at all, what is out of range, and whatever
+ * follows a zero byte.
+ */
 export function limitOf(text: string): number {
   const whole = text.split('\0', 1)[0]!
   return whole === '' ? 0 : numberOf(whole.replace(/^[ \t\n\v\f\r]+/, ''))

@@ -1,4 +1,7 @@
-/** The specs of the commands on one sorted set; those on several are in combine-specs.ts. The handlers are in sorted-set-commands.ts. */
+/**
+ * The specs of the commands on one sorted set; those on several are in combine-specs.ts. The handlers are in
+ * sorted-set-commands.ts.
+ */
 import {COMBINE_SPECS} from './combine-specs.ts'
 import {POP_SPECS} from './pop-specs.ts'
 import {keyed, WITHSCORES} from './spec.ts'

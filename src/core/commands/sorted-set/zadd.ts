@@ -102,7 +102,10 @@ function addOne(c: Context, i: number, score: number, options: number): void {
   else replyScore(c.out, c.types.sortedSets.score)
 }
 
-/** Gives the member that is argument `i` a score, unless the options forbid it; `sortedSets.score` is the one that it has then. */
+/**
+ * Gives the member that is argument `i` a score, unless the options forbid it; `sortedSets.score` is the one that it
+ * has then.
+ */
 function put(c: Context, i: number, by: number, options: number): number {
   const {sortedSets} = c.types
   if (!findMember(c, i)) {

@@ -1,4 +1,7 @@
-/** Sorted sets: ZUNION ZINTER ZDIFF, their STORE forms, and ZINTERCARD. All are jobs, whose first step is enough for most. */
+/**
+ * Sorted sets: ZUNION ZINTER ZDIFF, their STORE forms, and ZINTERCARD. All are jobs, whose first step is enough for
+ * most.
+ */
 import {ERR_NOT_INTEGER, ERR_SYNTAX, ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {isKeyTooLong} from '../shared/arguments.ts'
 import {TYPE_SET, TYPE_SORTED_SET, typeOf} from '../../storage/keyspace/node.ts'
@@ -76,7 +79,10 @@ function* giveMembers(job: JobContext, name: LockedKey, members: CombinedMembers
   }
 }
 
-/** False (and the error is written) if a key is neither a sorted set nor a set. Those whose time has come are gone after this. */
+/**
+ * False (and the error is written) if a key is neither a sorted set nor a set. Those whose time has come are gone after
+ * this.
+ */
 function areSets(c: Context, first: number, count: number): boolean {
   for (let i = first; i < first + count; i++) {
     const node = c.lookupRead(i)

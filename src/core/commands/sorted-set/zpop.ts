@@ -1,4 +1,7 @@
-/** Sorted set commands that pop the lowest or highest scores, blocking or not: ZPOPMIN ZPOPMAX ZMPOP BZPOPMIN BZPOPMAX BZMPOP. */
+/**
+ * Sorted set commands that pop the lowest or highest scores, blocking or not: ZPOPMIN ZPOPMAX ZMPOP BZPOPMIN BZPOPMAX
+ * BZMPOP.
+ */
 import {INT64_MAX} from '../../../base/numbers.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {waitForKeys, waitUntil} from '../shared/wait-for-keys.ts'
@@ -47,7 +50,10 @@ function countArgument(c: Context, i: number, least: bigint, error: string): num
   return Number.NaN
 }
 
-/** Takes up to so many of the lowest or highest members of the set that is key argument `i` and was opened last, and gives them. */
+/**
+ * Takes up to so many of the lowest or highest members of the set that is key argument `i` and was opened last, and
+ * gives them.
+ */
 function pop(c: Context, i: number, isMax: boolean, wanted: number, format: RangeFormat): void {
   const all = countOf(c)
   const ranks: Ranks = {rank: isMax ? all - 1 : 0, count: Math.min(wanted, all), step: isMax ? -1 : 1}
@@ -128,8 +134,8 @@ export function bzmpop(c: Context): void {
 }
 
 /**
- * [timeout] numkeys key ... MIN|MAX [COUNT count]: members of the first key that has some. `countAt`: argument that says how many keys
- * there are; `timeout`: how long it waits, 0: not at all.
+ * [timeout] numkeys key ... MIN|MAX [COUNT count]: members of the first key that has some. `countAt`: argument that
+ * says how many keys there are; `timeout`: how long it waits, 0: not at all.
  */
 function popSome(c: Context, countAt: number, timeout: number): void {
   const keys = countArgument(c, countAt, 1n, 'ERR numkeys should be greater than 0')

@@ -1,4 +1,7 @@
-/** ZRANDMEMBER: random members, each with the same probability. A positive count returns distinct members, and a negative count allows repeats. */
+/**
+ * ZRANDMEMBER: random members, each with the same probability. A positive count returns distinct members, and a
+ * negative count allows repeats.
+ */
 import {INT64_MAX} from '../../../base/numbers.ts'
 import {REQUEST_ARGS_MAX} from '../../../constants.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
@@ -46,7 +49,8 @@ function giveMany(job: JobContext, engine: DataPort, key: LockedKey, count: numb
   /** -1: this try gave no member. */
   const nextRank = (): number => {
     if (isSampled) {
-      // Each is taken with the chance that leaves exactly enough (Knuth, The Art of Computer Programming 2, algorithm S).
+      // Each is taken with the chance that leaves exactly enough (Knuth, The Art of Computer Programming 2, algorithm
+      // S).
       job.spend(PASS_COST)
       const rank = passed++
       return engine.chance() * (all - rank) < left ? rank : -1

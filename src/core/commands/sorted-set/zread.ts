@@ -1,4 +1,6 @@
-/** Sorted set commands that read scores, ranks and counts: ZSCORE ZMSCORE ZCARD ZCOUNT ZLEXCOUNT ZRANK ZREVRANK ZSCAN. */
+/**
+ * Sorted set commands that read scores, ranks and counts: ZSCORE ZMSCORE ZCARD ZCOUNT ZLEXCOUNT ZRANK ZREVRANK ZSCAN.
+ */
 import {ERR_SYNTAX} from '../../execution/context.ts'
 import {scanValue} from '../shared/scan-value.ts'
 import {countOf, findMember, openSetToRead} from './access.ts'

@@ -1,6 +1,6 @@
 /**
- * Helpers that the stream commands share. After a command opens its stream, `c.node` is the stream's node, which any change may move. Changes apply to the
- * stream that was looked up last, and `key` is the argument that names it.
+ * Helpers that the stream commands share. After a command opens its stream, `c.node` is the stream's node, which any
+ * change may move. Changes apply to the stream that was looked up last, and `key` is the argument that names it.
  */
 import {NO_EXPIRY} from '../../../record/codec.ts'
 import {OP_PART_CUT, OP_PART_DELETE, OP_PART_SET} from '../../../record/op.ts'
@@ -23,7 +23,10 @@ const OPEN = 40
 const name = new PartName()
 const end = new PartName()
 
-/** Sets `c.node` to the stream that is argument `i`, 0 if there is none. False (and the error is written) for another type. */
+/**
+ * Sets `c.node` to the stream that is argument `i`, 0 if there is none. False (and the error is written) for another
+ * type.
+ */
 export function openStream(c: Context, i = 1): boolean {
   return isStream(c, c.lookup(i))
 }
@@ -187,7 +190,10 @@ export function consumerArgument(c: Context, key: number, group: number, i: numb
   return consumer
 }
 
-/** What this changes is applied whole or not at all, wherever it goes; a reply that becomes too large throws in the middle. */
+/**
+ * What this changes is applied whole or not at all, wherever it goes; a reply that becomes too large throws in the
+ * middle.
+ */
 export function asGroup(c: Context, change: () => void): void {
   c.effects.beginGroup()
   try {

@@ -1,4 +1,7 @@
-/** Lists the groups of a stream, or the consumers of a group, in the order of their names. It works in steps, because there may be a million. */
+/**
+ * Lists the groups of a stream, or the consumers of a group, in the order of their names. It works in steps, because
+ * there may be a million.
+ */
 import {mergeSort} from '../generic/sort/merge-sort.ts'
 import type {Steps} from '../../execution/running/generator-job.ts'
 

@@ -25,7 +25,10 @@ export function replyEntryAt(out: ReplyWriter, {at}: PartCursor, name: PartName)
   replyFields(out, at.bytes, at.valueOff, at.view)
 }
 
-/** As `replyEntryAt`, with what XREADGROUP CLAIM adds: for how long it has been idle, and how often it was delivered before. */
+/**
+ * As `replyEntryAt`, with what XREADGROUP CLAIM adds: for how long it has been idle, and how often it was delivered
+ * before.
+ */
 export function replyClaimedAt(out: ReplyWriter, {at}: PartCursor, name: PartName, idleMs = 0, deliveries = 0n): void {
   out.array(4)
   replyIdAt(out, name.bytes, ENTRY_ID_AT)
@@ -96,7 +99,10 @@ export function giveScratch(out: ReplyWriter): void {
   scratch.clear()
 }
 
-/** Replies with the entries of a range, after `head` has said how many they are; false: they are too many for one go, and nothing is written. */
+/**
+ * Replies with the entries of a range, after `head` has said how many they are; false: they are too many for one go,
+ * and nothing is written.
+ */
 export function replyRange(
   out: ReplyWriter,
   store: StreamStore,

@@ -1,8 +1,9 @@
 /**
- * The entries that XREADGROUP delivers to one consumer of one stream: those that are new to its group, or its own pending entries again. With CLAIM, entries
- * that have been pending for long enough come before the new ones.
+ * The entries that XREADGROUP delivers to one consumer of one stream: those that are new to its group, or its own
+ * pending entries again. With CLAIM, entries that have been pending for long enough come before the new ones.
  *
- * Each delivery is a change, and all of them apply atomically. So the command runs in one turn, however large its COUNT.
+ * Each delivery is a change, and all of them apply atomically. So the command runs in one turn, however large its
+ * COUNT.
  */
 import {consumerArgument, openStream, setConsumer, setGroup, setPending} from './access.ts'
 import {EntryWalk, beginScratch, giveScratch, replyClaimedAt, replyEntryAt, scratch} from './entries.ts'
@@ -17,8 +18,8 @@ import type {Consumer, Group, Pending} from '../../storage/types/stream/part-val
 import type {ReadOptions, StreamPosition} from './read-options.ts'
 
 /**
- * Null if the error is written; false: there is nothing for the consumer now. `begin` is told how many entries follow. `idle`: what is
- * claimed (idle-entries.ts).
+ * Null if the error is written; false: there is nothing for the consumer now. `begin` is told how many entries follow.
+ * `idle`: what is claimed (idle-entries.ts).
  */
 export function giveToConsumer(
   c: Context,

@@ -1,6 +1,7 @@
 /**
- * Finds what one XREADGROUP with CLAIM takes over. Pending entries are ordered by id, so this reads all of a group's. A client that waits
- * does so again only when an entry can have been idle for long enough, not after each change of the stream.
+ * Finds what one XREADGROUP with CLAIM takes over. Pending entries are ordered by id, so this reads all of a group's. A
+ * client that waits does so again only when an entry can have been idle for long enough, not after each change of the
+ * stream.
  */
 import {ID_MAX} from '../../storage/types/stream/id.ts'
 import {PendingWalk} from '../../storage/types/stream/pending-walk.ts'
@@ -23,7 +24,10 @@ export class IdleEntries {
     this.dueAt = this.#isDue ? c.now + idleMs : knownDueAt
   }
 
-  /** Up to `count` of the open stream's, those first that have been idle longest. Deleted entries stay with their consumers. */
+  /**
+   * Up to `count` of the open stream's, those first that have been idle longest. Deleted entries stay with their
+   * consumers.
+   */
   find(group: number, count: number): Pending[] {
     if (!this.#isDue) return []
     const {types, node, now} = this.#c

@@ -1,4 +1,7 @@
-/** Returns very many entries: XRANGE XREVRANGE XREAD. The keys are parked meanwhile, so the streams do not change, but their nodes may move. */
+/**
+ * Returns very many entries: XRANGE XREVRANGE XREAD. The keys are parked meanwhile, so the streams do not change, but
+ * their nodes may move.
+ */
 import {startSteps} from '../../execution/running/generator-job.ts'
 import {LockedKey} from '../../execution/running/locked-key.ts'
 import {LongReply} from '../../execution/running/long-reply.ts'

@@ -1,4 +1,7 @@
-/** XINFO STREAM key FULL: the stream with its entries, groups, consumers and pending entries. The reply may be very large. */
+/**
+ * XINFO STREAM key FULL: the stream with its entries, groups, consumers and pending entries. The reply may be very
+ * large.
+ */
 import {ITEM_COST, byName} from './by-name.ts'
 import {writeEntries} from './jobs-entries.ts'
 import {consumerNames, walkPending} from './jobs-pending.ts'

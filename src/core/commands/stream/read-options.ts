@@ -1,4 +1,6 @@
-/** Parses the options of XREAD and XREADGROUP: COUNT, BLOCK, GROUP, NOACK, CLAIM, then the streams and their start ids. */
+/**
+ * Parses the options of XREAD and XREADGROUP: COUNT, BLOCK, GROUP, NOACK, CLAIM, then the streams and their start ids.
+ */
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {ID_MAX, formatId} from '../../storage/types/stream/id.ts'
 import {idArgument, noGroup, openStreamToRead} from './access.ts'
@@ -145,7 +147,10 @@ function positionOf(c: Context, i: number, isGroup: boolean): Id | null | undefi
   return idArgument(c, i) ?? undefined
 }
 
-/** The request with ids in the place of each `$`: it is executed again when something has come, and means what was the last entry before that. */
+/**
+ * The request with ids in the place of each `$`: it is executed again when something has come, and means what was the
+ * last entry before that.
+ */
 export function withLastIds(c: Context, {first, streams}: ReadOptions, positions: readonly StreamPosition[]): Request {
   const request = new Request()
   const words: Buffer[] = []

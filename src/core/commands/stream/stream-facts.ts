@@ -45,8 +45,8 @@ export function replyLag(out: ReplyWriter, store: StreamStore, node: number, {la
 }
 
 /**
- * How many of all entries that were ever added were there when the one with this id was: NOT_KNOWN where deleted ones make that uncertain. As Redis
- * estimates it.
+ * How many of all entries that were ever added were there when the one with this id was: NOT_KNOWN where deleted ones
+ * make that uncertain. As Redis estimates it.
  */
 export function readUpTo(store: StreamStore, node: number, id: bigint): bigint {
   const {head} = store.parts

@@ -7,7 +7,10 @@ import type {Context} from '../../execution/context.ts'
 import type {Id} from '../../storage/types/stream/id.ts'
 import type {Group} from '../../storage/types/stream/part-value.ts'
 
-/** An entry that is pending: is deleted and stays pending; is deleted and no longer pending; stays until all groups have acknowledged it. */
+/**
+ * An entry that is pending: is deleted and stays pending; is deleted and no longer pending; stays until all groups have
+ * acknowledged it.
+ */
 export const REFERENCE_MODES = ['KEEPREF', 'DELREF', 'ACKED'] as const
 export type ReferenceMode = (typeof REFERENCE_MODES)[number]
 

@@ -58,7 +58,9 @@ function positionOf(c: Context, isOpen: boolean): Id | null {
   return c.node === 0 ? 0n : c.types.streams.parts.head.lastId(c.node)
 }
 
-/** The group that is named, of a stream that must be there; null if there is none, undefined if the error is written. */
+/**
+ * The group that is named, of a stream that must be there; null if there is none, undefined if the error is written.
+ */
 function findGroup(c: Context): Group | null | undefined {
   if (!openStream(c, KEY)) return undefined
   if (c.node !== 0) return c.types.streams.groups.group(c.node, c.copy(NAME))

@@ -29,7 +29,10 @@ const CLAIMED_DEFAULT = 100
 const TRIES = 10
 const CLAIM_COUNT_MAX = (2n ** 63n - 1n) / 16n
 
-/** The group that argument 2 names, of the stream that is argument 1; null if there is none, undefined if the error is written. */
+/**
+ * The group that argument 2 names, of the stream that is argument 1; null if there is none, undefined if the error is
+ * written.
+ */
 function findGroup(c: Context): Group | null | undefined {
   if (!openStreamToRead(c)) return undefined
   return c.node === 0 ? null : c.types.streams.groups.group(c.node, c.copy(2))
@@ -117,7 +120,10 @@ interface ClaimOptions {
   isForced: boolean
   isJustId: boolean
   lastId: Id
-  /** KVNACK, for another server's XNACK (redis-files/newer-commands.ts): so many deliveries are taken back, and a forced entry has had none. */
+  /**
+   * KVNACK, for another server's XNACK (redis-files/newer-commands.ts): so many deliveries are taken back, and a forced
+   * entry has had none.
+   */
   takenBack?: bigint
 }
 

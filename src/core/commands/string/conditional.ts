@@ -1,4 +1,7 @@
-/** String commands that delete on a condition, as when releasing a lock, or set several keys with one expiry: DELIFEQ DELEX MSETEX. */
+/**
+ * String commands that delete on a condition, as when releasing a lock, or set several keys with one expiry: DELIFEQ
+ * DELEX MSETEX.
+ */
 import {isKeyTooLong} from '../shared/arguments.ts'
 import {ERR_SYNTAX, ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {expireTime, nextExpiryUnit, type ExpiryUnit} from '../generic/expire-time.ts'

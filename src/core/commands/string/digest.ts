@@ -1,4 +1,7 @@
-/** Digests of strings: DIGEST, and the conditions IFDEQ and IFDNE of SET and DELEX. A large string is hashed in steps, while its key is parked. */
+/**
+ * Digests of strings: DIGEST, and the conditions IFDEQ and IFDNE of SET and DELEX. A large string is hashed in steps,
+ * while its key is parked.
+ */
 import {EVENT_GENERIC} from '../../storage/changes/events.ts'
 import {ERR_WRONG_TYPE} from '../../execution/context.ts'
 import {startSteps, type Steps} from '../../execution/running/generator-job.ts'
@@ -34,7 +37,10 @@ export function digest(c: Context): void {
   })
 }
 
-/** Argument `i` is the digest, behind IFDEQ or IFDNE. Null if the error is written. Like Redis, it checks only the length. */
+/**
+ * Argument `i` is the digest, behind IFDEQ or IFDNE. Null if the error is written. Like Redis, it checks only the
+ * length.
+ */
 export function readCondition(c: Context, i: number): DigestCondition | null {
   if (c.request.len[i] === DIGEST_CHARS) return {digest: c.latin1(i).toLowerCase(), isEqual: c.is(i - 1, 'IFDEQ')}
   c.fail(`ERR must be exactly ${DIGEST_CHARS} hexadecimal characters`)

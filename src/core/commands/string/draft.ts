@@ -19,7 +19,10 @@ export class Draft {
     this.#written.set(offset, byte)
   }
 
-  /** One patch for each run of written bytes. The last run comes first, so that a replica makes the string longer only once. */
+  /**
+   * One patch for each run of written bytes. The last run comes first, so that a replica makes the string longer only
+   * once.
+   */
   toEdit(): StringEdit {
     const offsets = [...this.#written.keys()].sort((a, b) => a - b)
     const bytes = Buffer.from(offsets.map((offset) => this.get(offset)))

@@ -13,8 +13,8 @@ import type {JobContext, ReplyHead, Steps} from '../../execution/running/generat
 const CRLF = Buffer.from('\r\n')
 
 /**
- * True if the command should copy this many bytes in a job. In a transaction or a script its record is copied into their group anyway, and a
- * replica would abandon it at the bucket's next record.
+ * True if the command should copy this many bytes in a job. In a transaction or a script its record is copied into
+ * their group anyway, and a replica would abandon it at the bucket's next record.
  */
 export function takesSteps(c: Context, valueBytes: number): boolean {
   if (valueBytes <= c.keyspace.longValueBytes) return false

@@ -1,4 +1,7 @@
-/** Longest common subsequence by dynamic programming (Wagner, Fischer 1974). It backtracks from the end as Redis does, so ties resolve the same way. */
+/**
+ * Longest common subsequence by dynamic programming (Wagner, Fischer 1974). It backtracks from the end as Redis does,
+ * so ties resolve the same way.
+ */
 import type {Steps} from '../../execution/running/generator-job.ts'
 
 /** So many cells of the table are one node of work. */

@@ -1,6 +1,7 @@
 /**
- * Changes some bytes of a string: APPEND, SETRANGE, SETBIT, BITFIELD and HyperLogLogs end here. The cost is that of the bytes that change, not
- * that of the string: records hold only those (SET_RANGE), and a long string that outgrows its block is copied to a larger one by a job.
+ * Changes some bytes of a string: APPEND, SETRANGE, SETBIT, BITFIELD and HyperLogLogs end here. The cost is that of the
+ * bytes that change, not that of the string: records hold only those (SET_RANGE), and a long string that outgrows its
+ * block is copied to a larger one by a job.
  */
 import {OP_SET_RANGE, RANGE_OFFSET_BYTES} from '../../../record/op.ts'
 import {levelRefusal} from '../../execution/admission/redirects.ts'
@@ -43,7 +44,10 @@ export function patchOf(offset: number, bytes: Buffer, from = 0, length = bytes.
   return {offset, bytes, from, length}
 }
 
-/** Edits the string that is argument 1, looked up last as `node` (0 makes it); then names the event, if there is one, and answers. */
+/**
+ * Edits the string that is argument 1, looked up last as `node` (0 makes it); then names the event, if there is one,
+ * and answers.
+ */
 export function editString(
   c: Context,
   node: number,

@@ -1,9 +1,10 @@
 /**
- * XXH3 with 64 bits, seed 0 and the default secret: the digest of Redis' DIGEST. Written from the specification (Collet, "xxHash fast digest
- * algorithm", 0.2.0). It is here because the libraries for Node.js are native, start asynchronously, or lack this variant.
+ * XXH3 with 64 bits, seed 0 and the default secret: the digest of Redis' DIGEST. Written from the specification
+ * (Collet, "xxHash fast digest algorithm", 0.2.0). It is here because the libraries for Node.js are native, start
+ * asynchronously, or lack this variant.
  *
- * A long input can be hashed in steps. V8 compiles the BigInt arithmetic of its inner loop to 64-bit instructions, as long as every result
- * passes through `BigInt.asUintN`.
+ * A long input can be hashed in steps. V8 compiles the BigInt arithmetic of its inner loop to 64-bit instructions, as
+ * long as every result passes through `BigInt.asUintN`.
  */
 const PRIME32_1 = 0x9e3779b1n
 const PRIME32_2 = 0x85ebca77n
@@ -31,7 +32,9 @@ const SCRAMBLE_AT = 128
 const LAST_STRIPE_AT = 121
 const MERGE_AT = 11
 
-/** The hash of one input. Each call gets a view of that input and its offset there, because it may move between steps. */
+/**
+ * The hash of one input. Each call gets a view of that input and its offset there, because it may move between steps.
+ */
 export class Xxh3 {
   readonly #length: number
   readonly #sums = BigUint64Array.of(

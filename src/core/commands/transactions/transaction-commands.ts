@@ -59,7 +59,10 @@ function exec(c: Context): void {
   executeQueue(c)
 }
 
-/** Rules may have changed since the commands were queued. Redis then runs those that are still allowed; here a transaction is whole or nothing. */
+/**
+ * Rules may have changed since the commands were queued. Redis then runs those that are still allowed; here a
+ * transaction is whole or nothing.
+ */
 function deniedNow(c: Context): string | null {
   const {session, engine} = c
   if (userOf(engine, session).mayDoAll || session.entryNode !== '') return null
@@ -70,7 +73,10 @@ function deniedNow(c: Context): string | null {
   return why
 }
 
-/** A watched key whose time has come has changed, even if nobody has come across it since; so has a hash, with one of its fields. */
+/**
+ * A watched key whose time has come has changed, even if nobody has come across it since; so has a hash, with one of
+ * its fields.
+ */
 function expireWatched(c: Context): void {
   const {keyspace, engine} = c
   for (const key of c.session.watched) {

@@ -1,4 +1,7 @@
-/** Records what this node has denied, for ACL LOG and the counters. A denial that repeats within a minute is counted in its existing entry. */
+/**
+ * Records what this node has denied, for ACL LOG and the counters. A denial that repeats within a minute is counted in
+ * its existing entry.
+ */
 
 /** Entries of ACL LOG, unless acllog-max-len says otherwise. */
 const ACL_LOG_LENGTH_DEFAULT = 128

@@ -1,4 +1,7 @@
-/** Passwords with which a node's own helper process takes one backup (commands/server/sync.ts). They are kept as hashes, in memory only. */
+/**
+ * Passwords with which a node's own helper process takes one backup (commands/server/sync.ts). They are kept as hashes,
+ * in memory only.
+ */
 
 /** A password whose end was never told, as after a crash, lasts so long. */
 const LIFETIME_MS = 6 * 3_600_000

@@ -1,4 +1,7 @@
-/** What a node refuses to every client, whatever its user may do. A configuration file or a migration brings these from Redis. */
+/**
+ * What a node refuses to every client, whatever its user may do. A configuration file or a migration brings these from
+ * Redis.
+ */
 import {BULK_BYTES_MAX, REQUEST_BYTES_MAX} from '../../../constants.ts'
 import type {RequestLimits} from '../../../resp/request-decoder.ts'
 import type {CommandTable} from '../command/command-table.ts'

@@ -1,4 +1,7 @@
-/** The rules of one ACL selector as they were written: commands, keys, channels, databases. Strings have one character for each byte. */
+/**
+ * The rules of one ACL selector as they were written: commands, keys, channels, databases. Strings have one character
+ * for each byte.
+ */
 import {DATABASES_MAX} from '../../../constants.ts'
 import {CATEGORIES} from '../command/categories.ts'
 import {isMissing} from '../command/missing-commands.ts'

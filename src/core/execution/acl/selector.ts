@@ -14,7 +14,10 @@ import type {Command, KeyFlag} from '../command/command.ts'
 import type {CommandTable} from '../command/command-table.ts'
 import type {Request} from '../../../resp/request.ts'
 
-/** A verdict is one of these plus the index of the argument that is the reason. Of several denials the greatest is told, as in Redis. */
+/**
+ * A verdict is one of these plus the index of the argument that is the reason. Of several denials the greatest is told,
+ * as in Redis.
+ */
 export const ALLOWED = 0
 const NO_DATABASE_ACCESS = 1 << 26
 export const NO_COMMAND = 2 << 26
@@ -96,7 +99,10 @@ function accessOf(flags: readonly KeyFlag[]): number {
   return (flags.includes('access') ? READ : 0) | (writes ? WRITE : 0)
 }
 
-/** Whether the rules allow a command that needs authentication. Much cheaper than a Selector, which decides that for every command. */
+/**
+ * Whether the rules allow a command that needs authentication. Much cheaper than a Selector, which decides that for
+ * every command.
+ */
 export function allowsCommand({commands}: SelectorRules, command: Command, table: CommandTable): boolean {
   const {byCategory} = traitsOf(table)
   const last = commands.findLast((rule) => {

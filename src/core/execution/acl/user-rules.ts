@@ -1,4 +1,7 @@
-/** A user's rules, which ACL SETUSER changes, ACL LIST shows and the cluster map stores. Strings have one character for each byte. */
+/**
+ * A user's rules, which ACL SETUSER changes, ACL LIST shows and the cluster map stores. Strings have one character for
+ * each byte.
+ */
 import {passwordHash} from '../../../base/password-hash.ts'
 import {DEFAULT_USER} from '../../../base/user-names.ts'
 import {SelectorRules, SYNTAX} from './selector-rules.ts'
@@ -39,7 +42,9 @@ export class UserRules {
     return selector
   }
 
-  /** Names of commands are not looked at: another version may have written them. `nodePassword`: empty if there is none. */
+  /**
+   * Names of commands are not looked at: another version may have written them. `nodePassword`: empty if there is none.
+   */
   static of({rules, hasNodePassword}: StoredUser, nodePassword: string, grantsChannels = false): UserRules {
     const user = new UserRules()
     for (const rule of rules) user.#apply(rule, null)

@@ -1,4 +1,7 @@
-/** A user as sessions see it. It stays the same object while the user exists, so a change of its rules applies to all its sessions at once. */
+/**
+ * A user as sessions see it. It stays the same object while the user exists, so a change of its rules applies to all
+ * its sessions at once.
+ */
 import {passwordHash} from '../../../base/password-hash.ts'
 import {ALLOWED, Selector} from './selector.ts'
 import type {Command} from '../command/command.ts'

@@ -54,7 +54,10 @@ function factsOf(stored: StoredUser, table: CommandTable): UserFacts {
   return facts
 }
 
-/** Why a client must not leave the cluster with just these, or null. Redis lets that be, and forgets it at its next start; here it would last. */
+/**
+ * Why a client must not leave the cluster with just these, or null. Redis lets that be, and forgets it at its next
+ * start; here it would last.
+ */
 export function usersProblem(users: readonly StoredUser[], table: CommandTable): string | null {
   return sizeProblem(users, table) ?? (hasAdmin(users, table) ? null : LOCKED_OUT)
 }

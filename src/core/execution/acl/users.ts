@@ -1,6 +1,7 @@
 /**
- * The users that are in effect on this node, which come from the cluster's catalog. Until the node is admitted it keeps the users that it knew last, because
- * replaying the Raft log passes through every past state. `default` is in the catalog only if it has been changed.
+ * The users that are in effect on this node, which come from the cluster's catalog. Until the node is admitted it keeps
+ * the users that it knew last, because replaying the Raft log passes through every past state. `default` is in the
+ * catalog only if it has been changed.
  */
 import {passwordHash} from '../../../base/password-hash.ts'
 import {DEFAULT_USER, NODE_USER, RESCUE_USER} from '../../../base/user-names.ts'

@@ -1,6 +1,6 @@
 /**
- * Decides whether a request runs now. It checks arity, AUTH, the user's permissions, the bucket, memory and MULTI. A request that does not run is answered,
- * queued or parked here.
+ * Decides whether a request runs now. It checks arity, AUTH, the user's permissions, the bucket, memory and MULTI. A
+ * request that does not run is answered, queued or parked here.
  *
  * Hot path: `admit`, measured by `npm run bench`.
  */
@@ -257,7 +257,10 @@ export function parkForAll(c: Context): boolean {
   return bucket >= 0 && !c.session.inTransaction && parkOrRefuse(c, bucket)
 }
 
-/** For EXEC: true if the transaction was parked or refused, because a bucket or key is in use or its scripts must wait for their turn. */
+/**
+ * For EXEC: true if the transaction was parked or refused, because a bucket or key is in use or its scripts must wait
+ * for their turn.
+ */
 export function transactionWaits(c: Context): boolean {
   const {session} = c
   const {queue, transactionBucket: bucket} = session

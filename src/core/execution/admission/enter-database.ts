@@ -1,6 +1,7 @@
 /**
- * Where a request of the standalone port runs: on the master of its database, if it uses one, and else on the node that its client is connected to.
- * A transaction is queued on that node, too, and goes to the master as a whole. Keys have their tag only while their command runs, or waits for them.
+ * Where a request of the standalone port runs: on the master of its database, if it uses one, and else on the node that
+ * its client is connected to. A transaction is queued on that node, too, and goes to the master as a whole. Keys have
+ * their tag only while their command runs, or waits for them.
  */
 import {
   CROSSES_DATABASES,
@@ -58,7 +59,10 @@ function sendOn(c: Context): false {
   return false
 }
 
-/** For a database that is on its way to being spread. A request that waits is sent again and again, as one without a master. */
+/**
+ * For a database that is on its way to being spread. A request that waits is sent again and again, as one without a
+ * master.
+ */
 function isKeptOut(c: Context, isWrite: boolean): boolean {
   const {databases} = c.engine
   const verdict = conversionVerdict(databases, databases.convertingTag, isWrite, c.now)

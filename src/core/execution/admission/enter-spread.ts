@@ -1,4 +1,7 @@
-/** Where a request for the spread database runs: on the master of its keys' bucket. admission/enter-database.ts does the same for the other databases. */
+/**
+ * Where a request for the spread database runs: on the master of its keys' bucket. admission/enter-database.ts does the
+ * same for the other databases.
+ */
 import {ERR_CROSSES} from '../../../protocol/spread-rules.ts'
 import {IS_TRANSACTION_CONTROL, type Command} from '../command/command.ts'
 import {ELSEWHERE, type Context} from '../context.ts'
@@ -9,7 +12,10 @@ import {abortTransaction, endTransaction} from './transaction-queue.ts'
 import {requestRefusal, spreadBucketOf, transactionBucketOf, transactionRefusal} from '../database/spread-buckets.ts'
 import {readsAllHere} from './gather.ts'
 
-/** Gives the context its bucket. False if the request was refused, or is for other nodes. Hot path: `npm run bench -- spread`. */
+/**
+ * Gives the context its bucket. False if the request was refused, or is for other nodes. Hot path: `npm run bench --
+ * spread`.
+ */
 export function enterSpread(c: Context, command: Command): boolean {
   const {session, engine, request} = c
   // A master empties the bucket that the batch's header names.

@@ -1,6 +1,7 @@
 /**
- * A long MGET of the spread database first goes to each master as one request, which costs a fraction of one request for each bucket. It is only a try
- * (routing/spread/scatter.ts): a master runs it if it can read all those buckets at once, and else hands it back.
+ * A long MGET of the spread database first goes to each master as one request, which costs a fraction of one request
+ * for each bucket. It is only a try (routing/spread/scatter.ts): a master runs it if it can read all those buckets at
+ * once, and else hands it back.
  *
  * Hot path: `npm run bench -- spread`.
  */
@@ -34,7 +35,10 @@ export function readsAllHere({session, engine, request}: Context, {fullName}: Co
   return true
 }
 
-/** Looks up argument `i` of such a request. It must be called for all keys in order, because it warms the cache for the next ones. */
+/**
+ * Looks up argument `i` of such a request. It must be called for all keys in order, because it warms the cache for the
+ * next ones.
+ */
 export function lookupInBucket(c: Context, i: number): number {
   const {keyspace, request} = c
   const {argc, buf, off, len} = request

@@ -1,4 +1,7 @@
-/** Checks whether a session's user may make a request, and reports and logs a denial. The texts are those of Redis 7.2, and of Valkey for databases. */
+/**
+ * Checks whether a session's user may make a request, and reports and logs a denial. The texts are those of Redis 7.2,
+ * and of Valkey for databases.
+ */
 import {describeClient} from './client-info.ts'
 import {ALLOWED, ARGUMENT_MASK, NO_CHANNEL, NO_COMMAND, NO_KEY} from '../acl/selector.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
@@ -65,7 +68,10 @@ export function noteDenial(c: Context, what: Omit<Denial, 'client' | 'at'>): voi
   c.engine.users.denials.add({...what, user, client: describeClient(c, c.session), at: c.now})
 }
 
-/** For a command that forms the names of keys itself, as SORT does: one selector must allow the command and reading all keys of the selected database. */
+/**
+ * For a command that forms the names of keys itself, as SORT does: one selector must allow the command and reading all
+ * keys of the selected database.
+ */
 export function readsAllKeys(c: Context): boolean {
   return hasAllKeys(c, c.session.database, 'read')
 }

@@ -1,7 +1,7 @@
 /**
- * Nodes use the client port to ask each other for the cluster's members and map, and for the progress of reading a log. They log in as `default` with their own
- * password, which keeps out a node whose password is wrong. That may fail once the cluster defines `default`. They then log in as NODE_USER, which may ask only
- * those questions.
+ * Nodes use the client port to ask each other for the cluster's members and map, and for the progress of reading a log.
+ * They log in as `default` with their own password, which keeps out a node whose password is wrong. That may fail once
+ * the cluster defines `default`. They then log in as NODE_USER, which may ask only those questions.
  */
 import {passwordHash} from '../../../base/password-hash.ts'
 import type {Context} from '../context.ts'

@@ -10,7 +10,10 @@ import type {ClusterPort} from '../ports.ts'
 import type {Session} from '../session/session.ts'
 import type {MemberInfo} from '../../cluster/map/member.ts'
 
-/** True if the session said READONLY, the command only reads, and a whole copy of the bucket is here: it may be a little old. */
+/**
+ * True if the session said READONLY, the command only reads, and a whole copy of the bucket is here: it may be a little
+ * old.
+ */
 export function readsReplica(c: Context): boolean {
   const {engine, bucket, session, command} = c
   const {cluster} = engine
@@ -31,7 +34,10 @@ export function movedTo(master: MemberInfo, bucket: number, session: Session): s
   return `MOVED ${bucket} ${master.host}:${portFor(session, master)}`
 }
 
-/** A client that came by --tls-port may reach no other. A node without one speaks TLS on its usual port, if it has a certificate. */
+/**
+ * A client that came by --tls-port may reach no other. A node without one speaks TLS on its usual port, if it has a
+ * certificate.
+ */
 export function portFor({isOfTlsPort}: Pick<Session, 'isOfTlsPort'>, {port, tlsPort = port}: MemberInfo): number {
   return isOfTlsPort ? tlsPort : port
 }
@@ -43,7 +49,9 @@ const ERR_NO_REPLICAS = 'NOREPLICAS Not enough good replicas to write.'
 /** As Redis says it of a server with appendonly: what follows are the system's words. */
 const DISK_FAILS = 'MISCONF Errors writing to the AOF file: '
 
-/** Why a write to the bucket, or with -1 to any bucket of ours, is refused though it is served here; null: it is not. */
+/**
+ * Why a write to the bucket, or with -1 to any bucket of ours, is refused though it is served here; null: it is not.
+ */
 export function writeRefusal(engine: ClusterPort, bucket: number): string | null {
   if (engine.minReplicas > 0 && lacksReplicas(engine, bucket)) return ERR_NO_REPLICAS
   const disk = engine.cluster?.disk
@@ -83,7 +91,10 @@ function lacksDisk({cluster, roles}: ClusterPort, bucket: number): boolean {
   return false
 }
 
-/** True if the bucket, or with -1 any bucket of ours, has fewer in-sync copies beside the master's than a write needs here. */
+/**
+ * True if the bucket, or with -1 any bucket of ours, has fewer in-sync copies beside the master's than a write needs
+ * here.
+ */
 function lacksReplicas({cluster, minReplicas, roles}: ClusterPort, bucket: number): boolean {
   if (!cluster) return true
   if (bucket >= 0) return cluster.map.copyCount(bucket) <= minReplicas

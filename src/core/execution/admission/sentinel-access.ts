@@ -1,7 +1,7 @@
 /**
- * Controls access to the standalone port as a sentinel. Many applications have a password for the master and none for sentinels, but here both are one port.
- * With --sentinel-open, a client without the password may send the commands that client libraries send to a sentinel. None of those reaches a key or an
- * application's channel.
+ * Controls access to the standalone port as a sentinel. Many applications have a password for the master and none for
+ * sentinels, but here both are one port. With --sentinel-open, a client without the password may send the commands that
+ * client libraries send to a sentinel. None of those reaches a key or an application's channel.
  */
 import {NO_DATABASE} from '../command/database-indexes.ts'
 import type {Context} from '../context.ts'

@@ -11,7 +11,10 @@ import type {Request} from '../../../resp/request.ts'
 const QUEUED_BYTES = 512
 const ARGUMENT_BYTES = 16
 
-/** Queues the request of a session in MULTI; its checks were made. That all keys share a bucket is checked by EXEC, as in Redis. */
+/**
+ * Queues the request of a session in MULTI; its checks were made. That all keys share a bucket is checked by EXEC, as
+ * in Redis.
+ */
 export function queueCommand(context: Context, command: Command): void {
   const {session, request} = context
   if (command.fullName === 'select' && session.database !== NO_DATABASE) {

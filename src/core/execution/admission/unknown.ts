@@ -1,4 +1,7 @@
-/** Redis' exact error for an unknown command, because clients and their test suites compare it. For a command that Redis has, an explanation follows. */
+/**
+ * Redis' exact error for an unknown command, because clients and their test suites compare it. For a command that Redis
+ * has, an explanation follows.
+ */
 import {lackFor, lackOf} from '../command/missing-commands.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../context.ts'
@@ -17,8 +20,8 @@ export function unknownCommand(context: Context): string {
 }
 
 /**
- * True for a line of an HTTP request. A browser can be made to send one here, with commands in its body; Redis ends such a
- * connection before it comes to them.
+ * True for a line of an HTTP request. A browser can be made to send one here, with commands in its body; Redis ends
+ * such a connection before it comes to them.
  */
 export function isFromBrowser(context: Context): boolean {
   return context.is(0, 'POST') || context.is(0, 'HOST:')

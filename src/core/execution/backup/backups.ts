@@ -1,6 +1,6 @@
 /**
- * The backups that read from this node. Each session has a feed, and may pause writes to get a consistent cut. The pause ends on a timeout or with its
- * connection, so a backup that hangs or dies cannot stop the cluster.
+ * The backups that read from this node. Each session has a feed, and may pause writes to get a consistent cut. The
+ * pause ends on a timeout or with its connection, so a backup that hangs or dies cannot stop the cluster.
  */
 import {Feed, type FeedSource} from './feed.ts'
 import type {Cluster} from '../../cluster/cluster.ts'

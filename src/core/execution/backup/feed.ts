@@ -1,11 +1,11 @@
 /**
- * The stream from one master to one backup. For each bucket it has a CLEAR, the snapshot in steps, and every change since the CLEAR, in order. The backup sets
- * the pace by reading.
+ * The stream from one master to one backup. For each bucket it has a CLEAR, the snapshot in steps, and every change
+ * since the CLEAR, in order. The backup sets the pace by reading.
  *
  *   NONE --follow--> QUEUED --its turn--> COPYING --the snapshot ends--> CURRENT
  *
- * A bucket is *dropped*, back to NONE, when this node stops serving it, when its epoch changes or when a change of it was missed. The backup then asks the
- * bucket's master for it again.
+ * A bucket is *dropped*, back to NONE, when this node stops serving it, when its epoch changes or when a change of it
+ * was missed. The backup then asks the bucket's master for it again.
  */
 import {isReceipt} from '../../../record/receipt.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
@@ -24,7 +24,10 @@ const CURRENT = 3
 const READ_BUDGET = 2_000
 const READ_BYTES = 4 * 1024 * 1024
 const PIECE_BYTES = 256 * 1024
-/** A backup that has left so much unread is too slow for the changes. It loses all its buckets, and the node gets its memory back. */
+/**
+ * A backup that has left so much unread is too slow for the changes. It loses all its buckets, and the node gets its
+ * memory back.
+ */
 const UNREAD_BYTES_MAX = 128 * 1024 * 1024
 
 export interface FeedSource {

@@ -1,4 +1,7 @@
-/** A change of users that no client waits for. It is in force on this node at once, and the node proposes it until its cluster has agreed. */
+/**
+ * A change of users that no client waits for. It is in force on this node at once, and the node proposes it until its
+ * cluster has agreed.
+ */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {levelNeeded} from '../../cluster/map/entry.ts'
 import {levelRefusal} from '../admission/redirects.ts'

@@ -1,6 +1,7 @@
 /**
- * On the standalone port PING answers BUSY while the client's database does, as in Redis. The script may run on another node, and asking that node for every
- * PING would be slow. So a master warns its peers shortly before a script makes it answer BUSY, and only a warned node asks.
+ * On the standalone port PING answers BUSY while the client's database does, as in Redis. The script may run on another
+ * node, and asking that node for every PING would be slow. So a master warns its peers shortly before a script makes it
+ * answer BUSY, and only a warned node asks.
  */
 import {askPeers, mayWait, procedure} from './whole-cluster.ts'
 import type {CommandPort, Context} from '../context.ts'

@@ -1,6 +1,6 @@
 /**
- * Runs a command that changes the catalog. It proposes an entry until the catalog shows the change, and replies when all live nodes have applied it. In a
- * transaction it replies at once, and the change follows.
+ * Runs a command that changes the catalog. It proposes an entry until the catalog shows the change, and replies when
+ * all live nodes have applied it. In a transaction it replies at once, and the change follows.
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {Refusal} from '../script/shebang.ts'

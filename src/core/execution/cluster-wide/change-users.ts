@@ -1,4 +1,7 @@
-/** Changes users through entries of the cluster's catalog. A command gets its reply when every live node has applied its change. */
+/**
+ * Changes users through entries of the cluster's catalog. A command gets its reply when every live node has applied its
+ * change.
+ */
 import {DEFAULT_USER} from '../../../base/user-names.ts'
 import {levelNeeded} from '../../cluster/map/entry.ts'
 import {levelRefusal} from '../admission/redirects.ts'
@@ -11,7 +14,10 @@ import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Catalog, CatalogEntry} from '../../cluster/map/catalog.ts'
 import type {Context, CommandPort} from '../context.ts'
 
-/** The users that there shall be instead of these. It is asked again if another change came first. A string: why that cannot be. */
+/**
+ * The users that there shall be instead of these. It is asked again if another change came first. A string: why that
+ * cannot be.
+ */
 type Edit = (users: readonly StoredUser[]) => readonly StoredUser[] | string
 
 export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) => void): void {

@@ -1,6 +1,7 @@
 /**
- * Waits until the messages that a node has published so far have reached the other nodes. Calls travel behind messages on the same connections, so one round
- * trip from that node to each of its peers is enough. A peer that has gone silent is given up at the next tick.
+ * Waits until the messages that a node has published so far have reached the other nodes. Calls travel behind messages
+ * on the same connections, so one round trip from that node to each of its peers is enough. A peer that has gone silent
+ * is given up at the next tick.
  */
 import {procedure, type NodeProcedure} from './whole-cluster.ts'
 import {hasSubscribers} from '../pubsub/roster.ts'

@@ -1,4 +1,7 @@
-/** Commands about the server. On the cluster port they concern one node; on the standalone port they also ask the other nodes (peer/calls.ts). */
+/**
+ * Commands about the server. On the cluster port they concern one node; on the standalone port they also ask the other
+ * nodes (peer/calls.ts).
+ */
 import {Session} from '../session/session.ts'
 import {Context} from '../context.ts'
 import {okUnless} from '../waiting/waits.ts'
@@ -39,8 +42,8 @@ export function mayWait({session}: Context): boolean {
 }
 
 /**
- * Calls these peers, and then answers the client with `reply`. If the command cannot wait, the peers are still called, but `reply` runs at once without their
- * results. It must not use the context, which serves other commands by then.
+ * Calls these peers, and then answers the client with `reply`. If the command cannot wait, the peers are still called,
+ * but `reply` runs at once without their results. It must not use the context, which serves other commands by then.
  */
 export function askPeers<Argument, Result>(
   c: Context,
@@ -63,7 +66,10 @@ export function askPeers<Argument, Result>(
   })
 }
 
-/** Runs a procedure that answers at once, here and on the other nodes that the command covers. `reply` gets this node's result first. */
+/**
+ * Runs a procedure that answers at once, here and on the other nodes that the command covers. `reply` gets this node's
+ * result first.
+ */
 export function onAllNodes<Argument, Result>(
   c: Context,
   called: NodeProcedure<Argument, Result>,

@@ -1,6 +1,6 @@
 /**
- * Finds a command by the bytes of its name in a request. It uses an open hash table over the lower-cased name, and creates no string.
- * Hot path: measured by `npm run bench`.
+ * Finds a command by the bytes of its name in a request. It uses an open hash table over the lower-cased name, and
+ * creates no string. Hot path: measured by `npm run bench`.
  */
 import {knownView} from '../../../base/bytes.ts'
 import {Command} from './command.ts'
@@ -14,7 +14,10 @@ export class CommandTable {
   readonly #slots: (Command | null)[]
   readonly #names: (Uint8Array | null)[]
   readonly #mask: number
-  /** The command that was found last and its name as it was spelled, if that fits two words: most requests are like the one before. */
+  /**
+   * The command that was found last and its name as it was spelled, if that fits two words: most requests are like the
+   * one before.
+   */
   #last: Command | null = null
   #lastLow = 0
   #lastHigh = 0

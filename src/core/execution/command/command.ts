@@ -1,6 +1,7 @@
 /**
- * Commands are data. A `CommandSpec` says how a command is called, which arguments are keys, what it does to them, how it is documented, and which function
- * executes it. `COMMAND`, `COMMAND DOCS`, `COMMAND GETKEYS`, routing, arity checks and the REPL's hints all read the same table.
+ * Commands are data. A `CommandSpec` says how a command is called, which arguments are keys, what it does to them, how
+ * it is documented, and which function executes it. `COMMAND`, `COMMAND DOCS`, `COMMAND GETKEYS`, routing, arity checks
+ * and the REPL's hints all read the same table.
  */
 import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {parseSafeInteger} from '../../../base/numbers.ts'
@@ -65,7 +66,9 @@ export interface ArgumentSpec {
   readonly args?: readonly ArgumentSpec[]
 }
 
-/** A second key that an option names, as in `SORT key STORE destination`. Of several such options the last one counts. */
+/**
+ * A second key that an option names, as in `SORT key STORE destination`. Of several such options the last one counts.
+ */
 export interface DestinationSpec {
   /** Argument at which the options begin. */
   readonly from: number
@@ -80,9 +83,14 @@ export interface KeySpec {
   readonly first: number
   readonly last: number
   readonly step: number
-  /** Argument that says how many keys there are from `first` on; `last` is the first then. If `first` stands before it, that is one more key. */
+  /**
+   * Argument that says how many keys there are from `first` on; `last` is the first then. If `first` stands before it,
+   * that is one more key.
+   */
   readonly countAt?: number
-  /** The keys stand behind this word, which is looked for from argument `first` on, and make up half of what follows it. */
+  /**
+   * The keys stand behind this word, which is looked for from argument `first` on, and make up half of what follows it.
+   */
   readonly after?: string
   /** The word is an option from this argument on, and all behind it are keys. Without it the only key is at `first`. */
   readonly listFrom?: number
@@ -96,7 +104,9 @@ export interface KeySpec {
   readonly flagsFor?: (words: readonly string[]) => readonly KeyFlag[]
 }
 
-/** Executes a command. Its context is not named here: it knows the session, which knows the commands that it has queued. */
+/**
+ * Executes a command. Its context is not named here: it knows the session, which knows the commands that it has queued.
+ */
 export type Run = (context: never) => void
 
 export interface CommandSpec {
@@ -112,7 +122,10 @@ export interface CommandSpec {
   readonly formsKeys?: boolean
   readonly group: CommandGroup
   readonly since: string
-  /** Feature level that the cluster must have: below it other nodes know no records of what the command writes. Default: the first. */
+  /**
+   * Feature level that the cluster must have: below it other nodes know no records of what the command writes. Default:
+   * the first.
+   */
   readonly level?: number
   readonly summary: string
   readonly complexity?: string
@@ -205,7 +218,9 @@ export class Command {
   calls = 0
   rejectedCalls = 0
   failedCalls = 0
-  /** Time of the chunks in which it was the last command, us, and samples of what one call takes; null: there are none. */
+  /**
+   * Time of the chunks in which it was the last command, us, and samples of what one call takes; null: there are none.
+   */
   usec = 0
   latency: LatencyHistogram | null = null
   /** The part of these counts that other nodes have forwarded, by their slots in the cluster map. */
@@ -295,7 +310,9 @@ export function mayWrite({bits}: Command): boolean {
   return (bits & (IS_WRITE | RUNS_SCRIPT)) !== 0 && (bits & IS_READ_ONLY) === 0
 }
 
-/** Of its cluster a node knows nothing before its data is read: it must not call itself one of its own to whoever asks. */
+/**
+ * Of its cluster a node knows nothing before its data is read: it must not call itself one of its own to whoever asks.
+ */
 export function answersWhileLoading({spec, fullName}: Command): boolean {
   return spec.flags.includes('loading') && !fullName.startsWith('cluster')
 }

@@ -1,4 +1,7 @@
-/** The commands and features of Redis and Valkey that kv lacks. The error says so, so that users do not look for a mistake of their own. */
+/**
+ * The commands and features of Redis and Valkey that kv lacks. The error says so, so that users do not look for a
+ * mistake of their own.
+ */
 
 const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
   [
@@ -37,7 +40,10 @@ export function lackOf(command: string): string | undefined {
 const SUBCOMMANDS =
   /^(debug\|[^|]+|module\|(load|loadex|unload)|cluster\|((add|del)slots(range)?|bumpepoch|flushslots|replicate|reset|saveconfig|set-config-epoch|setslot))$/
 
-/** True for `name` or `name|subcommand` that Redis has and kv lacks: rules for users that were written for Redis name them. */
+/**
+ * True for `name` or `name|subcommand` that Redis has and kv lacks: rules for users that were written for Redis name
+ * them.
+ */
 export function isMissing(fullName: string): boolean {
   return LACKS.has(fullName) || SUBCOMMANDS.test(fullName)
 }

@@ -1,6 +1,6 @@
 /**
- * Puts a database's prefix before the keys of a request, and takes it away again. It is written over the `\r\n$3\r\n` that was read before each key,
- * so nothing is copied. Hot path: `npm run bench -- standalone`.
+ * Puts a database's prefix before the keys of a request, and takes it away again. It is written over the `\r\n$3\r\n`
+ * that was read before each key, so nothing is copied. Hot path: `npm run bench -- standalone`.
  */
 import {prefixLength} from '../../../base/database-tag.ts'
 import {copyRequest} from '../../../resp/request.ts'

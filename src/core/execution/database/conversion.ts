@@ -1,6 +1,6 @@
 /**
- * Keeps clients from a database whose keys `kv database spread` is copying or moving (base/spread.ts). At first they wait as in a failover, so a small
- * database is spread without any error.
+ * Keeps clients from a database whose keys `kv database spread` is copying or moving (base/spread.ts). At first they
+ * wait as in a failover, so a small database is spread without any error.
  */
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import type {Databases} from './databases.ts'

@@ -1,4 +1,7 @@
-/** The databases of the standalone port. Each has a tag, which determines its bucket. The spread one (base/spread.ts) has neither prefix nor bucket. */
+/**
+ * The databases of the standalone port. Each has a tag, which determines its bucket. The spread one (base/spread.ts)
+ * has neither prefix nor bucket.
+ */
 import {NO_TAG, tagBucket, tagPrefix} from '../../../base/database-tag.ts'
 import {SPREAD_TAG, databaseOfTag, isConverting, isLive, type Spread} from '../../../base/spread.ts'
 import {DATABASES_DEFAULT, DATABASES_MAX} from '../../../constants.ts'

@@ -1,9 +1,10 @@
 /**
- * What a node knows of a migration (protocol/migration.ts): the agreed part, which says what it does with its buckets, and what `kv migrate` has told it directly.
+ * What a node knows of a migration (protocol/migration.ts): the agreed part, which says what it does with its buckets,
+ * and what `kv migrate` has told it directly.
  *
- * A followed bucket serves no client, expires nothing and evicts nothing. If the source is a single server, the standalone port passes its commands on to that
- * (node/passing/). A restore (core/commands/internal/restore/) fences its keys in the same way. The two never run
- * together.
+ * A followed bucket serves no client, expires nothing and evicts nothing. If the source is a single server, the
+ * standalone port passes its commands on to that (node/passing/). A restore (core/commands/internal/restore/) fences
+ * its keys in the same way. The two never run together.
  */
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {bucketsOfTag, ownerOf} from '../../../base/spread.ts'
@@ -50,7 +51,10 @@ export class Following {
   report: Heard<FollowerReport> | null = null
   limit: Heard<ApplyLimit> | null = null
   crossing: Crossing | null = null
-  /** By name, those of the users with limited permissions who have logged in since commands are passed on. Their scripts run as themselves on the old server. */
+  /**
+   * By name, those of the users with limited permissions who have logged in since commands are passed on. Their scripts
+   * run as themselves on the old server.
+   */
   readonly passwords = new Map<string, Buffer>()
 
   /** What clients get for a followed bucket. */

@@ -1,4 +1,6 @@
-/** The interface through which the engine forwards requests to the masters of databases. dispatcher.ts implements it. */
+/**
+ * The interface through which the engine forwards requests to the masters of databases. dispatcher.ts implements it.
+ */
 import type {FollowState} from '../../../protocol/migration.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
@@ -24,9 +26,15 @@ export interface Forwarding {
   readonly passing: FollowState['passing']
   /** The cluster has agreed on another phase of a migration, or on another old server. */
   migrationChanged(): void
-  /** Holds the requests of standalone clients for a change of master. `announce` is called later, when their replies have left. */
+  /**
+   * Holds the requests of standalone clients for a change of master. `announce` is called later, when their replies
+   * have left.
+   */
   pauseClients(announce: () => void): void
-  /** The session's request that was WAITING is not done, and its database is not served here any more. `blocked`: it waited for a key. */
+  /**
+   * The session's request that was WAITING is not done, and its database is not served here any more. `blocked`: it
+   * waited for a key.
+   */
   handBack(session: Session, blocked: BlockedRequest | null): void
   /** True if the session waits for a key on another node. */
   isBlocked(session: Session): boolean
@@ -37,8 +45,9 @@ export interface Forwarding {
   /** A forwarded session's client is to forget these keys; null: all. */
   invalidate(session: Session, keys: readonly Buffer[] | null): void
   /**
-   * Has the master of the database, this node too, execute a command as for a client that has selected it. `done` gets the reply in RESP2, later and while
-   * no client is served; it may be `outcome unknown` or CLUSTERDOWN. `bucket`: whose master that is in the spread database; default: that of the command's key.
+   * Has the master of the database, this node too, execute a command as for a client that has selected it. `done` gets
+   * the reply in RESP2, later and while no client is served; it may be `outcome unknown` or CLUSTERDOWN. `bucket`:
+   * whose master that is in the spread database; default: that of the command's key.
    */
   ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void, bucket?: number): void
   /**

@@ -1,6 +1,7 @@
 /**
- * Moves a database to the node through which nearly all its recent requests have come, which saves them a hop. The master does this only while the cluster is
- * stable. A database that an operator has placed stays. A heavy one moves only to a node that already has a replica, because another node may lack the memory.
+ * Moves a database to the node through which nearly all its recent requests have come, which saves them a hop. The
+ * master does this only while the cluster is stable. A database that an operator has placed stays. A heavy one moves
+ * only to a node that already has a replica, because another node may lack the memory.
  */
 import {MEMORY_COPY_SHARE} from '../../../constants.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'
@@ -9,7 +10,10 @@ import {planMove} from '../../cluster/planner/planner.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
 import type {Database, Databases} from './databases.ts'
 
-/** A database goes to the node that has brought this share of its requests, and at least so many, in each of so many rounds. */
+/**
+ * A database goes to the node that has brought this share of its requests, and at least so many, in each of so many
+ * rounds.
+ */
 const LOCALITY_SHARE = 0.9
 const LOCALITY_REQUESTS_MIN = 100
 export const LOCALITY_ROUNDS = 3

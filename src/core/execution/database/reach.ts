@@ -1,7 +1,7 @@
 /**
- * Finds the databases that a request changes besides the selected one, and decides whether it may change several atomically. Each database fails over
- * separately, so replicas could keep half of the change: a key that has left one database and not reached the other. So it is allowed only if this node has the
- * only copies of those databases.
+ * Finds the databases that a request changes besides the selected one, and decides whether it may change several
+ * atomically. Each database fails over separately, so replicas could keep half of the change: a key that has left one
+ * database and not reached the other. So it is allowed only if this node has the only copies of those databases.
  */
 import {ROLE_DOWN, ROLE_FOREIGN, type Roles} from '../../cluster/replication/roles.ts'
 import type {Cluster} from '../../cluster/cluster.ts'

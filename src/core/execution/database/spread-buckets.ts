@@ -1,4 +1,7 @@
-/** Which bucket of the spread database a request is for, and which requests it refuses. Hot path: `npm run bench -- spread`. */
+/**
+ * Which bucket of the spread database a request is for, and which requests it refuses. Hot path: `npm run bench --
+ * spread`.
+ */
 import {keyBucket} from '../../../base/crc16.ts'
 import {tagOf} from '../../../base/database-tag.ts'
 import {parseSafeInteger} from '../../../base/numbers.ts'
@@ -17,7 +20,10 @@ import type {Databases} from './databases.ts'
 /** Scripts without keys run there, so that they have a receipt like any other. */
 const KEYLESS_BUCKET = 0
 
-/** NO_BUCKET: the client's node runs it, and asks the masters. MANY_BUCKETS: it is split or refused. The request has a valid arity. */
+/**
+ * NO_BUCKET: the client's node runs it, and asks the masters. MANY_BUCKETS: it is split or refused. The request has a
+ * valid arity.
+ */
 export function spreadBucketOf(command: Command, request: Request): number {
   const {fullName, bits, firstKey} = command
   const {argc, buf, off, len} = request
@@ -76,7 +82,10 @@ export function queuedBucket({command, request}: QueuedCommand): number {
   return (command.bits & RUNS_SCRIPT) === 0 ? spreadBucketOf(command, request) : bucketOfKeys(command, request)
 }
 
-/** Why the spread database does not run this transaction, or null. One for several buckets that it does not refuse is split. */
+/**
+ * Why the spread database does not run this transaction, or null. One for several buckets that it does not refuse is
+ * split.
+ */
 export function transactionRefusal(
   {spread, spreadTransactions}: Databases,
   transaction: Pick<Session, 'queue' | 'watchedBucket'>,

@@ -1,8 +1,9 @@
 /**
- * SCAN's cursor in a spread database. It is a number below 2^53, because clients parse it. From the top it has one bit that no cursor of an ordinary database
- * has, the position in the bucket's table, the bucket's epoch, and the bucket.
+ * SCAN's cursor in a spread database. It is a number below 2^53, because clients parse it. From the top it has one bit
+ * that no cursor of an ordinary database has, the position in the bucket's table, the bucket's epoch, and the bucket.
  *
- * Each process orders its tables by its own hash, so a bucket starts again in another epoch. A cursor of another kind starts the whole scan again.
+ * Each process orders its tables by its own hash, so a bucket starts again in another epoch. A cursor of another kind
+ * starts the whole scan again.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 

@@ -1,8 +1,9 @@
 /**
- * Buckets that a fault may have left half changed. The change's records are dropped, so replicas and logs stay at the state before it. Requests for such a
- * bucket are parked, and it counts as busy, so no snapshot is taken of it. Then:
+ * Buckets that a fault may have left half changed. The change's records are dropped, so replicas and logs stay at the
+ * state before it. Requests for such a bucket are parked, and it counts as busy, so no snapshot is taken of it. Then:
  *
- *   another live node is in sync   when that node has all earlier changes, the entry `damaged` makes it master, and this node discards its copy
+ *   another live node is in sync   when that node has all earlier changes, the entry `damaged` makes it master, and
+ *                                  this node discards its copy
  *   otherwise                      the process exits. Its next start reads the bucket from its log
  */
 import {levelNeeded} from '../../cluster/map/entry.ts'
@@ -15,7 +16,10 @@ import type {Host} from '../host.ts'
 import type {Proposals} from '../../cluster/replication/proposals.ts'
 import type {Parking} from '../waiting/parking.ts'
 
-/** The client gets its error and the history its event before the exit. Otherwise another node would send the request again. */
+/**
+ * The client gets its error and the history its event before the exit. Otherwise another node would send the request
+ * again.
+ */
 const EXIT_TICKS = 3
 /** About five seconds. */
 const AGREE_TICKS = 50
@@ -54,7 +58,10 @@ export class DamagedBuckets {
     )
   }
 
-  /** `seqs`: by bucket, its seq before the change. `finishEarlier` may write the records that the complete changes before it still owe. */
+  /**
+   * `seqs`: by bucket, its seq before the change. `finishEarlier` may write the records that the complete changes
+   * before it still owe.
+   */
   add(seqs: ReadonlyMap<number, number>, finishEarlier?: () => void): void {
     const {effects, parking} = this.#node
     for (const writer of new Set(Array.from(seqs.keys(), (bucket) => effects.listener(bucket))))

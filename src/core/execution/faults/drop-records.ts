@@ -1,4 +1,7 @@
-/** Takes the records of a half-done change out of a writer, before any replica or log gets them. The other records of the turn stay. */
+/**
+ * Takes the records of a half-done change out of a writer, before any replica or log gets them. The other records of
+ * the turn stay.
+ */
 import {assert} from '../../../base/assert.ts'
 import {RecordCursor, walkSealed, type RecordWriter} from '../../../record/codec.ts'
 

@@ -1,8 +1,10 @@
 /**
- * The boundary around requests, the steps of jobs, and calls between nodes. An exception in one of them is a *fault*: a bug in kv, or a lack of memory or
- * threads. The client gets an error, so no node runs the request again. If the work had begun to change buckets, damaged-buckets.ts deals with them.
+ * The boundary around requests, the steps of jobs, and calls between nodes. An exception in one of them is a *fault*: a
+ * bug in kv, or a lack of memory or threads. The client gets an error, so no node runs the request again. If the work
+ * had begun to change buckets, damaged-buckets.ts deals with them.
  *
- * Raft, the cluster map and replication have no such boundary. An exception there ends the process, and so does one in this file.
+ * Raft, the cluster map and replication have no such boundary. An exception there ends the process, and so does one in
+ * this file.
  */
 import {ReplyTooLargeError, type ReplyWriter} from '../../../resp/reply-writer.ts'
 import {NotApplied, isOutOfMemory} from '../../storage/changes/not-applied.ts'
@@ -55,7 +57,10 @@ export class Faults implements Boundary {
     }
   }
 
-  /** Deals with an exception of the work that began at this mark of the footprint. `finishEarlier`: see `DamagedBuckets.add`. */
+  /**
+   * Deals with an exception of the work that began at this mark of the footprint. `finishEarlier`: see
+   * `DamagedBuckets.add`.
+   */
   contain(error: unknown, place: string, mark: number, finishEarlier?: () => void): Fault {
     if (error instanceof RepairError) throw error
     const {effects, pubsub, tracking} = this.#node

@@ -1,6 +1,6 @@
 /**
- * The messages of the last seconds. Every node receives every message, so a subscriber of `kv proxy` can continue on any
- * node from its cursor (protocol/message-ids.ts).
+ * The messages of the last seconds. Every node receives every message, so a subscriber of `kv proxy` can continue on
+ * any node from its cursor (protocol/message-ids.ts).
  *
  * The history keeps whole packets, which costs little. Only a replay decodes them, into an index by channel. All
  * subscribers of a lost node arrive together and share that index.

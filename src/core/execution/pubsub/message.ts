@@ -3,8 +3,9 @@
  *
  *   channelLength u32, messageLength u32, run u8, [id], [publisher, generation u32], channel, message
  *
- * The two highest bits of channelLength are the audience. `run` is 0 without an id, 1 in the first attempt of a request,
- * and 2 in a later one, plus 4 with a publisher. In the frames of nodes before 0.9, the channel follows the lengths.
+ * The two highest bits of channelLength are the audience. `run` is 0 without an id, 1 in the first attempt of a
+ * request, and 2 in a later one, plus 4 with a publisher. In the frames of nodes before 0.9, the channel follows the
+ * lengths.
  */
 import {MESSAGE_ID_BYTES, type Publisher} from '../../../protocol/message-ids.ts'
 

@@ -1,11 +1,12 @@
 /**
- * Publish and subscribe. A message reaches the current subscribers at most once, also if its request runs again after a failover.
+ * Publish and subscribe. A message reaches the current subscribers at most once, also if its request runs again after a
+ * failover.
  *
  *   PUBLISH  -> subscribers here -> relay.ts -> every other node that serves clients -> subscribers there
  *   SPUBLISH -> subscribers here: both sides ask the master of the channel's bucket
  *
- * When a bucket gets another master, its sharded channels move with it. Subscribers get `sunsubscribe` and subscribe again at the new master. They may miss
- * messages until then, as in Redis.
+ * When a bucket gets another master, its sharded channels move with it. Subscribers get `sunsubscribe` and subscribe
+ * again at the new master. They may miss messages until then, as in Redis.
  *
  * The standalone port has sharded channels of its own, which belong to no bucket and are relayed as the others are.
  */
@@ -56,7 +57,9 @@ export class PubSub {
   /** Null: there are no other nodes. */
   relay: Relay | null = null
   readonly #host: Pick<Host, 'push' | 'sessions'>
-  /** The ids of delivered messages. Repeats are rare and so stay known longer: a frozen node may send the original late. */
+  /**
+   * The ids of delivered messages. Repeats are rare and so stay known longer: a frozen node may send the original late.
+   */
   readonly #originals = new RecentIds<true>()
   readonly #repeats = new RecentIds<true>()
   readonly #ofShortScripts = new UncommittedMessages()
@@ -98,7 +101,10 @@ export class PubSub {
     }
   }
 
-  /** Messages wait in `held` from now until `release`: a script that is killed must not have told anybody of its work. Null: its step is over. */
+  /**
+   * Messages wait in `held` from now until `release`: a script that is killed must not have told anybody of its work.
+   * Null: its step is over.
+   */
   hold(held: UncommittedMessages | null = this.#ofShortScripts): void {
     this.#held = held
   }

@@ -1,4 +1,7 @@
-/** Which sessions of this node are subscribed to a channel, a pattern or a sharded channel. Names are kept by their bytes, as Latin-1. */
+/**
+ * Which sessions of this node are subscribed to a channel, a pattern or a sharded channel. Names are kept by their
+ * bytes, as Latin-1.
+ */
 import {NamesByBucket} from '../../storage/changes/names-by-bucket.ts'
 import {SHARD, Subscriptions, hearsWrites, type Kind} from '../session/subscriptions.ts'
 import type {Session} from '../session/session.ts'

@@ -6,8 +6,8 @@
  *   NUMBERED   the number of the first message f64, then frames (message.ts). An empty one is sent every second
  *   PUBLISH    frames in the older format, for nodes before 0.9
  *
- * Nodes that hold no buckets (voters, data logs) have no subscribers and are sent nothing, unless they have a standalone
- * port. A node that has left the cluster takes part until it disconnects, because it still has clients.
+ * Nodes that hold no buckets (voters, data logs) have no subscribers and are sent nothing, unless they have a
+ * standalone port. A node that has left the cluster takes part until it disconnects, because it still has clients.
  *
  * Channel and message together may have 32 MB, which is Redis' limit for a subscriber's output. A larger packet would
  * delay heartbeats.

@@ -1,6 +1,7 @@
 /**
- * Tracks the subscriber counts of the other nodes, for PUBLISH and PUBSUB on the standalone port. Asking would cost each PUBLISH a round trip, and a script
- * cannot wait. So each node reports its changes in the turn that confirms the subscription. A cluster without a standalone port sends no reports.
+ * Tracks the subscriber counts of the other nodes, for PUBLISH and PUBSUB on the standalone port. Asking would cost
+ * each PUBLISH a round trip, and a script cannot wait. So each node reports its changes in the turn that confirms the
+ * subscription. A cluster without a standalone port sends no reports.
  *
  *   SUBSCRIBERS   number u32, then any number of: kind u8, count u32, nameLength u32, name        number 0: discard my earlier reports
  *                 an empty body: I have missed a report, start over

@@ -1,4 +1,7 @@
-/** The engine's side of blocked requests (blocking.ts). It checks their keys and buckets, and executes the requests again. */
+/**
+ * The engine's side of blocked requests (blocking.ts). It checks their keys and buckets, and executes the requests
+ * again.
+ */
 import {Context, DONE} from '../context.ts'
 import {TYPE_PART, typeOf} from '../../storage/keyspace/node.ts'
 import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING} from '../../cluster/replication/roles.ts'

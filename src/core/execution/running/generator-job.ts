@@ -1,13 +1,16 @@
 /**
- * The way to write a long command: a generator that does its work in slices. It yields the cost of each slice, and other requests may run at each yield.
+ * The way to write a long command: a generator that does its work in slices. It yields the cost of each slice, and
+ * other requests may run at each yield.
  *
  *   - It must not use the command's `Context`, which those requests reuse. The handler copies what the generator needs.
  *   - Nodes move at each yield, so it finds its keys again (locked-key.ts).
- *   - It may be cancelled at any yield. So it changes keys only after the last one, or through commands/shared/long-change.ts.
- *   - It allocates nodes itself and frees them in `finally`. A generator that is cancelled before it begins runs no `finally`.
+ *   - It may be cancelled at any yield. So it changes keys only after the last one, or through
+ *     commands/shared/long-change.ts.
+ *   - It allocates nodes itself and frees them in `finally`. A generator that is cancelled before it begins runs no
+ *     `finally`.
  *
- * Many commands run as a job even for a small value. For those, declare the generator at the top level: V8 builds a new prototype for each `function*`
- * expression that it evaluates.
+ * Many commands run as a job even for a small value. For those, declare the generator at the top level: V8 builds a new
+ * prototype for each `function*` expression that it evaluates.
  */
 import {LongReply} from './long-reply.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
@@ -18,7 +21,10 @@ import type {Context} from '../context.ts'
 /** Work in steps, with this result. */
 export type Steps<Result = void> = Generator<number, Result, void>
 
-/** Writes the whole reply, or what comes before the part that the job has written to `out`. It must not read the keyspace, because it may be called later. */
+/**
+ * Writes the whole reply, or what comes before the part that the job has written to `out`. It must not read the
+ * keyspace, because it may be called later.
+ */
 export type ReplyHead = (out: ReplyWriter) => void
 
 export interface JobOptions {

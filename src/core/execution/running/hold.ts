@@ -1,15 +1,17 @@
 /**
- * A transaction or script that takes too long for one turn of the loop. It continues in steps and changes its buckets in place. Meanwhile every other request
- * for those buckets waits, and the node serves all other buckets.
+ * A transaction or script that takes too long for one turn of the loop. It continues in steps and changes its buckets
+ * in place. Meanwhile every other request for those buckets waits, and the node serves all other buckets.
  *
- * Its commands see a frozen clock and no later SWAPDB, as if they all ran at the moment when it began. Its records are one group, which is sent when it ends
- * (changes/uncommitted-records.ts).
+ * Its commands see a frozen clock and no later SWAPDB, as if they all ran at the moment when it began. Its records are
+ * one group, which is sent when it ends (changes/uncommitted-records.ts).
  *
- * If the node loses one of the buckets, the hold ends at once, because a half-applied state must never count as a valid copy:
+ * If the node loses one of the buckets, the hold ends at once, because a half-applied state must never count as a valid
+ * copy:
  *
  *   a script                        is undone, and its client is redirected
  *   a transaction that only reads   is dropped, and its client is redirected
- *   any other transaction           runs to its end. Its client is disconnected, because a reply would acknowledge changes that no replica has
+ *   any other transaction           runs to its end. Its client is disconnected, because a reply would acknowledge
+ *                                   changes that no replica has
  */
 import {ReplyTooLargeError} from '../../../resp/reply-writer.ts'
 import {UncommittedRecords} from '../../storage/changes/uncommitted-records.ts'
@@ -35,8 +37,8 @@ export interface Rest {
 }
 
 /**
- * The request goes on in a hold of these buckets, with the job in `c.pending` and then with `rest`; null: it is a single script. Its reply so far begins at
- * `start` in `c.out`.
+ * The request goes on in a hold of these buckets, with the job in `c.pending` and then with `rest`; null: it is a
+ * single script. Its reply so far begins at `start` in `c.out`.
  */
 export function beginHold(c: Context, buckets: Iterable<number>, start: number, rest: Rest | null): void {
   const hold = new Hold(c, start, rest)

@@ -1,4 +1,7 @@
-/** A key of a job. No other command changes it while the job runs, but its node may move, so the job finds it again at each step. */
+/**
+ * A key of a job. No other command changes it while the job runs, but its node may move, so the job finds it again at
+ * each step.
+ */
 import {Change} from '../../../record/codec.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {Context} from '../context.ts'

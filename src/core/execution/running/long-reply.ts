@@ -1,13 +1,15 @@
 /**
- * A reply that a job builds in steps. Its length is known only at the end, and it may be too large to copy at once. So it is kept in pieces, and the header is
- * put in front of them last.
+ * A reply that a job builds in steps. Its length is known only at the end, and it may be too large to copy at once. So
+ * it is kept in pieces, and the header is put in front of them last.
  */
 import {REPLY_BYTES_MAX} from '../../../constants.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../../../resp/reply-writer.ts'
 
 /** A piece is complete when it has so many bytes; after the first one a writer has 64 KB. */
 const PIECE_BYTES = 60 * 1024
-/** Some jobs, such as DUMP, often have a short reply. Large buffers would cost them several times as much as their work. */
+/**
+ * Some jobs, such as DUMP, often have a short reply. Large buffers would cost them several times as much as their work.
+ */
 const FIRST_BYTES = 256
 const COPIED_BYTES_MAX = 2 * 1024
 

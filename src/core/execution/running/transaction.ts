@@ -1,4 +1,7 @@
-/** Runs the queue of a transaction: at once if it is short, else in a hold (running/hold.ts). Either way it runs once, and is one group of records. */
+/**
+ * Runs the queue of a transaction: at once if it is short, else in a hold (running/hold.ts). Either way it runs once,
+ * and is one group of records.
+ */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {ReplyTooLargeError} from '../../../resp/reply-writer.ts'
 import {IS_READ_ONLY, RUNS_SCRIPT, type Command} from '../command/command.ts'
@@ -11,14 +14,23 @@ import type {Context} from '../context.ts'
 import type {QueuedCommand} from '../session/session.ts'
 import type {Rest} from './hold.ts'
 
-/** A transaction starts with the budget of so many first steps of a job. An argument costs one node of it, and so do so many bytes. */
+/**
+ * A transaction starts with the budget of so many first steps of a job. An argument costs one node of it, and so do so
+ * many bytes.
+ */
 const FIRST_STEPS = 5
 const BYTES_PER_NODE = 256
-/** Some commands take far longer than their size says. So it also looks at the processor's time, before each script and every few commands. */
+/**
+ * Some commands take far longer than their size says. So it also looks at the processor's time, before each script and
+ * every few commands.
+ */
 const SLICE_MS = 5
 const COMMANDS_PER_LOOK = 16
 
-/** All checks were made. Replies that are too large to send cost the client its connection; the transaction still runs to its end. */
+/**
+ * All checks were made. Replies that are too large to send cost the client its connection; the transaction still runs
+ * to its end.
+ */
 export function executeQueue(c: Context): void {
   const {session, effects, engine, out} = c
   const start = out.pos

@@ -1,6 +1,7 @@
 /**
- * Executes the commands of a script like those of a transaction: in the caller's session, and all in one bucket. From the first write on, the bucket's changes
- * can be undone (core/storage/changes/undo-log.ts). Hot path: `npm run bench -- scripts`.
+ * Executes the commands of a script like those of a transaction: in the caller's session, and all in one bucket. From
+ * the first write on, the bucket's changes can be undone (core/storage/changes/undo-log.ts). Hot path: `npm run bench
+ * -- scripts`.
  */
 import {endSlice, spend, spendBytes} from '../../../lua/runtime/budget.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
@@ -72,7 +73,9 @@ export class Calls implements CallServer {
   readonly #engine: CommandPort
   /** It runs in steps, whose hold keeps the records; else it runs in one go, under Lua's budget. */
   readonly #isLong: boolean
-  /** The commands of a short script so far, of which the first `#count` count, and the engine's counters before them. */
+  /**
+   * The commands of a short script so far, of which the first `#count` count, and the engine's counters before them.
+   */
   readonly #executed: Command[] = []
   #count = 0
   #hitsBefore = 0

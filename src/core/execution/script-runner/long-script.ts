@@ -1,8 +1,9 @@
 /**
- * A script that did not end within its first run (runner.ts). It runs again from its beginning, in a thread, under a hold (running/hold.ts). This job executes
- * the commands that the thread asks for.
+ * A script that did not end within its first run (runner.ts). It runs again from its beginning, in a thread, under a
+ * hold (running/hold.ts). This job executes the commands that the thread asks for.
  *
- * Why a thread: generators cannot yield inside `pcall`, a metamethod, `table.sort` or `cjson.decode`, and make a loop of calls 20 times slower.
+ * Why a thread: generators cannot yield inside `pcall`, a metamethod, `table.sort` or `cjson.decode`, and make a loop
+ * of calls 20 times slower.
  */
 import {SCRIPT_CHANGES_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX} from '../../../constants.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../../../resp/reply-writer.ts'

@@ -1,6 +1,6 @@
 /**
- * Runs a script or function for a client. Most end within their first run, during which the node does nothing else. One that takes longer is undone and runs
- * again in a thread, while the node serves its other buckets (long-script.ts).
+ * Runs a script or function for a client. Most end within their first run, during which the node does nothing else. One
+ * that takes longer is undone and runs again in a thread, while the node serves its other buckets (long-script.ts).
  *
  *   returns                           its writes stay, as one group of records
  *   raises an error                   the same: applications count on that, as Redis leaves them
@@ -28,12 +28,17 @@ import type {Program, ScriptRunner} from '../script/program.ts'
 
 /** Processor time of a first run. With the time to undo it, clients of other buckets wait less than 50 ms. */
 const FIRST_RUN_MS = 15
-/** Processor time that a library may take to register its functions; `script-time-limit` raises it, up to the second. */
+/**
+ * Processor time that a library may take to register its functions; `script-time-limit` raises it, up to the second.
+ */
 const LOAD_MS = 50
 const LOAD_MS_MAX = 250
 /** Steps that count as one ms, however fast the machine is. They bound the memory of a first run too. */
 const STEPS_PER_MS = 500_000
-/** A script that names `coroutine` is compiled to generators. V8 takes long for large ones, at their first call, which no meter can stop. */
+/**
+ * A script that names `coroutine` is compiled to generators. V8 takes long for large ones, at their first call, which
+ * no meter can stop.
+ */
 const GENERATOR_SOURCE_BYTES_MAX = 64 * 1024
 const FIRST_KEY = 3
 
@@ -66,8 +71,8 @@ export class Runner implements ScriptRunner<Context> {
   }
 
   /**
-   * Steps do not all take as long, least of all those of commands: so the processor's time counts, too. The longest slice does not: one garbage collection,
-   * or a virtual machine that stood still, must not stop a short script.
+   * Steps do not all take as long, least of all those of commands: so the processor's time counts, too. The longest
+   * slice does not: one garbage collection, or a virtual machine that stood still, must not stop a short script.
    */
   readonly #meter = (steps: number): void => {
     ensureMeterHeadroom()
@@ -82,7 +87,9 @@ export class Runner implements ScriptRunner<Context> {
       throw new LimitError('time')
   }
 
-  /** A hold lets others run between its steps. If its scripts counted, those of other clients would never get a turn. */
+  /**
+   * A hold lets others run between its steps. If its scripts counted, those of other clients would never get a turn.
+   */
   #noteTurn(ms: number): void {
     if (this.#engine.parking.stepping === null) this.turns.note(ms)
   }
@@ -106,7 +113,10 @@ export class Runner implements ScriptRunner<Context> {
     this.#interpreter.beginBudget(this.#meter)
   }
 
-  /** Answers the request, whose first so many arguments behind the count are keys. Returns the steps that it took, or null if it goes on in a thread. */
+  /**
+   * Answers the request, whose first so many arguments behind the count are keys. Returns the steps that it took, or
+   * null if it goes on in a thread.
+   */
   run(c: Context, program: Program, keyCount: number): number | null {
     const rights = this.#rightsOf(c, program.flags)
     if (rights === null) return 0

@@ -1,6 +1,7 @@
 /**
- * Keeps slow first runs of scripts from coming back to back: a hundred of them, from one pipeline or from a hundred clients, would stall the node for over a
- * second. When scripts have taken some ms, the next ones wait until the node has served its peers and other clients, and then run in the order they came.
+ * Keeps slow first runs of scripts from coming back to back: a hundred of them, from one pipeline or from a hundred
+ * clients, would stall the node for over a second. When scripts have taken some ms, the next ones wait until the node
+ * has served its peers and other clients, and then run in the order they came.
  */
 import {PARKED} from '../context.ts'
 import type {Context} from '../context.ts'

@@ -1,4 +1,7 @@
-/** Converts a command's reply to a Lua value, as Redis does. This engine wrote the bytes, so they are not validated. Hot path: `npm run bench -- scripts`. */
+/**
+ * Converts a command's reply to a Lua value, as Redis does. This engine wrote the bytes, so they are not validated. Hot
+ * path: `npm run bench -- scripts`.
+ */
 import {allocate, spend} from '../../../lua/runtime/budget.ts'
 import {parseNumber} from '../../../lua/runtime/number.ts'
 import {Table} from '../../../lua/runtime/table.ts'

@@ -1,4 +1,7 @@
-/** Lua with Redis' additions: compiles a script, runs it and writes its reply. The engine has one for short scripts, and the thread of a long one makes its own. */
+/**
+ * Lua with Redis' additions: compiles a script, runs it and writes its reply. The engine has one for short scripts, and
+ * the thread of a long one makes its own.
+ */
 import {latin1} from '../../../base/latin1.ts'
 import {CompileError, compile} from '../../../lua/compiler/compile.ts'
 import {Environment} from '../../../lua/environment.ts'
@@ -65,8 +68,9 @@ export class Interpreter {
   }
 
   /**
-   * Answers the caller, whose request has `keyCount` keys from `firstKey` on and then the other arguments. `beginBudget` comes first. False: the script failed
-   * outside its bucket, and its writes must not stay. Errors that Lua cannot catch are thrown on, with nothing written.
+   * Answers the caller, whose request has `keyCount` keys from `firstKey` on and then the other arguments.
+   * `beginBudget` comes first. False: the script failed outside its bucket, and its writes must not stay. Errors that
+   * Lua cannot catch are thrown on, with nothing written.
    */
   run(caller: Caller, program: Program, firstKey: number, keyCount: number): boolean {
     const {request, out} = caller

@@ -1,4 +1,7 @@
-/** Loaded libraries of functions. The catalog has their sources. A node runs a library when one of its functions is first called, which registers them all. */
+/**
+ * Loaded libraries of functions. The catalog has their sources. A node runs a library when one of its functions is
+ * first called, which registers them all.
+ */
 import {library} from '../../../lua/lib/arguments.ts'
 import {LimitError, allocate, endBudget, joinedSteps} from '../../../lua/runtime/budget.ts'
 import {toText} from '../../../lua/runtime/number.ts'
@@ -12,7 +15,10 @@ import type {StoredFunction, StoredLibrary} from '../../../record/catalog.ts'
 import type {Host} from '../host.ts'
 import type {Program, Compiler} from './program.ts'
 
-/** After so many steps of all functions, at most 200 MB, a node loads its libraries again. The old ones take as much until V8 collects them. */
+/**
+ * After so many steps of all functions, at most 200 MB, a node loads its libraries again. The old ones take as much
+ * until V8 collects them.
+ */
 const LIBRARY_STEPS_MAX = 25_000_000
 
 interface Registered extends StoredFunction {
@@ -66,7 +72,10 @@ export class Libraries {
     return program
   }
 
-  /** Functions can keep what they allocate in locals of their library. So all libraries are loaded again when they may have gathered too much. */
+  /**
+   * Functions can keep what they allocate in locals of their library. So all libraries are loaded again when they may
+   * have gathered too much.
+   */
   noteSteps(steps: number): void {
     if ((this.#steps += steps + joinedSteps()) < LIBRARY_STEPS_MAX) return
     this.#steps = 0

@@ -1,4 +1,7 @@
-/** `redis.call` for Lua: converts the arguments to a request, and the reply to a Lua value. Hot path: `npm run bench -- scripts`. */
+/**
+ * `redis.call` for Lua: converts the arguments to a request, and the reply to a Lua value. Hot path: `npm run bench --
+ * scripts`.
+ */
 import {writeLatin1} from '../../../base/latin1.ts'
 import {spend, spendBytes} from '../../../lua/runtime/budget.ts'
 import {ensureHeadroom} from '../../../lua/runtime/stack.ts'

@@ -1,6 +1,7 @@
 /**
- * A script or function with the flag `no-writes` counts as a read, as if it were called by EVAL_RO: it runs during CLIENT PAUSE WRITE and on a replica, and it
- * is sent again after a failover. Only those paths ask, so that other requests do not pay for finding the script.
+ * A script or function with the flag `no-writes` counts as a read, as if it were called by EVAL_RO: it runs during
+ * CLIENT PAUSE WRITE and on a replica, and it is sent again after a failover. Only those paths ask, so that other
+ * requests do not pay for finding the script.
  */
 import {IS_READ_ONLY, RUNS_SCRIPT} from '../command/command.ts'
 import {Refusal, parseScript} from './shebang.ts'

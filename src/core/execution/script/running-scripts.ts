@@ -1,4 +1,7 @@
-/** Tracks a node's long scripts and their timeouts. After one threshold the clients of their buckets get BUSY, and after another the scripts are killed. */
+/**
+ * Tracks a node's long scripts and their timeouts. After one threshold the clients of their buckets get BUSY, and after
+ * another the scripts are killed.
+ */
 import {durationText, nameText} from '../../cluster/events/wording.ts'
 import type {Events} from '../../cluster/events/events.ts'
 import type {Host} from '../host.ts'

@@ -1,4 +1,7 @@
-/** Compiled scripts by SHA-1. When the cache is full, the least recently run are evicted (second chance). The catalog may still have their source. */
+/**
+ * Compiled scripts by SHA-1. When the cache is full, the least recently run are evicted (second chance). The catalog
+ * may still have their source.
+ */
 import type {Program} from './program.ts'
 
 export const SHA_CHARS = 40

@@ -1,6 +1,6 @@
 /**
- * A node's scripts and functions. It also shares scripts that arrived by EVAL with the other nodes. It does that in the background and a few at a time, so that
- * a client that never repeats a script cannot flood the Raft log.
+ * A node's scripts and functions. It also shares scripts that arrived by EVAL with the other nodes. It does that in the
+ * background and a few at a time, so that a client that never repeats a script cannot flood the Raft log.
  */
 import {Catalog} from '../../cluster/map/catalog.ts'
 import {levelNeeded} from '../../cluster/map/entry.ts'

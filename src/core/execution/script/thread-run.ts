@@ -1,4 +1,7 @@
-/** The thread of a long script. It runs the script from the start, and asks the engine to execute each command (thread-talk.ts). */
+/**
+ * The thread of a long script. It runs the script from the start, and asks the engine to execute each command
+ * (thread-talk.ts).
+ */
 import {LimitError} from '../../../lua/runtime/budget.ts'
 import {ensureMeterHeadroom} from '../../../lua/runtime/stack.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../../../resp/reply-writer.ts'

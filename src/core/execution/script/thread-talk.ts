@@ -1,15 +1,21 @@
 /**
- * The messages between the engine (long-script.ts) and the thread of a long script (thread-run.ts). Each message gets exactly one answer. Only Lua runs in the
- * thread, and the engine executes its commands.
+ * The messages between the engine (long-script.ts) and the thread of a long script (thread-run.ts). Each message gets
+ * exactly one answer. Only Lua runs in the thread, and the engine executes its commands.
  */
 import {tagPrefix} from '../../../base/database-tag.ts'
 import {DATABASES_MAX} from '../../../constants.ts'
 import {Request} from '../../../resp/request.ts'
 import type {Message} from '../script-threads.ts'
 
-/** To the thread. Arguments: a `Start` in JSON, the source, the keys, the other arguments. It may come in place of any answer, and ends the script before it. */
+/**
+ * To the thread. Arguments: a `Start` in JSON, the source, the keys, the other arguments. It may come in place of any
+ * answer, and ends the script before it.
+ */
 export const START = 1
-/** To the thread: a command's reply; the same if its keys lie elsewhere; one byte that says whether a request is permitted, or none; nothing. */
+/**
+ * To the thread: a command's reply; the same if its keys lie elsewhere; one byte that says whether a request is
+ * permitted, or none; nothing.
+ */
 export const REPLY = 2
 export const REPLY_STRAYED = 3
 export const VERDICT = 4
@@ -18,11 +24,17 @@ export const GO_ON = 5
 export const CALL_2 = 6
 export const CALL_3 = 7
 export const CHECK = 8
-/** From the thread: `[level, text]` in JSON for the node's log; an error for INFO to count; nothing, to let a simulated node run. */
+/**
+ * From the thread: `[level, text]` in JSON for the node's log; an error for INFO to count; nothing, to let a simulated
+ * node run.
+ */
 export const LOG = 9
 export const COUNT_ERROR = 10
 export const PAUSE = 11
-/** From the thread, with the reply for the client: the script has returned; has failed; has failed outside its bucket, and is to be undone. */
+/**
+ * From the thread, with the reply for the client: the script has returned; has failed; has failed outside its bucket,
+ * and is to be undone.
+ */
 export const RETURNED = 12
 export const FAILED = 13
 export const STRAYED = 14
@@ -42,7 +54,10 @@ export interface Start {
   readonly seed: number
 }
 
-/** Before each argument of a script's request. It has room for the prefix of a database, and carries the argument's length between threads. */
+/**
+ * Before each argument of a script's request. It has room for the prefix of a database, and carries the argument's
+ * length between threads.
+ */
 export const ARGUMENT_GAP = tagPrefix(DATABASES_MAX - 1).length
 const LENGTH_BYTES = 4
 
@@ -65,7 +80,9 @@ export function unpackRequest({bytes, length}: Message, request = new Request())
   return request
 }
 
-/** The bytes of START. The keys and arguments are those of `request` from `first` on; keys lose their first `tagBytes`. */
+/**
+ * The bytes of START. The keys and arguments are those of `request` from `first` on; keys lose their first `tagBytes`.
+ */
 export function packStart(start: Start, source: string, request: Request, first: number, tagBytes: number): Buffer {
   const {buf, off, len, argc} = request
   const texts = [JSON.stringify(start), source]

@@ -1,4 +1,7 @@
-/** Converts a script's result to a reply, as Redis does. The work counts against the script's budget, because a small table can expand to a huge reply. */
+/**
+ * Converts a script's result to a reply, as Redis does. The work counts against the script's budget, because a small
+ * table can expand to a huge reply.
+ */
 import {untilZero} from '../../../lua/lib/arguments.ts'
 import {spend, spendBytes} from '../../../lua/runtime/budget.ts'
 import {toInt64} from '../../../lua/runtime/number.ts'

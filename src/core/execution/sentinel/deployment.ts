@@ -1,9 +1,10 @@
 /**
- * The cluster in Sentinel's terms: one master, its replicas, and the sentinels that watch them. It is computed from the agreed map alone, so all
- * sentinels name the same master without talking to each other.
+ * The cluster in Sentinel's terms: one master, its replicas, and the sentinels that watch them. It is computed from the
+ * agreed map alone, so all sentinels name the same master without talking to each other.
  *
- * Every standalone port takes every command, so any node would do as the master. The master of database 0 is chosen: that saves most clients a hop,
- * and changes only when that database moves. The cores of a machine share their ports, and count as one instance.
+ * Every standalone port takes every command, so any node would do as the master. The master of database 0 is chosen:
+ * that saves most clients a hop, and changes only when that database moves. The cores of a machine share their ports,
+ * and count as one instance.
  */
 import {tagBucket} from '../../../base/database-tag.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
@@ -21,7 +22,10 @@ export interface Instance {
 }
 
 export interface Deployment {
-  /** Standalone ports of the nodes that are up and not stopping. The first is the master, and the second would follow it. */
+  /**
+   * Standalone ports of the nodes that are up and not stopping. The first is the master, and the second would follow
+   * it.
+   */
   readonly servers: readonly Instance[]
   /** Null: no node with a standalone port is up. */
   readonly master: Instance | null

@@ -1,4 +1,7 @@
-/** The events that a sentinel publishes when its deployment changes, in Redis' format. Clients parse these messages by position. */
+/**
+ * The events that a sentinel publishes when its deployment changes, in Redis' format. Clients parse these messages by
+ * position.
+ */
 import {addressOf, without} from './deployment.ts'
 import type {Deployment, Instance} from './deployment.ts'
 

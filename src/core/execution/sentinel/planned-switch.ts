@@ -1,9 +1,10 @@
 /**
  * A planned change of master, which a sentinel announces only when the old master's clients have no request under way.
  *
- * go-redis closes its connections to the old master as soon as it hears of a new one, and sends their unanswered requests again. So a sentinel first calls the
- * old master, which holds new requests unexecuted and answers when its replies have left (routing/entry/switch-pause.ts). Until then the sentinel names the old one.
- * A call always ends, so a master that dies meanwhile delays the announcement by at most two seconds.
+ * go-redis closes its connections to the old master as soon as it hears of a new one, and sends their unanswered
+ * requests again. So a sentinel first calls the old master, which holds new requests unexecuted and answers when its
+ * replies have left (routing/entry/switch-pause.ts). Until then the sentinel names the old one. A call always ends, so
+ * a master that dies meanwhile delays the announcement by at most two seconds.
  */
 import {addressOf, instanceOf, isDeparting} from './deployment.ts'
 import type {Cluster} from '../../cluster/cluster.ts'
@@ -29,7 +30,10 @@ export const HOLD_CLIENTS: Procedure<{readonly engine: HoldingNode}, null, null>
     databases.forwarding ? databases.forwarding.pauseClients(() => answer(null)) : answer(null),
 }
 
-/** The processes that serve the old master's address, if this sentinel must wait for them. There are several if they are the cores of a machine. */
+/**
+ * The processes that serve the old master's address, if this sentinel must wait for them. There are several if they are
+ * the cores of a machine.
+ */
 export function holdersOf(cluster: Cluster, master: Instance, hasSubscribers: boolean): Pick<Member, 'id'>[] {
   const {map, self} = cluster
   const isThere = (member: Member | typeof self): boolean =>

@@ -1,9 +1,9 @@
 /**
  * The sentinel of a node: it follows the cluster map, and tells subscribers what has changed.
  *
- * The sentinel port has channels of its own, so its clients never see an application's messages. On the standalone port, where each node names
- * itself as the master, the only event is +switch-master when a node is lost. It goes only to clients that subscribed to that very channel: an
- * application's pattern must not match it.
+ * The sentinel port has channels of its own, so its clients never see an application's messages. On the standalone
+ * port, where each node names itself as the master, the only event is +switch-master when a node is lost. It goes only
+ * to clients that subscribed to that very channel: an application's pattern must not match it.
  */
 import {NO_DATABASE} from '../command/database-indexes.ts'
 import {PubSub} from '../pubsub/pubsub.ts'

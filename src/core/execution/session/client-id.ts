@@ -1,4 +1,7 @@
-/** Client ids are unique in a cluster: the lowest byte of an id is the index of the node in the cluster map, and the rest counts that node's connections. */
+/**
+ * Client ids are unique in a cluster: the lowest byte of an id is the index of the node in the cluster map, and the
+ * rest counts that node's connections.
+ */
 
 const MEMBER_INDEXES = 256
 

@@ -26,7 +26,10 @@ export interface RunningBatch extends MessageSource {
   readonly isWrite: boolean
   /** Runs an admitted command, or a blocked one again. */
   run(command: RunningCommand, run: () => void): void
-  /** Writes the receipt of the requests so far, and ends their group of records. It must be called before anything else runs or is sent. */
+  /**
+   * Writes the receipt of the requests so far, and ends their group of records. It must be called before anything else
+   * runs or is sent.
+   */
   close(): void
   /** The current request goes on in a job or hold. Later attempts wait until `release`. */
   hold(): void

@@ -1,4 +1,7 @@
-/** The engine's state for one client connection. The driver (src/node) creates it, passes it with each request, and tells the engine when it closes. */
+/**
+ * The engine's state for one client connection. The driver (src/node) creates it, passes it with each request, and
+ * tells the engine when it closes.
+ */
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
 import type {User} from '../acl/user.ts'
@@ -73,7 +76,9 @@ export class Session implements Watcher {
   hasNodeCertificate = false
   /** It came by --tls-port, and is told those of other nodes. */
   isOfTlsPort = false
-  /** It came by --sentinel-port, and has only a sentinel's commands. `isAuthenticated` is about that port's password. */
+  /**
+   * It came by --sentinel-port, and has only a sentinel's commands. `isAuthenticated` is about that port's password.
+   */
   isOfSentinelPort = false
   /** It came by --replica-port: a standalone port that calls itself a replica. */
   isOfReplicaPort = false
@@ -90,7 +95,10 @@ export class Session implements Watcher {
   isNoEvict = false
   isNoTouch = false
   isMonitor = false
-  /** Its commands have run before, on another server, so no size limit applies. Keys and fields whose time has come are still there for them, until one of them deletes those. */
+  /**
+   * Its commands have run before, on another server, so no size limit applies. Keys and fields whose time has come are
+   * still there for them, until one of them deletes those.
+   */
   isOfOtherServer = false
   /** Asked for SMIGRATED pushes (CLIENT MAINT_NOTIFICATIONS ON). */
   wantsMaintenance = false
@@ -107,7 +115,10 @@ export class Session implements Watcher {
   hasMoved = false
 
   inTransaction = false
-  /** The entry node repeats what a transaction on another node did to the session. The replies are dropped, so none may come later. */
+  /**
+   * The entry node repeats what a transaction on another node did to the session. The replies are dropped, so none may
+   * come later.
+   */
   isReplaying = false
   /** A command could not be queued: EXEC will refuse. */
   isTransactionBad = false

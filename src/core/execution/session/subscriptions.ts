@@ -1,4 +1,7 @@
-/** What one session is subscribed to. A session without subscriptions has no such object, so that the request path checks with one load. */
+/**
+ * What one session is subscribed to. A session without subscriptions has no such object, so that the request path
+ * checks with one load.
+ */
 
 export const CHANNEL = 0
 export const PATTERN = 1

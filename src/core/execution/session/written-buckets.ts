@@ -1,8 +1,9 @@
 /**
  * The buckets that a connection of the cluster port has written, for WAIT and WAITAOF.
  *
- * A pooled connection writes to every bucket sooner or later. So the writes that a wait has confirmed are forgotten at the next write. A later wait that asks
- * for more than was confirmed can no longer tell which buckets it is about, and covers all.
+ * A pooled connection writes to every bucket sooner or later. So the writes that a wait has confirmed are forgotten at
+ * the next write. A later wait that asks for more than was confirmed can no longer tell which buckets it is about, and
+ * covers all.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {IS_READ_ONLY, IS_WRITE, RUNS_SCRIPT} from '../command/command.ts'

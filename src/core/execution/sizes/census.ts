@@ -1,6 +1,6 @@
 /**
- * Counts the keys of the spread database. Each master is asked for named buckets, and says which of them it serves. The others are asked for again, so a
- * bucket that moves meanwhile is counted exactly once.
+ * Counts the keys of the spread database. Each master is asked for named buckets, and says which of them it serves. The
+ * others are asked for again, so a bucket that moves meanwhile is counted exactly once.
  */
 import {bucketsWhere, formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {SPREAD_TAG} from '../../../base/spread.ts'

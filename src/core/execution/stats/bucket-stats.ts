@@ -1,8 +1,8 @@
 /**
  * Counts operations, request bytes and reply bytes for each bucket, for CLUSTER SLOT-STATS and `kv buckets top`.
  *
- * A bucket's counters are adjacent, so counting an operation touches one cache line. They are doubles, which are exact up to 2^53 and need no overflow check.
- * When a bucket moves, its counters are reset on both nodes.
+ * A bucket's counters are adjacent, so counting an operation touches one cache line. They are doubles, which are exact
+ * up to 2^53 and need no overflow check. When a bucket moves, its counters are reset on both nodes.
  *
  * Hot path: `count`, measured by `npm run bench`.
  */
@@ -15,7 +15,10 @@ export const BYTES_OUT = 2
 /** Figures of one bucket; the last is room, so that none lies in two lines of the cache. */
 const SHIFT = 2
 
-/** Of a request with fewer than ten arguments and a name shorter than that: `*3\r\n$3\r\n` before its name, `\r\n` behind its end. */
+/**
+ * Of a request with fewer than ten arguments and a name shorter than that: `*3\r\n$3\r\n` before its name, `\r\n`
+ * behind its end.
+ */
 const FRAME_BYTES = 10
 
 export class BucketStats {

@@ -5,7 +5,10 @@ import {LatencyMonitor} from './latency.ts'
 import {CommandLog, LARGE_BYTES_DEFAULT, SLOW_US_DEFAULT} from './slowlog.ts'
 import type {HostFacts} from '../host.ts'
 
-/** Of what the process counts, the part that CONFIG RESETSTAT resets: it goes on counting, so what there was is subtracted. */
+/**
+ * Of what the process counts, the part that CONFIG RESETSTAT resets: it goes on counting, so what there was is
+ * subtracted.
+ */
 type HostCounter =
   | 'connectionsReceived'
   | 'connectionsRejected'

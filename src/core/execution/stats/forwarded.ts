@@ -1,4 +1,7 @@
-/** Counts what a master executes for other nodes' clients, so that INFO commandstats can show each command once, on its client's node. */
+/**
+ * Counts what a master executes for other nodes' clients, so that INFO commandstats can show each command once, on its
+ * client's node.
+ */
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import type {Command, ForwardedCounts} from '../command/command.ts'
 

@@ -1,8 +1,8 @@
 /**
  * Counts requests by key while `kv keys` asks for it, under any eviction policy. A request counts for its first key.
  *
- * A count takes bounded time and memory. The more requests it has seen, the fewer it looks at. When its table is full, the colder half makes room; a hot key
- * stays, and keeps its count.
+ * A count takes bounded time and memory. The more requests it has seen, the fewer it looks at. When its table is full,
+ * the colder half makes room; a hot key stays, and keeps its count.
  */
 import {Prng} from '../../../base/prng.ts'
 import type {HotKeyReport, KeyQuery} from '../../../base/monitoring/key-report.ts'

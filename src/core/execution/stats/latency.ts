@@ -1,7 +1,7 @@
 /**
- * Latency statistics. The core reads no clock, so the driver times each chunk of a client's input, each slice of background work and each turn of the loop.
- * Commands are therefore sampled, one per chunk (see slowlog.ts). The sample is the command's own time if the client waits for each reply, and its share of the
- * pipeline's time otherwise.
+ * Latency statistics. The core reads no clock, so the driver times each chunk of a client's input, each slice of
+ * background work and each turn of the loop. Commands are therefore sampled, one per chunk (see slowlog.ts). The sample
+ * is the command's own time if the client waits for each reply, and its share of the pipeline's time otherwise.
  *
  * Each command keeps its own samples (command/latency-histogram.ts). This file keeps the events that took longer than
  * `latency-monitor-threshold`, for LATENCY LATEST, HISTORY and DOCTOR.

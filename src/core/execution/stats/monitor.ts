@@ -71,7 +71,10 @@ export function withoutSecrets(request: Request): Request {
   return shown
 }
 
-/** Which arguments nobody else may read: those of AUTH, of HELLO's and MIGRATE's AUTH, the rules of a user, a migration's login, and the passwords that CONFIG is to set. */
+/**
+ * Which arguments nobody else may read: those of AUTH, of HELLO's and MIGRATE's AUTH, the rules of a user, a
+ * migration's login, and the passwords that CONFIG is to set.
+ */
 function secretArguments(request: Request): ReadonlySet<number> {
   const hidden = new Set<number>()
   if (isWord(request, 0, 'kvfollow') && request.argc > 3 && isWord(request, 1, 'report')) hidden.add(3)

@@ -1,8 +1,10 @@
 /**
- * The logs of COMMANDLOG: slow commands (SLOWLOG), large requests and large replies. Each keeps a few entries, newest first, with truncated arguments.
+ * The logs of COMMANDLOG: slow commands (SLOWLOG), large requests and large replies. Each keeps a few entries, newest
+ * first, with truncated arguments.
  *
- * The core reads no clock, so the driver times each chunk of input, and an entry has the time of its chunk. That is one command if the client waits for each
- * reply. For a pipeline it is the whole pipeline, and the entry shows its last command.
+ * The core reads no clock, so the driver times each chunk of input, and an entry has the time of its chunk. That is one
+ * command if the client waits for each reply. For a pipeline it is the whole pipeline, and the entry shows its last
+ * command.
  */
 import type {Session} from '../session/session.ts'
 import type {Request} from '../../../resp/request.ts'

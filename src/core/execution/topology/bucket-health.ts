@@ -1,6 +1,6 @@
 /**
- * Counts the buckets that lack a master, a live master or replicas. `kv cluster check`, `CLUSTER STATE` and `/readyz` all use it, so that they agree on when a
- * cluster is healthy. It counts once for each revision of the cluster map.
+ * Counts the buckets that lack a master, a live master or replicas. `kv cluster check`, `CLUSTER STATE` and `/readyz`
+ * all use it, so that they agree on when a cluster is healthy. It counts once for each revision of the cluster map.
  */
 import {NO_NODE} from '../../cluster/map/layout.ts'
 import {viewOf, type ClusterView} from './view.ts'
@@ -34,7 +34,9 @@ export function isWhole(view: ClusterView): boolean {
   return view.revision > 0 && lost.length + down.length + underReplicated.length === 0
 }
 
-/** The member has given everything away: whether the rest of the cluster removes it from the map costs nobody anything. */
+/**
+ * The member has given everything away: whether the rest of the cluster removes it from the map costs nobody anything.
+ */
 export function holdsNothing({inSync, syncing}: ClusterMap, index: number): boolean {
   return !inSync.includes(index) && !syncing.includes(index)
 }
@@ -45,8 +47,8 @@ export function isWaiting({cluster}: ClusterPort): boolean {
 }
 
 /**
- * Buckets whose master lives, as far as this node can know: out of touch with the leader it is cut off, or there is no majority that could agree on anything, and then the map
- * tells of a cluster that was.
+ * Buckets whose master lives, as far as this node can know: out of touch with the leader it is cut off, or there is no
+ * majority that could agree on anything, and then the map tells of a cluster that was.
  */
 export function servedCount(engine: ClusterPort): number {
   const {cluster} = engine

@@ -31,7 +31,10 @@ interface MapFollower extends Follower {
   readonly settings: {follow(settings: readonly StoredSetting[]): void}
 }
 
-/** What the catalog says takes effect. Its users and settings only once the map has this process: before that it may be one of the past. */
+/**
+ * What the catalog says takes effect. Its users and settings only once the map has this process: before that it may be
+ * one of the past.
+ */
 export function followMap(engine: MapFollower, map: ClusterMap, self: MemberInfo): void {
   followCatalog(engine, map.catalog)
   engine.effects.packsParts = map.level >= LEVEL_PACKED_PARTS

@@ -1,12 +1,12 @@
 /**
- * Tells clients which buckets have a new master after a handoff or failover, so that they stop asking a node that is gone. Clients opt in with CLIENT
- * MAINT_NOTIFICATIONS ON, under RESP3:
+ * Tells clients which buckets have a new master after a handoff or failover, so that they stop asking a node that is
+ * gone. Clients opt in with CLIENT MAINT_NOTIFICATIONS ON, under RESP3:
  *
  *   ["SMIGRATED", seq, [[source "host:port", target "host:port", "123,456,789-1000"], ...]]
  *
- * The format is the one that node-redis parses (`EnterpriseMaintenanceManager.parseSMigratedPush`). Changes are batched per turn. `seq` is the map's revision,
- * and node-redis skips a number that it has already seen from any node. That loses nothing, because each node's notices up to a revision contain all changes up
- * to it.
+ * The format is the one that node-redis parses (`EnterpriseMaintenanceManager.parseSMigratedPush`). Changes are batched
+ * per turn. `seq` is the map's revision, and node-redis skips a number that it has already seen from any node. That
+ * loses nothing, because each node's notices up to a revision contain all changes up to it.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'

@@ -1,10 +1,12 @@
 /**
- * The cluster map as clients and operators see it: ranges instead of buckets, each node's share, and the buckets that cannot be served. It is built in one
- * pass, once for each revision of the map, so that frequent `CLUSTER SLOTS` calls cost almost nothing.
+ * The cluster map as clients and operators see it: ranges instead of buckets, each node's share, and the buckets that
+ * cannot be served. It is built in one pass, once for each revision of the map, so that frequent `CLUSTER SLOTS` calls
+ * cost almost nothing.
  *
- * In Redis a node is either a master or the replica of one master, and clients rely on that. In kv each bucket has its own master and replicas,
- * so most nodes are both. Clients are therefore shown one role for each node: a node that is master of any bucket is a master, and any other
- * is a replica of the master of which it holds most buckets. A shard is a master with those replicas.
+ * In Redis a node is either a master or the replica of one master, and clients rely on that. In kv each bucket has its
+ * own master and replicas, so most nodes are both. Clients are therefore shown one role for each node: a node that is
+ * master of any bucket is a master, and any other is a replica of the master of which it holds most buckets. A shard is
+ * a master with those replicas.
  *
  * A node without a cluster is shown as a cluster of one.
  */
@@ -136,7 +138,10 @@ export class ClusterView {
   }
 }
 
-/** With a hundred nodes there are thousands of ranges and few groups: what can be done for a group is not done for a range. */
+/**
+ * With a hundred nodes there are thousands of ranges and few groups: what can be done for a group is not done for a
+ * range.
+ */
 function rangesOf(map: ClusterMap): BucketRange[] {
   const ranges: BucketRange[] = []
   if (map.revision === 0) return ranges

@@ -1,6 +1,7 @@
 /**
- * A proxy for a client on another node, to which a tracking client redirects its invalidations. One call is in flight at a time, and carries all pending
- * invalidations. If a call gets no answer, or too many are pending, the next call invalidates all keys, and is repeated until it arrives.
+ * A proxy for a client on another node, to which a tracking client redirects its invalidations. One call is in flight
+ * at a time, and carries all pending invalidations. If a call gets no answer, or too many are pending, the next call
+ * invalidates all keys, and is repeated until it arrives.
  */
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {Session} from '../session/session.ts'

@@ -1,8 +1,9 @@
 /**
  * The tracking table: for each key that clients may have cached, the ids of the sessions that read it.
  *
- * Keys are found by bucket, because a bucket can leave the node. A list links them from oldest to newest, so a full table finds its next victim at once.
- * The order of a Map would not do: each new iterator passes over all entries that were deleted at its front.
+ * Keys are found by bucket, because a bucket can leave the node. A list links them from oldest to newest, so a full
+ * table finds its next victim at once. The order of a Map would not do: each new iterator passes over all entries that
+ * were deleted at its front.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 

@@ -1,14 +1,16 @@
 /**
- * Client-side caching (CLIENT TRACKING): tracks which clients may have cached each key, and sends invalidations when it changes.
+ * Client-side caching (CLIENT TRACKING): tracks which clients may have cached each key, and sends invalidations when it
+ * changes.
  *
  *   a command read keys -> remember: key -> sessions (tracked-keys.ts)
  *   Effects changed a key (watches.ts) -> touched: those sessions get one invalidation, and are forgotten
  *   a bucket is no longer served here -> all its keys are invalidated, because another node changes them now
  *   the lease ran out -> everything is invalidated, because another node may be master by now
  *
- * A broadcasting session (BCAST) has no keys here. It gets an invalidation for each change under its prefixes, and a full one when a bucket leaves. An extra
- * invalidation costs a read, but a missed one leaves stale data. So an invalidation is sent when the change is made, not when it is acknowledged, and it never
- * overtakes the reply with the value (node/clients/output.ts).
+ * A broadcasting session (BCAST) has no keys here. It gets an invalidation for each change under its prefixes, and a
+ * full one when a bucket leaves. An extra invalidation costs a read, but a missed one leaves stale data. So an
+ * invalidation is sent when the change is made, not when it is acknowledged, and it never overtakes the reply with the
+ * value (node/clients/output.ts).
  */
 import {TRACKED_KEYS_MAX} from '../../../constants.ts'
 import {keyBucket} from '../../../base/crc16.ts'
@@ -55,7 +57,10 @@ export class Tracking implements KeyListener {
   #owesBroadcasts = false
   /** Asked after each command. */
   owesKeys = false
-  /** For those who broadcast: what the present command has changed, as Latin-1, by prefix. When it is done they get one message for each. */
+  /**
+   * For those who broadcast: what the present command has changed, as Latin-1, by prefix. When it is done they get one
+   * message for each.
+   */
   readonly #owed = new Map<Session, Map<string, Set<string>>>()
   #keysMax = TRACKED_KEYS_MAX
   /** Whose command is being executed, if it tracks: for NOLOOP. */

@@ -2,14 +2,19 @@
  * Requests that block until a key has data for them: BLPOP and related commands, of every type.
  *
  *   the command finds nothing -> `wait`       it is answered later, and its keys are watched as WATCH does
- *   a key changes             -> `isReady`    the command, transaction or job that changed it ends before `serve` is called
- *   `serve`                                   the blocked requests are executed again, in arrival order, while the key has data for them
- *   `deliver`                                 sends their replies, but not while another client is served, since both use the same buffer
+ *   a key changes             -> `isReady`    the command, transaction or job that changed it ends before `serve` is
+ *                                             called
+ *   `serve`                                   the blocked requests are executed again, in arrival order, while the key
+ *                                             has data for them
+ *   `deliver`                                 sends their replies, but not while another client is served, since both
+ *                                             use the same buffer
  *
- * An element is popped when the request is executed again, so no other client comes in between. The gate holds the reply like that of any write. An empty reply
- * is held like that of a read, because another node may have been the master all along.
+ * An element is popped when the request is executed again, so no other client comes in between. The gate holds the
+ * reply like that of any write. An empty reply is held like that of a read, because another node may have been the
+ * master all along.
  *
- * A request stops blocking when its client disconnects, on timeout or on CLIENT UNBLOCK. If its bucket gets another master, it is redirected.
+ * A request stops blocking when its client disconnects, on timeout or on CLIENT UNBLOCK. If its bucket gets another
+ * master, it is redirected.
  */
 import {TYPE_PART} from '../../storage/keyspace/node.ts'
 import {WaitedKey} from './waited-key.ts'
@@ -36,8 +41,8 @@ export interface BlockedRequest {
   /** Unix ms, or Infinity. */
   until: number
   /**
-   * The consumer group that it reads for. If a key has nothing for one request of a group, it has nothing for the others. Such a request is executed
-   * again also when a key of it is gone, or has another type: its reply says so.
+   * The consumer group that it reads for. If a key has nothing for one request of a group, it has nothing for the
+   * others. Such a request is executed again also when a key of it is gone, or has another type: its reply says so.
    */
   readonly group: string | undefined
   /** Unix ms at which it is executed again, though no key has changed. */
@@ -276,8 +281,8 @@ export class Blocking {
   }
 
   /**
-   * Sends replies; true if some are left. Called while no client is served. What was popped is never left for later: its bucket might move
-   * meanwhile.
+   * Sends replies; true if some are left. Called while no client is served. What was popped is never left for later:
+   * its bucket might move meanwhile.
    */
   deliver(): boolean {
     if (this.#hasForeign) this.#sendOn()

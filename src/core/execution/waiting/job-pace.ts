@@ -1,6 +1,7 @@
 /**
- * Paces jobs that no application waits for, such as the scan of `kv keys`. After each of their steps the driver lets them rest, so the thread sleeps most of
- * the time. A thread that never sleeps is preempted for milliseconds by the system, and then every client waits.
+ * Paces jobs that no application waits for, such as the scan of `kv keys`. After each of their steps the driver lets
+ * them rest, so the thread sleeps most of the time. A thread that never sleeps is preempted for milliseconds by the
+ * system, and then every client waits.
  */
 export class JobPace {
   /** A paced job sets it, and the driver clears it. */

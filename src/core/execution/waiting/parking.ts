@@ -1,15 +1,18 @@
 /**
  * Parked requests, in arrival order, and the jobs that they wait for.
  *
- * A job is a command that is too long for one turn of the loop, such as copying a hash of a million fields. It runs in steps, and its keys are parked
- * meanwhile, so that no client sees a half-done change. A request for a parked key waits until the job ends. Expiry and eviction skip parked keys. A whole
- * bucket is parked while it changes its master.
+ * A job is a command that is too long for one turn of the loop, such as copying a hash of a million fields. It runs in
+ * steps, and its keys are parked meanwhile, so that no client sees a half-done change. A request for a parked key waits
+ * until the job ends. Expiry and eviction skip parked keys. A whole bucket is parked while it changes its master.
  *
- * The records of a job are one group with consecutive seqs (record-feed.ts). While a job writes them, other changes of its bucket wait too; reads do not.
+ * The records of a job are one group with consecutive seqs (record-feed.ts). While a job writes them, other changes of
+ * its bucket wait too; reads do not.
  *
- * A node that stops being the bucket's master cancels the job. Nothing of it was applied, so its client can be redirected.
+ * A node that stops being the bucket's master cancels the job. Nothing of it was applied, so its client can be
+ * redirected.
  *
- * A hold (hold.ts) is a job that changes its buckets in place. Everything else in those buckets waits for it, other jobs too.
+ * A hold (hold.ts) is a job that changes its buckets in place. Everything else in those buckets waits for it, other
+ * jobs too.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {IS_READ_ONLY, IS_WRITE} from '../command/command.ts'
@@ -23,7 +26,9 @@ import type {Host} from '../host.ts'
 import type {Session} from '../session/session.ts'
 import type {Request} from '../../../resp/request.ts'
 
-/** So many of the oldest jobs take turns: a short one need not wait for a long one, and few replies are built at once. */
+/**
+ * So many of the oldest jobs take turns: a short one need not wait for a long one, and few replies are built at once.
+ */
 const JOBS_AT_ONCE = 4
 /** A job of a script does so many nodes of work between two looks at that one's budget, each for so many steps. */
 const SCRIPT_JOB_BUDGET = 1000
@@ -41,13 +46,22 @@ export interface Job {
   readonly isDone: boolean
   /** It waits for other nodes, or rests: it keeps its keys, and is not stepped. */
   readonly isIdle?: boolean
-  /** Does about `budget` nodes of work, at least something; returns what is left of the budget. Not called when it is done. */
+  /**
+   * Does about `budget` nodes of work, at least something; returns what is left of the budget. Not called when it is
+   * done.
+   */
   step(budget: number): number
   /** Writes the reply, when it is done. */
   reply(out: ReplyWriter): void
-  /** A reply too large for `reply`, in pieces; empty if it is not. Null: too large for any client, who loses the connection. */
+  /**
+   * A reply too large for `reply`, in pieces; empty if it is not. Null: too large for any client, who loses the
+   * connection.
+   */
   pieces(): readonly Buffer[] | null
-  /** It is given up, and has done nothing: lets go of what it has built. It is not stepped again. Absent: there is nothing. */
+  /**
+   * It is given up, and has done nothing: lets go of what it has built. It is not stepped again. Absent: there is
+   * nothing.
+   */
   cancel?(): void
   /** The hold that it runs in has thrown: it lets go of its thread, and changes nothing more. */
   breakOff?(): void
@@ -291,8 +305,8 @@ export class Parking {
   }
 
   /**
-   * Others change the bucket from now on, whether it is parked or not: its jobs, which count on it, are given up. Their clients are answered later, since the
-   * caller may be in the middle of something.
+   * Others change the bucket from now on, whether it is parked or not: its jobs, which count on it, are given up. Their
+   * clients are answered later, since the caller may be in the middle of something.
    */
   abandon(bucket: number): void {
     const holder = this.#holders.get(bucket)

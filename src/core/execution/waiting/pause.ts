@@ -1,14 +1,15 @@
 /**
  * Decides which commands are paused. There are four independent reasons:
  *
- *   CLIENT PAUSE    data commands, or only writes and messages, until a time; a second pause can only make it longer and stricter
+ *   CLIENT PAUSE    data commands, or only writes and messages, until a time; a second pause can only make it longer
+ *                   and stricter
  *   stop            writes, while a node that stops saves its data; no client can end it
  *   backup          writes, for the few milliseconds of a cut (backup/backups.ts)
  *   disk            writes, while the node's own log is too far ahead of its disk (replication/disk-window.ts),
  *                   or while other nodes take the buckets of a disk that fails (recovery/own-disk.ts)
  *
- * The data does not change meanwhile: expired keys are hidden but not deleted, and nothing is evicted. When the final save is done, waiting requests are
- * refused, because a write would be lost by then.
+ * The data does not change meanwhile: expired keys are hidden but not deleted, and nothing is evicted. When the final
+ * save is done, waiting requests are refused, because a write would be lost by then.
  */
 import {IS_ADMIN, IS_READ_ONLY, IS_WRITE, MAY_REPLICATE, RUNS_SCRIPT} from '../command/command.ts'
 import type {Command} from '../command/command.ts'
@@ -92,7 +93,10 @@ export class Pause {
     return this.#isRefusing
   }
 
-  /** What is to be done with this command of this session. `isRead` tells which scripts only read; it is given null for the command itself. */
+  /**
+   * What is to be done with this command of this session. `isRead` tells which scripts only read; it is given null for
+   * the command itself.
+   */
   verdict(command: Command, session: Session, isRead: IsRead = () => false): typeof RUN | typeof WAIT | typeof REFUSE {
     if (session.inTransaction && command.spec.name !== 'exec') return RUN
     const isExec = command.spec.name === 'exec'

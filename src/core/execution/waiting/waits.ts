@@ -1,11 +1,13 @@
 /**
- * Requests that are done later and need no key: they wait for the cluster, another node, the disk or the clock. A handler has two ways to answer later:
+ * Requests that are done later and need no key: they wait for the cluster, another node, the disk or the clock. A
+ * handler has two ways to answer later:
  *
  *   c.defer()             returns a function that answers once, and does nothing if the client has left
- *   c.answerWhen(look)    the engine calls `look` until it returns the answer. Proposals may be lost, so each call may propose again
+ *   c.answerWhen(look)    the engine calls `look` until it returns the answer. Proposals may be lost, so each call may
+ *                         propose again
  *
- * Parked requests have not begun, blocked ones wait for data, and those at the gate are done but unconfirmed. A failover treats each kind differently, so
- * they are not here.
+ * Parked requests have not begun, blocked ones wait for data, and those at the gate are done but unconfirmed. A
+ * failover treats each kind differently, so they are not here.
  */
 import type {Boundary} from '../../cluster/boundary.ts'
 import type {ConnectionHost, ProcessHost} from '../host.ts'
@@ -15,7 +17,10 @@ import type {Session} from '../session/session.ts'
 export type Answer = (out: ReplyWriter) => void
 export type LateReply = (answer: Answer) => void
 
-/** When a wait is looked at. `tick`: ten times a second. `work`: also with each step of background work. `turn`: at the end of each turn of a cluster. */
+/**
+ * When a wait is looked at. `tick`: ten times a second. `work`: also with each step of background work. `turn`: at the
+ * end of each turn of a cluster.
+ */
 export type Pace = 'tick' | 'work' | 'turn'
 
 export interface Wait {

@@ -1,6 +1,7 @@
 /**
- * The entry node's side of a standalone session. Requests go to the engine. If the engine answers ELSEWHERE, the request goes to the batch sender, and so do
- * the following ones for the same database. Any other request waits until those are answered, so that replies and effects stay in order.
+ * The entry node's side of a standalone session. Requests go to the engine. If the engine answers ELSEWHERE, the
+ * request goes to the batch sender, and so do the following ones for the same database. Any other request waits until
+ * those are answered, so that replies and effects stay in order.
  *
  * Hot path: `npm run bench -- standalone`.
  */
@@ -105,7 +106,10 @@ export class Forwarder implements Router, Addressee {
     return this.#sender
   }
 
-  /** The next requests are of this batch of another sender (batch-receiver.ts); null: of none. `pieces`: it is split by bucket. No request may be unanswered. */
+  /**
+   * The next requests are of this batch of another sender (batch-receiver.ts); null: of none. `pieces`: it is split by
+   * bucket. No request may be unanswered.
+   */
   pass(attempts: PassedAttempts | null, pieces: PassedPieces | null = null): void {
     this.#passedPieces = pieces
     this.#sender.passed = attempts
@@ -181,7 +185,10 @@ export class Forwarder implements Router, Addressee {
     return this.#send(session.database, bucket, kind, isExcepted)
   }
 
-  /** True if this node finds the buckets of the requests for this database. The header of another sender's batch says that by itself. */
+  /**
+   * True if this node finds the buckets of the requests for this database. The header of another sender's batch says
+   * that by itself.
+   */
   #isSpread(index: number): boolean {
     const {databases, roles} = this.#engine
     if (this.#sender.passed !== null) return this.#passedPieces !== null

@@ -1,10 +1,11 @@
 /**
  * Keeps the messages of one connection in order. PUBLISH leaves from the entry node. The messages of a script or
  * transaction, and keyspace notifications, leave from the master of their keys. So a later message could overtake an
- * earlier one. A request that may publish therefore waits until the connection's messages from other nodes are delivered.
+ * earlier one. A request that may publish therefore waits until the connection's messages from other nodes are
+ * delivered.
  *
- * A master reports that a request has published (NOTE_PUBLISHED), so scripts that publish nothing never wait. Nor does a
- * connection that always publishes from the same node.
+ * A master reports that a request has published (NOTE_PUBLISHED), so scripts that publish nothing never wait. Nor does
+ * a connection that always publishes from the same node.
  *
  * Sending every PUBLISH to the master would keep the order too, but then it would fail or stall with that master.
  */

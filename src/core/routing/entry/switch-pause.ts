@@ -1,7 +1,9 @@
 /**
- * Holds the requests of standalone clients while the sentinels announce another master (core/execution/sentinel/planned-switch.ts).
+ * Holds the requests of standalone clients while the sentinels announce another master
+ * (core/execution/sentinel/planned-switch.ts).
  *
- *   hold new requests -> replies leave, and clients read them -> the sentinel announces -> clients close their connections -> serve the clients that stayed
+ *   hold new requests -> replies leave, and clients read them -> the sentinel announces -> clients close their
+ *   connections -> serve the clients that stayed
  *
  * A held request is not executed if its client closes the connection, so the client may send it to the new master.
  */

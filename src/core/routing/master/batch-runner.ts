@@ -1,17 +1,22 @@
 /**
- * Runs the batches of one session on a master, so that each request runs once however often it is sent (protocol/batch-header.ts). For each request:
+ * Runs the batches of one session on a master, so that each request runs once however often it is sent
+ * (protocol/batch-header.ts). For each request:
  *
  *   this node is behind the batch's stamp, or the bucket is parked    it waits
- *   a newer attempt was seen, or the stamp is older than this master  it is handed back: it may be a late original that has run elsewhere meanwhile
+ *   a newer attempt was seen, or the stamp is older than this master  it is handed back: it may be a late original that
+ *                                                                     has run elsewhere meanwhile
  *   an earlier attempt is in a job or hold here                       it waits. One that is blocked is cancelled
- *   the receipt has its position                                      it is answered from that, through the gate, before any refusal
+ *   the receipt has its position                                      it is answered from that, through the gate,
+ *                                                                     before any refusal
  *   otherwise                                                         it runs
  *
- * A receipt has every reply up to the last change, those of reads too: a read that ran again could see what other clients did after the batch's own later
- * write. Plain commands that follow each other share one group of records and one receipt. Scripts, transactions, blocking commands and jobs get their own,
- * because they may take their group away into later turns.
+ * A receipt has every reply up to the last change, those of reads too: a read that ran again could see what other
+ * clients did after the batch's own later write. Plain commands that follow each other share one group of records and
+ * one receipt. Scripts, transactions, blocking commands and jobs get their own, because they may take their group away
+ * into later turns.
  *
- * Replies that are long or come late are not kept for a later write. The batch is split before that write instead, and the sender begins a new one with it.
+ * Replies that are long or come late are not kept for a later write. The batch is split before that write instead, and
+ * the sender begins a new one with it.
  *
  * Hot path: `npm run bench -- standalone`.
  */
@@ -312,7 +317,9 @@ export class BatchRunner implements RunningBatch {
     if (c.verdict === DONE) this.#logReply(c.out, start, effects.changes !== changes)
   }
 
-  /** A request that has only published leaves a receipt too. One that becomes a hold writes its receipt when that ends. */
+  /**
+   * A request that has only published leaves a receipt too. One that becomes a hold writes its receipt when that ends.
+   */
   #runInOwnGroup(c: RunningCommand, run: () => void): void {
     const {effects, pubsub} = this.#engine
     const {changes} = effects

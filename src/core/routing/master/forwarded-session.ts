@@ -1,4 +1,7 @@
-/** The master's side of a forwarded session: an ordinary connection over a stream. It hands a request back instead of replying MOVED. */
+/**
+ * The master's side of a forwarded session: an ordinary connection over a stream. It hands a request back instead of
+ * replying MOVED.
+ */
 import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {parseSafeInteger} from '../../../base/numbers.ts'
 import {DEFAULT_USER} from '../../../base/user-names.ts'

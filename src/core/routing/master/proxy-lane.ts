@@ -1,6 +1,7 @@
 /**
- * The master's side of a lane of `kv proxy`. The lane logs in with its client's own password, and each request is checked
- * here. If the login fails, all requests are handed back. The client's connection to its own node may still be logged in.
+ * The master's side of a lane of `kv proxy`. The lane logs in with its client's own password, and each request is
+ * checked here. If the login fails, all requests are handed back. The client's connection to its own node may still be
+ * logged in.
  */
 import {TUNNEL_SESSION_BYTES} from '../../../tunnel/limits.ts'
 import {NO_NODE} from '../../cluster/map/layout.ts'

@@ -1,8 +1,10 @@
 /**
- * A job of a batch that may write. The step that commits its changes also writes its receipt, in the same group of records. That holds whether the job commits
- * through `longChange` or applies its changes directly, because `Effects.endLong` waits for the end of the step.
+ * A job of a batch that may write. The step that commits its changes also writes its receipt, in the same group of
+ * records. That holds whether the job commits through `longChange` or applies its changes directly, because
+ * `Effects.endLong` waits for the end of the step.
  *
- * A job that commits something and then goes on has no reply yet. Its receipt says that the outcome is unknown, until the last step replaces it.
+ * A job that commits something and then goes on has no reply yet. Its receipt says that the outcome is unknown, until
+ * the last step replaces it.
  */
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
@@ -12,7 +14,9 @@ import type {RunningBatch} from '../../execution/session/running-batch.ts'
 
 const REPLY_BYTES = 64
 
-/** Returns the job to run in place of this one. Scripts, transactions and blocking commands write their own receipts. */
+/**
+ * Returns the job to run in place of this one. Scripts, transactions and blocking commands write their own receipts.
+ */
 export function jobOfBatch({session, effects, spend}: Context, batch: RunningBatch, job: Job): Job {
   if (job.isReadOnly || session.inTransaction || spend !== null) return job
   batch.close()

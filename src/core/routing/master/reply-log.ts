@@ -1,6 +1,6 @@
 /**
- * The replies of a running batch that no receipt has yet. They are kept as the key and value of the next RECEIPT record (record/receipt.ts), so that writing
- * it copies them once. Hot path: `npm run bench -- standalone`.
+ * The replies of a running batch that no receipt has yet. They are kept as the key and value of the next RECEIPT record
+ * (record/receipt.ts), so that writing it copies them once. Hot path: `npm run bench -- standalone`.
  */
 import {writeLatin1} from '../../../base/latin1.ts'
 import {RECEIPT_REPLY_BYTES_MAX} from '../../../constants.ts'
@@ -15,7 +15,9 @@ const KEEP_BYTES_MAX = 16 * 1024
 export class ReplyLog {
   #out = new ReplyWriter(INITIAL_BYTES)
   #key = ''
-  /** The head of the next record. It has the replies up to the last change, and those end at `#changedAt` in the buffer. */
+  /**
+   * The head of the next record. It has the replies up to the last change, and those end at `#changedAt` in the buffer.
+   */
   readonly #head = {batch: 0, from: 0, end: 0, ageSeconds: 0}
   #changedAt = 0
   /** The position behind the last reply. */
@@ -68,7 +70,9 @@ export class ReplyLog {
     this.#changedAt = this.#out.pos
   }
 
-  /** Writes the receipt, if a request has changed something. The replies behind the last change stay for the next one. */
+  /**
+   * Writes the receipt, if a request has changed something. The replies behind the last change stay for the next one.
+   */
   flush(effects: Effects, bucket: number): void {
     const end = this.#changedAt
     if (end === 0) return

@@ -1,4 +1,7 @@
-/** Without batches, a write whose master was lost is not sent again. A control request takes its place, so that its error comes in order among the replies. */
+/**
+ * Without batches, a write whose master was lost is not sent again. A control request takes its place, so that its
+ * error comes in order among the replies.
+ */
 import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {MAY_REPLICATE, mayWrite} from '../../execution/command/command.ts'
 import {declaresNoWrites} from '../../execution/script/no-writes.ts'
@@ -11,9 +14,9 @@ export const UNKNOWN = controlRequest(CONTROL_UNKNOWN)
 type Commands = Pick<CommandPort, 'table' | 'scripting'>
 
 /**
- * The outcome of the requests under way is unknown. Writes among them are replaced by UNKNOWN, and so is a read that would now see what a write behind it
- * has done. True if any was replaced. `kept`: so many at the front stay as they are. `spent`: so many at the front must not run
- * again, and are replaced whatever they do.
+ * The outcome of the requests under way is unknown. Writes among them are replaced by UNKNOWN, and so is a read that
+ * would now see what a write behind it has done. True if any was replaced. `kept`: so many at the front stay as they
+ * are. `spent`: so many at the front must not run again, and are replaced whatever they do.
  */
 export function giveUpWrites(unanswered: Unanswered, engine: Commands, kept: number, spent = 0): boolean {
   const all = unanswered.all()

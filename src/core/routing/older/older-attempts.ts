@@ -1,11 +1,15 @@
 /**
- * How requests are forwarded without batches: below feature level 8, and to the old server of a migration. This folder has all that only kv 0.7 needs.
+ * How requests are forwarded without batches: below feature level 8, and to the old server of a migration. This folder
+ * has all that only kv 0.7 needs.
  *
- *   the stream is    unsent requests and reads go to the next master. Writes in flight get an error, except one that leaves a
+ *   the stream is    unsent requests and reads go to the next master. Writes in flight get an error, except one that
+ *                    leaves a
  *   lost             receipt key (receipt-keys.ts): that is sent again, and runs once
- *   a second stream  the request may be what kills its masters, so it does not run again. A read gets an error, too. For a write with a
- *   is lost          receipt key the next master only looks that up; without one the client gets CLUSTERDOWN. Blocked clients keep waiting.
- *                    The same applies to the first stream if its master was declared down for being busy too long
+ *   a second stream  the request may be what kills its masters, so it does not run again. A read gets an error, too.
+ *                    For a write with a
+ *   is lost          receipt key the next master only looks that up; without one the client gets CLUSTERDOWN. Blocked
+ *                    clients keep waiting. The same applies to the first stream if its master was declared down for
+ *                    being busy too long
  */
 import {CROSSES_DATABASES, IS_BLOCKING, mayWrite, type Command} from '../../execution/command/command.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
@@ -44,14 +48,20 @@ export class OlderAttempts implements Attempts {
     return this.#outgoing.bucketIn(this.#dispatch.engine.databases)
   }
 
-  /** Where a receipt key can be left now. Only the old server of a migration takes the spread database's requests in this protocol. */
+  /**
+   * Where a receipt key can be left now. Only the old server of a migration takes the spread database's requests in
+   * this protocol.
+   */
   get #database(): Database | null {
     const {databases, roles} = this.#dispatch.engine
     const database = databases.of(this.#outgoing.database)
     return database.isSpread && !roles.isPassing ? null : database
   }
 
-  /** Once the cluster has batches, later requests wait for them. Otherwise a connection that is never idle would not change over. */
+  /**
+   * Once the cluster has batches, later requests wait for them. Otherwise a connection that is never idle would not
+   * change over.
+   */
   get sendable(): number {
     const {count, sentCount} = this.#outgoing.unanswered
     return this.#dispatch.sendsBatches ? Math.max(sentCount, this.#lostCount) : count
@@ -94,7 +104,10 @@ export class OlderAttempts implements Attempts {
     this.#requestNumber++
   }
 
-  /** Lets the masters drop the session's receipt keys. Masters of 0.6 know no control request for that, so it travels in a state. */
+  /**
+   * Lets the masters drop the session's receipt keys. Masters of 0.6 know no control request for that, so it travels in
+   * a state.
+   */
   confirm(): void {
     const {session, exclusive, unanswered} = this.#outgoing
     if (this.receiptIn !== null && !this.#dispatch.sendsBatches) return
@@ -131,8 +144,8 @@ export class OlderAttempts implements Attempts {
 }
 
 /**
- * A receipt key costs records, so not every write has one. Where jobs are taken, those do that are not pipelined behind others: a worker that gets an error
- * between its pop and its work ends, and the job with it.
+ * A receipt key costs records, so not every write has one. Where jobs are taken, those do that are not pipelined behind
+ * others: a worker that gets an error between its pop and its work ends, and the job with it.
  */
 export function leavesReceiptKey({inTransaction, queue}: Session, command: Command, {hasQueue}: Database): boolean {
   if (!inTransaction)

@@ -1,12 +1,14 @@
 /**
  * The master's side without batches.
  *
- * It makes a request run only once, although it may be sent to several masters in turn (`Session.attempt`). A master may pop a job and die before it replies. An
- * error would lose that job, and so would a second pop. So the reply is replicated with the change, and a master that finds this *receipt* answers from it. A
- * receipt is a string, `<request> <reply>`, under a name that no client can use (base/receipt-key.ts).
+ * It makes a request run only once, although it may be sent to several masters in turn (`Session.attempt`). A master
+ * may pop a job and die before it replies. An error would lose that job, and so would a second pop. So the reply is
+ * replicated with the change, and a master that finds this *receipt* answers from it. A receipt is a string, `<request>
+ * <reply>`, under a name that no client can use (base/receipt-key.ts).
  *
- * A connection has at most one receipt in a database, which is deleted when the entry node has the reply. If that node never confirms, the reply is deleted
- * after a minute. The request's number stays for a day, so that a node that was frozen cannot run the write twice.
+ * A connection has at most one receipt in a database, which is deleted when the entry node has the reply. If that node
+ * never confirms, the reply is deleted after a minute. The request's number stays for a day, so that a node that was
+ * frozen cannot run the write twice.
  */
 import {RECEIPT_MS, VALUE_BYTES_MAX} from '../../../constants.ts'
 import {OP_SET} from '../../../record/op.ts'
@@ -29,7 +31,10 @@ const UNKNOWN = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)
 
 export const RECEIPT_KEYS: ReceiptKeys = {admit: admitAttempt, run: runWithReceipt, write: writeReceipt}
 
-/** False if it was answered from its receipt, or that cannot be looked for here and now. Before all refusals, which would say that it was not done. */
+/**
+ * False if it was answered from its receipt, or that cannot be looked for here and now. Before all refusals, which
+ * would say that it was not done.
+ */
 function admitAttempt(c: Context, {client, request, isWatchLost, isRecalled}: Attempt): boolean {
   const {session, engine, keyspace, command} = c
   if (session.inTransaction ? command.fullName !== 'exec' : command.fullName === 'multi') return true
@@ -67,7 +72,10 @@ function runWithReceipt(c: Context, attempt: Attempt, run: () => void): void {
   else if (c.verdict === PARKED) write(c, {...attempt, request: -1}, UNKNOWN)
 }
 
-/** One that changes nothing leaves no receipt, unless it is a script, which may have published. One that becomes a hold writes it when that ends. */
+/**
+ * One that changes nothing leaves no receipt, unless it is a script, which may have published. One that becomes a hold
+ * writes it when that ends.
+ */
 function runAsGroup(c: Context, attempt: Attempt, run: () => void): void {
   const {out, effects} = c
   const {bucket} = c.database!
@@ -114,7 +122,10 @@ function store(effects: Effects, bucket: number, key: Buffer, value: Buffer, at:
   effects.footprint.rewind(mark)
 }
 
-/** The entry node has the replies up to request `received`, or wants none. A receipt that cannot go now is left to `trimReceipts`. */
+/**
+ * The entry node has the replies up to request `received`, or wants none. A receipt that cannot go now is left to
+ * `trimReceipts`.
+ */
 export function dropReceipt(engine: CommandPort, database: number, client: string, received = Infinity): void {
   const {databases, keyspace, effects} = engine
   const {tag, bucket} = databases.of(database)

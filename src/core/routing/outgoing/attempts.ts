@@ -1,4 +1,7 @@
-/** The part of a batch sender (batch-sender.ts) that depends on the protocol: what a master is told before the requests, and what follows from losing it. */
+/**
+ * The part of a batch sender (batch-sender.ts) that depends on the protocol: what a master is told before the requests,
+ * and what follows from losing it.
+ */
 import {stateOf, type MasterStream} from './master-stream.ts'
 import {IS_BLOCKING, IS_TRANSACTION_CONTROL} from '../../execution/command/command.ts'
 import {NO_BUCKET, type Session} from '../../execution/session/session.ts'
@@ -24,7 +27,10 @@ export interface Origin {
   readonly session: Session
   /** The session as its masters are told it; empty: it may have changed. */
   state: string
-  /** A retry session with a new batch number. `isShared`: batches for other buckets that begin with this one may have the same. */
+  /**
+   * A retry session with a new batch number. `isShared`: batches for other buckets that begin with this one may have
+   * the same.
+   */
   borrow(isShared: boolean): BorrowedSession
 }
 
@@ -33,7 +39,10 @@ export class Outgoing<Streams extends Origin = Origin> {
   /** It changes only while no request is unanswered. */
   streams: Streams
   readonly unanswered: Unanswered
-  /** Of the unanswered requests. The bucket of their keys counts if the database is spread; NO_BUCKET: it was not, when they came. */
+  /**
+   * Of the unanswered requests. The bucket of their keys counts if the database is spread; NO_BUCKET: it was not, when
+   * they came.
+   */
   database = 0
   keyBucket = NO_BUCKET
   exclusive: ExclusiveRequest | null = null

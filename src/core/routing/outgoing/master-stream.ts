@@ -1,4 +1,7 @@
-/** A session's stream to one master, at the entry node. It stays open between requests, since that master may watch and track keys for it. */
+/**
+ * A session's stream to one master, at the entry node. It stays open between requests, since that master may watch and
+ * track keys for it.
+ */
 import {BATCH_HEADER_BYTES, type BatchHeader} from '../../../protocol/batch-header.ts'
 import {
   CONTROL_BATCH,
@@ -118,7 +121,10 @@ export class MasterStream implements StreamReader, ReplySink {
     return this.#passengers.splice(this.#next)
   }
 
-  /** One turn reads its sockets in any order. If the client's EOF is among them, it must be seen before popped elements are relayed (put-back.ts). */
+  /**
+   * One turn reads its sockets in any order. If the client's EOF is among them, it must be seen before popped elements
+   * are relayed (put-back.ts).
+   */
   data(bytes: Buffer, from: number, to: number): void {
     if (this.#deferred.length === 0 && !(this.isCarrying && this.#passengers[this.#next]!.awaitsPop))
       return this.#splitter.receive(bytes, from, to)

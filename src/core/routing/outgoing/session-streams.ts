@@ -1,6 +1,6 @@
 /**
- * A session's streams to its masters, at the entry node. Its batch senders share them: one sender for an ordinary database, and one for each bucket of the
- * spread database.
+ * A session's streams to its masters, at the entry node. Its batch senders share them: one sender for an ordinary
+ * database, and one for each bucket of the spread database.
  *
  * When a stream ends, its watched keys count as changed, and the client's cache of its tracked keys is invalidated.
  */
@@ -121,7 +121,10 @@ export class SessionStreams implements MasterStreamOwner, Origin {
     for (const sender of senders) sender.streamEnded(master, isLost)
   }
 
-  /** Closes those that have carried nothing since the last call, unless their masters have things to tell. False: none is left. */
+  /**
+   * Closes those that have carried nothing since the last call, unless their masters have things to tell. False: none
+   * is left.
+   */
   closeIdle(): boolean {
     const {tracking, isMonitor} = this.session
     this.#masters = this.#masters.filter((master) => {

@@ -8,7 +8,10 @@ export class Stamps {
   readonly #stamps = new Float64Array(BUCKET_COUNT)
   readonly #epochs = new Uint32Array(BUCKET_COUNT)
 
-  /** It rises only with the bucket's epoch. With the newest index, each Raft entry would make writes wait until their master has applied it. */
+  /**
+   * It rises only with the bucket's epoch. With the newest index, each Raft entry would make writes wait until their
+   * master has applied it.
+   */
   of(bucket: number, {map, appliedIndex}: Pick<Cluster, 'map' | 'appliedIndex'>): number {
     const epoch = map.epoch[bucket]!
     if (this.#epochs[bucket] !== epoch) {

@@ -1,8 +1,9 @@
 /**
- * A session's forwarded or queued requests that have no reply yet. They are kept as encoded bytes, so that they can be sent again to another master. A
- * transaction counts as one request. Hot path: `npm run bench -- standalone`.
+ * A session's forwarded or queued requests that have no reply yet. They are kept as encoded bytes, so that they can be
+ * sent again to another master. A transaction counts as one request. Hot path: `npm run bench -- standalone`.
  *
- * A large argument is not copied. It stays in the buffer that it was read into, and an empty argument takes its place among the bytes.
+ * A large argument is not copied. It stays in the buffer that it was read into, and an empty argument takes its place
+ * among the bytes.
  */
 import {DATABASES_MAX} from '../../../constants.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
@@ -170,7 +171,10 @@ export class Unanswered {
   }
 }
 
-/** MOVE, COPY with DB and MIGRATE change something outside their bucket before that has a record of it. No receipt can say that they have not run. */
+/**
+ * MOVE, COPY with DB and MIGRATE change something outside their bucket before that has a record of it. No receipt can
+ * say that they have not run.
+ */
 export function isUnrepeatable(command: Command, request: Request): boolean {
   return command.fullName === 'migrate' || reachOf(command, request, DATABASES_MAX).length > 0
 }

@@ -1,14 +1,16 @@
 /**
  * Sends a session's requests in batches that run once (master/batch-runner.ts is the master's side).
  *
- * A batch is all requests that wait when it begins, and the next one begins when it is answered. With two in flight, a write of the second could overtake a
- * repeated read of the first. Reads that no write follows need neither a header nor a turn.
+ * A batch is all requests that wait when it begins, and the next one begins when it is answered. With two in flight, a
+ * write of the second could overtake a repeated read of the first. Reads that no write follows need neither a header
+ * nor a turn.
  *
- * When a stream is lost, the batch is *in doubt* and is sent again under its number. It keeps its tag too, so that SWAPDB cannot lead it away from its
- * receipt. Requests that are known not to have run begin a new batch.
+ * When a stream is lost, the batch is *in doubt* and is sent again under its number. It keeps its tag too, so that
+ * SWAPDB cannot lead it away from its receipt. Requests that are known not to have run begin a new batch.
  *
- * A request may be what kills its masters. So one that has outlived two, or one that was declared down for being busy, is *spent*: the next master only looks
- * for its receipt. All connections that are lost in one epoch of the bucket count as one master, and blocked clients keep waiting.
+ * A request may be what kills its masters. So one that has outlived two, or one that was declared down for being busy,
+ * is *spent*: the next master only looks for its receipt. All connections that are lost in one epoch of the bucket
+ * count as one master, and blocked clients keep waiting.
  */
 import {RECEIPT_MS} from '../../../constants.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
@@ -57,7 +59,10 @@ export class BatchAttempts implements Attempts {
   #writeEnd = 0
   /** Monotonic ms. */
   #beganAt = 0
-  /** These count unanswered requests from the front: those that may have run, have outlived a master, and must not run again. */
+  /**
+   * These count unanswered requests from the front: those that may have run, have outlived a master, and must not run
+   * again.
+   */
   #doubtCount = 0
   #lostCount = 0
   #spentCount = 0

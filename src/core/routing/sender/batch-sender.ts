@@ -2,10 +2,12 @@
  * Forwards a session's requests for one bucket to its current master, and brings the replies back.
  *
  *   handed back          the master executed nothing further: all unanswered requests go to the next master
- *   the stream is lost   they go there too, and each runs once (batch-attempts.ts). older/ has the protocol for masters that know no batches
+ *   the stream is lost   they go there too, and each runs once (batch-attempts.ts). older/ has the protocol for masters
+ *                        that know no batches
  *   no master            after DATABASE_PATIENCE_MS: CLUSTERDOWN, or `outcome unknown` for a request that may have run
  *
- * The batch of a sender outside the cluster is handed back to that sender in all three cases (sender/passed-attempts.ts).
+ * The batch of a sender outside the cluster is handed back to that sender in all three cases
+ * (sender/passed-attempts.ts).
  */
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'

@@ -1,6 +1,6 @@
 /**
- * Passes one attempt of another sender's batch to a master (batch-receiver.ts). Only that sender repeats it: whatever goes wrong here, the requests are
- * handed back to it.
+ * Passes one attempt of another sender's batch to a master (batch-receiver.ts). Only that sender repeats it: whatever
+ * goes wrong here, the requests are handed back to it.
  */
 import {handBackText, type HandBack, type HandBackReason} from '../../../protocol/kvbatch.ts'
 import type {BatchHeader} from '../../../protocol/batch-header.ts'

@@ -1,4 +1,7 @@
-/** The unanswered requests of one session for one bucket of the spread database. Its batch sender treats them as those of an ordinary database. */
+/**
+ * The unanswered requests of one session for one bucket of the spread database. Its batch sender treats them as those
+ * of an ordinary database.
+ */
 import {repliesIn} from '../../../resp/reply-elements.ts'
 import {BatchSender, type Addressee} from '../sender/batch-sender.ts'
 import type {HandBack} from '../../../protocol/kvbatch.ts'

@@ -1,4 +1,7 @@
-/** During a migration the old server runs every request. This counts those that the spread database will refuse after the cutover. */
+/**
+ * During a migration the old server runs every request. This counts those that the spread database will refuse after
+ * the cutover.
+ */
 import {requestRefusal, spreadBucketOf, transactionRefusal} from '../../execution/database/spread-buckets.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Command} from '../../execution/command/command.ts'

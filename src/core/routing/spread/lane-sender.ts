@@ -1,7 +1,7 @@
 /**
- * Sends a session's plain requests for the spread database over lanes (tunnel/lane-batch.ts). A batch is the requests of
- * one chunk of input. No bucket changes its master within a chunk, so the requests for this node's buckets run in place,
- * and only their replies wait for their turn.
+ * Sends a session's plain requests for the spread database over lanes (tunnel/lane-batch.ts). A batch is the requests
+ * of one chunk of input. No bucket changes its master within a chunk, so the requests for this node's buckets run in
+ * place, and only their replies wait for their turn.
  *
  * If a request is handed back or lost, the scatter takes over the rest of the batch.
  *
@@ -187,7 +187,9 @@ export class LaneSender implements LaneOwner {
     else this.#dispatch.loop.afterInput(() => this.confirm())
   }
 
-  /** Sends the replies whose turn it is. They usually leave together, but do not wait long for a slow one behind them. */
+  /**
+   * Sends the replies whose turn it is. They usually leave together, but do not wait long for a slow one behind them.
+   */
   confirm(): void {
     if (!this.isWaiting) return
     this.#relayAnswered()

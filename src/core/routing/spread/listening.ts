@@ -1,4 +1,7 @@
-/** MONITOR and tracking with BCAST hear from the master of the selected database, or from all masters of the spread one, without asking them anything. */
+/**
+ * MONITOR and tracking with BCAST hear from the master of the selected database, or from all masters of the spread one,
+ * without asking them anything.
+ */
 import {isElsewhere} from '../../execution/database/reach.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {MasterStream} from '../outgoing/master-stream.ts'

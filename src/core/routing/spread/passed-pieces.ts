@@ -1,10 +1,12 @@
 /**
  * Passes one attempt of another sender's batch to the masters of the spread database (batch-receiver.ts).
  *
- * Each bucket gets the sender's header, and its requests keep their positions in the whole batch. So a later attempt finds their receipts, through any node
- * and whatever it still has of the batch. Nothing leaves before the last request has come: a master must know which reads a write follows.
+ * Each bucket gets the sender's header, and its requests keep their positions in the whole batch. So a later attempt
+ * finds their receipts, through any node and whatever it still has of the batch. Nothing leaves before the last request
+ * has come: a master must know which reads a write follows.
  *
- * When one request is handed back, so are all behind it, although some of those may have run. The sender is told that, and keeps the batch's number.
+ * When one request is handed back, so are all behind it, although some of those may have run. The sender is told that,
+ * and keeps the batch's number.
  */
 import {SPREAD_TAG} from '../../../base/spread.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
@@ -82,7 +84,10 @@ export class PassedPieces {
     if (this.#attempt.header.attempt > 1) handBacks!.push({...handBacks![0]!, reason: 'back'})
   }
 
-  /** What the sender gets in place of the reply to this request, or null. If a piece of it was handed back, all requests are settled. */
+  /**
+   * What the sender gets in place of the reply to this request, or null. If a piece of it was handed back, all requests
+   * are settled.
+   */
   replyInstead(slots: readonly Slot[], index: number): readonly Buffer[] | null {
     const {handBacks, hasRun} = slots[index]!
     this.#attempt.answered(1)

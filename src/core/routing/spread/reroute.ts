@@ -1,4 +1,7 @@
-/** Gives buckets to requests that were taken for an ordinary database, which was then spread, or swapped with the spread one. None of them has run. */
+/**
+ * Gives buckets to requests that were taken for an ordinary database, which was then spread, or swapped with the spread
+ * one. None of them has run.
+ */
 import {ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
 import {ERR_SWAPPED} from '../../../protocol/spread-rules.ts'
 import {MANY_BUCKETS, NO_BUCKET, type QueuedCommand} from '../../execution/session/session.ts'

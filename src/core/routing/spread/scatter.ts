@@ -1,9 +1,9 @@
 /**
- * Forwards a session's requests to the spread database. Each bucket's requests go through a batch sender of their own (bucket-queue.ts), and the replies are put
- * back in order. So the requests for one bucket run in order and once.
+ * Forwards a session's requests to the spread database. Each bucket's requests go through a batch sender of their own
+ * (bucket-queue.ts), and the replies are put back in order. So the requests for one bucket run in order and once.
  *
- * Different buckets run in parallel, except that a write which can wake another client waits for all requests before it.
- * A request for very many buckets leaves in waves, so that the nodes serve other clients in between.
+ * Different buckets run in parallel, except that a write which can wake another client waits for all requests before
+ * it. A request for very many buckets leaves in waves, so that the nodes serve other clients in between.
  *
  * Hot path: `npm run bench -- spread`.
  */
@@ -98,7 +98,8 @@ export class Scatter implements QueueOwner {
   /** False: the request must wait until the earlier ones are answered. */
   takesNow(command: Command, {argc}: Request, bucket: number): boolean {
     const queues = this.#queues
-    // A bucket gets one header in each attempt of another sender, so no earlier request may share one with a later wave.
+    // A bucket gets one header in each attempt of another sender, so no earlier request may share one with a later
+    // wave.
     if (this.#unsent.length > 0 || (bucket === MANY_BUCKETS && argc > WAVE_BUCKETS)) return false
     return (queues.size === 1 && queues.has(bucket)) || !mayWake(this.#dispatch.engine, command)
   }
@@ -116,7 +117,10 @@ export class Scatter implements QueueOwner {
     this.addSplit(splitTransaction(queue, (command) => getsNotices && mayWake(engine, command)))
   }
 
-  /** `bucket`: as `spreadBucketOf` gives it, but not NO_BUCKET. A request for several that cannot be split goes to a master, which refuses it. */
+  /**
+   * `bucket`: as `spreadBucketOf` gives it, but not NO_BUCKET. A request for several that cannot be split goes to a
+   * master, which refuses it.
+   */
   add(command: Command, given: Request, bucket: number): void {
     const request = withNewScript(this.#dispatch.engine, command, given)
     const last = request.argc - 1

@@ -1,6 +1,6 @@
 /**
- * Splits a request or a transaction by bucket, and merges the replies of its pieces. Only a first try may be split by master, because the buckets of
- * one master fail over to different replicas.
+ * Splits a request or a transaction by bucket, and merges the replies of its pieces. Only a first try may be split by
+ * master, because the buckets of one master fail over to different replicas.
  */
 import {keyBucket} from '../../../base/crc16.ts'
 import {arrayElements, isErrorReply} from '../../../resp/reply-elements.ts'
@@ -28,7 +28,10 @@ export interface Split {
   readonly merge: (replies: readonly Buffer[]) => readonly Buffer[]
 }
 
-/** For one of SPLIT_COMMANDS. With `masters`, by bucket, each master gets one piece, which names the bucket of its first key. */
+/**
+ * For one of SPLIT_COMMANDS. With `masters`, by bucket, each master gets one piece, which names the bucket of its first
+ * key.
+ */
 export function splitRequest(command: Command, request: Request, masters?: ArrayLike<number>): Split {
   const {argc, buf, off, len} = request
   const {fullName, keyStep} = command
@@ -83,8 +86,8 @@ export function sameForEach(buckets: readonly number[], request: Request): Split
 }
 
 /**
- * Each bucket gets its commands as a transaction of its own. The buckets with a command that `wakes` another client come
- * last, one after the other. Commands without keys go with the last of those, or else with the first key.
+ * Each bucket gets its commands as a transaction of its own. The buckets with a command that `wakes` another client
+ * come last, one after the other. Commands without keys go with the last of those, or else with the first key.
  */
 export function splitTransaction(queue: readonly QueuedCommand[], wakes: (command: Command) => boolean): Split {
   const parts = queue.map((queued) => {
@@ -140,7 +143,10 @@ function nameOf({buf, off, len}: Request): Request {
   return request
 }
 
-/** Null: no piece has failed. An ordinary error would tell the client of a partly refused write that nothing has changed. */
+/**
+ * Null: no piece has failed. An ordinary error would tell the client of a partly refused write that nothing has
+ * changed.
+ */
 function errorOf(replies: readonly Buffer[], isWrite: boolean): Buffer | null {
   const errors = replies.filter(isErrorReply)
   const error = errors.find((one) => one.equals(UNKNOWN_REPLY)) ?? errors[0] ?? null

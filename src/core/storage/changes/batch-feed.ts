@@ -1,6 +1,7 @@
 /**
- * Joins the changes of forwarded requests and their receipt into one group of records (routing/master/). Unlike `beginGroup`, it opens the group only in
- * the bucket's writer. So commands inside it behave as they do outside of any group: they pack parts, and a job may begin a long change.
+ * Joins the changes of forwarded requests and their receipt into one group of records (routing/master/). Unlike
+ * `beginGroup`, it opens the group only in the bucket's writer. So commands inside it behave as they do outside of any
+ * group: they pack parts, and a job may begin a long change.
  */
 import {Change, type RecordWriter} from '../../../record/codec.ts'
 import {OP_RECEIPT} from '../../../record/op.ts'
@@ -49,7 +50,10 @@ export class BatchFeed extends RecordFeed {
     this.endBatch()
   }
 
-  /** The record's key is `bytes[0, keyBytes)`, and its value the rest up to `end`. It changes no key, so it counts neither as a change nor as a half-done one. */
+  /**
+   * The record's key is `bytes[0, keyBytes)`, and its value the rest up to `end`. It changes no key, so it counts
+   * neither as a change nor as a half-done one.
+   */
   recordReceipt(bucket: number, bytes: Buffer, keyBytes: number, end: number): void {
     const receipt = this.#receipt
     const mark = this.footprint.mark()

@@ -1,6 +1,7 @@
 /**
- * The only way to change the keyspace of a serving node. A command describes the result that it wants (src/record/change.ts). `apply` makes the change,
- * advances the bucket's seq, and writes the record if the bucket has a listener.
+ * The only way to change the keyspace of a serving node. A command describes the result that it wants
+ * (src/record/change.ts). `apply` makes the change, advances the bucket's seq, and writes the record if the bucket has
+ * a listener.
  *
  *   command -> Effects -> Types -> Keyspace        the state
  *                      -> RecordWriter             replicas, snapshots, the data log (only if one is set)
@@ -10,8 +11,8 @@
  * Replaying the records through `Replay` gives the same state (test/core/replay.test.ts).
  * With no listener nothing is encoded: the hot path pays one addition and one load.
  *
- * Deleting the last field of a hash is recorded as DELETE, not as MAP_DELETE. A hash that is created again then starts without an expiry, even if the records
- * are applied twice.
+ * Deleting the last field of a hash is recorded as DELETE, not as MAP_DELETE. A hash that is created again then starts
+ * without an expiry, even if the records are applied twice.
  */
 import {SHARED_READ_BYTES} from '../../../constants.ts'
 import {assert} from '../../../base/assert.ts'
@@ -44,7 +45,9 @@ export class Effects extends BatchFeed {
   readonly events: KeyEvents
   /** For the command that runs: it fills it when it has looked everything up, and applies it at once. */
   readonly change = new Change()
-  /** For what happens to a key that is there, by a look at it too: it is deleted, or it expires, or a part of it does. */
+  /**
+   * For what happens to a key that is there, by a look at it too: it is deleted, or it expires, or a part of it does.
+   */
   readonly own = new Change()
   expiredKeys = 0
   expiredFields = 0
@@ -94,7 +97,10 @@ export class Effects extends BatchFeed {
     return node
   }
 
-  /** As `apply` for each pair of a PARTS change whose key is missing. Returns 0, and has done nothing, unless it can make the hash at once. */
+  /**
+   * As `apply` for each pair of a PARTS change whose key is missing. Returns 0, and has done nothing, unless it can
+   * make the hash at once.
+   */
   applyNewHash(change: Change): number {
     this.willChange(change.bucket)
     const node = this.#undo === null ? this.#types.hashes.build(change) : 0
@@ -162,7 +168,10 @@ export class Effects extends BatchFeed {
     return this.#undo !== null
   }
 
-  /** False while a long change of the bucket is under way. A script or a hold that runs now changes only its own buckets. */
+  /**
+   * False while a long change of the bucket is under way. A script or a hold that runs now changes only its own
+   * buckets.
+   */
   takesChanges(bucket: number): boolean {
     if (this.#tentative >= 0) return this.#tentative === bucket || this.alsoHeld.has(bucket)
     return this.uncommitted === null ? !this.isBusy(bucket) : this.uncommitted.has(bucket)
@@ -301,7 +310,10 @@ export class Effects extends BatchFeed {
     this.#deleteAs(EVENT_EVICTED, 'evicted', bucket, node)
   }
 
-  /** The value of `node` moves to another key: the change is the DELETE of that, which has `change.node` now, or 0. Returns the new node. */
+  /**
+   * The value of `node` moves to another key: the change is the DELETE of that, which has `change.node` now, or 0.
+   * Returns the new node.
+   */
   rename(change: Change, node: number): number {
     this.beginGroup()
     if (change.node !== 0) this.record(change)

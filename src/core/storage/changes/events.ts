@@ -1,13 +1,15 @@
 /**
- * Keyspace notifications: what happened to which key, published to subscribers of this node (CONFIG SET notify-keyspace-events).
+ * Keyspace notifications: what happened to which key, published to subscribers of this node (CONFIG SET
+ * notify-keyspace-events).
  *
  *   __keyspace@0__:<key>    carries the event          __keyevent@0__:<event>    carries the key
  *
- * Databases have their own, cluster-wide setting. Their events carry the database index and the key without its tag, and reach the standalone port of all
- * nodes.
+ * Databases have their own, cluster-wide setting. Their events carry the database index and the key without its tag,
+ * and reach the standalone port of all nodes.
  *
- * Commands name their events as Redis does (`Context.notify`). Events for expiry, eviction and new keys come from effects.ts. Only a master executes commands,
- * so replicas publish nothing. While notifications are off, `mask` is 0 and a command checks nothing else.
+ * Commands name their events as Redis does (`Context.notify`). Events for expiry, eviction and new keys come from
+ * effects.ts. Only a master executes commands, so replicas publish nothing. While notifications are off, `mask` is 0
+ * and a command checks nothing else.
  */
 import {NO_TAG} from '../../../base/database-tag.ts'
 import {hiddenBytes, ownerOf, type Spread} from '../../../base/spread.ts'
@@ -51,7 +53,10 @@ const OTHERS: readonly (readonly [letter: string, bit: number])[] = [
 /** What `A` stands for; as in Redis it hides an `n` beside it when it is shown. */
 const ALL = CLASSES.reduce((bits, [, bit]) => bits | bit, 0) & ~EVENT_NEW
 
-/** In the catalog, from feature level 7 on: an operator has turned events off. There 0 means that the cluster has no setting. */
+/**
+ * In the catalog, from feature level 7 on: an operator has turned events off. There 0 means that the cluster has no
+ * setting.
+ */
 export const EVENTS_OFF = 1 << 30
 
 /** The bits of a setting such as `KEA`; null if there is a letter that means nothing. */

@@ -1,5 +1,6 @@
 /**
- * The buckets that the running request or job has begun to change. If it throws, these are the ones that may be half changed (faults/faults.ts).
+ * The buckets that the running request or job has begun to change. If it throws, these are the ones that may be half
+ * changed (faults/faults.ts).
  *
  * Hot path: each write pays one comparison, and two stores for its first change of a bucket.
  */

@@ -1,4 +1,7 @@
-/** Indexes names by bucket: watched keys and sharded channels. Many buckets can leave the node at once, and each must find only its own names. */
+/**
+ * Indexes names by bucket: watched keys and sharded channels. Many buckets can leave the node at once, and each must
+ * find only its own names.
+ */
 import {keyBucket} from '../../../base/crc16.ts'
 
 export class NamesByBucket {

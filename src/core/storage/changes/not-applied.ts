@@ -1,7 +1,10 @@
 /** The errors for a lack of memory. */
 import {ReplyTooLargeError} from '../../../resp/reply-writer.ts'
 
-/** The system had no memory for a change. It has its seq and perhaps its record, but the keys are as they were (faults/faults.ts). */
+/**
+ * The system had no memory for a change. It has its seq and perhaps its record, but the keys are as they were
+ * (faults/faults.ts).
+ */
 export class NotApplied extends RangeError {
   override readonly name = 'NotApplied'
 

@@ -1,15 +1,18 @@
 /**
  * Delivers changes to listeners in order. It keeps each bucket's seq and listener, and groups the records.
  *
- * A job takes many turns of the event loop, and its changes must be one group. The listener's writer cannot keep a group open for that long, because other
- * buckets write to it and it is sent every turn. So between `beginLong` and `endLong` the bucket's records collect in a separate writer, which hands its frames
- * over unchanged. Other changes of the bucket wait, so all these records are the job's. A snapshot of the bucket waits too, or it would carry a seq from the
- * middle of the job.
+ * A job takes many turns of the event loop, and its changes must be one group. The listener's writer cannot keep a
+ * group open for that long, because other buckets write to it and it is sent every turn. So between `beginLong` and
+ * `endLong` the bucket's records collect in a separate writer, which hands its frames over unchanged. Other changes of
+ * the bucket wait, so all these records are the job's. A snapshot of the bucket waits too, or it would carry a seq from
+ * the middle of the job.
  *
- * A long transaction or script diverts the records of its buckets in the same way (uncommitted-records.ts). Jobs inside it are part of its group.
+ * A long transaction or script diverts the records of its buckets in the same way (uncommitted-records.ts). Jobs inside
+ * it are part of its group.
  *
- * A savefile needs the same records as the replicas. While it follows a bucket, they also collect in a separate writer, and `passOn` gives them to both. It
- * does so before the listener's frames are taken, and before the savefile gets the next piece of its snapshot.
+ * A savefile needs the same records as the replicas. While it follows a bucket, they also collect in a separate writer,
+ * and `passOn` gives them to both. It does so before the listener's frames are taken, and before the savefile gets the
+ * next piece of its snapshot.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {assert} from '../../../base/assert.ts'
@@ -51,7 +54,9 @@ export class RecordFeed {
   ticket = 1
   /** The ticket of each bucket's last record that somebody else must get; 0 = none. */
   readonly ticketOf = new Float64Array(BUCKET_COUNT)
-  /** Of those the records of one key each, by a part of the key's hash: who reads another key need not wait for them. */
+  /**
+   * Of those the records of one key each, by a part of the key's hash: who reads another key need not wait for them.
+   */
   readonly #ticketOfKeys = new Float64Array(KEY_SHARES)
   /** ... and all other records. */
   readonly #ticketOfRest = new Float64Array(BUCKET_COUNT)
@@ -71,7 +76,9 @@ export class RecordFeed {
   #spareWriter: RecordWriter | null = null
   readonly #inGroup: RecordWriter[] = []
   #groupDepth = 0
-  /** Pairs of a bucket that the open group has changed and its seq before that. The first `#changedCount` numbers count. */
+  /**
+   * Pairs of a bucket that the open group has changed and its seq before that. The first `#changedCount` numbers count.
+   */
   readonly #changed: number[] = []
   #changedCount = 0
   /** How things stood when records began to be held. */
@@ -106,8 +113,8 @@ export class RecordFeed {
   }
 
   /**
-   * From now on `follower` gets the bucket's records as well, whoever listens or begins to. Not inside a group, nor while the
-   * bucket is busy. One follower at a time.
+   * From now on `follower` gets the bucket's records as well, whoever listens or begins to. Not inside a group, nor
+   * while the bucket is busy. One follower at a time.
    */
   follow(bucket: number, follower: RecordWriter): void {
     assert(!this.#long.has(bucket) && !this.#followed.has(bucket), 'one follows a bucket that stands still')
@@ -176,8 +183,8 @@ export class RecordFeed {
   }
 
   /**
-   * As `beginGroup`, for changes of one key. The parts that they set become one record, unless the group is inside a larger one: that may have
-   * other buckets (record/frame-rows.ts), and a script may be stopped at any change.
+   * As `beginGroup`, for changes of one key. The parts that they set become one record, unless the group is inside a
+   * larger one: that may have other buckets (record/frame-rows.ts), and a script may be stopped at any change.
    */
   beginParts(bucket: number): void {
     this.#isPacking = this.packsParts && this.#groupDepth === 0 && !this.isBusy(bucket)
@@ -190,7 +197,10 @@ export class RecordFeed {
     this.endGroup()
   }
 
-  /** The bucket's records form a group that `release` keeps or drops. No other bucket may change meanwhile: it may have the same listener. */
+  /**
+   * The bucket's records form a group that `release` keeps or drops. No other bucket may change meanwhile: it may have
+   * the same listener.
+   */
   protected hold(bucket: number): void {
     const held = this.#held
     const writer = this.#writers[bucket]!
@@ -251,7 +261,10 @@ export class RecordFeed {
     return this.#long.get(bucket)?.seq ?? this.seq[bucket]!
   }
 
-  /** The records of this bucket form one group from now until `endLong`, over many turns. Within a group there is no need. */
+  /**
+   * The records of this bucket form one group from now until `endLong`, over many turns. Within a group there is no
+   * need.
+   */
   beginLong(bucket: number): void {
     this.willChange(bucket)
     if (this.#groupDepth > 0) return
@@ -301,7 +314,10 @@ export class RecordFeed {
     return seqs
   }
 
-  /** A new writer with an open group. That has the records which the open group has given to this listener, and the listener loses them. */
+  /**
+   * A new writer with an open group. That has the records which the open group has given to this listener, and the
+   * listener loses them.
+   */
   takeGroup(listener: RecordWriter): RecordWriter {
     this.#joinGroup(listener)
     const writer = listener.copyGroup()
@@ -309,7 +325,10 @@ export class RecordFeed {
     return writer
   }
 
-  /** The bucket's records go to `writer` until `endUncommitted`. `seq`: the bucket's before the first of them. A second call changes the writer. */
+  /**
+   * The bucket's records go to `writer` until `endUncommitted`. `seq`: the bucket's before the first of them. A second
+   * call changes the writer.
+   */
   divert(bucket: number, writer: RecordWriter | null, seq: number): void {
     this.#long.set(bucket, {listener: this.listener(bucket), writer: null, frames: [], seq, isHeld: true})
     this.#writers[bucket] = writer
@@ -353,7 +372,9 @@ export class RecordFeed {
     return Math.max(this.#ticketOfKeys[hash & (KEY_SHARES - 1)]!, this.#ticketOfRest[bucket]!)
   }
 
-  /** All that is there of the bucket counts as changed now: not everybody who acknowledges changes has acknowledged it. */
+  /**
+   * All that is there of the bucket counts as changed now: not everybody who acknowledges changes has acknowledged it.
+   */
   unsettle(bucket: number): void {
     if (this.#writers[bucket] !== null) this.ticketOf[bucket] = this.#ticketOfRest[bucket] = this.ticket
   }
@@ -369,7 +390,8 @@ export class RecordFeed {
   /** Advances the bucket's seq for one change; returns who listens, its group opened if one is due. */
   protected next(bucket: number): RecordWriter | null {
     const writer = this.#advance(bucket)
-    // A long change gets its ticket when it ends: readers of other keys must not wait for records that cannot leave yet.
+    // A long change gets its ticket when it ends: readers of other keys must not wait for records that cannot leave
+    // yet.
     if (writer !== null && !this.isBusy(bucket)) this.ticketOf[bucket] = this.#ticketOfRest[bucket] = this.ticket
     return writer
   }

@@ -1,6 +1,6 @@
 /**
- * Applies records to a keyspace, when a savefile is loaded or records are received. It is the counterpart of Effects and ends in the same `apply`
- * (types/registry.ts). Replay makes no decisions, emits nothing and is idempotent.
+ * Applies records to a keyspace, when a savefile is loaded or records are received. It is the counterpart of Effects
+ * and ends in the same `apply` (types/registry.ts). Replay makes no decisions, emits nothing and is idempotent.
  */
 import {SHARED_READ_BYTES} from '../../../constants.ts'
 import {Change, RecordCursor} from '../../../record/codec.ts'

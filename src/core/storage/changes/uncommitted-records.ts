@@ -1,6 +1,7 @@
 /**
- * The records of a hold (execution/running/hold.ts). They form one group, and no listener gets any of them before the hold ends. Until then they collect in separate
- * writers, one for each listener. The buckets count as busy meanwhile, so that no snapshot of them is taken.
+ * The records of a hold (execution/running/hold.ts). They form one group, and no listener gets any of them before the
+ * hold ends. Until then they collect in separate writers, one for each listener. The buckets count as busy meanwhile,
+ * so that no snapshot of them is taken.
  */
 import {RecordWriter} from '../../../record/codec.ts'
 import type {RecordFeed} from './record-feed.ts'

@@ -1,5 +1,6 @@
 /**
- * The entries of an undo log, packed into blocks, so that millions of them put nothing on the JavaScript heap. The newest is read first.
+ * The entries of an undo log, packed into blocks, so that millions of them put nothing on the JavaScript heap. The
+ * newest is read first.
  *
  *   | key | part | value | op, type, bucket, hash, node, at, and the three lengths |
  *
@@ -24,7 +25,10 @@ export class UndoEntries {
     return this.#fullBytes + this.#used
   }
 
-  /** Begins an entry for the change's key, with room for so many bytes of part and value. `put` adds those, and `end` follows. */
+  /**
+   * Begins an entry for the change's key, with room for so many bytes of part and value. `put` adds those, and `end`
+   * follows.
+   */
   begin({key, keyOff, keyLen}: Change, moreBytes: number): void {
     const bytes = keyLen + moreBytes + ENTRY_BYTES
     if (this.#used + bytes > this.#block.length) this.#nextBlock(bytes)

@@ -1,12 +1,13 @@
 /**
- * Restores the keys of a bucket when a script is aborted. `Effects` shows it each change before applying it. The cost depends on the size of the change, not on
- * the size of the value:
+ * Restores the keys of a bucket when a script is aborted. `Effects` shows it each change before applying it. The cost
+ * depends on the size of the change, not on the size of the value:
  *
  *   a small value                 its bytes are copied
  *   a large one that is deleted   leaves the index, and is freed only when the script has ended
  *   a large one that is changed   keeps the records that undo the change to the part, the range of bytes, or the expiry
  *
- * Hot path: a script that succeeds pays for this too, so entries are packed and their memory is reused (undo-entries.ts).
+ * Hot path: a script that succeeds pays for this too, so entries are packed and their memory is reused
+ * (undo-entries.ts).
  */
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
 import {
@@ -37,7 +38,9 @@ import {
 import {ENTRY_BYTES, UndoEntries} from './undo-entries.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
 
-/** Stand for ops. The value was this, with the flags in `type`; it was the node in `node`; it had the name in `part`. */
+/**
+ * Stand for ops. The value was this, with the flags in `type`; it was the node in `node`; it had the name in `part`.
+ */
 const WAS_COPIED = -1
 const WAS_DETACHED = -2
 const WAS_NAMED = -3
@@ -189,7 +192,10 @@ export class UndoLog {
     this.#clear()
   }
 
-  /** Undoes about `budget` entries, the newest first. Returns what is left of the budget: more than 0 when all is undone. */
+  /**
+   * Undoes about `budget` entries, the newest first. Returns what is left of the budget: more than 0 when all is
+   * undone.
+   */
   rollBack(budget = Infinity): number {
     const entry = this.#entry
     let left = budget

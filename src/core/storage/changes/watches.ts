@@ -1,6 +1,7 @@
 /**
- * WATCHed keys (check-and-set): which sessions watch each key, and for which of them a key has changed. Few keys are watched at a time, so they are kept by
- * their bytes on the JavaScript heap. While no key is watched and tracking/ is not listening, writers only check `isActive`.
+ * WATCHed keys (check-and-set): which sessions watch each key, and for which of them a key has changed. Few keys are
+ * watched at a time, so they are kept by their bytes on the JavaScript heap. While no key is watched and tracking/ is
+ * not listening, writers only check `isActive`.
  */
 import {NamesByBucket} from './names-by-bucket.ts'
 import {isReceiptKey} from '../../../base/receipt-key.ts'
@@ -26,7 +27,10 @@ export class Watches {
   readonly #keys = new NamesByBucket()
   #listener: KeyListener | null = null
   isActive = false
-  /** What changes now is changed by the node, not by the client whose command came across it: a key expires, or makes room. */
+  /**
+   * What changes now is changed by the node, not by the client whose command came across it: a key expires, or makes
+   * room.
+   */
   isOfNode = false
 
   /** Null: nobody listens any more. */

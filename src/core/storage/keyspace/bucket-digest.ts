@@ -1,6 +1,6 @@
 /**
- * A checksum of a bucket's keys, with their types, values and expiry times. It does not depend on the order of the keys or on how a value is encoded, so
- * `kv restore` can compare a node's bucket with the one that it has read from a file.
+ * A checksum of a bucket's keys, with their types, values and expiry times. It does not depend on the order of the keys
+ * or on how a value is encoded, so `kv restore` can compare a node's bucket with the one that it has read from a file.
  */
 import {ownerOfTag, type Spread} from '../../../base/spread.ts'
 import {NO_TAG} from '../../../base/database-tag.ts'
@@ -30,7 +30,10 @@ export class BucketDigest {
   #sum = 0
   #cost = 0
 
-  /** `tag`: only the keys of this database; NO_TAG: all but receipts. The bucket must not change until the digest is done. */
+  /**
+   * `tag`: only the keys of this database; NO_TAG: all but receipts. The bucket must not change until the digest is
+   * done.
+   */
   constructor(keyspace: Keyspace, bucket: number, tag = NO_TAG, spread: Spread | null = null) {
     this.#keyspace = keyspace
     this.#bucket = bucket

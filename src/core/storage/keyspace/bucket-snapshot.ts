@@ -1,12 +1,15 @@
 /**
- * Writes the snapshot of a bucket (`Image` in the code): the records that rebuild it. It works in steps, while commands keep changing the bucket.
+ * Writes the snapshot of a bucket (`Image` in the code): the records that rebuild it. It works in steps, while commands
+ * keep changing the bucket.
  *
- * From the first step to the last, the bucket's live records go to the same writer, interleaved with those of the snapshot. All records are absolute, so the
- * last one wins. A key that changes before it is visited is written in its new state. One that changes afterwards is followed by its record. One that is
- * deleted before it is visited is not written. When `step` reports the end, the output gives exactly the state at that moment. The snapshot waits while a job
- * holds the bucket (record-feed.ts).
+ * From the first step to the last, the bucket's live records go to the same writer, interleaved with those of the
+ * snapshot. All records are absolute, so the last one wins. A key that changes before it is visited is written in its
+ * new state. One that changes afterwards is followed by its record. One that is deleted before it is visited is not
+ * written. When `step` reports the end, the output gives exactly the state at that moment. The snapshot waits while a
+ * job holds the bucket (record-feed.ts).
  *
- * Large values are copied over several steps (long-value.ts), so that no step is long. The bucket's receipts follow its keys.
+ * Large values are copied over several steps (long-value.ts), so that no step is long. The bucket's receipts follow its
+ * keys.
  */
 import {isReceiptKey} from '../../../base/receipt-key.ts'
 import {Change, NO_EXPIRY} from '../../../record/codec.ts'
@@ -86,7 +89,8 @@ export class BucketSnapshot {
     const table = this.#effects.keyspace.table(this.bucket)
     while (left > 0) {
       if (this.#values.length > 0) {
-        // Only an owner that listens can make the bucket stand still. For the others a value that keeps changing is copied in one go.
+        // Only an owner that listens can make the bucket stand still. For the others a value that keeps changing is
+        // copied in one go.
         const bytes = this.needsRest && !this.#listens ? Infinity : Math.min(PIECE_BYTES, this.#longBytes)
         if (this.#values.at(-1)!.step(bytes, this.#writer)) this.#values.pop()
         left -= PIECE_COST
@@ -184,7 +188,10 @@ export class BucketSnapshot {
     return cost
   }
 
-  /** What is there is what was being written. One that can be scanned whatever becomes of it may have been packed or rebuilt meanwhile. */
+  /**
+   * What is there is what was being written. One that can be scanned whatever becomes of it may have been packed or
+   * rebuilt meanwhile.
+   */
   #isSame(node: number, {type, table}: OpenValue): boolean {
     const {memory, types} = this.#effects.keyspace
     const found = types.of(node)

@@ -1,6 +1,7 @@
 /**
- * Returns memory to the system after deletes. It empties pages that are mostly free, by moving their live nodes to other pages of the same class and updating
- * every link to them. Then it moves the pages out of the emptiest extent, and frees that extent.
+ * Returns memory to the system after deletes. It empties pages that are mostly free, by moving their live nodes to
+ * other pages of the same class and updating every link to them. Then it moves the pages out of the emptiest extent,
+ * and frees that extent.
  *
  * It works in small steps, and only while at least a tenth of the pages' bytes is unused.
  */
@@ -26,7 +27,10 @@ const UNUSED_BYTES_MIN = 16 * 1024 * 1024
 const UNUSED_SHARE = 0.1
 /** A store that loses so much of itself from one tick to the next is being drained. */
 const DRAINED_SHARE = 0.001
-/** A value that grows and shrinks passes through many size classes: each new extent for their pages would cost a garbage collection. */
+/**
+ * A value that grows and shrinks passes through many size classes: each new extent for their pages would cost a garbage
+ * collection.
+ */
 const IDLE_TICKS = 20
 /** Copying a page costs about as much as moving so many nodes. */
 const PAGE_COST = 2000

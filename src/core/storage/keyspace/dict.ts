@@ -1,7 +1,8 @@
 /**
  * A hash table of nodes, outside the heap. It serves as the index of a bucket, or holds the fields of a large hash.
  *
- * A slot points to a line (line.ts) of up to 12 nodes, and further nodes continue in another line. All but a slot's last line are full.
+ * A slot points to a line (line.ts) of up to 12 nodes, and further nodes continue in another line. All but a slot's
+ * last line are full.
  *
  *   descriptor (fixed block)
  *   word 0  nodes in the table
@@ -12,11 +13,12 @@
  *   word 7  lines
  *   words 8-15  the slots, as long as there are at most 8
  *
- * It grows and shrinks a slot at a time by linear hashing (Litwin 1980), so no operation ever waits for a rehash. Slot s < split has been split and
- * uses level + 1 bits of the hash, the others use level bits. Above 1,024 slots there is a directory of blocks of 1,024.
+ * It grows and shrinks a slot at a time by linear hashing (Litwin 1980), so no operation ever waits for a rehash. Slot
+ * s < split has been split and uses level + 1 bits of the hash, the others use level bits. Above 1,024 slots there is a
+ * directory of blocks of 1,024.
  *
- * `scan` walks slots in the order of the reversed hash, each with its own number of bits. As with Redis' SCAN, a node that exists from the first call to the
- * last is reported, whatever splits or merges happen meanwhile.
+ * `scan` walks slots in the order of the reversed hash, each with its own number of bits. As with Redis' SCAN, a node
+ * that exists from the first call to the last is reported, whatever splits or merges happen meanwhile.
  */
 import {assert} from '../../../base/assert.ts'
 import {viewOf} from '../../../base/bytes.ts'
@@ -175,7 +177,10 @@ export class Dict {
     return memory.words[table >>> PAGE_SHIFT]![((table & GRANULE_MASK) << 1) + slot]!
   }
 
-  /** The node of this line that the hash most likely stands for, or 0: the look-ahead's second step. `find` will try it first. */
+  /**
+   * The node of this line that the hash most likely stands for, or 0: the look-ahead's second step. `find` will try it
+   * first.
+   */
   likelyNode(d: number, line: number, hash: number): number {
     const words = this.#memory.words[line >>> PAGE_SHIFT]!
     const at = (line & GRANULE_MASK) << 1
@@ -205,7 +210,10 @@ export class Dict {
     this.#put(d, this.#slotOf(d, hash), node, tagOf(hash))
   }
 
-  /** Makes the slots for so many nodes at once. Call `trim` before anything but `find`, `insert` and `remove` uses the table. */
+  /**
+   * Makes the slots for so many nodes at once. Call `trim` before anything but `find`, `insert` and `remove` uses the
+   * table.
+   */
   reserve(d: number, count: number): void {
     while (this.slots(d) * LOAD_MAX < count) this.#splitSlot(d)
   }
@@ -261,7 +269,9 @@ export class Dict {
     }
   }
 
-  /** Reads the first cache lines of a line's nodes, so that the processor waits for all of them at once (prefetch.ts). */
+  /**
+   * Reads the first cache lines of a line's nodes, so that the processor waits for all of them at once (prefetch.ts).
+   */
   #warm(line: number): void {
     const memory = this.#memory
     for (let i = 0, used = usedPlaces(memory, line); i < used; i++) {
@@ -272,7 +282,10 @@ export class Dict {
     }
   }
 
-  /** A node, each with nearly the same chance: a random place of a random slot, until a node is there; 0 if there is none. `random` gives numbers of 0..1. */
+  /**
+   * A node, each with nearly the same chance: a random place of a random slot, until a node is there; 0 if there is
+   * none. `random` gives numbers of 0..1.
+   */
   fair(d: number, random: () => number): number {
     const slots = this.slots(d)
     if (slots > SEGMENT_SLOTS) return this.#fairOfMany(d, random)
@@ -284,8 +297,9 @@ export class Dict {
   }
 
   /**
-   * In a large table each try waits for memory, so there are fewer: the slot of a random hash, and a place among FAIR_SPREAD times as many as such a slot has
-   * on average. The nodes of the few fuller slots share the chance of so many.
+   * In a large table each try waits for memory, so there are fewer: the slot of a random hash, and a place among
+   * FAIR_SPREAD times as many as such a slot has on average. The nodes of the few fuller slots share the chance of so
+   * many.
    */
   #fairOfMany(d: number, random: () => number): number {
     const unsplit = 1 << word(this.#memory, d, D_LEVEL)
@@ -482,7 +496,10 @@ export class Dict {
     this.#moveNodes(d, first, split, added, 1 << level)
   }
 
-  /** Gives the nodes of these lines, which are in no slot any more, to slot `low`, or to `high` if their hashes have this bit. */
+  /**
+   * Gives the nodes of these lines, which are in no slot any more, to slot `low`, or to `high` if their hashes have
+   * this bit.
+   */
   #moveNodes(d: number, first: number, low: number, high: number, bit: number): void {
     const memory = this.#memory
     const {nodes, tags, slots} = this.#moving

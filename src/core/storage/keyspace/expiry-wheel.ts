@@ -108,8 +108,9 @@ export class ExpiryWheel {
 
   /**
    * Calls `due` for nodes whose expiry is at or before `now` (Unix ms), visiting at most `budget` nodes and slots.
-   * Returns what is left of the budget; `isBehind` says whether there is more to do now. `due` unlinks the node by removing it; one that
-   * must wait it gives to `postpone`; one that it leaves alone is not shown again for a turn of the wheel.
+   * Returns what is left of the budget; `isBehind` says whether there is more to do now. `due` unlinks the node by
+   * removing it; one that must wait it gives to `postpone`; one that it leaves alone is not shown again for a turn of
+   * the wheel.
    */
   advance(now: number, budget: number, due: (node: number) => void): number {
     this.isBehind = true

@@ -67,7 +67,10 @@ export class KeyNames {
     return this.#bytes.toString('latin1', this.#from, end) + (end < this.#end ? '...' : '')
   }
 
-  /** The first parts of the name, but never its last one, and then `*`. Ids become `*` too: `user:42:cart:7` has `user:*:cart:*` at depth 3. */
+  /**
+   * The first parts of the name, but never its last one, and then `*`. Ids become `*` too: `user:42:cart:7` has
+   * `user:*:cart:*` at depth 3.
+   */
   get prefix(): string {
     const bytes = this.#bytes
     let start = this.#from + this.#wanted.length

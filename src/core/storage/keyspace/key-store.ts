@@ -1,8 +1,8 @@
 /**
  * The keys of a node: for each bucket an index (dict.ts) of nodes (node.ts) in kv's own memory (memory.ts).
  *
- * This class knows keys and their expiry, and leaves the values to the types (../types/). It makes no decisions, emits no record and does not read the clock.
- * `Effects` is its only writer while a node serves.
+ * This class knows keys and their expiry, and leaves the values to the types (../types/). It makes no decisions, emits
+ * no record and does not read the clock. `Effects` is its only writer while a node serves.
  *
  * A pointer to a node stays valid until the next call that changes that key; writers return the new one.
  *
@@ -118,7 +118,9 @@ export abstract class KeyStore {
     return this.dict.find(this.table(bucket), hash, bytes, offset, length)
   }
 
-  /** Does what a record says of a key whatever its type, or of the bucket; returns the key's node now, 0 = it is gone. */
+  /**
+   * Does what a record says of a key whatever its type, or of the bucket; returns the key's node now, 0 = it is gone.
+   */
   apply({op, bucket, node, at}: Change): number {
     if (op === OP_CLEAR) this.clearBucket(bucket)
     else if (node !== 0 && op === OP_DELETE) this.remove(bucket, node)
@@ -288,12 +290,18 @@ export abstract class KeyStore {
     return this.dict.random(table, random1, random2)
   }
 
-  /** A node for the key that the change names, with room for a value; it is in no index yet. An expiry among the flags is to be set. */
+  /**
+   * A node for the key that the change names, with room for a value; it is in no index yet. An expiry among the flags
+   * is to be set.
+   */
   makeNode(change: Change, flags: number, valueBytes: number): number {
     return this.#allocNode(flags | FLAG_LIVE, change.key, change.keyOff, change.keyLen, valueBytes)
   }
 
-  /** A node for the key of `node` with its expiry, with these flags besides and room for another value; it is in no index yet. */
+  /**
+   * A node for the key of `node` with its expiry, with these flags besides and room for another value; it is in no
+   * index yet.
+   */
   remakeNode(node: number, flags: number, valueBytes: number): number {
     const {memory} = this
     const kept = nodeFlags(memory, node) & FLAG_EXPIRES
@@ -317,7 +325,10 @@ export abstract class KeyStore {
     return node
   }
 
-  /** Enters `fresh` in the index in place of `old` (0 = new key) and links its expiry; frees `old` and what hangs on it. `hash`: of its key. */
+  /**
+   * Enters `fresh` in the index in place of `old` (0 = new key) and links its expiry; frees `old` and what hangs on it.
+   * `hash`: of its key.
+   */
   enterNode(bucket: number, old: number, fresh: number, hash = this.hashOf(fresh)): void {
     const table = this.table(bucket)
     if (old !== 0) this.watcher?.willChange(bucket, old)

@@ -1,4 +1,7 @@
-/** Sums up keys by database, prefix and type, and keeps the largest. A node and the reader of files both use it. Its memory does not grow with the keys. */
+/**
+ * Sums up keys by database, prefix and type, and keeps the largest. A node and the reader of files both use it. Its
+ * memory does not grow with the keys.
+ */
 import {
   emptySum,
   type KeyQuery,
@@ -40,7 +43,10 @@ export class KeyTally {
     this.#top = query.top
   }
 
-  /** Adds the keys of a bucket, in steps. It yields how many keys and parts a step has looked at. The bucket may change between steps, as during a SCAN. */
+  /**
+   * Adds the keys of a bucket, in steps. It yields how many keys and parts a step has looked at. The bucket may change
+   * between steps, as during a SCAN.
+   */
   *add(bucket: number): Generator<number, void, void> {
     const keyspace = this.#keyspace
     const {dict} = keyspace

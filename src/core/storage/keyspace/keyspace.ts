@@ -16,8 +16,8 @@ export class Keyspace extends KeyStore {
   /** A larger value is copied in steps. Tests lower it. */
   longValueBytes = LONG_VALUE_BYTES
   /**
-   * Buckets that hold only a part of a group, because a replica applies it in steps (replication/applier.ts). Their keys must not be
-   * read. The function applies about `budget` more records.
+   * Buckets that hold only a part of a group, because a replica applies it in steps (replication/applier.ts). Their
+   * keys must not be read. The function applies about `budget` more records.
    */
   readonly unfinished = new Map<number, (budget: number) => void>()
 

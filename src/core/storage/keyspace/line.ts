@@ -1,6 +1,6 @@
 /**
- * A line of a table's index is 64 bytes, one CPU cache line. It holds up to 12 nodes and a tag for each, which is one byte of its hash. So a lookup finds a key
- * without reading other nodes.
+ * A line of a table's index is 64 bytes, one CPU cache line. It holds up to 12 nodes and a tag for each, which is one
+ * byte of its hash. So a lookup finds a key without reading other nodes.
  *
  *   words 0-11   nodes (pointers, 0 = none), from the first place on
  *   words 12-14  their tags, 0 = none
@@ -29,7 +29,10 @@ export function tagsOf(hash: number): number {
   return Math.imul(tagOf(hash), ONES)
 }
 
-/** A bit for each node with this tag of the line at `words[at]`. There is no branch: it would be guessed wrong, and the look-ahead wait. */
+/**
+ * A bit for each node with this tag of the line at `words[at]`. There is no branch: it would be guessed wrong, and the
+ * look-ahead wait.
+ */
 export function hitsOf(words: Int32Array, at: number, tags: number): number {
   const first = zeroBytes(words[at + L_TAGS]! ^ tags)
   const second = zeroBytes(words[at + L_TAGS + 1]! ^ tags)

@@ -1,7 +1,8 @@
 /**
  * Writes a value that is too large for one turn into a snapshot. The value is copied piece by piece into its own frame.
  *
- * Clients may change it meanwhile, which would leave a mix of two values. So the key is watched, as with WATCH, and the copy starts over after a change.
+ * Clients may change it meanwhile, which would leave a mix of two values. So the key is watched, as with WATCH, and the
+ * copy starts over after a change.
  */
 import {Change, LongFrame, RecordWriter} from '../../../record/codec.ts'
 import {fullTypeOf} from './node.ts'
@@ -35,7 +36,9 @@ export class LongValue {
     return this.#tries > TRIES
   }
 
-  /** Copies about so many bytes; true when the record is in `writer`, or the value is gone, which its own record says. */
+  /**
+   * Copies about so many bytes; true when the record is in `writer`, or the value is gone, which its own record says.
+   */
   step(bytes: number, writer: RecordWriter): boolean {
     if (!this.#find()) {
       this.end()

@@ -8,13 +8,14 @@
  * a dropped extent really goes back to the system, which smaller buffers do not. Moving a page to another frame
  * changes no pointer, so extents are emptied by copying pages.
  *
- * A page belongs to one size class and hands out equal blocks; freed blocks are chained through their first word, above its lowest byte.
- * Classes come in two kinds: `nodes` (relocatable, see defrag.ts) and `fixed` (tables and descriptors, which stay).
- * Blocks above half a page get a buffer and a page number of their own ("huge").
+ * A page belongs to one size class and hands out equal blocks; freed blocks are chained through their first word, above
+ * its lowest byte. Classes come in two kinds: `nodes` (relocatable, see defrag.ts) and `fixed` (tables and descriptors,
+ * which stay). Blocks above half a page get a buffer and a page number of their own ("huge").
  *
  * The first byte of a freed block is 0; a live node never has 0 there. That is how defrag tells them apart.
  *
- * The buffers are not resizable. Resizable ones would return pages at once, but every access through them is about 7 times slower.
+ * The buffers are not resizable. Resizable ones would return pages at once, but every access through them is about 7
+ * times slower.
  *
  * Hot path: measured by `npm run bench`.
  */
@@ -172,7 +173,10 @@ export class Memory {
     if (wasFull) this.#linkPartial(page, index)
   }
 
-  /** An empty page goes back, unless it is the only one of its class with room: a key that comes and goes would map it each time. */
+  /**
+   * An empty page goes back, unless it is the only one of its class with room: a key that comes and goes would map it
+   * each time.
+   */
   #emptied(page: number, index: number, wasFull: boolean): void {
     const isLinked = !wasFull && this.#isLinked(page, index)
     const isOnly = this.#partial[index] === (isLinked ? page : -1) && this.#next[page]! < 0
@@ -303,7 +307,10 @@ export class Memory {
     return this.#evacuating
   }
 
-  /** True if an extent can be emptied. A few frames are kept in hand, so that a store that breathes does not map and unmap all day. */
+  /**
+   * True if an extent can be emptied. A few frames are kept in hand, so that a store that breathes does not map and
+   * unmap all day.
+   */
   get canCompact(): boolean {
     const frames = this.#extents.length * EXTENT_PAGES
     return this.#extents.length > 1 && frames - this.pagesInUse - EXTENT_PAGES >= EXTENT_PAGES / 4

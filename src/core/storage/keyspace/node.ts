@@ -34,7 +34,9 @@ export const TYPE_PART = 7
 const TYPE_SHIFT = 1
 export const FLAGS_OF_TYPE = 7 << TYPE_SHIFT
 const FLAGS_OF_PART = TYPE_PART << TYPE_SHIFT
-/** The parts of the value are nodes of their own, and its bytes lead to them; without it they are packed in the value. */
+/**
+ * The parts of the value are nodes of their own, and its bytes lead to them; without it they are packed in the value.
+ */
 export const FLAG_LARGE = 16
 /** A string that APPEND or SETRANGE wrote: `OBJECT ENCODING` says raw. */
 export const FLAG_RAW = 64
@@ -42,7 +44,10 @@ export const FLAG_RAW = 64
 export const TYPE_BLOOM = TYPE_JSON | (FLAG_RAW >> TYPE_SHIFT)
 /** Always set in a live node, so that its flags are never 0. */
 export const FLAG_LIVE = 128
-/** What goes along when a node is rebuilt. The bit that is missing is the expiry wheel's (expiry-wheel.ts), which sets it when it links the node. */
+/**
+ * What goes along when a node is rebuilt. The bit that is missing is the expiry wheel's (expiry-wheel.ts), which sets
+ * it when it links the node.
+ */
 export const FLAGS_KEPT = FLAG_EXPIRES | FLAGS_OF_TYPE | FLAG_LARGE | FLAG_RAW | FLAG_LIVE
 
 export {NO_EXPIRY}
@@ -61,7 +66,10 @@ const VALUE_SHORT_MAX = 255
 const LONG_LENGTHS_BYTES = 8
 /** Seconds of last use are kept modulo so many: 194 days, as in Redis. */
 const USED_MASK = 0xffffff
-/** A key that was last used in the future, because the clock was set back, counts as used now: 12 days of the 194 are for that. */
+/**
+ * A key that was last used in the future, because the clock was set back, counts as used now: 12 days of the 194 are
+ * for that.
+ */
 const USED_AHEAD_MAX = 1 << 20
 
 /** The longest idle time that can be told; after it a key counts as used again. */
@@ -92,7 +100,10 @@ export function blockBytes(flags: number, keyBytes: number, valueBytes: number):
   return (isLongForm(keyBytes, valueBytes) ? longHeadBytes(flags) : headBytes(flags)) + keyBytes + valueBytes
 }
 
-/** Writes the head of a new node, and some bytes behind it; `used`: the bits of usage.ts, of a part the descriptor of its table. */
+/**
+ * Writes the head of a new node, and some bytes behind it; `used`: the bits of usage.ts, of a part the descriptor of
+ * its table.
+ */
 export function writeHead(
   memory: Memory,
   pointer: number,
@@ -116,8 +127,8 @@ export function writeHead(
 }
 
 /**
- * Makes the node one with a value of this length, if a block for that would be of just this size and form. Returns the offset of
- * the value, or -1 if nothing was done. `used`: the bits of usage.ts.
+ * Makes the node one with a value of this length, if a block for that would be of just this size and form. Returns the
+ * offset of the value, or -1 if nothing was done. `used`: the bits of usage.ts.
  */
 export function reuseNode(memory: Memory, pointer: number, flags: number, valueBytes: number, used: number): number {
   const granule = pointer & GRANULE_MASK

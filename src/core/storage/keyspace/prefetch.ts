@@ -1,7 +1,8 @@
 /**
- * Warms the CPU cache for several lookups. A lookup mostly waits for memory: the table's descriptor, a line of its index, and the node, each found through the
- * one before. The processor can overlap many such loads if they are issued in short loops, one loop per step. Valkey 8 prefetches in the same way, and Chen et
- * al. ("Improving Hash Join Performance through Prefetching", 2004) call it group prefetching. This code only reads.
+ * Warms the CPU cache for several lookups. A lookup mostly waits for memory: the table's descriptor, a line of its
+ * index, and the node, each found through the one before. The processor can overlap many such loads if they are issued
+ * in short loops, one loop per step. Valkey 8 prefetches in the same way, and Chen et al. ("Improving Hash Join
+ * Performance through Prefetching", 2004) call it group prefetching. This code only reads.
  */
 import {GRANULE_MASK, PAGE_SHIFT} from './memory.ts'
 import {word} from './node.ts'
@@ -27,7 +28,10 @@ export class Prefetch {
     this.#keyspace = keyspace
   }
 
-  /** Warms the cache for up to PREFETCH_MAX keys of a request: argument `first`, and each `step`-th after it. `hashes` has theirs then. */
+  /**
+   * Warms the cache for up to PREFETCH_MAX keys of a request: argument `first`, and each `step`-th after it. `hashes`
+   * has theirs then.
+   */
   runOnArguments(bucket: number, {buf, off, len, argc}: Request, first: number, step: number): void {
     const table = this.#keyspace.table(bucket)
     let count = 0

@@ -1,12 +1,13 @@
 /**
- * What a key remembers of its use, in the 24 bits that its head has for that (node.ts). The eviction policy decides what they mean, as in Redis:
+ * What a key remembers of its use, in the 24 bits that its head has for that (node.ts). The eviction policy decides
+ * what they mean, as in Redis:
  *
- *   LFU policies   the minute of the last use (16 bits) and a counter (8 bits). The counter grows with the logarithm of the uses (Morris 1978)
- *                  and falls while the key is idle.
+ *   LFU policies   the minute of the last use (16 bits) and a counter (8 bits). The counter grows with the logarithm of
+ *                  the uses (Morris 1978) and falls while the key is idle.
  *   the others     the second of the last use
  *
- * A write often gives the key a new node. The counter must move with it, or SET would make a hot key look new. The bits are in no record, so a
- * promoted replica counts from scratch.
+ * A write often gives the key a new node. The counter must move with it, or SET would make a hot key look new. The bits
+ * are in no record, so a promoted replica counts from scratch.
  *
  * Hot path: `touch`, measured by `npm run bench`.
  */

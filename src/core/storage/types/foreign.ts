@@ -1,6 +1,7 @@
 /**
- * Writes a value to another Redis or Valkey server, and compares it with the value there. A type knows which commands to use, but not how they are sent. It is
- * written as a dialogue: it yields a request and receives the reply, until it has its result.
+ * Writes a value to another Redis or Valkey server, and compares it with the value there. A type knows which commands
+ * to use, but not how they are sent. It is written as a dialogue: it yields a request and receives the reply, until it
+ * has its result.
  *
  * All these writes are idempotent: writing a value again, from the start or from the middle, gives the same result.
  */
@@ -49,7 +50,10 @@ export interface ForeignType {
   readonly countedAs: 'strings' | 'maps' | 'lists' | 'sets' | 'sortedSets' | 'streams' | 'documents' | 'filters'
   /** Makes the key, which is not expired, with its expiry. `isFresh`: nothing of it can be there. */
   write(own: OwnKey, server: ForeignServer, isFresh: boolean): Dialogue<Written>
-  /** Compares the value with what the server has now, the key's expiry aside. What expires meanwhile is no difference, nor what had expired at `since`. */
+  /**
+   * Compares the value with what the server has now, the key's expiry aside. What expires meanwhile is no difference,
+   * nor what had expired at `since`.
+   */
   compare(own: OwnKey, server: ForeignServer, since: number): Dialogue<Compared>
   /** Bytes that writing the value keeps on their way, at most about. */
   weight(node: number): number

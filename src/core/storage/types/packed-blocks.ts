@@ -1,4 +1,7 @@
-/** Blocks in which lists and streams pack their parts: in the key's own node, or in nodes of its table, found by their id. */
+/**
+ * Blocks in which lists and streams pack their parts: in the key's own node, or in nodes of its table, found by their
+ * id.
+ */
 import {
   FLAG_LIVE,
   TYPE_PART,
@@ -79,7 +82,10 @@ export class PackedBlocks {
     return pageBytes(memory, node).readUIntLE(keyOffset(memory, node), ID_BYTES)
   }
 
-  /** Replaces `removed` bytes at this offset of the value by a gap of `added` bytes. `table`: 0 = it is the key's own node. Returns the node now. */
+  /**
+   * Replaces `removed` bytes at this offset of the value by a gap of `added` bytes. `table`: 0 = it is the key's own
+   * node. Returns the node now.
+   */
   splice(bucket: number, table: number, node: number, offset: number, removed: number, added: number): number {
     const {memory} = this.keyspace
     const bytes = pageBytes(memory, node)

@@ -1,5 +1,6 @@
 /**
- * Lists all value types, and finds the type of a record. Register a new type's store here, and its commands in ../../commands/all.ts.
+ * Lists all value types, and finds the type of a record. Register a new type's store here, and its commands in
+ * ../../commands/all.ts.
  *
  * Hot path: `apply` calls strings and hashes directly, so that V8 can inline them.
  */
@@ -91,12 +92,18 @@ export class Types {
     return op === OP_SET ? this.#all[TYPE_STRING]! : op === OP_MAP_SET ? this.#all[TYPE_HASH]! : null
   }
 
-  /** The parts of a value, of a large one some, about `count` from the cursor on (0 at first); returns the next cursor, 0 = the end. */
+  /**
+   * The parts of a value, of a large one some, about `count` from the cursor on (0 at first); returns the next cursor,
+   * 0 = the end.
+   */
   scan(node: number, cursor: number, count: number, visit: PartVisitor): number {
     return scanParts(this.#keyspace.memory, this.of(node), node, cursor, count, visit)
   }
 
-  /** Does what the change says; returns the key's node now, 0 = it is gone. The only way into the keyspace, on the master as in a copy. */
+  /**
+   * Does what the change says; returns the key's node now, 0 = it is gone. The only way into the keyspace, on the
+   * master as in a copy.
+   */
   apply(change: Change): number {
     const {op} = change
     if (op === OP_SET) return this.strings.apply(change)

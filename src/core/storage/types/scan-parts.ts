@@ -7,7 +7,10 @@ import type {KeyType, PartVisitor} from './type.ts'
 /** Slots of a table that one call looks at, for each part that was asked for. */
 const SLOTS_PER_PART = 10
 
-/** Visits all parts of a small value, or about `count` of a large one from the cursor on (0 at first). Returns the next cursor, 0 = the end. */
+/**
+ * Visits all parts of a small value, or about `count` of a large one from the cursor on (0 at first). Returns the next
+ * cursor, 0 = the end.
+ */
 export function scanParts(
   memory: Memory,
   type: KeyType,

@@ -1,5 +1,6 @@
 /**
- * What the `KeyType`s of hashes, sets and sorted sets share: their parts have no order in memory, and those of a large value are the nodes of a table.
+ * What the `KeyType`s of hashes, sets and sorted sets share: their parts have no order in memory, and those of a large
+ * value are the nodes of a table.
  *
  * Hot path: each type has its own `apply`, so that V8 sees one store there and inlines it.
  */

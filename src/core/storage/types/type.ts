@@ -1,9 +1,10 @@
 /**
- * The interface of every value type. Snapshots, expiry, defragmentation, DUMP, COPY, savefiles, logs, replay, TYPE, SCAN, OBJECT and MEMORY use only this
- * interface. registry.ts lists the types.
+ * The interface of every value type. Snapshots, expiry, defragmentation, DUMP, COPY, savefiles, logs, replay, TYPE,
+ * SCAN, OBJECT and MEMORY use only this interface. registry.ts lists the types.
  *
- * A value is either one piece (a string) or consists of named parts. For the latter, `parts` says how to iterate, build and free them. A small value packs its
- * parts in the key's own node. In a large one (`isLarge`) each part is a separate node, and work on all parts is done in steps.
+ * A value is either one piece (a string) or consists of named parts. For the latter, `parts` says how to iterate, build
+ * and free them. A small value packs its parts in the key's own node. In a large one (`isLarge`) each part is a
+ * separate node, and work on all parts is done in steps.
  */
 import type {Change} from '../../../record/codec.ts'
 import type {ForeignType} from './foreign.ts'
@@ -26,11 +27,14 @@ export interface KeyType {
   readonly foreign: ForeignType
 
   /**
-   * Does what a record of this type says, on the master as in a copy: `change.node` may be missing or of another type, and what is done already
-   * changes nothing. Returns the key's node now, 0 = it is gone.
+   * Does what a record of this type says, on the master as in a copy: `change.node` may be missing or of another type,
+   * and what is done already changes nothing. Returns the key's node now, 0 = it is gone.
    */
   apply(change: Change): number
-  /** Makes `part` the record of each part in turn, whose key is the caller's, and visits it; all of them rebuild the value. `visit` must not change it. */
+  /**
+   * Makes `part` the record of each part in turn, whose key is the caller's, and visits it; all of them rebuild the
+   * value. `visit` must not change it.
+   */
   each(node: number, part: Change, visit: PartVisitor): void
   /** As one step of `each`, for the part that is named; false if there is none. */
   read(node: number, part: Change): boolean
@@ -43,9 +47,14 @@ export interface KeyType {
 }
 
 export interface PartsOfType {
-  /** The cursor of `scan` names a part: it stays right when the value is packed, or rebuilt, and works for a packed one. */
+  /**
+   * The cursor of `scan` names a part: it stays right when the value is packed, or rebuilt, and works for a packed one.
+   */
   readonly scansByName?: boolean
-  /** For the look-ahead: the argument that most commands look up in the value's table; -1 = the last. Absent: parts are not found so. */
+  /**
+   * For the look-ahead: the argument that most commands look up in the value's table; -1 = the last. Absent: parts are
+   * not found so.
+   */
   readonly likelyArgument?: 2 | -1
   /** Those whose time has come included. */
   count(node: number): number
@@ -56,9 +65,15 @@ export interface PartsOfType {
   /** The time of all parts has come. */
   expireAll(effects: ExpiryEffects, bucket: number, node: number): void
 
-  /** As `each`, of some parts of a large value, from the cursor on (0 at first). Returns the next cursor, 0 = the end. The value may change between calls. */
+  /**
+   * As `each`, of some parts of a large value, from the cursor on (0 at first). Returns the next cursor, 0 = the end.
+   * The value may change between calls.
+   */
   scan(node: number, cursor: number, part: Change, visit: PartVisitor): number
-  /** As `each`, of the parts of a large value that the change alters without naming them: those of a cut. Absent: commands make no such change. */
+  /**
+   * As `each`, of the parts of a large value that the change alters without naming them: those of a cut. Absent:
+   * commands make no such change.
+   */
   affected?(change: Change, part: Change, visit: PartVisitor): void
   /** A large value without parts for the key that the change names, with the expiry `at`. It is in no index yet. */
   make(change: Change): number
@@ -68,6 +83,9 @@ export interface PartsOfType {
   release(node: number): void
   /** The node of this large value was copied to here. */
   moved(node: number): void
-  /** The node of a part of this large value was copied to `part`, and the old one goes. Absent: only the table leads to it. */
+  /**
+   * The node of a part of this large value was copied to `part`, and the old one goes. Absent: only the table leads to
+   * it.
+   */
   partMoved?(node: number, part: number): void
 }

@@ -1,6 +1,6 @@
 /**
- * Counts the transactions and scripts of the old server that change several buckets of the spread database. They arrive as groups of plain commands, which
- * kv can follow. Only after the cutover would it refuse them.
+ * Counts the transactions and scripts of the old server that change several buckets of the spread database. They arrive
+ * as groups of plain commands, which kv can follow. Only after the cutover would it refuse them.
  */
 import type {Crossing} from '../../../protocol/migration.ts'
 

@@ -1,5 +1,6 @@
 /**
- * The process of `kv migrate start`, once the cluster has agreed that it is the follower. It runs one `ShardFollower` for each master, and beside them:
+ * The process of `kv migrate start`, once the cluster has agreed that it is the follower. It runs one `ShardFollower`
+ * for each master, and beside them:
  *
  *   the heartbeat   tells every node its report and the source's login, and hears of cutovers and verifications
  *   the watch       asks the source who its masters are
@@ -85,7 +86,10 @@ export class Follower implements ShardOwner {
     return {follower: this.id, shards: this.#shards.map(({report}) => report)}
   }
 
-  /** Returns the migration when that has ended, or has another follower. Errors: whatever it cannot wait out; the signal's reason. */
+  /**
+   * Returns the migration when that has ended, or has another follower. Errors: whatever it cannot wait out; the
+   * signal's reason.
+   */
   async run(): Promise<Migration> {
     const {topology, migration} = this.#options
     for (const shard of topology.shards) {
@@ -205,7 +209,10 @@ export class Follower implements ShardOwner {
     return this.#change(() => ({}), tags)
   }
 
-  /** FUNCTION and SCRIPT, in forms that may be repeated. All masters of a cluster have the same libraries, so only the first counts. */
+  /**
+   * FUNCTION and SCRIPT, in forms that may be repeated. All masters of a cluster have the same libraries, so only the
+   * first counts.
+   */
   async changeScripts(shard: ShardFollower, args: Buffer[]): Promise<void> {
     const [name, step] = args.slice(0, 2).map((arg) => arg.toString().toUpperCase())
     if (shard !== this.#shards[0] || (name === 'SCRIPT' && step !== 'LOAD')) return

@@ -1,4 +1,7 @@
-/** Holds the stream back from a MULTI until its EXEC has come, as a replica does. A source that dies in between must leave no half of a transaction in kv. */
+/**
+ * Holds the stream back from a MULTI until its EXEC has come, as a replica does. A source that dies in between must
+ * leave no half of a transaction in kv.
+ */
 import {latin1} from '../../../base/latin1.ts'
 import {COMPLETE, NEED_MORE, RequestDecoder} from '../../../resp/request-decoder.ts'
 

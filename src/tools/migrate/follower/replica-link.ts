@@ -1,5 +1,6 @@
 /**
- * A connection on which the source takes this process for a replica: PSYNC, perhaps a snapshot, then the stream of commands.
+ * A connection on which the source takes this process for a replica: PSYNC, perhaps a snapshot, then the stream of
+ * commands.
  *
  * It announces no port, so Sentinel lists it as down and never promotes it.
  */
@@ -13,7 +14,9 @@ import {OWN_CLIENT_NAME, type SourceLogin} from '../../../protocol/migration.ts'
 import {ofSource, printable} from '../source.ts'
 import type {Socket} from 'node:net'
 
-/** Valkey gives up a snapshot with what the replica's version does not know. This is the newest whose files kv reads. */
+/**
+ * Valkey gives up a snapshot with what the replica's version does not know. This is the newest whose files kv reads.
+ */
 const VALKEY_VERSION = '9.1.0'
 /** As a replica's `repl-timeout`. A master says something every ten seconds. */
 const SILENCE_MS = 60_000
@@ -147,7 +150,10 @@ export class ReplicaLink {
     this.#bytes += bytes.length
   }
 
-  /** Writes the snapshot to a file, durably. `total` is 0 if the master does not know it beforehand. Errors: E_CONNECT, and those of the file. */
+  /**
+   * Writes the snapshot to a file, durably. `total` is 0 if the master does not know it beforehand. Errors: E_CONNECT,
+   * and those of the file.
+   */
   async saveSnapshot(path: string, onProgress: (done: number, total: number) => void): Promise<void> {
     const head = await this.#line()
     const endMark = head.startsWith('$EOF:') ? Buffer.from(head.slice('$EOF:'.length), 'latin1') : null

@@ -1,8 +1,9 @@
 /**
- * Follows one master of the source. Two loops run side by side: one spools what the master sends, the other applies the spool to kv. Each waits out the
- * failovers on its own side.
+ * Follows one master of the source. Two loops run side by side: one spools what the master sends, the other applies the
+ * spool to kv. Each waits out the failovers on its own side.
  *
- * A snapshot and its stream are an *attempt*. Another one begins when the master cannot go on from the spool's end, as after a failover that lost writes.
+ * A snapshot and its stream are an *attempt*. Another one begins when the master cannot go on from the spool's end, as
+ * after a failover that lost writes.
  */
 import {EventEmitter, once} from 'node:events'
 import {setTimeout as sleep} from 'node:timers/promises'
@@ -40,7 +41,9 @@ export interface ShardOwner {
   readonly databases: number
   /** The operator allows a snapshot to replace a much larger copy. */
   readonly replaces: boolean
-  /** How far the master with these slots may be applied, and the token of whoever wants its marks checked; '': nobody. */
+  /**
+   * How far the master with these slots may be applied, and the token of whoever wants its marks checked; '': nobody.
+   */
   orderFor(slots: string): {readonly limit: number; readonly check: string}
   /** Resolves when the cluster has agreed on `copying`, so that no cutover takes half of a snapshot. */
   untilCopying(signal: AbortSignal): Promise<void>

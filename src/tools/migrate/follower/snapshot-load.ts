@@ -1,4 +1,7 @@
-/** Loads the snapshot of one master into its buckets. It reads the file twice, so that nothing is written unless all of it fits. */
+/**
+ * Loads the snapshot of one master into its buckets. It reads the file twice, so that nothing is written unless all of
+ * it fits.
+ */
 import {KvError} from '../../../errors.ts'
 import {RecordCursor, RecordWriter, walkSealed} from '../../../record/codec.ts'
 import {keyOfBucket, markName} from '../../../protocol/migration.ts'
@@ -96,7 +99,10 @@ export function slotHasMoved(slot?: number): KvError {
   )
 }
 
-/** Gives each bucket its records, as KVLOADs. They name the mark as their key, since the first record may continue a key. */
+/**
+ * Gives each bucket its records, as KVLOADs. They name the mark as their key, since the first record may continue a
+ * key.
+ */
 function distribute(frames: Buffer, lanes: Lanes): void {
   const byBucket = new Map<number, number[]>()
   walkSealed(frames, new RecordCursor(), ({bucket, recordOff, recordEnd, changes}) => {

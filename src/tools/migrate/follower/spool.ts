@@ -1,8 +1,10 @@
 /**
- * What the follower keeps on disk of one master: its snapshot until that is loaded, and its replication stream, byte for byte, in files that are named by
- * their first offset. So the source needs no buffer while kv is slow or away, and a bucket that has lost changes can get them again.
+ * What the follower keeps on disk of one master: its snapshot until that is loaded, and its replication stream, byte
+ * for byte, in files that are named by their first offset. So the source needs no buffer while kv is slow or away, and
+ * a bucket that has lost changes can get them again.
  *
- * It does not say how far kv has come; only the marks do. The *checkpoint* is a place well behind them, from which the stream is read after a restart.
+ * It does not say how far kv has come; only the marks do. The *checkpoint* is a place well behind them, from which the
+ * stream is read after a restart.
  */
 import {open, readFile, readdir, rm, stat, type FileHandle} from 'node:fs/promises'
 import {join} from 'node:path'
@@ -140,7 +142,10 @@ export class Spool {
     else if (this.state!.hasRelativeTimes) this.#arrivals.push({end: this.end, time})
   }
 
-  /** At least one byte from this offset on, and none beyond `to`, valid until the next call. `time`: when they came, if the stream has relative times; else 0. */
+  /**
+   * At least one byte from this offset on, and none beyond `to`, valid until the next call. `time`: when they came, if
+   * the stream has relative times; else 0.
+   */
   async read(from: number, to: number): Promise<{readonly bytes: Buffer; readonly time: number}> {
     const first = this.#segments.findLast((one) => one <= from)!
     if (this.#reading?.first !== first) {

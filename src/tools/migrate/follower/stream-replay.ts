@@ -1,8 +1,10 @@
 /**
- * Turns the replication stream of one master into rounds for its buckets. A bucket's mark is the offset at which its last command ends. So after any crash
- * the stream is read again from the checkpoint, and each bucket skips what it has.
+ * Turns the replication stream of one master into rounds for its buckets. A bucket's mark is the offset at which its
+ * last command ends. So after any crash the stream is read again from the checkpoint, and each bucket skips what it
+ * has.
  *
- * A transaction is taken only when all of it has come. MULTI and EXEC are then dropped, because no client reads a followed bucket.
+ * A transaction is taken only when all of it has come. MULTI and EXEC are then dropped, because no client reads a
+ * followed bucket.
  *
  * Hot path: `npm run bench -- follower`.
  */
@@ -94,7 +96,9 @@ export class StreamReplay {
   #multiAt = 0
   readonly #options: ReplayOptions
   readonly #decoder = new RequestDecoder()
-  /** By bucket: the offset that it had at the beginning, NaN if it is another master's; and that of its last command. */
+  /**
+   * By bucket: the offset that it had at the beginning, NaN if it is another master's; and that of its last command.
+   */
   readonly #had = new Float64Array(BUCKET_COUNT).fill(Number.NaN)
   readonly #changed: Map<number, number>
   /** By a command's name as it was sent. */
@@ -132,7 +136,10 @@ export class StreamReplay {
     }
   }
 
-  /** Begins a round with the next bytes of the stream. `time`: as `Spool.read` gives it. Errors: E_MIGRATION, E_TARGET, NeedsSnapshot, those of `Lanes`. */
+  /**
+   * Begins a round with the next bytes of the stream. `time`: as `Spool.read` gives it. Errors: E_MIGRATION, E_TARGET,
+   * NeedsSnapshot, those of `Lanes`.
+   */
   async take(next: Buffer, time: number): Promise<void> {
     this.readEnd += next.length
     if (this.#open?.endsIn(next) === false) return this.#send()
@@ -299,8 +306,8 @@ export class StreamReplay {
   }
 
   /**
-   * MOVE and COPY between databases, which have succeeded on the source. The origin does not go on until the destination has the value, so after a crash
-   * the value can be read again.
+   * MOVE and COPY between databases, which have succeeded on the source. The origin does not go on until the
+   * destination has the value, so after a crash the value can be read again.
    */
   async #transfer(what: {key: Buffer; to: Buffer; db: number; isMove: boolean}, end: number): Promise<void> {
     const {lanes} = this.#options

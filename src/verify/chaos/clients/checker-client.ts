@@ -1,8 +1,9 @@
 /**
- * The run's side of the checker, which has its own thread (checker-worker.ts). Operations are sent in batches, because sending them singly would cost more than
- * checking them.
+ * The run's side of the checker, which has its own thread (checker-worker.ts). Operations are sent in batches, because
+ * sending them singly would cost more than checking them.
  *
- * Unchecked operations wait in the thread's queue. `behind` counts them, and no client starts a new operation while there are too many.
+ * Unchecked operations wait in the thread's queue. `behind` counts them, and no client starts a new operation while
+ * there are too many.
  */
 import {Worker} from 'node:worker_threads'
 import {NO_TOTALS} from '../../checker/totals.ts'
@@ -110,7 +111,9 @@ export class CheckerClient implements HistorySink {
     return this.#outcome.promise
   }
 
-  /** Stops the thread, whatever it is doing; may be called at any time, twice too. What was not checked stays unchecked. */
+  /**
+   * Stops the thread, whatever it is doing; may be called at any time, twice too. What was not checked stays unchecked.
+   */
   async end(): Promise<void> {
     this.#isEnding = true
     if (this.#timer !== null) clearTimeout(this.#timer)

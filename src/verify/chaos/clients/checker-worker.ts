@@ -1,6 +1,7 @@
 /**
- * The checker's thread, which keeps checking from slowing the clients. It answers each batch of operations with its current findings, so the run need not poll.
- * checker-client.ts is the other side. An exception ends the thread, and makes the run inconclusive.
+ * The checker's thread, which keeps checking from slowing the clients. It answers each batch of operations with its
+ * current findings, so the run need not poll. checker-client.ts is the other side. An exception ends the thread, and
+ * makes the run inconclusive.
  */
 import {getHeapStatistics} from 'node:v8'
 import {parentPort} from 'node:worker_threads'

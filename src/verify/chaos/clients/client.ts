@@ -1,14 +1,14 @@
 /**
- * The tester's own client: one logical process, one operation in flight, nothing ever sent twice. Stock clients repeat requests silently, and a repeated INCR
- * would look like a bug of the cluster, or hide one.
+ * The tester's own client: one logical process, one operation in flight, nothing ever sent twice. Stock clients repeat
+ * requests silently, and a repeated INCR would look like a bug of the cluster, or hide one.
  *
  *   route (learned per bucket from MOVED or a reply; else any node) -> connect -> send -> ok
  *      refused, connect timed out, or MOVED: nothing ran, so try another node, a few times                 -> failed
  *      an error that servers give before they apply anything                                               -> failed
  *      no reply in time, the connection ends, an error that says nothing                                   -> unknown, and the connection is cut
  *
- * It gives up after 2 s, which is longer than a failover. One client in four keeps asking a node that did not answer, so that reads are in flight when a paused
- * master resumes.
+ * It gives up after 2 s, which is longer than a failover. One client in four keeps asking a node that did not answer,
+ * so that reads are in flight when a paused master resumes.
  *
  * On standalone ports it sticks to an arbitrary node for each database, sends SELECT when needed, and follows no MOVED.
  */
@@ -122,8 +122,8 @@ export class ChaosClient implements WorkClient {
   }
 
   /**
-   * The request waits on a connection of its own, which is cut when the time is over. The server has seen that when it says, on another one, that it ended the client, or that there is no
-   * such client any more.
+   * The request waits on a connection of its own, which is cut when the time is over. The server has seen that when it
+   * says, on another one, that it ended the client, or that there is no such client any more.
    */
   leave(key: string, request: Request, waitMs: number, then: Leave): void {
     void this.#waitAndLeave(key, request, waitMs).then(({outcome, replies, connection}) => {
@@ -153,7 +153,10 @@ export class ChaosClient implements WorkClient {
     }
   }
 
-  /** A master hears later than a standalone port that a client has left, and no reply says when. So the wait is ended in a way that is answered. */
+  /**
+   * A master hears later than a standalone port that a client has left, and no reply says when. So the wait is ended in
+   * a way that is answered.
+   */
   async #unblock(address: Address, id: string, asked: Promise<Answer | Elsewhere>): Promise<Left> {
     for (;;) {
       const other = await this.#connectionTo(address)

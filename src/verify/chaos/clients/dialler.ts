@@ -1,4 +1,6 @@
-/** Opens a client's connections and sends its requests. It complains of every error, long wait and closed connection. */
+/**
+ * Opens a client's connections and sends its requests. It complains of every error, long wait and closed connection.
+ */
 import {Connection, type ConnectionOptions} from '../../../client/connection/connection.ts'
 import {isError, isList, type Reply} from '../../../client/protocol/reply.ts'
 import {KvError} from '../../../errors.ts'

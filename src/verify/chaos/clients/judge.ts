@@ -1,4 +1,7 @@
-/** Where the history goes while the tester works: a checker on a thread of its own (checker-client.ts), or, in tests, one in this thread. */
+/**
+ * Where the history goes while the tester works: a checker on a thread of its own (checker-client.ts), or, in tests,
+ * one in this thread.
+ */
 import type {CheckerTotals, Finding, HistorySink} from '../../checker/history.ts'
 
 export interface JudgeEvents {

@@ -1,7 +1,9 @@
 /**
- * Records what clients saw in each second, and when a key was unavailable. An outage lasts from the first attempt that failed or had to wait until the next
- * good reply. Its length is known only for keys that are tried repeatedly. While all nodes are down no key is tried that often, so every attempt also
- * counts for `ALL_KEYS`. A lost node makes hundreds of keys unavailable at once, so outages that begin or end together count as one, with the length of the worst key.
+ * Records what clients saw in each second, and when a key was unavailable. An outage lasts from the first attempt that
+ * failed or had to wait until the next good reply. Its length is known only for keys that are tried repeatedly. While
+ * all nodes are down no key is tried that often, so every attempt also counts for `ALL_KEYS`. A lost node makes
+ * hundreds of keys unavailable at once, so outages that begin or end together count as one, with the length of the
+ * worst key.
  */
 import {CHAOS_OUTAGE_MS} from '../limits.ts'
 import {formatAddress} from '../../../base/address.ts'

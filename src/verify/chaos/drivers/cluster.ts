@@ -10,11 +10,17 @@ import type {LinkEffect, LinkName} from './proxy.ts'
 
 export interface FaultyCluster {
   readonly places: readonly ProcessPlace[]
-  /** Names of clients that are on the network of the nodes. They stay with the majority, and lose their links to a node that a fault hits. */
+  /**
+   * Names of clients that are on the network of the nodes. They stay with the majority, and lose their links to a node
+   * that a fault hits.
+   */
   readonly outsiders?: readonly string[]
   /** What SIGTERM makes a process do: give away what it has, or only end; and how long that takes, about. */
   readonly stopping: {readonly isHandover: boolean; readonly ms: number}
-  /** What the budget is judged by now, or null if too little is known. `also`: counts as up though something is being done to it. */
+  /**
+   * What the budget is judged by now, or null if too little is known. `also`: counts as up though something is being
+   * done to it.
+   */
   facts(also?: ProcessPlace): Promise<BudgetFacts | null>
   /** Resolves when it serves. */
   start(place: ProcessPlace): Promise<void>

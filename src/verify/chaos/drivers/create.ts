@@ -14,7 +14,9 @@ export type CreateDriverOptions = DriverOptions &
   Partial<Pick<RedisDriverOptions, 'server' | 'nodeTimeoutMs'>> &
   Partial<Pick<AttachedDriverOptions, 'attach' | 'onFault' | 'access'>>
 
-/** Nothing is started yet. Errors: E_NOT_FOUND (no redis-server), E_USAGE (`attached` without `attach` and `onFault`). */
+/**
+ * Nothing is started yet. Errors: E_NOT_FOUND (no redis-server), E_USAGE (`attached` without `attach` and `onFault`).
+ */
 export function createDriver(kind: 'kv', options: CreateDriverOptions): KvDriver
 export function createDriver(kind: DriverKind, options: CreateDriverOptions): Driver
 export function createDriver(kind: DriverKind, options: CreateDriverOptions): Driver {

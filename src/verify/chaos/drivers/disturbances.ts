@@ -1,4 +1,7 @@
-/** Tracks the links that have a fault, or had one so recently that the cluster may still be reacting to it. The fault budget needs this. */
+/**
+ * Tracks the links that have a fault, or had one so recently that the cluster may still be reacting to it. The fault
+ * budget needs this.
+ */
 import type {LinkEffect, LinkName, Network} from './proxy.ts'
 
 export class Disturbances {

@@ -1,6 +1,6 @@
 /**
- * Tracks the faults of a run. They begin one after another, and each ends after its time, or all end at once with `heal`. A driver says how a fault begins and
- * ends, and this file records, times and awaits it.
+ * Tracks the faults of a run. They begin one after another, and each ends after its time, or all end at once with
+ * `heal`. A driver says how a fault begins and ends, and this file records, times and awaits it.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {FaultKind, FaultRecord} from '../driver.ts'
@@ -42,7 +42,10 @@ export class FaultBook {
     return this.#healing.signal.aborted
   }
 
-  /** Begins what `planner` gives when it is its turn; null: it gives nothing, the fault may not begin now, or all are to end. Errors: those of `planner`. */
+  /**
+   * Begins what `planner` gives when it is its turn; null: it gives nothing, the fault may not begin now, or all are to
+   * end. Errors: those of `planner`.
+   */
   attempt(kind: FaultKind, planner: () => Promise<FaultPlan | null>): Promise<FaultRecord | null> {
     const turn = this.#turn.then(async () => {
       // A cluster can look calm while a fault is on: buckets move, or a node has left and is yet to be replaced.

@@ -1,7 +1,8 @@
 /**
- * A separate process that cleans up after the tester: `node guardian.ts TOKEN`. It waits on a pipe from the tester. When the pipe closes, on a normal exit or
- * after kill -9, it kills every process that has the run's token. That includes processes stopped by SIGSTOP, which could notice nothing themselves. It then
- * checks once more, for processes that were just starting.
+ * A separate process that cleans up after the tester: `node guardian.ts TOKEN`. It waits on a pipe from the tester.
+ * When the pipe closes, on a normal exit or after kill -9, it kills every process that has the run's token. That
+ * includes processes stopped by SIGSTOP, which could notice nothing themselves. It then checks once more, for processes
+ * that were just starting.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {endProcess, processesOf} from './leftovers.ts'

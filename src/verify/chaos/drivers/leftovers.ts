@@ -1,6 +1,7 @@
 /**
- * Finds the processes of a run, even if its tester is long gone. Every process that the tester starts has the run's unique token in KV_CHAOS_RUN. The run's
- * folder has a file for each place, from before its process starts until after it ends. A process is identified by its environment, because pids are reused.
+ * Finds the processes of a run, even if its tester is long gone. Every process that the tester starts has the run's
+ * unique token in KV_CHAOS_RUN. The run's folder has a file for each place, from before its process starts until after
+ * it ends. A process is identified by its environment, because pids are reused.
  *
  * This works only on Linux, where /proc shows a process' environment. Elsewhere nothing is found or killed.
  */

@@ -1,6 +1,6 @@
 /**
- * One place in a cluster of processes: a fixed address at which a process is started, stopped, killed and paused. Subclasses know how to start their kind of
- * process, and when it is ready.
+ * One place in a cluster of processes: a fixed address at which a process is started, stopped, killed and paused.
+ * Subclasses know how to start their kind of process, and when it is ready.
  */
 import {rmSync} from 'node:fs'
 import {join} from 'node:path'
@@ -80,8 +80,9 @@ export abstract class ProcessPlace implements Place {
   protected abstract ready(running: Running): Promise<StartProblem | null>
 
   /**
-   * Starts a process and resolves when it serves, or is at least let in. `findOthers`: where nodes of its cluster are now; none: it founds one, or returns
-   * alone. Where it may help it is started again. Errors: E_INTERNAL with what the node said, E_INTERRUPTED if the run ends.
+   * Starts a process and resolves when it serves, or is at least let in. `findOthers`: where nodes of its cluster are
+   * now; none: it founds one, or returns alone. Where it may help it is started again. Errors: E_INTERNAL with what the
+   * node said, E_INTERRUPTED if the run ends.
    */
   async start(findOthers: () => readonly Address[]): Promise<void> {
     const until = this.#options.now() + START_TIMEOUT_MS
@@ -137,8 +138,8 @@ export abstract class ProcessPlace implements Place {
   }
 
   /**
-   * SIGTERM, and waits for the end; resolves to the exit code, null if it was killed meanwhile. Not while a fault is on, which it may have to wait for. Errors:
-   * E_INTERNAL if it does not end.
+   * SIGTERM, and waits for the end; resolves to the exit code, null if it was killed meanwhile. Not while a fault is
+   * on, which it may have to wait for. Errors: E_INTERNAL if it does not end.
    */
   async stop(): Promise<number | null> {
     this.beginStop()

@@ -1,6 +1,6 @@
 /**
- * Ports for processes that restart during a run. A port must still be free when its process returns, so ports are below the kernel's range for outgoing
- * connections, and each is assigned once.
+ * Ports for processes that restart during a run. A port must still be free when its process returns, so ports are below
+ * the kernel's range for outgoing connections, and each is assigned once.
  */
 import {isPortFree} from '../../../cli/demo/free-port.ts'
 import {KvError} from '../../../errors.ts'

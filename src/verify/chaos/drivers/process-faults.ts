@@ -1,4 +1,7 @@
-/** The faults of processes: stopped, killed, paused, each at its place, and started there again. The same for every cluster of processes. */
+/**
+ * The faults of processes: stopped, killed, paused, each at its place, and started there again. The same for every
+ * cluster of processes.
+ */
 import {LEASE_MS_MAX} from '../../../constants.ts'
 import {whyNotAway, whyNotLose} from '../budget.ts'
 import {pause} from '../deadline.ts'
@@ -14,7 +17,10 @@ export const KILLED_MS_MIN = 200
 export const KILLED_MS_MAX = 6_000
 const BOUNCE_MS_MAX = 50
 const BUDGET_POLL_MS = 50
-/** Where clients use databases the victim is a master of one; but copies and nodes that only pass requests on must die, too. */
+/**
+ * Where clients use databases the victim is a master of one; but copies and nodes that only pass requests on must die,
+ * too.
+ */
 const ANY_VICTIM_ONE_IN = 4
 const LEASES = [0.5, 1, 3]
 

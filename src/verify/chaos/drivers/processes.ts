@@ -1,6 +1,7 @@
 /**
- * The processes that a driver starts. Each runs in a process group of its own, so that Ctrl-C in a terminal reaches the tester alone, writes to a log file in
- * the run's folder, and is known to the run's guardian: whatever happens to the tester, none of them survives it.
+ * The processes that a driver starts. Each runs in a process group of its own, so that Ctrl-C in a terminal reaches the
+ * tester alone, writes to a log file in the run's folder, and is known to the run's guardian: whatever happens to the
+ * tester, none of them survives it.
  */
 import {spawn, type ChildProcess} from 'node:child_process'
 import {randomBytes} from 'node:crypto'

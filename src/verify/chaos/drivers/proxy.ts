@@ -1,8 +1,9 @@
 /**
- * The network between the nodes, under the tester's control. Each node reaches each peer through one of our listeners, so every byte between two nodes passes
- * through here:
+ * The network between the nodes, under the tester's control. Each node reaches each peer through one of our listeners,
+ * so every byte between two nodes passes through here:
  *
- *   n1 --dials--> [listener n1>n2] --dials--> n2        bytes to n2 use the link n1>n2, and bytes back use n2>n1, whichever side dialled
+ *   n1 --dials--> [listener n1>n2] --dials--> n2        bytes to n2 use the link n1>n2, and bytes back use n2>n1,
+ *                                                       whichever side dialled
  *
  * A link is one direction between two nodes. Effects are added to links and removed again, and a link may have several:
  *
@@ -11,8 +12,9 @@
  *   slow     every byte is delayed by a given time
  *   dribble  a few bytes at a time
  *
- * It stops reading from a sender when the receiver is PIPE_BYTES_MAX behind, so memory is bounded and the sender sees a slow network. A close travels like any
- * other message, so it does not cross a held link. A connect succeeds only when both directions are free, like a SYN and its answer.
+ * It stops reading from a sender when the receiver is PIPE_BYTES_MAX behind, so memory is bounded and the sender sees a
+ * slow network. A close travels like any other message, so it does not cross a held link. A connect succeeds only when
+ * both directions are free, like a SYN and its answer.
  */
 import {once} from 'node:events'
 import {connect, createServer, type Server, type Socket} from 'node:net'
@@ -74,8 +76,8 @@ export class Network {
   readonly #calls = new Set<Call>()
 
   /**
-   * Opens the way by which `from` dials `to`, which listens at `target`; resolves to the port that `from` must dial. Where one port is for all, `from`
-   * names who dials by the address that it dials from. `port`: to listen on; 0 = any.
+   * Opens the way by which `from` dials `to`, which listens at `target`; resolves to the port that `from` must dial.
+   * Where one port is for all, `from` names who dials by the address that it dials from. `port`: to listen on; 0 = any.
    */
   async open(
     from: string | ((remoteAddress: string) => string),
@@ -104,7 +106,8 @@ export class Network {
     for (const link of laid) link.tell()
     return () => {
       const ended = laid.filter((link) => link.effects.delete(effect))
-      // What was on its way when it was cut is lost, and with it the connection; another effect may go on holding the link.
+      // What was on its way when it was cut is lost, and with it the connection; another effect may go on holding the
+      // link.
       if (effect.kind === 'cut') for (const {riders} of ended) for (const rider of [...riders]) rider.breakOff()
       for (const link of ended) link.tell()
     }

@@ -1,6 +1,7 @@
 /**
- * Draws line charts over the run's time, as SVG. A run of hours has more samples than a screen has pixels, so adjacent samples are merged: rates by their mean,
- * and latencies by their maximum, so that no peak is lost. Colours are CSS classes, which style.ts defines for light and dark.
+ * Draws line charts over the run's time, as SVG. A run of hours has more samples than a screen has pixels, so adjacent
+ * samples are merged: rates by their mean, and latencies by their maximum, so that no peak is lost. Colours are CSS
+ * classes, which style.ts defines for light and dark.
  */
 import {clock} from './figures.ts'
 import {markup} from './markup.ts'

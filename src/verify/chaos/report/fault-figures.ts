@@ -1,6 +1,7 @@
 /**
- * Statistics of a run's faults: how often each kind fired, how long keys were unavailable afterwards, and what else was happening. Bugs hide where two things
- * happen at once, so a run without overlaps is worth less. The table of phases shows the overlaps.
+ * Statistics of a run's faults: how often each kind fired, how long keys were unavailable afterwards, and what else was
+ * happening. Bugs hide where two things happen at once, so a run without overlaps is worth less. The table of phases
+ * shows the overlaps.
  */
 import {median} from './figures.ts'
 import type {FaultKind, FaultRecord} from '../driver.ts'

@@ -1,4 +1,7 @@
-/** The top of the report: the verdict in words that claim no more than was run, how to run it again, what was checked and what was not. */
+/**
+ * The top of the report: the verdict in words that claim no more than was run, how to run it again, what was checked
+ * and what was not.
+ */
 import {count, duration, plural} from './figures.ts'
 import {markup} from './markup.ts'
 import type {Rule} from '../../checker/history.ts'

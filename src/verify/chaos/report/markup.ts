@@ -1,6 +1,6 @@
 /**
- * Template literals for HTML and SVG that escape every inserted value, because keys and values come from outside and a report is opened in a browser. Only the
- * results of `markup` itself are inserted unescaped.
+ * Template literals for HTML and SVG that escape every inserted value, because keys and values come from outside and a
+ * report is opened in a browser. Only the results of `markup` itself are inserted unescaped.
  */
 
 export class Markup {

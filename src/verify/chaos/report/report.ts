@@ -1,6 +1,6 @@
 /**
- * Renders a run's reports: report.html, which is self-contained, and report.json, which is the raw record. Both come from the record alone, so a report can be
- * regenerated from its JSON.
+ * Renders a run's reports: report.html, which is self-contained, and report.json, which is the raw record. Both come
+ * from the record alone, so a report can be regenerated from its JSON.
  */
 import {head, scope, verdictText} from './head.ts'
 import {markup, Markup} from './markup.ts'
@@ -37,7 +37,10 @@ ${logs(record)}
 `.text
 }
 
-/** The record as JSON, an element of a list on each line. The end of an operation of which nobody knows whether it happened is null. */
+/**
+ * The record as JSON, an element of a list on each line. The end of an operation of which nobody knows whether it
+ * happened is null.
+ */
 export function reportJson(record: RunRecord): string {
   const fields = Object.entries(record).map(([name, value]: [string, unknown]) => {
     if (!Array.isArray(value) || value.length === 0) return `${JSON.stringify(name)}: ${JSON.stringify(value)}`

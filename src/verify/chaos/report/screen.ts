@@ -1,5 +1,6 @@
 /**
- * What a person sees while the tester works, on stderr: on a terminal a few lines that are written over once a second, elsewhere one plain line every ten seconds.
+ * What a person sees while the tester works, on stderr: on a terminal a few lines that are written over once a second,
+ * elsewhere one plain line every ten seconds.
  */
 import type {ChalkInstance} from 'chalk'
 import {operationCount} from '../../checker/totals.ts'

@@ -1,4 +1,6 @@
-/** The sections below the report's head: charts with the faults in the background, tables, findings and detailed lists. */
+/**
+ * The sections below the report's head: charts with the faults in the background, tables, findings and detailed lists.
+ */
 import {chart, lanes, legend} from './chart.ts'
 import {faultFigures, GROUP_NAMES, groupOf, PHASES} from './fault-figures.ts'
 import {clock, count, duration, plural} from './figures.ts'

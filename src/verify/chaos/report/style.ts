@@ -1,4 +1,7 @@
-/** How the report looks, in light and dark: few colours, each with one meaning, and numbers in columns that line up. Red means wrong and nothing else. */
+/**
+ * How the report looks, in light and dark: few colours, each with one meaning, and numbers in columns that line up. Red
+ * means wrong and nothing else.
+ */
 
 export const STYLE = `
 :root {

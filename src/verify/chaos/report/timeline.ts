@@ -1,6 +1,7 @@
 /**
- * Draws the history of one key, with a lane for each client and a bar for each operation. Contradicting operations are red. Starts and ends are evenly spaced
- * in their order, because only the order matters, and the last write may be minutes older than the read that missed it.
+ * Draws the history of one key, with a lane for each client and a bar for each operation. Contradicting operations are
+ * red. Starts and ends are evenly spaced in their order, because only the order matters, and the last write may be
+ * minutes older than the read that missed it.
  */
 import {markup} from './markup.ts'
 import type {Finding, Operation} from '../../checker/history.ts'

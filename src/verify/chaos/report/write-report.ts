@@ -11,8 +11,8 @@ export interface WrittenReport {
 }
 
 /**
- * Makes the folder if need be; resolves to the paths of report.html, report.json and the further texts, which are given by their names. Rejects with the
- * system's error, for instance of a full disk.
+ * Makes the folder if need be; resolves to the paths of report.html, report.json and the further texts, which are given
+ * by their names. Rejects with the system's error, for instance of a full disk.
  */
 export async function writeReport(
   folder: string,

@@ -1,9 +1,11 @@
 /**
- * The final checks that apply only to kv, after all writes have stopped. The nodes must stop gracefully one after another, and the data log alone and the last
- * node's savefile must each restore everything.
+ * The final checks that apply only to kv, after all writes have stopped. The nodes must stop gracefully one after
+ * another, and the data log alone and the last node's savefile must each restore everything.
  *
- *   content -> all lose their power, start all: same content? -> the same right after a change of the fsync mode? -> a backup, restored in a node that loses its
- *   power at once: same content? -> stop all, the last one saves -> log into a fresh cluster: same content? -> last node again, alone: same content?
+ *   content -> all lose their power, start all: same content? -> the same right after a change of the fsync mode? -> a
+ *   backup, restored in a node that loses its
+ *   power at once: same content? -> stop all, the last one saves -> log into a fresh cluster: same content? -> last
+ *   node again, alone: same content?
  */
 import {join} from 'node:path'
 import {formatCount} from '../../../tools/text/units.ts'
@@ -42,7 +44,9 @@ const COULD_NOT_LOOK: ReadonlySet<string> = new Set([
   ...['EAGAIN', 'EMFILE', 'ENFILE', 'ENOMEM', 'ENOSPC'],
 ])
 
-/** Leaves nothing of the cluster running but, perhaps, its last node. Errors: none; what goes wrong is a check that is. */
+/**
+ * Leaves nothing of the cluster running but, perhaps, its last node. Errors: none; what goes wrong is a check that is.
+ */
 export async function checkAftermath(
   driver: KvDriver,
   options: DriverOptions,
@@ -82,7 +86,9 @@ export async function checkAftermath(
   return [revived, ...ahead, stopping, replayed, restarted]
 }
 
-/** After a change of mode and after a load a log begins with none of the data. Both must be over only when it has all. */
+/**
+ * After a change of mode and after a load a log begins with none of the data. Both must be over only when it has all.
+ */
 async function checkMemoryAheadOfLog(
   driver: KvDriver,
   options: DriverOptions,
@@ -119,7 +125,9 @@ async function checkMemoryAheadOfLog(
   return [changed, restored]
 }
 
-/** `look` returns figures, or null if there is nothing to look at; it throws what is wrong, or why it could not look. */
+/**
+ * `look` returns figures, or null if there is nothing to look at; it throws what is wrong, or why it could not look.
+ */
 export async function checked(what: string, look: () => Promise<string | null>): Promise<Check> {
   try {
     const detail = await look()

@@ -1,7 +1,7 @@
 /**
- * Checks a backup that is taken under load against the clients' history. To the checker the backup is one more read of every key: the reads begin before the
- * backup, and get their answers from a fresh cluster after `kv restore`. So a backup that lacks an acknowledged write, or has half of a transaction, is a
- * wrong answer like any other.
+ * Checks a backup that is taken under load against the clients' history. To the checker the backup is one more read of
+ * every key: the reads begin before the backup, and get their answers from a fresh cluster after `kv restore`. So a
+ * backup that lacks an acknowledged write, or has half of a transaction, is a wrong answer like any other.
  */
 import {join} from 'node:path'
 import {Prng} from '../../../base/prng.ts'
@@ -29,7 +29,10 @@ const NO_PROGRESS = {onProgress: () => undefined}
 
 type Read = Parameters<WorkClient['send']>
 
-/** Takes the backup while clients work. Returns the second half, which is for when they have stopped. Errors: none; what goes wrong is a check that is. */
+/**
+ * Takes the backup while clients work. Returns the second half, which is for when they have stopped. Errors: none; what
+ * goes wrong is a check that is.
+ */
 export async function backUpUnderLoad(
   driver: KvDriver,
   options: DriverOptions,

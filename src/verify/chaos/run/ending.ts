@@ -1,7 +1,8 @@
 /**
  * The checks at the end of a run. The faults stop, and the cluster must recover completely.
  *
- *   heal -> every bucket can be written -> the cluster is healthy -> clients stop -> all keys are read -> the ledger through every node
+ *   heal -> every bucket can be written -> the cluster is healthy -> clients stop -> all keys are read -> the ledger
+ *   through every node
  *        -> all copies of a bucket are equal
  */
 import {formatAddress, type Address} from '../../../base/address.ts'

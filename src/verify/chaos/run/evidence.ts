@@ -1,4 +1,7 @@
-/** Collects evidence after a wrong answer, before the processes are stopped: each node's value of the key, and its view of the cluster. */
+/**
+ * Collects evidence after a wrong answer, before the processes are stopped: each node's value of the key, and its view
+ * of the cluster.
+ */
 import {Connection} from '../../../client/connection/connection.ts'
 import {isError, isList, replyText, type Reply} from '../../../client/protocol/reply.ts'
 import {storedKey, type Ports} from '../../workload/databases.ts'

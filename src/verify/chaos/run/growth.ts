@@ -1,6 +1,7 @@
 /**
- * Flags a process whose memory, disk or open files grow steadily. Logs are rewritten and garbage is collected, so only a rising floor counts: after a
- * warm-up, the lower quartile must rise from each stretch of time to the next, and by much in all.
+ * Flags a process whose memory, disk or open files grow steadily. Logs are rewritten and garbage is collected, so only
+ * a rising floor counts: after a warm-up, the lower quartile must rise from each stretch of time to the next, and by
+ * much in all.
  *
  * Every process restarts with each sitting, so each long sitting is also judged by itself.
  */

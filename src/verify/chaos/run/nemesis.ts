@@ -1,10 +1,10 @@
 /**
- * Schedules the faults. First each kind fires once, in the given order. After that they fire in random order, each once before any repeats. A fault that the
- * budget does not allow yet is retried. Sometimes two start at once, and faults last longer than the interval between them, so they overlap in unplanned
- * combinations.
+ * Schedules the faults. First each kind fires once, in the given order. After that they fire in random order, each once
+ * before any repeats. A fault that the budget does not allow yet is retried. Sometimes two start at once, and faults
+ * last longer than the interval between them, so they overlap in unplanned combinations.
  *
- * A fault that destroys a node's memory needs a calm cluster. So while some kind has not fired yet, the others do not repeat. That wait is limited, because the
- * kind may be impossible. Near the end of the run, faults fire faster.
+ * A fault that destroys a node's memory needs a calm cluster. So while some kind has not fired yet, the others do not
+ * repeat. That wait is limited, because the kind may be impossible. Near the end of the run, faults fire faster.
  */
 import type {Prng} from '../../../base/prng.ts'
 import type {Clock} from '../../workload/types.ts'
@@ -45,7 +45,10 @@ export class Nemesis {
     this.#newsMs = options.clock.now()
   }
 
-  /** Kinds that have not come, or did not work. Whether a fault works is known only when it is over: until then it counts as come. */
+  /**
+   * Kinds that have not come, or did not work. Whether a fault works is known only when it is over: until then it
+   * counts as come.
+   */
   get missing(): readonly FaultKind[] {
     return this.#o.kinds.filter((kind) => this.#tried.get(kind)?.error !== '')
   }

@@ -1,4 +1,7 @@
-/** Decides when a run ends: after its time is up and each kind of fault has fired. That takes longer on a slow or busy machine. */
+/**
+ * Decides when a run ends: after its time is up and each kind of fault has fired. That takes longer on a slow or busy
+ * machine.
+ */
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {Clock} from '../../workload/types.ts'
 import type {Nemesis} from './nemesis.ts'

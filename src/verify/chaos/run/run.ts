@@ -6,7 +6,8 @@
  *                            |--a pause: heal, read all, stop the nodes (sittings/) -------------------^
  *                            |--Ctrl-C, or the checker died: heal -----------------------------------------^
  *
- * The driver owns the cluster and the judge owns the history, so this file only sequences the steps. The caller must close the driver, whatever the result.
+ * The driver owns the cluster and the judge owns the history, so this file only sequences the steps. The caller must
+ * close the driver, whatever the result.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {Prng} from '../../../base/prng.ts'
@@ -42,7 +43,9 @@ const LONG_WORK = {oneIn: 100, loops: 10_000_000, reads: 3_000, large: {oneIn: 4
 
 /** The checks at the end of a run may take this long together. */
 const CHAOS_END_TIMEOUT_MS = 1_800_000
-/** Operations that wait to be checked: with more no client begins another one, so that memory is bounded on any machine. */
+/**
+ * Operations that wait to be checked: with more no client begins another one, so that memory is bounded on any machine.
+ */
 export const CHECKER_BEHIND_MAX = 100_000
 /** Clocks of one machine differ, too: a node counts whole ms of its wall clock, and we go by the monotonic one. */
 const TTL_SLACK_MS = 20
@@ -201,7 +204,9 @@ export class ChaosRun {
     this.#cutShort = await Promise.race([ending, this.#interrupted.promise])
   }
 
-  /** Half of the ledger and all registers are there before the first fault; the rest of the ledger is written meanwhile. */
+  /**
+   * Half of the ledger and all registers are there before the first fault; the rest of the ledger is written meanwhile.
+   */
   async #load(): Promise<void> {
     const {keys} = this.#workload
     const first = keys.filter(

@@ -1,4 +1,7 @@
-/** What a run looks at once a second, and less often: its clients, the wall clock, its processes, its faults and the disk. */
+/**
+ * What a run looks at once a second, and less often: its clients, the wall clock, its processes, its faults and the
+ * disk.
+ */
 import {ClockWatch} from '../../../base/clock-watch.ts'
 import {CHAOS_DISK_FREE_BYTES_MIN, CHAOS_FAULT_STUCK_MS} from '../limits.ts'
 import {freeBytes} from './free-bytes.ts'

@@ -1,6 +1,7 @@
 /**
- * `kv chaos` against real processes, from checking for an earlier run's leftovers to writing the report. No process that it starts outlives it. One Ctrl-C
- * heals, stops and still reports, or pauses a long run. A second one exits at once.
+ * `kv chaos` against real processes, from checking for an earlier run's leftovers to writing the report. No process
+ * that it starts outlives it. One Ctrl-C heals, stops and still reports, or pauses a long run. A second one exits at
+ * once.
  *
  *   folder/report.json, report.html     the results
  *   folder/cluster/                     data dirs and logs of the nodes; kept if something was wrong

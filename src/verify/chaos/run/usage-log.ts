@@ -1,4 +1,7 @@
-/** Notes the memory, disk and open files of the tester and of every process that it runs. Without /proc it knows only the tester's memory and the disks. */
+/**
+ * Notes the memory, disk and open files of the tester and of every process that it runs. Without /proc it knows only
+ * the tester's memory and the disks.
+ */
 import {lstat, readdir, readFile} from 'node:fs/promises'
 import {join} from 'node:path'
 import type {Driver, Place} from '../driver.ts'

@@ -1,6 +1,7 @@
 /**
- * Decides what a run proves. A violation is an answer or a state that cannot be right. A run in which too little happened is inconclusive (`void` in the code).
- * That is not a pass, because a tester that checked nothing finds no bug either.
+ * Decides what a run proves. A violation is an answer or a state that cannot be right. A run in which too little
+ * happened is inconclusive (`void` in the code). That is not a pass, because a tester that checked nothing finds no bug
+ * either.
  */
 import {CHAOS_OPERATIONS_MIN} from '../limits.ts'
 import type {CheckerTotals, Finding} from '../../checker/history.ts'

@@ -26,7 +26,10 @@ export function bucketKeys(prefix: string): readonly string[] {
   return keys
 }
 
-/** Writes each key once, again and again those that are refused; resolves to those that were not written within `timeoutMs`. */
+/**
+ * Writes each key once, again and again those that are refused; resolves to those that were not written within
+ * `timeoutMs`.
+ */
 export async function writeAll(
   driver: Pick<Driver, 'addresses' | 'access'>,
   keys: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * `kv chaos --driver sim`: seeds of the simulator, with the same workload and checker as real clusters, on as many threads as there are cores. A seed is its own
- * reproduction; one that fails is run once more, for its trace.
+ * `kv chaos --driver sim`: seeds of the simulator, with the same workload and checker as real clusters, on as many
+ * threads as there are cores. A seed is its own reproduction; one that fails is run once more, for its trace.
  */
 import {availableParallelism} from 'node:os'
 import {Worker} from 'node:worker_threads'
@@ -14,7 +14,10 @@ import type {SeedResult, SeedTask} from './sim-worker.ts'
 /** Same name, whether this runs from source or was compiled. */
 const WORKER = new URL(`./sim-worker${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)
 
-/** Real time that a seed may take: so much, and so much more for each virtual second; a usual one takes a hundredth of that. */
+/**
+ * Real time that a seed may take: so much, and so much more for each virtual second; a usual one takes a hundredth of
+ * that.
+ */
 const SEED_MS = 120_000
 const SEED_MS_PER_SECOND = 20_000
 
@@ -51,7 +54,10 @@ export interface SimTotals {
   cutShort: string
 }
 
-/** Runs seed after seed until one fails, all are through, the time is over or somebody has enough. `onSeed` is told after each. */
+/**
+ * Runs seed after seed until one fails, all are through, the time is over or somebody has enough. `onSeed` is told
+ * after each.
+ */
 export async function runSeeds(plan: SimPlan, onSeed: (totals: SimTotals) => void): Promise<SimTotals> {
   const totals: SimTotals = {
     seeds: 0,

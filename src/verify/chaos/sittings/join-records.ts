@@ -1,4 +1,7 @@
-/** Adds what a sitting has seen to the record of the earlier ones. Their clocks follow each other, so times need no change. */
+/**
+ * Adds what a sitting has seen to the record of the earlier ones. Their clocks follow each other, so times need no
+ * change.
+ */
 import {sumTotals} from '../../checker/totals.ts'
 import {STEADY} from '../run/growth.ts'
 import type {RunRecord} from '../run-record.ts'

@@ -1,6 +1,7 @@
 /**
- * One sitting of a run that can be paused. A sitting is checked by itself: it has keys and a checker of its own, and ends with a healed cluster and a read of
- * every key. The next one starts the same nodes from their disks. It leaves the earlier keys alone, and they must never change.
+ * One sitting of a run that can be paused. A sitting is checked by itself: it has keys and a checker of its own, and
+ * ends with a healed cluster and a read of every key. The next one starts the same nodes from their disks. It leaves
+ * the earlier keys alone, and they must never change.
  */
 import {selfCommand, shellQuote} from '../../../tools/text/shell-quote.ts'
 import {checked, compare} from '../run/aftermath.ts'

@@ -36,7 +36,10 @@ export function compareJournals(sim: SimCluster, journals: ReadonlyMap<string, S
   }
 }
 
-/** A data log that is not where the masters are, or is not counted on though it should be. `before`: how far each bucket was at the last look; what was done since may be on its way. */
+/**
+ * A data log that is not where the masters are, or is not counted on though it should be. `before`: how far each bucket
+ * was at the last look; what was done since may be on its way.
+ */
 export function unloggedIn(
   sim: SimCluster,
   before: ReadonlyMap<number, number>,

@@ -105,7 +105,10 @@ export class Invariants {
     }
   }
 
-  /** R7: no two nodes serve a bucket under leases, whatever their epochs. It holds without any client that reads at the wrong moment. */
+  /**
+   * R7: no two nodes serve a bucket under leases, whatever their epochs. It holds without any client that reads at the
+   * wrong moment.
+   */
   #checkLeases(node: SimNode): void {
     const {gate, roles, appliedIndex} = node.cluster
     const last = this.#leased.get(node)
@@ -135,7 +138,10 @@ export class Invariants {
     }
   }
 
-  /** R5: who begins to serve in a new epoch has the agreement of every other in-sync copy that lives; a copy that agreed is in that epoch. */
+  /**
+   * R5: who begins to serve in a new epoch has the agreement of every other in-sync copy that lives; a copy that agreed
+   * is in that epoch.
+   */
   #checkAgreement({id, cluster}: SimNode, bucket: number, epoch: number): void {
     const {map} = cluster
     for (const other of this.#nodes()) {

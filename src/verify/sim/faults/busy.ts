@@ -1,7 +1,7 @@
 /**
  * The fault `busy`: a process is paused, and its watchdog (node/watchdog/) sends notices meanwhile. The fault
- * `false-notices` sends them in the name of any process, whether that runs, is cut off or is dead. They must never cause
- * a wrong answer.
+ * `false-notices` sends them in the name of any process, whether that runs, is cut off or is dead. They must never
+ * cause a wrong answer.
  *
  * There is one exception. With `everysec`, copies that die together must be declared down together, because one of them
  * may have lost its last second. The leader needs true signs of life for that, so there a dead process sends none.

@@ -1,6 +1,6 @@
 /**
- * Chooses the faults of a simulation. Each seed draws its own rates, and faults overlap. The budget forbids killing a process with the last live copy of a
- * bucket, because that loss would not be kv's fault.
+ * Chooses the faults of a simulation. Each seed draws its own rates, and faults overlap. The budget forbids killing a
+ * process with the last live copy of a bucket, because that loss would not be kv's fault.
  */
 import {BUCKET_COUNT, LEASE_MS_MAX, MEMORY_COPY_SHARE} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from '../../../core/cluster/map/cluster-map.ts'
@@ -43,8 +43,8 @@ export const FAULTS = [
 ] as const
 
 /**
- * Only where they are asked for: the loss of all copies of a bucket, which must be told, and of whoever has just voted; and machines that sleep, which would make
- * another history of every seed.
+ * Only where they are asked for: the loss of all copies of a bucket, which must be told, and of whoever has just voted;
+ * and machines that sleep, which would make another history of every seed.
  */
 const EXTRA_FAULTS = ['lose', 'kill-voter', 'sleep', 'power', 'broken-disk', ...STOP_FAULTS] as const
 
@@ -236,14 +236,17 @@ export class Faults {
     return true
   }
 
-  /** A disk may go if a majority of the voters (of the agreed config, and of one that is being agreed on) keep theirs. */
+  /**
+   * A disk may go if a majority of the voters (of the agreed config, and of one that is being agreed on) keep theirs.
+   */
   #canWipe(victim: string): boolean {
     const {ids} = this.#sim
     const leader = this.#sim.running().find(({cluster}) => cluster.raft.role === 'leader')
     // While a node leaves, voters become fewer step by step, and each step needs those that are left.
     if (!leader || leader.cluster.map.members.some((member) => member?.isLeaving || member?.stop)) return false
     const {config, committedConfig} = leader.cluster.raft
-    // A learner may be made a voter before its death is noticed (seed 2195: one voter became two, of which one had lost its disk).
+    // A learner may be made a voter before its death is noticed (seed 2195: one voter became two, of which one had lost
+    // its disk).
     return [config, committedConfig].every(({voters}) => {
       const keeping = voters.filter((id) => id !== victim && ids.includes(id))
       return keeping.length * 2 > new Set([...voters, victim]).size
@@ -338,7 +341,9 @@ export class Faults {
     return true
   }
 
-  /** Waits for an election; then a voter dies and is back at once. Its data is lost, so that only Raft can be judged. */
+  /**
+   * Waits for an election; then a voter dies and is back at once. Its data is lost, so that only Raft can be judged.
+   */
   #killVoter(until: number): boolean {
     const sim = this.#sim
     const nodes = sim.running()

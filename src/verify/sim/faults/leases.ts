@@ -1,4 +1,7 @@
-/** The faults that aim at leases: a node goes on serving while its peers take it for dead, and the length of leases changes meanwhile. */
+/**
+ * The faults that aim at leases: a node goes on serving while its peers take it for dead, and the length of leases
+ * changes meanwhile.
+ */
 import {LEASE_MS_DEFAULT, LEASE_MS_MAX, LEASE_MS_MIN} from '../../../constants.ts'
 import {cutOff, type Restore} from './outages.ts'
 import type {Prng} from '../../../base/prng.ts'
@@ -7,7 +10,10 @@ import type {SimNode} from '../sim-node.ts'
 
 const LEASES_MS = [LEASE_MS_MIN, LEASE_MS_DEFAULT, LEASE_MS_MAX]
 
-/** A firewall rejects the node's traffic with these peers. To them it looks like a crash, but clients still reach it. The end of it mends the whole network. */
+/**
+ * A firewall rejects the node's traffic with these peers. To them it looks like a crash, but clients still reach it.
+ * The end of it mends the whole network.
+ */
 export function rejectPeers(sim: SimCluster, node: SimNode, peers = sim.running()): Restore {
   sim.trace(`fault: a firewall rejects peers of ${node.id.slice(0, 4)}`)
   for (const peer of peers) if (peer !== node) sim.network.reject(node, peer)
@@ -26,7 +32,10 @@ export function injectFirewall(sim: SimCluster, node: SimNode, random: Prng): bo
   return true
 }
 
-/** Each node gets its own `lease-ms`, so that the next election changes the lease again. Those with another than the default also use group commit. */
+/**
+ * Each node gets its own `lease-ms`, so that the next election changes the lease again. Those with another than the
+ * default also use group commit.
+ */
 export function injectLeaseChange(sim: SimCluster, random: Prng): boolean {
   for (const {engine} of sim.running()) {
     engine.leaseMs = LEASES_MS[random.below(LEASES_MS.length)]!
@@ -37,8 +46,8 @@ export function injectLeaseChange(sim: SimCluster, random: Prng): boolean {
 }
 
 /**
- * The machine sleeps, and the monotonic clock of the process with it. Its network does, too: what peers say comes some time after it woke, as TCP tries
- * again, and clients may be there first.
+ * The machine sleeps, and the monotonic clock of the process with it. Its network does, too: what peers say comes some
+ * time after it woke, as TCP tries again, and clients may be there first.
  */
 export function injectSleep(sim: SimCluster, node: SimNode, random: Prng): boolean {
   if (node.isPaused || sim.network.isCut) return false

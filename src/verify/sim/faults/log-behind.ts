@@ -1,9 +1,11 @@
 /**
- * The moments at which memory is ahead of the log by whole buckets: after a load, and after a change of the fsync mode. One node goes through one of them while a
- * client writes, is stopped or killed at a random time, and starts again from its disk.
+ * The moments at which memory is ahead of the log by whole buckets: after a load, and after a change of the fsync mode.
+ * One node goes through one of them while a client writes, is stopped or killed at a random time, and starts again from
+ * its disk.
  *
  *   stopped   it waits while `OwnDisk.isBehind`, as node/lifecycle/shutdown.ts does; everything must be there
- *   killed    after a load: it had answered only LOADING, or everything must be there. After a change of mode: the same once `kv cluster fsync` would have returned
+ *   killed    after a load: it had answered only LOADING, or everything must be there. After a change of mode: the same
+ *             once `kv cluster fsync` would have returned
  */
 import {keyBucket} from '../../../base/crc16.ts'
 import {Prng} from '../../../base/prng.ts'

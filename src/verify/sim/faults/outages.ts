@@ -1,6 +1,6 @@
 /**
- * Takes a node down and brings it back, in the same way for seeds (faults.ts) and scenarios (stage.ts). Each function acts at once, and returns a function that
- * ends the outage. Calling that twice does nothing.
+ * Takes a node down and brings it back, in the same way for seeds (faults.ts) and scenarios (stage.ts). Each function
+ * acts at once, and returns a function that ends the outage. Calling that twice does nothing.
  */
 import type {Prng} from '../../../base/prng.ts'
 import type {SimNode} from '../sim-node.ts'
@@ -59,7 +59,10 @@ export function pause(sim: SimCluster, node: SimNode): Restore {
   }
 }
 
-/** The disk on which the node keeps what it holds takes nothing for a while; false if it has none, or that one fails already. */
+/**
+ * The disk on which the node keeps what it holds takes nothing for a while; false if it has none, or that one fails
+ * already.
+ */
 export function breakDisk(sim: SimCluster, node: SimNode, random: Prng): boolean {
   const disk = node.ownDisk
   if (!disk || disk.isBroken) return false

@@ -1,8 +1,10 @@
 /**
- * A power cut: any number of nodes stop at once, and some lose what their disks had not synced. The budget is what the cluster's fsync mode promises:
+ * A power cut: any number of nodes stop at once, and some lose what their disks had not synced. The budget is what the
+ * cluster's fsync mode promises:
  *
  *   always     every disk loses what it had not synced
- *   everysec   one disk of each bucket loses nothing. If all lost data, a checker could not tell the permitted second from a larger loss
+ *   everysec   one disk of each bucket loses nothing. If all lost data, a checker could not tell the permitted second
+ *              from a larger loss
  */
 import {kill, cutPower} from './outages.ts'
 import {COPY_WHOLE} from '../../../core/cluster/replication/copy-state.ts'

@@ -1,6 +1,7 @@
 /**
- * An operator's planned stops, in clusters with disks: one node for a restart or for good, or all nodes. They have no budget, because a stop loses nothing whatever
- * else has failed. Only the loss of a disk after a stop of all nodes has one: every bucket and a majority of the votes must be on the other disks.
+ * An operator's planned stops, in clusters with disks: one node for a restart or for good, or all nodes. They have no
+ * budget, because a stop loses nothing whatever else has failed. Only the loss of a disk after a stop of all nodes has
+ * one: every bucket and a majority of the votes must be on the other disks.
  */
 import {NO_NODE} from '../../../core/cluster/map/layout.ts'
 import {BootstrapRule, type Sighting} from '../../../core/cluster/membership/bootstrap-rule.ts'
@@ -111,7 +112,10 @@ export class Stops {
   }
 }
 
-/** Node `i` has lost its disk, and starts with `--bootstrap-expect`: it asks the others until the real rule lets it join or create a cluster. */
+/**
+ * Node `i` has lost its disk, and starts with `--bootstrap-expect`: it asks the others until the real rule lets it join
+ * or create a cluster.
+ */
 export function startWithEmptyDisk(sim: SimCluster, i: number): void {
   const last = sim.nodes.get(i)
   sim.trace(`fault: the disk of ${sim.ids[i]!.slice(0, 4)} is lost`)

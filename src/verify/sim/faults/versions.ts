@@ -1,6 +1,7 @@
 /**
- * Assigns a version of kv to each process. In a mixed cluster some know only the first feature level. Every start draws a version, as in a rolling upgrade with
- * rollbacks, while an operator keeps asking for the next level. Once the cluster reaches it, no peer talks to an older process, and that process is replaced.
+ * Assigns a version of kv to each process. In a mixed cluster some know only the first feature level. Every start draws
+ * a version, as in a rolling upgrade with rollbacks, while an operator keeps asking for the next level. Once the
+ * cluster reaches it, no peer talks to an older process, and that process is replaced.
  */
 import {FEATURE_LEVEL, LEVEL_FIRST, levelOf, makeIncarnation} from '../../../base/feature-level.ts'
 import type {Prng} from '../../../base/prng.ts'
@@ -22,8 +23,8 @@ export class Versions {
 
   /** That of the next process. */
   incarnation(isFounder: boolean): string {
-    const random = (++this.#starts).toString(16).padStart(8, '0').padEnd(16, '0')
-    return makeIncarnation(random, this.#draw(isFounder))
+    const digits = (++this.#starts).toString(16).padStart(8, '0').padEnd(16, '0')
+    return makeIncarnation(digits, this.#draw(isFounder))
   }
 
   #draw(isFounder: boolean): number {

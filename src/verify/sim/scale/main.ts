@@ -1,4 +1,7 @@
-/** `npm run sim:scale -- --nodes 3,10,30,100 --patience 300` prints how the cluster map scales with the number of nodes; see scale.ts. */
+/**
+ * `npm run sim:scale -- --nodes 3,10,30,100 --patience 300` prints how the cluster map scales with the number of nodes;
+ * see scale.ts.
+ */
 import {parseArgs} from 'node:util'
 import {measureScale} from './scale.ts'
 import {scaleTable} from './table.ts'

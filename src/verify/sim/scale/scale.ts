@@ -1,9 +1,11 @@
 /**
- * Measures how the cluster map scales, on clusters of 3 to 100 simulated nodes with all 16,384 buckets. For each size it measures the virtual time (with a
- * network delay of 0.3 ms) to form, to balance after a join, to let a node leave, and to heal after a crash. It also measures the Raft bytes that this takes,
- * the size of the map, the real time of CLUSTER SLOTS, and the traffic of a spread database.
+ * Measures how the cluster map scales, on clusters of 3 to 100 simulated nodes with all 16,384 buckets. For each size
+ * it measures the virtual time (with a network delay of 0.3 ms) to form, to balance after a join, to let a node leave,
+ * and to heal after a crash. It also measures the Raft bytes that this takes, the size of the map, the real time of
+ * CLUSTER SLOTS, and the traffic of a spread database.
  *
- * Each node starts as soon as the previous one is admitted. That is what an operator would do, and it keeps forming independent of chance.
+ * Each node starts as soon as the previous one is admitted. That is what an operator would do, and it keeps forming
+ * independent of chance.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {ClusterMap, NO_NODE} from '../../../core/cluster/map/cluster-map.ts'

@@ -1,15 +1,24 @@
-/** Measures what ordinary clients of a spread database cost a simulated cluster: the messages between nodes for each request, and the streams that each node serves. */
+/**
+ * Measures what ordinary clients of a spread database cost a simulated cluster: the messages between nodes for each
+ * request, and the streams that each node serves.
+ */
 import {SimSocket} from '../standalone/sim-socket.ts'
 import type {Request} from '../../workload/types.ts'
 import type {Simulation} from '../simulation.ts'
 import type {StandaloneNode} from '../standalone/standalone-node.ts'
 
 export interface Traffic {
-  /** Packets between nodes for one request of a client that waits for each reply. Those of an idle cluster are taken off. */
+  /**
+   * Packets between nodes for one request of a client that waits for each reply. Those of an idle cluster are taken
+   * off.
+   */
   readonly get: number
   readonly set: number
   readonly mget: number
-  /** The most on one node, when each node has one client that has used all masters. A tunnel is a TCP connection, and a stream lives in a tunnel. */
+  /**
+   * The most on one node, when each node has one client that has used all masters. A tunnel is a TCP connection, and a
+   * stream lives in a tunnel.
+   */
   readonly tunnels: number
   readonly streams: number
 }

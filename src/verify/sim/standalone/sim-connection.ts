@@ -1,4 +1,7 @@
-/** A standalone or forwarded session on a simulated node. It does what forwarding needs of node/clients/connection.ts, without that one's buffers and limits. */
+/**
+ * A standalone or forwarded session on a simulated node. It does what forwarding needs of node/clients/connection.ts,
+ * without that one's buffers and limits.
+ */
 import {DONE, PARKED} from '../../../core/execution/context.ts'
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'

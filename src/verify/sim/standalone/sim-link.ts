@@ -1,6 +1,6 @@
 /**
- * One end of a tunnel's connection on the simulated network. A tunnel relies on TCP, so its packets arrive once and in order: they wait while the network is
- * cut, and a lost packet resets the connection.
+ * One end of a tunnel's connection on the simulated network. A tunnel relies on TCP, so its packets arrive once and in
+ * order: they wait while the network is cut, and a lost packet resets the connection.
  */
 import type {TunnelLink} from '../../../core/routing/host.ts'
 import type {TunnelPool} from '../../../core/routing/tunnel-pool.ts'
@@ -30,7 +30,10 @@ export class SimLink implements TunnelLink {
   readonly expectedId: string | null
   readonly far: SimLink
   isOver = false
-  /** For scenarios: the packets that this end sends are dropped, or wait. A link that has dropped one must not carry any more. */
+  /**
+   * For scenarios: the packets that this end sends are dropped, or wait. A link that has dropped one must not carry any
+   * more.
+   */
   isMute = false
   isStalled = false
   readonly #world: World

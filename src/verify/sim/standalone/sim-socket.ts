@@ -1,5 +1,6 @@
 /**
- * A client's connection to the standalone port of a simulated node. The client calls `ask` and `retire`, and the node the methods of `Outlet`.
+ * A client's connection to the standalone port of a simulated node. The client calls `ask` and `retire`, and the node
+ * the methods of `Outlet`.
  *
  * It also checks that `outcome unknown` has one of the reasons that the manual lists (docs/standalone.md).
  */
@@ -94,7 +95,10 @@ export class SimSocket implements Outlet {
     })
   }
 
-  /** The exceptions: the cluster has no batches, no master was found in time, or the requests have outlived two masters or a busy one. */
+  /**
+   * The exceptions: the cluster has no batches, no master was found in time, or the requests have outlived two masters
+   * or a busy one.
+   */
   #excuse(requests: readonly Request[]): () => boolean {
     const {cluster, engine, tunnels} = this.node
     const {bucket} = engine.databases.of(this.#connection.session.database)

@@ -1,6 +1,6 @@
 /**
- * An application that uses the standalone ports of arbitrary nodes. As in ioredis, its operations share a few connections, so that they form pipelines, and
- * one that blocks or watches has its own. Nothing is ever retried.
+ * An application that uses the standalone ports of arbitrary nodes. As in ioredis, its operations share a few
+ * connections, so that they form pipelines, and one that blocks or watches has its own. Nothing is ever retried.
  */
 import {DATABASES_DEFAULT} from '../../../constants.ts'
 import {SPREAD_DATABASE, databaseOf} from '../../workload/databases.ts'
@@ -60,7 +60,10 @@ export class StandaloneClient implements WorkClient, SocketOwner {
     if (blocks) socket.retire()
   }
 
-  /** `heal` waits for a limited time. Each reply gets that time, because the transactions of a pipeline wait for a lost database one after the other. */
+  /**
+   * `heal` waits for a limited time. Each reply gets that time, because the transactions of a pipeline wait for a lost
+   * database one after the other.
+   */
   awaitReplies(heal: (problem: () => string | null) => void): void {
     const owed = (): number => [...this.waiting].reduce((sum, socket) => sum + socket.unansweredCount, 0)
     for (let before = Infinity; owed() > 0 && owed() < before;) {

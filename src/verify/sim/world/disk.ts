@@ -1,4 +1,6 @@
-/** The simulated disks. A write takes time, and is lost if its process dies before it finishes. Finished writes survive. */
+/**
+ * The simulated disks. A write takes time, and is lost if its process dies before it finishes. Finished writes survive.
+ */
 import {EMPTY_STATE, applyWrite} from '../../../core/cluster/consensus/durable-state.ts'
 import type {Prng} from '../../../base/prng.ts'
 import type {RaftState, RaftWrite} from '../../../core/cluster/consensus/types.ts'

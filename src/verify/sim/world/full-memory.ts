@@ -1,6 +1,7 @@
 /**
- * Makes the nodes of a simulation nearly full: it writes filler keys into all buckets, and gives every node the limit at which the fullest has the wanted share.
- * The clients' own keys are small and fit the rest. So if a node passes its limit or evicts a key, copying has caused it.
+ * Makes the nodes of a simulation nearly full: it writes filler keys into all buckets, and gives every node the limit
+ * at which the fullest has the wanted share. The clients' own keys are small and fit the rest. So if a node passes its
+ * limit or evicts a key, copying has caused it.
  */
 import {keyBucket} from '../../../base/crc16.ts'
 import {Prng} from '../../../base/prng.ts'

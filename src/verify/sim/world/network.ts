@@ -1,7 +1,8 @@
 /**
- * The simulated network. It delays, drops, duplicates and reorders packets, and cuts directed pairs of processes. As with TCP, a pair counts as connected until
- * a cut has lasted a while. A cut link may also hold packets and deliver them late ("blackhole, then deliver"), which is the harshest case.
- * The port of a process that has crashed refuses its peers, and so does a firewall that rejects their packets.
+ * The simulated network. It delays, drops, duplicates and reorders packets, and cuts directed pairs of processes. As
+ * with TCP, a pair counts as connected until a cut has lasted a while. A cut link may also hold packets and deliver
+ * them late ("blackhole, then deliver"), which is the harshest case. The port of a process that has crashed refuses its
+ * peers, and so does a firewall that rejects their packets.
  */
 import type {Prng} from '../../../base/prng.ts'
 import type {Schedule} from './schedule.ts'

@@ -1,4 +1,7 @@
-/** Virtual time: events in the order of their time, and among equals in the order in which they were planned. A binary heap. */
+/**
+ * Virtual time: events in the order of their time, and among equals in the order in which they were planned. A binary
+ * heap.
+ */
 
 interface Event {
   readonly at: number

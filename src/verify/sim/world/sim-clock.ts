@@ -1,4 +1,7 @@
-/** The monotonic clock of a simulated process. It runs faster or slower than virtual time, and stops while its machine is suspended. */
+/**
+ * The monotonic clock of a simulated process. It runs faster or slower than virtual time, and stops while its machine
+ * is suspended.
+ */
 import type {Schedule} from './schedule.ts'
 
 export class SimClock {

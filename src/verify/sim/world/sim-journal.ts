@@ -1,11 +1,12 @@
 /**
- * The simulated disk of a node's own log. Written data survives the death of the process, but only synced data survives a power cut. With `everysec`, a sync
- * happens within a second, or when a caller waits for it.
+ * The simulated disk of a node's own log. Written data survives the death of the process, but only synced data survives
+ * a power cut. With `everysec`, a sync happens within a second, or when a caller waits for it.
  *
- * It can fail (`fail`). Nothing is written meanwhile, and unsynced data may or may not be present afterwards, as after a failed fsync.
+ * It can fail (`fail`). Nothing is written meanwhile, and unsynced data may or may not be present afterwards, as after
+ * a failed fsync.
  *
- * The injected bug `failed-sync-counts` makes the process ignore a failed sync. The system keeps returning the unwritten data while it has power, and never
- * retries the write. Later data then follows a hole.
+ * The injected bug `failed-sync-counts` makes the process ignore a failed sync. The system keeps returning the
+ * unwritten data while it has power, and never retries the write. Later data then follows a hole.
  */
 import {Engine} from '../../../core/engine.ts'
 import {canonicalSnapshot} from '../../../core/storage/keyspace/canonical.ts'
@@ -51,7 +52,10 @@ export class SimJournal {
   /** Grows with each failure: syncs of before say nothing any more. */
   #failures = 0
   isBroken = false
-  /** A writer that has failed takes nothing more, also if the disk works again before its paused process has heard of either. */
+  /**
+   * A writer that has failed takes nothing more, also if the disk works again before its paused process has heard of
+   * either.
+   */
   #isOpen = false
   /** What each sync takes longer than others do, ms. */
   lateMs = 0
@@ -65,7 +69,9 @@ export class SimJournal {
     this.#schedule = schedule
   }
 
-  /** Fills an empty engine with what is there; returns the buckets that are whole. `skipsOldImages`: an injected bug. */
+  /**
+   * Fills an empty engine with what is there; returns the buckets that are whole. `skipsOldImages`: an injected bug.
+   */
   load(effects: Effects, skipsOldSnapshots = false): readonly number[] {
     const table = new SegmentTable()
     this.#entries.forEach(({kind, body}, i) => {

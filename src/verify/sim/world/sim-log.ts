@@ -1,7 +1,8 @@
 /**
- * The simulated disk of a data-log node, and the checks of its content. Entries become durable in order, some time after they are appended, and the others are
- * lost when the process dies. Each durable record must follow the previous one or a snapshot, so a gap is never silent. At the end, every bucket is rebuilt
- * from the log alone and compared with its master.
+ * The simulated disk of a data-log node, and the checks of its content. Entries become durable in order, some time
+ * after they are appended, and the others are lost when the process dies. Each durable record must follow the previous
+ * one or a snapshot, so a gap is never silent. At the end, every bucket is rebuilt from the log alone and compared with
+ * its master.
  */
 import {assert} from '../../../base/assert.ts'
 import {canonicalSnapshot} from '../../../core/storage/keyspace/canonical.ts'

@@ -1,6 +1,7 @@
 /**
- * The event loop of a simulated process: it decides which inputs share a turn. A node sends and writes its records at the end of a turn, so a later input of
- * the same turn meets changes that are in memory only. The busier a real process is, the more inputs each of its turns has.
+ * The event loop of a simulated process: it decides which inputs share a turn. A node sends and writes its records at
+ * the end of a turn, so a later input of the same turn meets changes that are in memory only. The busier a real process
+ * is, the more inputs each of its turns has.
  */
 import type {Schedule} from './schedule.ts'
 

@@ -1,5 +1,6 @@
 /**
- * The wall clocks of a simulated cluster. Keys expire by them, and nothing else may depend on them. The seed chooses their behaviour:
+ * The wall clocks of a simulated cluster. Keys expire by them, and nothing else may depend on them. The seed chooses
+ * their behaviour:
  *
  *   exact      they follow virtual time
  *   forward    all are set forward now and then, sometimes by an hour: keys expire early

@@ -1,4 +1,6 @@
-/** `bullmq-jobs.ts producer|worker`. An `error` event only tells of a lost connection, so it is printed and not counted. */
+/**
+ * `bullmq-jobs.ts producer|worker`. An `error` event only tells of a lost connection, so it is printed and not counted.
+ */
 import {Queue, Worker} from 'bullmq'
 import {note, produce} from '../../../e2e/applications/journal.ts'
 import {connection} from './ioredis-options.ts'

@@ -1,4 +1,7 @@
-/** `gitea-user.ts URL PASSWORD` logs in as a browser does. Each step loads a page that needs the session, and opens an issue that mentions another user. */
+/**
+ * `gitea-user.ts URL PASSWORD` logs in as a browser does. Each step loads a page that needs the session, and opens an
+ * issue that mentions another user.
+ */
 import {produce} from '../../../e2e/applications/journal.ts'
 import {waitFor} from '../../../support/wait.ts'
 

@@ -1,4 +1,6 @@
-/** Scenes with blocking commands. A woken client runs at no determined time, so it goes on with independent requests. */
+/**
+ * Scenes with blocking commands. A woken client runs at no determined time, so it goes on with independent requests.
+ */
 import {TAGS} from '../names.ts'
 import {anyRequests, independentRequests, value} from '../requests.ts'
 import {request, send, type Request, type Word} from '../step.ts'

@@ -40,7 +40,9 @@ export class RaftChecks {
   readonly #votes = new Map<string, string>()
   /** By index and term: the entry and the term before it. */
   readonly #entries = new Map<string, string>()
-  /** By index: what was applied first, in which term it was known to be committed at the latest, and the hash so far. */
+  /**
+   * By index: what was applied first, in which term it was known to be committed at the latest, and the hash so far.
+   */
   readonly #committed = new Map<number, {text: string; knownIn: number; hash: number}>()
   readonly elections: {term: number; at: number}[] = []
   /** By term: the newest moment at which its leader claims to have led. */

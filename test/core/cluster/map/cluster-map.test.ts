@@ -1,4 +1,6 @@
-/** The rule of each entry: when it holds, when it is stale, what it refuses. A line reads `epoch copies syncing target`. */
+/**
+ * The rule of each entry: when it holds, when it is stale, what it refuses. A line reads `epoch copies syncing target`.
+ */
 import {describe, expect, test} from 'vitest'
 import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {checkMap} from '../../../../src/core/cluster/map/member-loss.ts'

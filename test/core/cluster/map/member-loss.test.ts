@@ -1,4 +1,7 @@
-/** The check that tests and the simulator lean on must find what is broken. How nodes are struck is in cluster-map.test.ts. */
+/**
+ * The check that tests and the simulator lean on must find what is broken. How nodes are struck is in
+ * cluster-map.test.ts.
+ */
 import {expect, test} from 'vitest'
 import {NO_NODE} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {checkMap} from '../../../../src/core/cluster/map/member-loss.ts'

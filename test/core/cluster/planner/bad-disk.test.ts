@@ -1,4 +1,7 @@
-/** A member whose disk fails is relieved of its buckets as long as there is one with a disk that works, and stays a member. */
+/**
+ * A member whose disk fails is relieved of its buckets as long as there is one with a disk that works, and stays a
+ * member.
+ */
 import {expect, test} from 'vitest'
 import {makeIncarnation} from '../../../../src/base/feature-level.ts'
 import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'

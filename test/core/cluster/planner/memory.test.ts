@@ -1,4 +1,6 @@
-/** The planner with memory limits. Nodes report exactly what the map gives them, and every order is carried out at once. */
+/**
+ * The planner with memory limits. Nodes report exactly what the map gives them, and every order is carried out at once.
+ */
 import {expect, test, vi} from 'vitest'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {ClusterMap} from '../../../../src/core/cluster/map/cluster-map.ts'

@@ -28,7 +28,10 @@ function endBalance(map: ClusterMap): void {
   mustApply(map, {type: 'balanced', revision: map.revision})
 }
 
-/** Nodes 0 and 1, one master of the lower half, the other of the upper, both with all copies; and more nodes without any. */
+/**
+ * Nodes 0 and 1, one master of the lower half, the other of the upper, both with all copies; and more nodes without
+ * any.
+ */
 function makePair(count = 2): ClusterMap {
   const map = makeMap(count)
   addCopies(map, ALL, 1)

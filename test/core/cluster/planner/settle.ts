@@ -1,4 +1,7 @@
-/** A cluster in one call: the planner plans, the map applies, masters do what it asks, in random order and as much as they like in each round. */
+/**
+ * A cluster in one call: the planner plans, the map applies, masters do what it asks, in random order and as much as
+ * they like in each round.
+ */
 import {expect} from 'vitest'
 import {COPIES_MAX, NO_NODE} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {checkMap} from '../../../../src/core/cluster/map/member-loss.ts'
@@ -30,7 +33,10 @@ export interface SettleOptions {
   readonly formers?: () => Formers | null
 }
 
-/** Runs until the planner has nothing more to say, or for so many rounds. After each step: no bucket lost a copy that it needs. */
+/**
+ * Runs until the planner has nothing more to say, or for so many rounds. After each step: no bucket lost a copy that it
+ * needs.
+ */
 export function settle(map: ClusterMap, random: Random, {moving, roundsMax, homes, formers}: SettleOptions): Settled {
   let copied = 0
   let moved = 0
@@ -107,7 +113,10 @@ export function expectBalanced(map: ClusterMap): void {
   }
 }
 
-/** Expects that each bucket that is served has as many copies as it should have, all on usable nodes, and nothing is under way. */
+/**
+ * Expects that each bucket that is served has as many copies as it should have, all on usable nodes, and nothing is
+ * under way.
+ */
 export function expectEnoughCopies(map: ClusterMap): void {
   const wanted = map.wantedCopies()
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {

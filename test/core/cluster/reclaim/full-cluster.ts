@@ -1,4 +1,7 @@
-/** A simulated cluster of three nodes with one replica, for tests of eviction. Node 1 replicates the bucket `cache` and is master of `small`. */
+/**
+ * A simulated cluster of three nodes with one replica, for tests of eviction. Node 1 replicates the bucket `cache` and
+ * is master of `small`.
+ */
 import {expect} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {Simulation} from '../../../../src/verify/sim/simulation.ts'

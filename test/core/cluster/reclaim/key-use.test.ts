@@ -1,4 +1,7 @@
-/** What counts as use of a key: its value was read or written. To ask about the key is none, so that a cache keeps what it needs. */
+/**
+ * What counts as use of a key: its value was read or written. To ask about the key is none, so that a cache keeps what
+ * it needs.
+ */
 import {expect, test} from 'vitest'
 import {TestEngine} from '../../support.ts'
 import type {Argument} from '../../support.ts'

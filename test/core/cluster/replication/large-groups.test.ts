@@ -1,4 +1,7 @@
-/** A replica stages a large group, accepts it as a whole and applies it in steps. test/verify/sim/large-groups.test.ts has it in clusters. */
+/**
+ * A replica stages a large group, accepts it as a whole and applies it in steps. test/verify/sim/large-groups.test.ts
+ * has it in clusters.
+ */
 import {expect, test} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'

@@ -1,4 +1,7 @@
-/** What came back with a node's disk, and is not in step any more: it counts for nothing, may be gone on with, and goes when it is not wanted. */
+/**
+ * What came back with a node's disk, and is not in step any more: it counts for nothing, may be gone on with, and goes
+ * when it is not wanted.
+ */
 import {beforeEach, describe, expect, test, vi} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {Replica} from '../../../../src/core/cluster/replication/replica.ts'

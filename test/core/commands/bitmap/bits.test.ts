@@ -44,7 +44,8 @@ describe('bits', () => {
         const to = Math.max(0, end < 0 ? bits.length + end : end)
         const range = bits.slice(from, to + 1)
         const found = range.indexOf(bit)
-        // As in Redis: BITCOUNT looks at the order of two negative indexes before they are cut off at the beginning, BITPOS does not.
+        // As in Redis: BITCOUNT looks at the order of two negative indexes before they are cut off at the beginning,
+        // BITPOS does not.
         const isBackwards = start < 0 && end < 0 && start > end
         const count = isBackwards ? 0 : range.filter((one) => one === 1).length
         expect(subject.run('BITCOUNT', KEY, start, end, 'BIT')).toBe(count)

@@ -1,10 +1,16 @@
-/** How each cluster client finds the masters, by the rule in its source, on a map in which masters hold each other's replicas. */
+/**
+ * How each cluster client finds the masters, by the rule in its source, on a map in which masters hold each other's
+ * replicas.
+ */
 import {describe, expect, it} from 'vitest'
 import {ClusterStage, idOf, nodeLines, SELF_ID} from './cluster-support.ts'
 
 type SlotsEntry = [first: number, last: number, ...nodes: [host: string, port: number, id: string][]]
 
-/** 1 and 2 are masters, and have replicas of this node's first buckets, which come before their own. 3 only has a replica. */
+/**
+ * 1 and 2 are masters, and have replicas of this node's first buckets, which come before their own. 3 only has a
+ * replica.
+ */
 const stage = new ClusterStage()
 stage.join(1, 2, 3)
 stage.copy(1, '0-9,100-199')

@@ -1,4 +1,7 @@
-/** What the tools and the role of a node are told: ROLE and its kin, CLUSTER PEERS and STATE, and the view that all of it comes from. */
+/**
+ * What the tools and the role of a node are told: ROLE and its kin, CLUSTER PEERS and STATE, and the view that all of
+ * it comes from.
+ */
 import {describe, expect, it} from 'vitest'
 import fc from 'fast-check'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'

@@ -1,6 +1,6 @@
 /**
- * A node with a real cluster core, driven by hand: a cluster of one, founded at once, to which made-up members are joined by proposing
- * what they would have been the cause of. What it sends to them goes nowhere.
+ * A node with a real cluster core, driven by hand: a cluster of one, founded at once, to which made-up members are
+ * joined by proposing what they would have been the cause of. What it sends to them goes nowhere.
  */
 import {BUCKET_COUNT, HEARTBEAT_MS, PLAN_BUCKETS_MAX} from '../../../../src/constants.ts'
 import {Raft} from '../../../../src/core/cluster/consensus/raft.ts'
@@ -82,7 +82,10 @@ export class ClusterStage implements ClusterHost {
     this.apply(...members.map((n) => ({type: 'joined', member: memberInfo(n)}) as const))
   }
 
-  /** Gives a copy of these buckets of ours to a member, as the master half would report it; as many at once as the planner would order. */
+  /**
+   * Gives a copy of these buckets of ours to a member, as the master half would report it; as many at once as the
+   * planner would order.
+   */
   copy(n: number, buckets: string): void {
     const list = parseBuckets(buckets)!
     for (let i = 0; i < list.length; i += PLAN_BUCKETS_MAX) {

@@ -1,5 +1,6 @@
 /**
- * Lists against plain arrays: random commands, small steps of jobs, elements of all lengths; records replayed once and twice; memory given back.
+ * Lists against plain arrays: random commands, small steps of jobs, elements of all lengths; records replayed once and
+ * twice; memory given back.
  *
  * @module-tag scaled
  */

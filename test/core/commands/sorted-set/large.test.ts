@@ -1,5 +1,6 @@
 /**
- * Sorted sets of many members: the tree stays whole while it grows, shrinks and is moved about, and nothing takes long at once.
+ * Sorted sets of many members: the tree stays whole while it grows, shrinks and is moved about, and nothing takes long
+ * at once.
  *
  * @module-tag release
  */

@@ -1,4 +1,7 @@
-/** A plain model of sorted sets: JavaScript maps that are sorted again for each question. It knows as much of Redis as the random commands of commands.ts ask for. */
+/**
+ * A plain model of sorted sets: JavaScript maps that are sorted again for each question. It knows as much of Redis as
+ * the random commands of commands.ts ask for.
+ */
 import {error} from '../../support.ts'
 import type {Plain} from '../../support.ts'
 

@@ -1,4 +1,7 @@
-/** Random commands on streams with what the model (plain.ts) answers. So many entries that streams become large, split and join their blocks. */
+/**
+ * Random commands on streams with what the model (plain.ts) answers. So many entries that streams become large, split
+ * and join their blocks.
+ */
 import {PlainStream} from './plain.ts'
 import type {Random} from '../../../support/random.ts'
 import type {Argument, Plain, TestEngine} from '../../support.ts'

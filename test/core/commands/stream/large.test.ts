@@ -1,5 +1,6 @@
 /**
- * Streams of very many entries: no call does more than a few thousand things, and nothing stays behind. Work is counted, not timed.
+ * Streams of very many entries: no call does more than a few thousand things, and nothing stays behind. Work is
+ * counted, not timed.
  *
  * @module-tag release
  */
@@ -26,7 +27,10 @@ function expectEmpty(subject: TestEngine): void {
   expect(subject.engine.keyspace.memory.usedBytes).toBe(emptyBytes())
 }
 
-/** Runs the command step by step; no step may make more changes, write more bytes or free more blocks than this budget allows. */
+/**
+ * Runs the command step by step; no step may make more changes, write more bytes or free more blocks than this budget
+ * allows.
+ */
 function act(subject: TestEngine, ...words: Argument[]): Plain {
   const {client, engine, host} = subject
   const {dict, effects, memory} = {...engine.keyspace, effects: engine.effects}

@@ -1,5 +1,6 @@
 /**
- * Streams against a plain model, their records against themselves, and images of them that are written while they change.
+ * Streams against a plain model, their records against themselves, and images of them that are written while they
+ * change.
  *
  * @module-tag scaled
  */

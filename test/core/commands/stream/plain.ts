@@ -1,4 +1,7 @@
-/** A plain model of streams: entries in an array, groups and what is pending in maps. Ids are `<ms>-0`, so that a number stands for one. */
+/**
+ * A plain model of streams: entries in an array, groups and what is pending in maps. Ids are `<ms>-0`, so that a number
+ * stands for one.
+ */
 import type {Plain} from '../../support.ts'
 
 interface PlainPending {

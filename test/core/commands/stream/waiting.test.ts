@@ -1,4 +1,7 @@
-/** Clients that wait for entries: all of them read what comes, one consumer of a group gets it, and nobody waits for what is gone. */
+/**
+ * Clients that wait for entries: all of them read what comes, one consumer of a group gets it, and nobody waits for
+ * what is gone.
+ */
 import {expect, test} from 'vitest'
 import {Context, DONE, WAITING} from '../../../../src/core/execution/context.ts'
 import {ROLE_FOREIGN} from '../../../../src/core/cluster/replication/roles.ts'

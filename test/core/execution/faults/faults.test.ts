@@ -6,7 +6,9 @@ import {inject, untilChange} from './inject.ts'
 
 const INTERNAL = {error: expect.stringMatching(/^ERR internal error in /)}
 
-/** An engine without a replica, whose faults are expected. `recorded`: the keys of the records of the bucket of `{a}`. */
+/**
+ * An engine without a replica, whose faults are expected. `recorded`: the keys of the records of the bucket of `{a}`.
+ */
 function lone(): {t: TestEngine; exits: () => boolean; recorded: () => string[]} {
   const t = new TestEngine()
   const writer = new RecordWriter()

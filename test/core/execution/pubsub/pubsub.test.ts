@@ -1,4 +1,7 @@
-/** Publish and subscribe on one node: what subscribers are told, and when they are told nothing. The words are compared in test/compat. */
+/**
+ * Publish and subscribe on one node: what subscribers are told, and when they are told nothing. The words are compared
+ * in test/compat.
+ */
 import {describe, expect, it} from 'vitest'
 import {PUBLISH_BYTES_MAX} from '../../../../src/constants.ts'
 import {ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING} from '../../../../src/core/cluster/replication/roles.ts'

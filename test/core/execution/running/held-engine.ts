@@ -1,4 +1,6 @@
-/** An engine on which small scripts and transactions become holds, and whose records of the bucket of `{t}` are kept. */
+/**
+ * An engine on which small scripts and transactions become holds, and whose records of the bucket of `{t}` are kept.
+ */
 import {expect} from 'vitest'
 import {WAITING} from '../../../../src/core/execution/context.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'

@@ -1,6 +1,6 @@
 /**
- * The long commands on a hash of a million fields: no single call does more than a few thousand things. Work is counted, not timed;
- * `node test/core/execution/running/stalls.ts` measures.
+ * The long commands on a hash of a million fields: no single call does more than a few thousand things. Work is
+ * counted, not timed; `node test/core/execution/running/stalls.ts` measures.
  *
  * @module-tag release
  */

@@ -22,7 +22,10 @@ import type {Argument, Client, Plain} from '../../support.ts'
 
 const FIELDS = 3000
 
-/** An engine whose jobs go on in the background after their first step, with a large hash `{t}hash`; a third of it expires. */
+/**
+ * An engine whose jobs go on in the background after their first step, with a large hash `{t}hash`; a third of it
+ * expires.
+ */
 function makeEngine(fields = FIELDS): TestEngine {
   const subject = new TestEngine()
   fill(subject, '{t}hash', fields)

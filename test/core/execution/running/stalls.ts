@@ -1,7 +1,7 @@
 /**
- * How long does the loop stand still? `node test/core/execution/running/stalls.ts [fields] [budget]` runs the long commands on large values of each type and prints the
- * longest single call of `execute` and of `work`, in ms of CPU of this thread (so that a busy machine does not
- * count). Not a test: it depends on the machine.
+ * How long does the loop stand still? `node test/core/execution/running/stalls.ts [fields] [budget]` runs the long
+ * commands on large values of each type and prints the longest single call of `execute` and of `work`, in ms of CPU of
+ * this thread (so that a busy machine does not count). Not a test: it depends on the machine.
  */
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {WAITING} from '../../../../src/core/execution/context.ts'

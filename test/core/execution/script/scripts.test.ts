@@ -1,4 +1,7 @@
-/** What is kv's own about scripts: limits, buckets, turns, what is kept. What Redis has, too, is compared with it: test/lua/, test/compat/differential/. */
+/**
+ * What is kv's own about scripts: limits, buckets, turns, what is kept. What Redis has, too, is compared with it:
+ * test/lua/, test/compat/differential/.
+ */
 import {beforeEach, describe, expect, test} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {sha1} from '../../../../src/base/sha1.ts'

@@ -1,5 +1,6 @@
 /**
- * A script of random commands that is cut leaves nothing, in the keyspace or in the records; those of one that ends are one group, and give a copy the same.
+ * A script of random commands that is cut leaves nothing, in the keyspace or in the records; those of one that ends are
+ * one group, and give a copy the same.
  *
  * @module-tag scaled
  */

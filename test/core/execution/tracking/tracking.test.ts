@@ -1,4 +1,6 @@
-/** Client-side caching on one node: who is told to forget what, and when. What Redis says is compared in test/compat. */
+/**
+ * Client-side caching on one node: who is told to forget what, and when. What Redis says is compared in test/compat.
+ */
 import {describe, expect, it} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {PARKED} from '../../../../src/core/execution/context.ts'

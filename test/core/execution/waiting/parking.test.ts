@@ -1,5 +1,6 @@
 /**
- * A long command parks its keys: the rest of their bucket is served meanwhile, and all ends as if each command had run alone.
+ * A long command parks its keys: the rest of their bucket is served meanwhile, and all ends as if each command had run
+ * alone.
  *
  * @module-tag scaled
  */

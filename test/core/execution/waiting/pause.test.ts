@@ -1,4 +1,6 @@
-/** Who waits for what, and in which order they go on: CLIENT PAUSE, the hold of a stopping node, parked buckets, jobs. */
+/**
+ * Who waits for what, and in which order they go on: CLIENT PAUSE, the hold of a stopping node, parked buckets, jobs.
+ */
 import {describe, expect, it} from 'vitest'
 import {Pause, REFUSE, RUN, WAIT} from '../../../../src/core/execution/waiting/pause.ts'
 import {keyBucket} from '../../../../src/base/crc16.ts'

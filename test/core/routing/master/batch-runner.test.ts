@@ -1,4 +1,7 @@
-/** One master and the attempts that reach it. test/verify/sim/scenarios/batches.scenario.ts has the cases that need a cluster. */
+/**
+ * One master and the attempts that reach it. test/verify/sim/scenarios/batches.scenario.ts has the cases that need a
+ * cluster.
+ */
 import {expect, test, vi} from 'vitest'
 import {tagBucket} from '../../../../src/base/database-tag.ts'
 import {RECEIPT_MS, RECEIPT_REPLY_BYTES_MAX, RECEIPT_REPLY_MS} from '../../../../src/constants.ts'
@@ -39,7 +42,10 @@ class Master extends Stage {
     return client
   }
 
-  /** Over a new connection. Unless the options say otherwise, it is the first attempt of the first batch, and all requests may write. */
+  /**
+   * Over a new connection. Unless the options say otherwise, it is the first attempt of the first batch, and all
+   * requests may write.
+   */
   send(lines: readonly string[], {user = 'default', ...fields}: Options = {}): Client {
     const client = this.connect()
     const source = {

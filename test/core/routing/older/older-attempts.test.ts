@@ -1,4 +1,7 @@
-/** Without batches: how often a request is sent again when its masters are lost, one after the other. The masters are scripted. */
+/**
+ * Without batches: how often a request is sent again when its masters are lost, one after the other. The masters are
+ * scripted.
+ */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'

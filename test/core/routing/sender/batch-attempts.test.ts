@@ -8,7 +8,10 @@ import type {Dispatch} from '../../../../src/core/routing/outgoing/dispatch.ts'
 import type {MasterStream} from '../../../../src/core/routing/outgoing/master-stream.ts'
 import type {Carrier} from '../../../../src/tunnel/stream.ts'
 
-/** A read loses its stream, and its bucket then has a new epoch, once for each element: whether the entry node was cut off at the time. */
+/**
+ * A read loses its stream, and its bucket then has a new epoch, once for each element: whether the entry node was cut
+ * off at the time.
+ */
 function isSpentAfter(losses: readonly boolean[]): boolean {
   const map = {epoch: [1], injectedBugs: new Set()}
   const roles = {isCutOff: false}

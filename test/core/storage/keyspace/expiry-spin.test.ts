@@ -1,4 +1,7 @@
-/** Regression: a second that is full of nodes which are not due yet must not keep the background work busy (seed -236820860). */
+/**
+ * Regression: a second that is full of nodes which are not due yet must not keep the background work busy (seed
+ * -236820860).
+ */
 import {expect, test} from 'vitest'
 import {TestEngine} from '../../support.ts'
 

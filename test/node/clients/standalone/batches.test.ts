@@ -1,4 +1,7 @@
-/** KVBATCH on both client ports, with users and real sockets. test/verify/sim/scenarios/outside.scenario.ts has the cases in which nodes are lost. */
+/**
+ * KVBATCH on both client ports, with users and real sockets. test/verify/sim/scenarios/outside.scenario.ts has the
+ * cases in which nodes are lost.
+ */
 import {afterAll, beforeAll, describe, expect, onTestFinished, test, vi} from 'vitest'
 import {ReceiptTable} from '../../../../src/core/storage/receipts/receipt-table.ts'
 import {BatchHeader} from '../../../../src/protocol/batch-header.ts'

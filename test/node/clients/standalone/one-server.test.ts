@@ -1,6 +1,6 @@
 /**
- * What the standalone port does for the whole cluster and a single redis-server cannot show: settings that a node refuses, restarts, nodes that are gone.
- * The rest is in compat/differential/several-nodes.test.ts.
+ * What the standalone port does for the whole cluster and a single redis-server cannot show: settings that a node
+ * refuses, restarts, nodes that are gone. The rest is in compat/differential/several-nodes.test.ts.
  *
  * @module-tag release
  */

@@ -80,7 +80,8 @@ describe('losing a memory', () => {
 
 test('places that are calm can all talk to each other, and a majority is not sacrificed for a few', () => {
   const names = ['a', 'b', 'c', 'd', 'e']
-  expect([...calmPlaces({up: names, disturbed: [['a', 'b'], ['a', 'c'], ['a', 'd']]})]).toEqual(['b', 'c', 'd', 'e']) // prettier-ignore
+  // prettier-ignore
+  expect([...calmPlaces({up: names, disturbed: [['a', 'b'], ['a', 'c'], ['a', 'd']]})]).toEqual(['b', 'c', 'd', 'e'])
   const name = fc.constantFrom(...names)
   fc.assert(
     fc.property(fc.uniqueArray(name), fc.array(fc.tuple(name, name), {maxLength: 12}), (up, disturbed) => {

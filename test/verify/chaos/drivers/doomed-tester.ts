@@ -1,6 +1,6 @@
 /**
- * A tester that is going to be killed: `node doomed-tester.ts FOLDER` starts two processes, stops one of them with SIGSTOP, and says their pids and the guardian's as
- * JSON. Then it waits for its end.
+ * A tester that is going to be killed: `node doomed-tester.ts FOLDER` starts two processes, stops one of them with
+ * SIGSTOP, and says their pids and the guardian's as JSON. Then it waits for its end.
  */
 import {readdirSync, readFileSync} from 'node:fs'
 import {Processes} from '../../../../src/verify/chaos/drivers/processes.ts'

@@ -1,5 +1,6 @@
 /**
- * A process that hangs at its start or at its end does not hold the tester up, and one that cannot start again counts as a crash.
+ * A process that hangs at its start or at its end does not hold the tester up, and one that cannot start again counts
+ * as a crash.
  *
  * @module-tag release
  */

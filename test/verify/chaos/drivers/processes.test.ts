@@ -1,5 +1,6 @@
 /**
- * No process survives its tester, whatever happens to it; what survives a tester and its guardian is found by the next run, and nothing else is touched.
+ * No process survives its tester, whatever happens to it; what survives a tester and its guardian is found by the next
+ * run, and nothing else is touched.
  *
  * @module-tag ci
  */

@@ -1,4 +1,5 @@
-// Measures a report from within the page, in the browser: what sticks out, and how well text can be read. Leaves what it found as the page's only text, as JSON.
+// Measures a report from within the page, in the browser: what sticks out, and how well text can be read. Leaves what
+// it found as the page's only text, as JSON.
 
 /** The relative luminance of WCAG 2 of a colour as the browser computed it. */
 function light(color) {

@@ -1,6 +1,8 @@
 /**
- * The report in a real browser, Debian's chromium without a window: nothing is refused or wrong on its console, nothing sticks out of the page or of a picture, and its text can be
- * read, in light and in dark, on a wide screen and on a narrow one. A probe at the end of the page (probe.js) measures; the page's own policy, which forbids that, is taken out for it.
+ * The report in a real browser, Debian's chromium without a window: nothing is refused or wrong on its console, nothing
+ * sticks out of the page or of a picture, and its text can be read, in light and in dark, on a wide screen and on a
+ * narrow one. A probe at the end of the page (probe.js) measures; the page's own policy, which forbids that, is taken
+ * out for it.
  *
  * @module-tag release
  */

@@ -1,6 +1,7 @@
 /**
- * A backup and a restore, each with the loss of a master in the middle. The operator here sends what `kv backup` and `kv restore` send. The restore replaces
- * all data of the cluster, so the simulation's last reads check it against the whole history.
+ * A backup and a restore, each with the loss of a master in the middle. The operator here sends what `kv backup` and
+ * `kv restore` send. The restore replaces all data of the cluster, so the simulation's last reads check it against the
+ * whole history.
  */
 import {formatBuckets, parseBuckets} from '../../../../src/base/bucket-ranges.ts'
 import {BucketDigest} from '../../../../src/core/storage/keyspace/bucket-digest.ts'
@@ -49,7 +50,10 @@ class Operator {
     return this.#stage.node(Math.max(0, this.#stage.nodeOf(this.#stage.map.master[bucket]!)))
   }
 
-  /** Undefined: there was no reply in time, and the connection is given up. `meanwhile` runs while the request is on its way. */
+  /**
+   * Undefined: there was no reply in time, and the connection is given up. `meanwhile` runs while the request is on its
+   * way.
+   */
   *send(node: SimNode, args: Argument[], meanwhile = (): unknown => undefined): Steps<Reply | undefined> {
     const stage = this.#stage
     const session =
@@ -101,7 +105,10 @@ class Operator {
     return isCurrent && this.#sources.size === this.#stage.sim.bucketsInPlay.length
   }
 
-  /** Goes on until the masters confirm a cut. The store must then equal what they had while all of them held their writes. */
+  /**
+   * Goes on until the masters confirm a cut. The store must then equal what they had while all of them held their
+   * writes.
+   */
   *finishBackup(): Steps<void> {
     const {sim} = this.#stage
     for (let i = 0; i < TRIES; i++) {

@@ -1,4 +1,7 @@
-/** Busy is not dead: the cluster waits for a node whose watchdog sends notices, but only so long, and only while they come. */
+/**
+ * Busy is not dead: the cluster waits for a node whose watchdog sends notices, but only so long, and only while they
+ * come.
+ */
 import {makeBusy, sendFalseNotices} from '../../../../src/verify/sim/faults/busy.ts'
 import {OPTIONS} from './batches.scenario.ts'
 import {Route} from './route.ts'

@@ -79,7 +79,10 @@ function* divergedTail(stage: Stage): Script {
   yield* served(stage)
 }
 
-/** The new master has the bucket in its memory, and the old one drops it. Nobody writes: what is lost was there for long. */
+/**
+ * The new master has the bucket in its memory, and the old one drops it. Nobody writes: what is lost was there for
+ * long.
+ */
 function* movedAway(stage: Stage): Script {
   const {bucket, others} = stage.cast()
   const target = others[0]!
@@ -237,7 +240,9 @@ const SCENARIOS: readonly Scenario[] = [
   },
 ]
 
-/** Clocks are right: what ends while nobody runs would not have ended for whoever comes back with its clock set back. */
+/**
+ * Clocks are right: what ends while nobody runs would not have ended for whoever comes back with its clock set back.
+ */
 export const disks = SCENARIOS.map((scenario) => ({
   ...scenario,
   options: {...scenario.options, clocks: 'exact' as const},

@@ -1,4 +1,7 @@
-/** A master dies, and at each step of what follows another node is lost as well: the next master, the other copy, or the leader. */
+/**
+ * A master dies, and at each step of what follows another node is lost as well: the next master, the other copy, or the
+ * leader.
+ */
 import {NO_NODE} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {ROLE_WAITING} from '../../../../src/core/cluster/replication/roles.ts'
 import {LOSSES} from '../../../../src/verify/sim/faults/outages.ts'
@@ -53,7 +56,10 @@ function* masterComesBack(stage: Stage, name: FailoverStep, loss: Loss): Script 
   yield stage.must('it is served', () => stage.isServedWithout(bucket, []), SERVED_MS)
 }
 
-/** One of three dies for good, and all of its masters go to one node, which has the copies. After that the two that are left share them evenly. */
+/**
+ * One of three dies for good, and all of its masters go to one node, which has the copies. After that the two that are
+ * left share them evenly.
+ */
 function* deathForGood(stage: Stage, isLeader: boolean): Script {
   const victim = isLeader ? stage.leader : [0, 1, 2].find((i) => i !== stage.leader)!
   const [successor, other] = [0, 1, 2].filter((i) => i !== victim) as [number, number]

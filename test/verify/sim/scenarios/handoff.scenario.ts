@@ -1,4 +1,7 @@
-/** A node is lost at each step of a bucket's move: the source, the target, another copy or the leader; killed, wiped, stopped or cut off. */
+/**
+ * A node is lost at each step of a bucket's move: the source, the target, another copy or the leader; killed, wiped,
+ * stopped or cut off.
+ */
 import {ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from '../../../../src/core/cluster/replication/roles.ts'
 import {LOSSES} from '../../../../src/verify/sim/faults/outages.ts'
 import {AWAY_MS, SERVED_MS, VERBS} from './words.ts'

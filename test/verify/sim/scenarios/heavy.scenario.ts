@@ -1,4 +1,7 @@
-/** A link breaks under the copy of a heavy bucket, while clients write to it: the bytes on the wire show whether the copy goes on or begins again. */
+/**
+ * A link breaks under the copy of a heavy bucket, while clients write to it: the bytes on the wire show whether the
+ * copy goes on or begins again.
+ */
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {MESSAGE_SERVING} from '../../../../src/core/cluster/peer/message.ts'
 import {SimClient} from '../../../../src/verify/sim/sim-client.ts'

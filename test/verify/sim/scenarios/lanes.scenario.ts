@@ -1,4 +1,6 @@
-/** The hard runs of lanes. spread.scenario.ts names the keys, and has the runs in which a master dies under a pipeline. */
+/**
+ * The hard runs of lanes. spread.scenario.ts names the keys, and has the runs in which a master dies under a pipeline.
+ */
 import {SETTLE_MS} from './route.ts'
 import {SPREAD, check, open} from './spread.scenario.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'

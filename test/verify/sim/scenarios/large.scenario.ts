@@ -1,4 +1,7 @@
-/** Large values and groups travel in parts and are applied in steps, while nodes die and buckets move. The thresholds are lowered, so that some KB are large. */
+/**
+ * Large values and groups travel in parts and are applied in steps, while nodes die and buckets move. The thresholds
+ * are lowered, so that some KB are large.
+ */
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {LEVEL_PARTS} from '../../../../src/core/cluster/peer/message.ts'
 import {SimClient} from '../../../../src/verify/sim/sim-client.ts'

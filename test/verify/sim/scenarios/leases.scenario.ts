@@ -1,4 +1,7 @@
-/** A crash is noticed by its refused connections, and costs one lease. A refusal proves nothing, and no change of the lease lets two nodes serve a bucket. */
+/**
+ * A crash is noticed by its refused connections, and costs one lease. A refusal proves nothing, and no change of the
+ * lease lets two nodes serve a bucket.
+ */
 import {FEATURE_LEVEL, LEVEL_FIRST, levelOf} from '../../../../src/base/feature-level.ts'
 import {FAILURE_TIMEOUT_MS, LEASE_MS_DEFAULT, LEASE_MS_MAX} from '../../../../src/constants.ts'
 import {SLOW_TRIP_KEPT_MS} from '../../../../src/core/cluster/membership/leases.ts'

@@ -21,7 +21,10 @@ const STEPS = {
 } as const
 type LeaveStep = keyof typeof STEPS
 const VICTIMS = ['leaver', 'receiver', 'leader'] as const
-/** Not wiped: while a node leaves voters become fewer step by step, and each step needs the disks of those that are left. */
+/**
+ * Not wiped: while a node leaves voters become fewer step by step, and each step needs the disks of those that are
+ * left.
+ */
 const LOSSES_HERE: readonly Loss[] = ['kill', 'pause', 'cut']
 
 function receiverOf(stage: Stage, leaver: number): number {

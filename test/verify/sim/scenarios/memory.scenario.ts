@@ -1,4 +1,7 @@
-/** Nodes are nearly full. After every event the simulation checks that none is over its limit or has evicted a key, unless a scenario expects it. */
+/**
+ * Nodes are nearly full. After every event the simulation checks that none is over its limit or has evicted a key,
+ * unless a scenario expects it.
+ */
 import {NO_NODE} from '../../../../src/core/cluster/map/layout.ts'
 import {usedBytes} from '../../../../src/verify/sim/world/full-memory.ts'
 import {SERVED_MS} from './words.ts'

@@ -1,4 +1,7 @@
-/** Orders of operators are carried out whatever else is under way: every bucket of the workload shall go to one node, far more than its share. */
+/**
+ * Orders of operators are carried out whatever else is under way: every bucket of the workload shall go to one node,
+ * far more than its share.
+ */
 import {encodeCommand} from '../../../support/raw-connection.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'
@@ -38,7 +41,9 @@ function fetch(stage: Stage, bucket: number, answered: (answer: string) => void)
   stage.node(TARGET).request([encodeCommand(words)], (reply) => answered(reply?.toString() ?? 'no answer'))
 }
 
-/** The leader is neither the target nor a node whose buckets are asked for, or its death would take the order with it. */
+/**
+ * The leader is neither the target nor a node whose buckets are asked for, or its death would take the order with it.
+ */
 function* order(stage: Stage, name: string, isFetched: boolean): Script {
   if (stage.leader === TARGET) {
     const {raft} = stage.node(TARGET).cluster
@@ -81,7 +86,8 @@ function* order(stage: Stage, name: string, isFetched: boolean): Script {
 export const orders: readonly Scenario[] = [true, false].flatMap((isFetched) =>
   Object.keys(MEANWHILE).map((name) => ({
     name: `buckets are ${isFetched ? 'fetched' : 'sent'}, and ${name}`,
-    // A key whose life ends while its master is dead lives on if the wall clock is then set back, and the checker cannot know that.
+    // A key whose life ends while its master is dead lives on if the wall clock is then set back, and the checker
+    // cannot know that.
     options: {buckets: 12, keys: 16, clocks: 'exact'},
     script: (stage: Stage) => order(stage, name, isFetched),
   })),

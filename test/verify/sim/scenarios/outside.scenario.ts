@@ -1,4 +1,6 @@
-/** The batch of a sender outside the cluster runs once, whether the sender loses its own node or the master behind it. */
+/**
+ * The batch of a sender outside the cluster runs once, whether the sender loses its own node or the master behind it.
+ */
 import {LEVEL_RECEIPTS} from '../../../../src/base/feature-level.ts'
 import {ERR_SPENT, ERR_OUTCOME_UNKNOWN, HELLO_REQUEST} from '../../../../src/protocol/kvbatch.ts'
 import {encode} from '../../../../src/verify/sim/sim-client.ts'

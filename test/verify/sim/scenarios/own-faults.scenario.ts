@@ -1,5 +1,6 @@
 /**
- * Faults of our own that the model of the protocol found (test/verify/model/handoff.pml), as scenarios. All are mended; each scenario failed before.
+ * Faults of our own that the model of the protocol found (test/verify/model/handoff.pml), as scenarios. All are mended;
+ * each scenario failed before.
  */
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {ROLE_FOREIGN, ROLE_WAITING} from '../../../../src/core/cluster/replication/roles.ts'
@@ -165,8 +166,8 @@ function* lostAnswer(stage: Stage): Script {
 }
 
 /**
- * A copy is late and taken out; its master acknowledges without it. The third voter agreed to that, and loses its disk; then the master is cut off. Under its old
- * id the third one would elect the late copy, whose map still has it in sync.
+ * A copy is late and taken out; its master acknowledges without it. The third voter agreed to that, and loses its disk;
+ * then the master is cut off. Under its old id the third one would elect the late copy, whose map still has it in sync.
  */
 function* forgetfulVoter(stage: Stage): Script {
   const {bucket, source, copies, leader} = stage.cast()

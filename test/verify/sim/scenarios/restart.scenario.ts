@@ -1,4 +1,7 @@
-/** A process dies and another takes its place: before anybody noticed, while it is declared down, while its buckets fail over, twice in a row, with an empty disk. */
+/**
+ * A process dies and another takes its place: before anybody noticed, while it is declared down, while its buckets fail
+ * over, twice in a row, with an empty disk.
+ */
 import {ROLE_WAITING} from '../../../../src/core/cluster/replication/roles.ts'
 import {SERVED_MS} from './words.ts'
 import type {Loss} from '../../../../src/verify/sim/faults/outages.ts'

@@ -1,4 +1,7 @@
-/** A sender outside the cluster for scenarios. It does step by step what `kv proxy` does, so that a script can interfere between its attempts. */
+/**
+ * A sender outside the cluster for scenarios. It does step by step what `kv proxy` does, so that a script can interfere
+ * between its attempts.
+ */
 import {isDeepStrictEqual} from 'node:util'
 import {SentBatch, type AttemptFlags} from '../../../../src/client/routing/sent-batch.ts'
 import {HELLO_REQUEST, parseHello, type HandBack} from '../../../../src/protocol/kvbatch.ts'
@@ -97,7 +100,10 @@ export class Sender {
     this.line.write(this.attempt())
   }
 
-  /** Reads the replies to the attempt under way, and sends further ones until all requests are answered. The last replies must be these. */
+  /**
+   * Reads the replies to the attempt under way, and sends further ones until all requests are answered. The last
+   * replies must be these.
+   */
   *expect(...wanted: Reply[]): Script {
     const {stage} = this.#route
     const deadline = stage.sim.schedule.now + SERVED_MS

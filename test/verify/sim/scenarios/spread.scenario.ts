@@ -1,4 +1,6 @@
-/** Each part of a request to the spread database runs once, whichever of its masters or its own node the sender loses. */
+/**
+ * Each part of a request to the spread database runs once, whichever of its masters or its own node the sender loses.
+ */
 import {tagBucket} from '../../../../src/base/database-tag.ts'
 import {DATABASE_PATIENCE_MS, FAILURE_TIMEOUT_MS} from '../../../../src/constants.ts'
 import {statusOf} from '../../../../src/core/commands/internal/proxy-commands.ts'

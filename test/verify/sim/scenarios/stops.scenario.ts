@@ -1,4 +1,7 @@
-/** Planned stops with disks: a restart moves no data, a stop of all nodes keeps every copy, and the last copy of a bucket is never erased. */
+/**
+ * Planned stops with disks: a restart moves no data, a stop of all nodes keeps every copy, and the last copy of a
+ * bucket is never erased.
+ */
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {formatBuckets} from '../../../../src/base/bucket-ranges.ts'
 import {NO_NODE} from '../../../../src/core/cluster/map/layout.ts'

@@ -24,7 +24,10 @@ function ask(stage: Stage, i: number, words: readonly string[]): {reply: string 
   return asked
 }
 
-/** The disks of both copies hang in a sync; the master dies, a client reads at the other one, and then all lose their power. */
+/**
+ * The disks of both copies hang in a sync; the master dies, a client reads at the other one, and then all lose their
+ * power.
+ */
 function* seenAndGone(stage: Stage): Script {
   const {bucket, source, copies} = stage.cast()
   const successor = copies[0]!
@@ -71,7 +74,9 @@ function* heardNotKept(stage: Stage): Script {
   yield stage.wait(SEEN_MS)
 }
 
-/** All processes die, and a copy loses its last changes with its power; who had them goes on, and dies again at once. */
+/**
+ * All processes die, and a copy loses its last changes with its power; who had them goes on, and dies again at once.
+ */
 function* lessIsNoHeir(stage: Stage): Script {
   const {bucket, source, copies} = stage.cast()
   const [copy] = copies as [number]

@@ -1,4 +1,6 @@
-/** Two versions of kv in one cluster: what the older one does not know, and a level that rises only when all know it. */
+/**
+ * Two versions of kv in one cluster: what the older one does not know, and a level that rises only when all know it.
+ */
 import {FEATURE_LEVEL, LEVEL_FIRST, levelOf} from '../../../../src/base/feature-level.ts'
 import {OP_PART_SET} from '../../../../src/record/op.ts'
 import {makeRecord, writeRecord} from '../../../record/make.ts'

@@ -1,10 +1,11 @@
 /**
- * Applies the records that a replica has accepted. Most are applied at once. A large message is logged and acknowledged first and then
- * applied in steps, because applying it in one turn would stall every bucket on the link. Later records of its bucket queue behind it.
+ * Applies the records that a replica has accepted. Most are applied at once. A large message is logged and acknowledged
+ * first and then applied in steps, because applying it in one turn would stall every bucket on the link. Later records
+ * of its bucket queue behind it.
  *
- * The bucket's position (epoch and seq) advances when a record is accepted, since that is what the replica has acknowledged. So AGREE,
- * WHERE and the log need not wait. Only the keys lag behind. Until they catch up the bucket is listed in `Keyspace.unfinished`, and it is
- * not served, read or put into a snapshot.
+ * The bucket's position (epoch and seq) advances when a record is accepted, since that is what the replica has
+ * acknowledged. So AGREE, WHERE and the log need not wait. Only the keys lag behind. Until they catch up the bucket is
+ * listed in `Keyspace.unfinished`, and it is not served, read or put into a snapshot.
  */
 import {assert} from '../../../../base/assert.ts'
 import {LINK_BUFFER_BYTES_MAX, LOG_ENTRY_BYTES_MAX} from '../../../../constants.ts'

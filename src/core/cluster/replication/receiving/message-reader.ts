@@ -1,4 +1,7 @@
-/** Reads the records of a message from a master. It skips the CRCs of the frames, because the connection has checked its own over the same bytes. */
+/**
+ * Reads the records of a message from a master. It skips the CRCs of the frames, because the connection has checked its
+ * own over the same bytes.
+ */
 import {assert} from '../../../../base/assert.ts'
 import {RecordCursor, RecordPicker, walkSealed} from '../../../../record/codec.ts'
 

@@ -1,9 +1,10 @@
 /**
- * Gathers the parts of large messages (peer/lanes.ts), one message for each bucket. Nothing of a message is applied or logged before
- * its last part is here, so a master that dies midway leaves no trace.
+ * Gathers the parts of large messages (peer/lanes.ts), one message for each bucket. Nothing of a message is applied or
+ * logged before its last part is here, so a master that dies midway leaves no trace.
  *
- * Each frame is checked as soon as it is complete. The last part then costs no more than the others, and the replica can accept or
- * refuse the whole message before it acknowledges that part. The connection has already checked the bytes against its own CRC.
+ * Each frame is checked as soon as it is complete. The last part then costs no more than the others, and the replica
+ * can accept or refuse the whole message before it acknowledges that part. The connection has already checked the bytes
+ * against its own CRC.
  */
 import {assert} from '../../../../base/assert.ts'
 import {frameEnd} from '../../../../record/batch.ts'

@@ -1,6 +1,7 @@
 /**
- * DBSCAN, a master's share of a SCAN of the spread database. It goes on from the cursor's bucket for as long as this node serves the next one. Its reply is
- * that of SCAN with a third element: how much of COUNT is left for the next master.
+ * DBSCAN, a master's share of a SCAN of the spread database. It goes on from the cursor's bucket for as long as this
+ * node serves the next one. Its reply is that of SCAN with a third element: how much of COUNT is left for the next
+ * master.
  */
 import {SPREAD_TAG, ownerOf} from '../../../../base/spread.ts'
 import {BUCKET_COUNT} from '../../../../constants.ts'

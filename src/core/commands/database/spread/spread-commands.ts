@@ -1,7 +1,8 @@
 /**
  * The internal commands of the spread database (base/spread.ts). `kv database spread` sends these to the cluster port:
  *
- *   KVSPREAD index phase             takes the database to this phase, or with `none` gives up. A request that is sent again changes nothing
+ *   KVSPREAD index phase             takes the database to this phase, or with `none` gives up. A request that is sent
+ *                                    again changes nothing
  *   KVSPREADKEYS key COUNT           counts the old keys, whose bucket `key` names, once no write to them is under way
  *   KVSPREADKEYS key CLEAR           deletes them all
  *   KVSPREADKEYS key DROP [key ...]  deletes these keys of one bucket
@@ -10,7 +11,8 @@
  *   KVSPREADPUT key records          as KVLOAD with REPLACE
  *   KVSPREADPUT key expiry payload   as RESTORE with REPLACE and ABSTTL
  *
- * Each works only in its phases. So a process that was frozen cannot overwrite what clients have written since another one finished.
+ * Each works only in its phases. So a process that was frozen cannot overwrite what clients have written since another
+ * one finished.
  */
 import {parseBuckets} from '../../../../base/bucket-ranges.ts'
 import {tagBucket, tagPrefix} from '../../../../base/database-tag.ts'

@@ -1,4 +1,7 @@
-/** DBSIZE, SCAN, KEYS, RANDOMKEY, WAIT and WAITAOF on the spread database. The client's node asks the masters, and adds up their answers. */
+/**
+ * DBSIZE, SCAN, KEYS, RANDOMKEY, WAIT and WAITAOF on the spread database. The client's node asks the masters, and adds
+ * up their answers.
+ */
 import {BUCKET_COUNT} from '../../../../constants.ts'
 import {ERR_NO_MASTER} from '../../../../protocol/kvbatch.ts'
 import {arrayElements, isErrorReply} from '../../../../resp/reply-elements.ts'
@@ -85,7 +88,10 @@ interface Step {
   readonly count: number
 }
 
-/** Sends DBSCAN after DBSCAN. `take` gets the reply of each, with its keys in RESP, and returns the next step or null. An error is the command's answer. */
+/**
+ * Sends DBSCAN after DBSCAN. `take` gets the reply of each, with its keys in RESP, and returns the next step or null.
+ * An error is the command's answer.
+ */
 function walk(
   {engine, session}: Context,
   answer: LateReply,
@@ -108,7 +114,10 @@ function walk(
   step(first)
 }
 
-/** For WAIT and WAITAOF: each master waits for its own buckets, and the lowest counts are the answer. False: this node is to do that for its buckets. */
+/**
+ * For WAIT and WAITAOF: each master waits for its own buckets, and the lowest counts are the answer. False: this node
+ * is to do that for its buckets.
+ */
 export function waitsOnMasters(c: Context): boolean {
   const {engine, session} = c
   const {forwarding} = engine.databases

@@ -1,6 +1,6 @@
 /**
- * The payload of FUNCTION DUMP and FUNCTION RESTORE, in Redis' format, which has only the sources. Below feature level 7 FUNCTION DUMP returns the format of kv
- * 0.6: the catalog's JSON (record/catalog.ts) and its CRC32, little-endian.
+ * The payload of FUNCTION DUMP and FUNCTION RESTORE, in Redis' format, which has only the sources. Below feature level
+ * 7 FUNCTION DUMP returns the format of kv 0.6: the catalog's JSON (record/catalog.ts) and its CRC32, little-endian.
  */
 import {crc32} from 'node:zlib'
 import {LEVEL_RDB} from '../../../../base/feature-level.ts'
@@ -35,8 +35,8 @@ export function dumpLibraries({engine}: Context): Buffer {
 }
 
 /**
- * The libraries of the payload that is argument 2. Each source must run, to tell its functions, and all together may take longer than a node may be silent. So this
- * may park the request and return null. Throws a Refusal.
+ * The libraries of the payload that is argument 2. Each source must run, to tell its functions, and all together may
+ * take longer than a node may be silent. So this may park the request and return null. Throws a Refusal.
  */
 export function librariesToRestore(c: Context): readonly StoredLibrary[] | null {
   const {session, engine} = c

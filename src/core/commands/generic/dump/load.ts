@@ -1,8 +1,10 @@
 /**
- * KVLOAD key KEEP|REPLACE records: how `kv import` writes many keys of one bucket with one request. Internal. `key` is the first of them.
+ * KVLOAD key KEEP|REPLACE records: how `kv import` writes many keys of one bucket with one request. Internal. `key` is
+ * the first of them.
  *
- * The records are frames (record/batch.ts). A key begins with its SET, or with a DELETE that its parts follow. With KEEP, a key that exists then stays as it is, and
- * the reply counts it. The first key may have begun in an earlier request; then it must exist. All of them are absolute, so a request may be sent again.
+ * The records are frames (record/batch.ts). A key begins with its SET, or with a DELETE that its parts follow. With
+ * KEEP, a key that exists then stays as it is, and the reply counts it. The first key may have begun in an earlier
+ * request; then it must exist. All of them are absolute, so a request may be sent again.
  */
 import {keyBucket} from '../../../../base/crc16.ts'
 import {isReceiptKey} from '../../../../base/receipt-key.ts'

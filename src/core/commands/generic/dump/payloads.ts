@@ -1,4 +1,6 @@
-/** The two forms of payload that RESTORE takes, as the changes that build their value. The bytes may come from anywhere. */
+/**
+ * The two forms of payload that RESTORE takes, as the changes that build their value. The bytes may come from anywhere.
+ */
 import {RdbError} from '../../../../rdb/format.ts'
 import {RdbInput} from '../../../../rdb/input.ts'
 import {FOOT_BYTES, checkFoot} from '../../../../rdb/payload.ts'
@@ -21,7 +23,10 @@ export interface Payload {
   readonly errorIfMalformed: string
   /** Returns the error if the version or a checksum is wrong, else null. */
   verify(): Steps<string | null>
-  /** After `verify`: gives `change` to `visit` with each part, and keeps its key. A step yields the number of its parts. Returns an error, or null. */
+  /**
+   * After `verify`: gives `change` to `visit` with each part, and keeps its key. A step yields the number of its parts.
+   * Returns an error, or null.
+   */
   read(change: Change, visit: PartVisitor): Steps<string | null>
 }
 

@@ -1,4 +1,7 @@
-/** Dumps a value in kv's own form (record/payload.ts): for MOVE and COPY between nodes, and for DUMP while the cluster may have nodes of kv 0.6. */
+/**
+ * Dumps a value in kv's own form (record/payload.ts): for MOVE and COPY between nodes, and for DUMP while the cluster
+ * may have nodes of kv 0.6.
+ */
 import {Change, NO_EXPIRY, RecordWriter} from '../../../../record/codec.ts'
 import {isLarge} from '../../../storage/keyspace/node.ts'
 import {payloadCrc, payloadFoot} from '../../../../record/payload.ts'
@@ -11,7 +14,10 @@ import type {Job} from '../../../execution/waiting/parking.ts'
 import type {PartVisitor} from '../../../storage/types/type.ts'
 
 const CRLF = Buffer.from('\r\n')
-/** Frames are taken from the writer when they have so many bytes: always at the same records, however the job is stepped. */
+/**
+ * Frames are taken from the writer when they have so many bytes: always at the same records, however the job is
+ * stepped.
+ */
 const FRAMES_BYTES = 64 * 1024
 
 /** Of the key that is argument 1. */

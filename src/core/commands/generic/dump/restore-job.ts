@@ -1,4 +1,7 @@
-/** RESTORE as a job. It checks all of the payload, then builds the value, and only then puts it in place. So it is atomic, however long it takes. */
+/**
+ * RESTORE as a job. It checks all of the payload, then builds the value, and only then puts it in place. So it is
+ * atomic, however long it takes.
+ */
 import {SHARED_READ_BYTES} from '../../../../constants.ts'
 import {NO_EXPIRY} from '../../../../record/codec.ts'
 import {EVENT_GENERIC} from '../../../storage/changes/events.ts'

@@ -1,4 +1,7 @@
-/** A pattern of BY or GET. Its first `*` stands for the element, a following `->field` names a field of a hash, and `#` alone is the element itself. */
+/**
+ * A pattern of BY or GET. Its first `*` stands for the element, a following `->field` names a field of a hash, and `#`
+ * alone is the element itself.
+ */
 import {keyBucket} from '../../../../base/crc16.ts'
 import {KEY_BYTES_MAX} from '../../../../constants.ts'
 import {EVENT_MISS} from '../../../storage/changes/events.ts'
@@ -47,7 +50,10 @@ export class Pattern {
     return this.#text.length
   }
 
-  /** All keys that it forms lie in the command's bucket. As in Valkey, no special character of a glob may come before the end of the hash tag. */
+  /**
+   * All keys that it forms lie in the command's bucket. As in Valkey, no special character of a glob may come before
+   * the end of the hash tag.
+   */
   get staysInBucket(): boolean {
     const text = this.#text
     const open = text.indexOf('{')
@@ -74,12 +80,18 @@ export class Pattern {
     return hashes.expireAt > this.#now ? hashes.bytes.subarray(hashes.offset, hashes.offset + hashes.length) : null
   }
 
-  /** Why the spread database has no keys with such names, or null. It is asked of a pattern that stays in the bucket, whose hash tag is fixed. */
+  /**
+   * Why the spread database has no keys with such names, or null. It is asked of a pattern that stays in the bucket,
+   * whose hash tag is fixed.
+   */
   get refusal(): string | null {
     return this.#spread && nameRefusal(this.#spread, this.#text)
   }
 
-  /** As `Context.lookupRead`, but a key whose time has come is left to expiry: the job may be in the middle of its own records. */
+  /**
+   * As `Context.lookupRead`, but a key whose time has come is left to expiry: the job may be in the middle of its own
+   * records.
+   */
   #find(key: Buffer): number {
     const {keyspace, effects, stats, roles} = this.#engine
     const node = keyspace.find(this.#bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)

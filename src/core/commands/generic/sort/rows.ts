@@ -1,4 +1,7 @@
-/** Stores copies of many byte strings, by index, in a few buffers. Millions of objects would cause garbage collection pauses. */
+/**
+ * Stores copies of many byte strings, by index, in a few buffers. Millions of objects would cause garbage collection
+ * pauses.
+ */
 const CHUNK_BYTES_MIN = 1024
 const CHUNK_BYTES_MAX = 1 << 20
 /** Longer rows are compared by a call into the runtime. */

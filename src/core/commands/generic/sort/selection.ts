@@ -1,4 +1,7 @@
-/** The elements that SORT returns, in order. They are copied from a list, set or sorted set, weighted, sorted and cut to LIMIT. */
+/**
+ * The elements that SORT returns, in order. They are copied from a list, set or sorted set, weighted, sorted and cut to
+ * LIMIT.
+ */
 import {TYPE_LIST, TYPE_SET, typeOf} from '../../../storage/keyspace/node.ts'
 import {limitOf} from '../../sorted-set/score.ts'
 import {mergeSort} from './merge-sort.ts'
@@ -83,7 +86,9 @@ function* copyRange(key: LockedKey, first: number, count: number): Steps<Rows> {
   return rows
 }
 
-/** Elements are compared by a number, then by a text. With ALPHA the number only puts those first that have no weight. */
+/**
+ * Elements are compared by a number, then by a text. With ALPHA the number only puts those first that have no weight.
+ */
 function* orderOf(elements: Rows, {by, isAlpha, isDescending}: SortOptions): Steps<Uint32Array | null> {
   const {count} = elements
   const numbers = new Float64Array(count)

@@ -1,4 +1,6 @@
-/** SORT and SORT_RO. The keys that BY and GET form must be in the bucket of the sorted key, as in a Valkey 8 cluster. */
+/**
+ * SORT and SORT_RO. The keys that BY and GET form must be in the bucket of the sorted key, as in a Valkey 8 cluster.
+ */
 import {SORT_STORED_BYTES_MAX, SORT_STORED_ELEMENTS_MAX} from '../../../../constants.ts'
 import {TYPE_LIST, TYPE_SET, TYPE_SORTED_SET, typeOf} from '../../../storage/keyspace/node.ts'
 import {isKeyTooLong} from '../../shared/arguments.ts'

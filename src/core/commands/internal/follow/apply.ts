@@ -1,12 +1,15 @@
 /**
- * KVAPPLY key follower from to [commands ...]: how the follower of a migration changes a followed bucket exactly once. Internal.
+ * KVAPPLY key follower from to [commands ...]: how the follower of a migration changes a followed bucket exactly once.
+ * Internal.
  *
- * Each bucket has a *mark*, a hidden key that says how far it has come. The commands run only if the mark is `from`, and the mark `to` is written in the same
- * group of records. So a batch that is sent again does nothing, and neither does one whose predecessor was lost in a failover. The reply is the mark afterwards.
- * If `from` and `to` are equal the commands may only read, and their replies follow the mark. Without a follower it deletes a mark that is not needed any more.
+ * Each bucket has a *mark*, a hidden key that says how far it has come. The commands run only if the mark is `from`,
+ * and the mark `to` is written in the same group of records. So a batch that is sent again does nothing, and neither
+ * does one whose predecessor was lost in a failover. The reply is the mark afterwards. If `from` and `to` are equal the
+ * commands may only read, and their replies follow the mark. Without a follower it deletes a mark that is not needed
+ * any more.
  *
- * The commands are requests in RESP, cut into arguments anywhere. For them nothing has expired, since the source sends a DEL when it expires a key. Four
- * words are no commands:
+ * The commands are requests in RESP, cut into arguments anywhere. For them nothing has expired, since the source sends
+ * a DEL when it expires a key. Four words are no commands:
  *
  *   KVTAG n     the keys that follow are of the database with this tag; -1: they have their stored names
  *   KVTIME ms   the commands that follow ran at this time, from which their relative expiries count

@@ -1,4 +1,7 @@
-/** The commands of one KVAPPLY (apply.ts). If they take long, they go on in a hold, as a transaction does, so that the node keeps answering. */
+/**
+ * The commands of one KVAPPLY (apply.ts). If they take long, they go on in a hold, as a transaction does, so that the
+ * node keeps answering.
+ */
 import {SPREAD_TAG} from '../../../../base/spread.ts'
 import {quoteBytes} from '../../../../resp/quote.ts'
 import {ReplyWriter} from '../../../../resp/reply-writer.ts'

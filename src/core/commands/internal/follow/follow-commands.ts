@@ -2,7 +2,8 @@
  * The commands with which `kv migrate` works. Internal. Their arguments and replies are JSON (protocol/migration.ts).
  *
  *   KVFOLLOW STATE                      replies with the `FollowState`, as all but the next do
- *   KVFOLLOW SET token migration [tags] has the cluster agree on the migration, and on the databases' tags, if the present one has this token
+ *   KVFOLLOW SET token migration [tags] has the cluster agree on the migration, and on the databases' tags, if the
+ *   present one has this token
  *   KVFOLLOW REPORT report login        the follower's heartbeat
  *   KVFOLLOW LIMIT limit                see `ApplyLimit`; null ends it
  */

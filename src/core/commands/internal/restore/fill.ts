@@ -6,7 +6,8 @@
  *   CLEAR              deletes them
  *   LOAD records ...   applies frames of records, which may be cut into arguments anywhere. It never evicts
  *
- * Records are absolute, so a request may be sent again after a failover. A late CLEAR does no harm either, because loading has a later revision.
+ * Records are absolute, so a request may be sent again after a failover. A late CLEAR does no harm either, because
+ * loading has a later revision.
  */
 import {NO_TAG} from '../../../../base/database-tag.ts'
 import {SPREAD_TAG} from '../../../../base/spread.ts'

@@ -1,6 +1,7 @@
 /**
- * Joins the users, functions and settings of a file with those of a running cluster. The cluster keeps its own users, its password and its memory limit. A
- * function that both define differently is an error, because either choice would break an application.
+ * Joins the users, functions and settings of a file with those of a running cluster. The cluster keeps its own users,
+ * its password and its memory limit. A function that both define differently is an error, because either choice would
+ * break an application.
  */
 import {DEFAULT_USER} from '../../../../base/user-names.ts'
 import {isMemoryLimit, type RestoreOutlook, type SkippedSetting} from '../../../../protocol/restore.ts'

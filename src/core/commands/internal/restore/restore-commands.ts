@@ -1,6 +1,6 @@
 /**
- * The commands with which `kv restore` works. Internal. `restore` and `catalog` are JSON (protocol/restore.ts, record/catalog.ts). `revision` is that of the
- * restore under way, or 0 if there is none.
+ * The commands with which `kv restore` works. Internal. `restore` and `catalog` are JSON (protocol/restore.ts,
+ * record/catalog.ts). `revision` is that of the restore under way, or 0 if there is none.
  *
  *   KVRESTORE CHECK catalog                     replies with a `RestoreOutlook`, and changes nothing
  *   KVRESTORE SET revision restore              begins a restore or takes it over, and replies with its new revision

@@ -1,13 +1,17 @@
 /**
- * Settings for the whole cluster: CONFIG SET on the standalone port, and `kv config set` (config-operator.ts). It works for every setting of config-table.ts, by the setting's `Scope`.
+ * Settings for the whole cluster: CONFIG SET on the standalone port, and `kv config set` (config-operator.ts). It works
+ * for every setting of config-table.ts, by the setting's `Scope`.
  *
- *   check   every node that is not down tries the values and sets them back. If one refuses or is silent, the client gets an error and nothing changes.
+ *   check   every node that is not down tries the values and sets them back. If one refuses or is silent, the client
+ *           gets an error and nothing changes.
  *   agree   the values become an entry of the catalog, which Raft keeps on disk
- *   follow  each node applies a value when it applies that entry, and again after each restart. A node that was down gets it when it returns.
+ *   follow  each node applies a value when it applies that entry, and again after each restart. A node that was down
+ *           gets it when it returns.
  *
- * A node applies each agreed value once, so a later CONFIG SET on its cluster port holds until that setting is agreed on again or the node restarts.
- * When a value is removed from the catalog, each node returns to the value that it was started with.
- * A transaction cannot wait: its values take effect on its node at once, and are set back there if the cluster refuses them.
+ * A node applies each agreed value once, so a later CONFIG SET on its cluster port holds until that setting is agreed
+ * on again or the node restarts. When a value is removed from the catalog, each node returns to the value that it was
+ * started with. A transaction cannot wait: its values take effect on its node at once, and are set back there if the
+ * cluster refuses them.
  */
 import {formatAddress} from '../../../../base/address.ts'
 import {mainName} from '../../../../protocol/settings.ts'
@@ -41,7 +45,9 @@ export function inScope(c: Context, assignments: readonly Assignment[], ...scope
   return assignments.filter(([name]) => scopes.includes(scopeOf(c, name)))
 }
 
-/** The entry that sets notify-keyspace-events for the databases; null: it is not among the assignments, or it is done. */
+/**
+ * The entry that sets notify-keyspace-events for the databases; null: it is not among the assignments, or it is done.
+ */
 export function eventsEntry(
   {calls}: CommandPort,
   catalog: Catalog,
@@ -80,7 +86,10 @@ export class ClusterSettings implements SharedSettings {
     this.#engine = engine
   }
 
-  /** Takes the present values as the node's own. Call it when the configuration is applied, before the node follows its cluster. */
+  /**
+   * Takes the present values as the node's own. Call it when the configuration is applied, before the node follows its
+   * cluster.
+   */
   begin(origins: ReadonlyMap<string, string>, hasFile: boolean): void {
     const c = clusterPortContext(this.#engine)
     const {events} = c.effects

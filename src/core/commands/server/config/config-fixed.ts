@@ -1,6 +1,7 @@
 /**
- * Redis parameters that cannot be changed in kv. Those with a value describe what kv does, and accept only that value, because test suites, frameworks and
- * scripts set them. Those without a value concern features that kv lacks. Each gives a reason, because a user who sets one expects an effect.
+ * Redis parameters that cannot be changed in kv. Those with a value describe what kv does, and accept only that value,
+ * because test suites, frameworks and scripts set them. Those without a value concern features that kv lacks. Each
+ * gives a reason, because a user who sets one expects an effect.
  */
 import {FAILURE_TIMEOUT_MS} from '../../../../constants.ts'
 import {SAMPLES} from '../../../cluster/reclaim/candidates.ts'

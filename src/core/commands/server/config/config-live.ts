@@ -1,4 +1,6 @@
-/** The settings that take effect in the engine at once, one row for each. Those of the process are in node/settings.ts. */
+/**
+ * The settings that take effect in the engine at once, one row for each. Those of the process are in node/settings.ts.
+ */
 import {BULK_BYTES_MAX, LEASE_MS_MAX, LEASE_MS_MIN, REQUEST_BYTES_MAX} from '../../../../constants.ts'
 import {mayDisable} from '../../../../protocol/settings.ts'
 import {INT32_MAX, type SettingValues} from '../../../../settings/table.ts'
@@ -55,7 +57,9 @@ const COMPRESS_DEPTH: Setting = {
   },
 }
 
-/** A value above kv's own limit counts as that limit, so that the file of a Redis with larger ones still starts a node. */
+/**
+ * A value above kv's own limit counts as that limit, so that the file of a Redis with larger ones still starts a node.
+ */
 function sizeLimit(field: 'bulkBytesMax' | 'requestBytesMax', most: number): Setting {
   return {
     get: (c) => String(c.engine.restrictions[field]),
@@ -98,7 +102,10 @@ const PASSWORD: Setting = {
 
 const scripts = (c: Context): {busyMs: number; timeLimitMs: number} => c.engine.scripting.runner.running
 
-/** By their names, in the order of CONFIG GET. Where Redis or Valkey renamed a setting, `mainName` (protocol/settings.ts) knows it too. */
+/**
+ * By their names, in the order of CONFIG GET. Where Redis or Valkey renamed a setting, `mainName`
+ * (protocol/settings.ts) knows it too.
+ */
 const ROWS: Readonly<Record<string, Setting>> = {
   'notify-keyspace-events': EVENTS,
   'slowlog-log-slower-than': integer((c) => c.engine.stats.slowlog, 'threshold', -1),

@@ -1,11 +1,13 @@
 /**
- * CLUSTER SETTINGS, the server's half of `kv config`. It works on the cluster port, where CONFIG SET changes only one node.
+ * CLUSTER SETTINGS, the server's half of `kv config`. It works on the cluster port, where CONFIG SET changes only one
+ * node.
  *
  *   CLUSTER SETTINGS                     this node's values and their sources, as JSON
  *   CLUSTER SETTINGS SET name value ...  as CONFIG SET on the standalone port (config-cluster.ts)
  *   CLUSTER SETTINGS UNSET name ...      removes stored values, so that each node uses its own again
  *
- * A user also needs the permission for CONFIG GET or CONFIG SET. Otherwise a rule such as `-config` would protect nothing.
+ * A user also needs the permission for CONFIG GET or CONFIG SET. Otherwise a rule such as `-config` would protect
+ * nothing.
  */
 import {mainName, type SettingReport} from '../../../../protocol/settings.ts'
 import {lackText, noteDenial, userOf} from '../../../execution/admission/guard.ts'

@@ -1,4 +1,7 @@
-/** CONFIG. config-table.ts has the settings. CONFIG SET changes this node on the cluster port, and all nodes on the standalone port (config-cluster.ts). */
+/**
+ * CONFIG. config-table.ts has the settings. CONFIG SET changes this node on the cluster port, and all nodes on the
+ * standalone port (config-cluster.ts).
+ */
 import {formatAddress} from '../../../../base/address.ts'
 import {matchesGlob} from '../../../../base/glob.ts'
 import {mainName} from '../../../../protocol/settings.ts'
@@ -60,7 +63,10 @@ function set(c: Context): void {
   else setOwn(c, assignments)
 }
 
-/** Sets them on this node alone, and reports those whose value has changed. Some clients repeat a CONFIG SET on each connection. */
+/**
+ * Sets them on this node alone, and reports those whose value has changed. Some clients repeat a CONFIG SET on each
+ * connection.
+ */
 function setOwn(c: Context, assignments: readonly Assignment[]): void {
   const before = valuesOf(c, inScope(c, assignments, 'stored', 'secret'))
   setHere(c, assignments)

@@ -16,7 +16,9 @@ export type Scope = 'stored' | 'secret' | 'agreed' | 'fixed'
 export interface Setting {
   /** Null: it has no value, and CONFIG GET does not find it. */
   readonly get: (c: Context) => string | null
-  /** Returns what is wrong with the value, or null. To check a value, a node sets it and at once sets the old one again. */
+  /**
+   * Returns what is wrong with the value, or null. To check a value, a node sets it and at once sets the old one again.
+   */
   readonly set: (value: string, c: Context) => string | null
   /** Default: `stored`. */
   readonly scope?: Scope

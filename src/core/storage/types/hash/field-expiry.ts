@@ -5,8 +5,9 @@ import type {ExpiryEffects} from '../expiry-effects.ts'
 import type {HashStore} from './hash-store.ts'
 
 /**
- * Field of the hash, which must be there, is gone, and the hash with its last field. Returns the hash's node, or 0 if it went: then the
- * record says that the key is deleted, so that a hash that is created again begins without an expiry wherever it is replayed.
+ * Field of the hash, which must be there, is gone, and the hash with its last field. Returns the hash's node, or 0 if
+ * it went: then the record says that the key is deleted, so that a hash that is created again begins without an expiry
+ * wherever it is replayed.
  */
 export function deleteField(
   effects: ExpiryEffects,

@@ -1,8 +1,9 @@
 /**
- * A hash on another server: `DEL key`, `HSET key field value ...`, `HPEXPIREAT key ms FIELDS ...` for each time, `PEXPIREAT key ms`.
+ * A hash on another server: `DEL key`, `HSET key field value ...`, `HPEXPIREAT key ms FIELDS ...` for each time,
+ * `PEXPIREAT key ms`.
  *
- * Expired fields are not written. If the server lacks HPEXPIREAT, fields with an expiry are left out, because they would never expire there. They are counted
- * and reported by name.
+ * Expired fields are not written. If the server lacks HPEXPIREAT, fields with an expiry are left out, because they
+ * would never expire there. They are counted and reported by name.
  */
 import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../../constants.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'

@@ -23,8 +23,8 @@ export function readPackedField(bytes: Buffer, at: number, part: Change): number
 }
 
 /**
- * Pairs of a record (record/pairs.ts) are packed fields as they stand if each length is one byte and no name comes twice. Returns their number
- * then, and 0 if not or if a length exceeds `bytesMax`.
+ * Pairs of a record (record/pairs.ts) are packed fields as they stand if each length is one byte and no name comes
+ * twice. Returns their number then, and 0 if not or if a length exceeds `bytesMax`.
  */
 export function countPackable(pairs: Buffer, from: number, end: number, bytesMax: number): number {
   const lengthMax = Math.min(bytesMax, MORE - 1)

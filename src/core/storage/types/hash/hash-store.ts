@@ -1,11 +1,13 @@
 /**
  * Stores hashes: keys whose value is a set of fields.
  *
- * A small hash is packed in its key's node (hash-packed.ts). It becomes large when it has more than 128 fields, a field or value longer than 64 bytes, or a
- * field that expires. Then each field is a separate node in a table (dict.ts), and the key's node points at the table's descriptor. A large hash stays large.
- * Thresholds and behaviour are those of Redis' listpack and hashtable encodings, and CONFIG SET changes them.
+ * A small hash is packed in its key's node (hash-packed.ts). It becomes large when it has more than 128 fields, a field
+ * or value longer than 64 bytes, or a field that expires. Then each field is a separate node in a table (dict.ts), and
+ * the key's node points at the table's descriptor. A large hash stays large. Thresholds and behaviour are those of
+ * Redis' listpack and hashtable encodings, and CONFIG SET changes them.
  *
- * A lookup leaves its answer in `bytes, offset, length, expireAt` and allocates nothing. Writers return the hash's node, which may have moved.
+ * A lookup leaves its answer in `bytes, offset, length, expireAt` and allocates nothing. Writers return the hash's
+ * node, which may have moved.
  *
  * A field with an expiry makes the hash large at once, so that the expiry wheel can link that field's own node.
  */
@@ -109,7 +111,10 @@ export class HashStore {
     return isLarge(this.#memory, node) ? this.#dict.expiring(tableOf(this.#memory, node)) : 0
   }
 
-  /** Looks the field up; true if it is there (expired or not), and then `bytes, offset, length, expireAt` say what it holds. */
+  /**
+   * Looks the field up; true if it is there (expired or not), and then `bytes, offset, length, expireAt` say what it
+   * holds.
+   */
   get(node: number, field: Buffer, from: number, length: number): boolean {
     if (isLarge(this.#memory, node)) {
       const found = this.#findField(node, field, from, length)
@@ -147,7 +152,10 @@ export class HashStore {
     return 0
   }
 
-  /** Makes the missing key of a PARTS record with one allocation, and returns its node; 0 if the fields must be set one by one. */
+  /**
+   * Makes the missing key of a PARTS record with one allocation, and returns its node; 0 if the fields must be set one
+   * by one.
+   */
   build(change: Change): number {
     const {value, valueOff, valueLen, at} = change
     const count = countPackable(value, valueOff, valueOff + valueLen, this.#packedBytesMax)
@@ -163,7 +171,10 @@ export class HashStore {
     return hash
   }
 
-  /** Field becomes value, with this expiry or none. `node` = 0 makes the hash. The value must not be a view of this hash. */
+  /**
+   * Field becomes value, with this expiry or none. `node` = 0 makes the hash. The value must not be a view of this
+   * hash.
+   */
   #set(change: Change, node: number): number {
     this.replacedUntil = 0
     let hash = node === 0 ? this.#make(change) : node
@@ -375,7 +386,9 @@ export class HashStore {
     return hash
   }
 
-  /** Replaces `removed` bytes at page offset `at` by a gap of `added` bytes and changes the count; the node may move. */
+  /**
+   * Replaces `removed` bytes at page offset `at` by a gap of `added` bytes and changes the count; the node may move.
+   */
   #splicePacked(bucket: number, node: number, at: number, removed: number, added: number, countChange: number): number {
     const memory = this.#memory
     const old = pageBytes(memory, node)

@@ -1,7 +1,8 @@
 /**
- * The ordered index of a large list's blocks. For each it has the node, the label of its first element, and the number of elements. The arrays have spare room
- * at both ends, so a queue costs the same in either direction. A label is found by binary search. A position is found by adding up counts from the nearer end,
- * which takes microseconds for 5 M elements.
+ * The ordered index of a large list's blocks. For each it has the node, the label of its first element, and the number
+ * of elements. The arrays have spare room at both ends, so a queue costs the same in either direction. A label is found
+ * by binary search. A position is found by adding up counts from the nearer end, which takes microseconds for 5 M
+ * elements.
  */
 const ROOM_MIN = 8
 

@@ -1,4 +1,7 @@
-/** Changes blocks in place, in a list's own node or in the nodes of its table, and reallocates them when they grow or shrink. */
+/**
+ * Changes blocks in place, in a list's own node or in the nodes of its table, and reallocates them when they grow or
+ * shrink.
+ */
 import {Block, BLOCK_HEAD_BYTES, STEP, elementBytes, writeBlockHead, writeElement} from './list-block.ts'
 import {valueLength, valueOffset, writeBytes} from '../../keyspace/node.ts'
 import {PackedBlocks} from '../packed-blocks.ts'
@@ -15,8 +18,9 @@ export class BlockWriter extends PackedBlocks {
   }
 
   /**
-   * The elements from `from` up to, but without, `to` go; the value of the change, if there is one, comes in their place under this label. `from`
-   * must know what is `before` it. `table`: 0 = the block is in the list's own node. Returns the block's node now.
+   * The elements from `from` up to, but without, `to` go; the value of the change, if there is one, comes in their
+   * place under this label. `from` must know what is `before` it. `table`: 0 = the block is in the list's own node.
+   * Returns the block's node now.
    */
   edit(
     bucket: number,
@@ -74,7 +78,10 @@ export class BlockWriter extends PackedBlocks {
     return fresh
   }
 
-  /** A new block, which gets this id, with the elements from `from` on, which is not the first. They stay where they are, too: see `cut`. */
+  /**
+   * A new block, which gets this id, with the elements from `from` on, which is not the first. They stay where they
+   * are, too: see `cut`.
+   */
   copyRest(table: number, from: Block, id: number): number {
     const {memory} = this.keyspace
     const rest = from.end - from.next

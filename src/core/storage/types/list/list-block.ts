@@ -1,11 +1,14 @@
 /**
- * A block: some elements of a list, packed one after the other. A small list is one, in its key's node; a large one is a chain of them.
+ * A block: some elements of a list, packed one after the other. A small list is one, in its key's node; a large one is
+ * a chain of them.
  *
  *   first label float64 | count u16, its upper bit: there are jumps | element ...
- *   element = head varint: length * 2 + is it a jump | label float64, only of a jump | value | size of all that, a varint that is read backwards
+ *   element = head varint: length * 2 + is it a jump | label float64, only of a jump | value | size of all that, a
+ *   varint that is read backwards
  *
- * Each element has a label, which orders it (list-labels.ts). A pushed element's label is one STEP from its neighbour's, so most labels are not stored. Only a
- * *jump*, whose label does not follow from the previous element, stores one. The first element is never a jump, because the block's head has its label.
+ * Each element has a label, which orders it (list-labels.ts). A pushed element's label is one STEP from its
+ * neighbour's, so most labels are not stored. Only a *jump*, whose label does not follow from the previous element,
+ * stores one. The first element is never a jump, because the block's head has its label.
  *
  * A `Block` points at one element of a block and reads it in place. It is valid until the list changes.
  */
@@ -22,7 +25,10 @@ import {BLOCK_BYTES_MAX} from '../packed-blocks.ts'
 import type {Change} from '../../../../record/codec.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 
-/** Between the labels of two elements that were pushed one after the other: room for those that are inserted between them. */
+/**
+ * Between the labels of two elements that were pushed one after the other: room for those that are inserted between
+ * them.
+ */
 export const STEP = 32
 export const BLOCK_HEAD_BYTES = 10
 const COUNT_AT = 8
@@ -84,7 +90,10 @@ export class Block {
     return this.hasJumps ? this.label : this.firstLabel + STEP * (this.count - 1)
   }
 
-  /** Adds the change's value at an end of this block, which has no jumps, if its node has room. Only `count` and `firstLabel` hold afterwards. */
+  /**
+   * Adds the change's value at an end of this block, which has no jumps, if its node has room. Only `count` and
+   * `firstLabel` hold afterwards.
+   */
   push(memory: Memory, node: number, isLeft: boolean, {value, valueOff, valueLen}: Change): boolean {
     const size = elementBytes(valueLen, false)
     const used = this.end - this.start + size
@@ -97,7 +106,9 @@ export class Block {
     return true
   }
 
-  /** The reverse, unless it is the only element. The node keeps its room: a block at an end soon goes, or fills again. */
+  /**
+   * The reverse, unless it is the only element. The node keeps its room: a block at an end soon goes, or fills again.
+   */
   pop(memory: Memory, node: number, isLeft: boolean): boolean {
     if (this.count === 1) return false
     if (isLeft) {
@@ -184,7 +195,10 @@ export class Block {
     }
   }
 
-  /** To the first element with this label or a higher one, or behind the last; true if it has just this one. Sets `before`. */
+  /**
+   * To the first element with this label or a higher one, or behind the last; true if it has just this one. Sets
+   * `before`.
+   */
   seekLabel(label: number): boolean {
     const {count, firstLabel} = this
     this.before = Number.NaN

@@ -1,7 +1,8 @@
 /**
  * A list on another server: `DEL key`, `RPUSH key value ...`, `PEXPIREAT key ms`.
  *
- * A push is not idempotent, and may be sent again if its reply was lost. So each push is followed by an `LTRIM` to the expected length.
+ * A push is not idempotent, and may be sent again if its reply was lost. So each push is followed by an `LTRIM` to the
+ * expected length.
  */
 import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../../constants.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'

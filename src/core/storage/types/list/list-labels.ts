@@ -1,9 +1,9 @@
 /**
- * Order labels identify a list's elements in records. A label is 8 bytes that sort in list order. It is independent of the index, so an element keeps its label
- * when others are added or removed.
+ * Order labels identify a list's elements in records. A label is 8 bytes that sort in list order. It is independent of
+ * the index, so an element keeps its label when others are added or removed.
  *
- * A label is an integer below 2^53. A list's first element gets the middle one, and each push moves by a STEP. At 100,000 pushes a second to one end of a list
- * that is never empty, the labels last 44 years.
+ * A label is an integer below 2^53. A list's first element gets the middle one, and each push moves by a STEP. At
+ * 100,000 pushes a second to one end of a list that is never empty, the labels last 44 years.
  */
 export const LABEL_BYTES = 8
 /** Lists among PART_TYPES of records. */
@@ -17,7 +17,10 @@ export function isLabel(label: number): boolean {
   return label >= 0 && label <= LABEL_MAX
 }
 
-/** Of a part whose name is longer or shorter, which no list of ours has, the first bytes count; a label that is too high is the highest. */
+/**
+ * Of a part whose name is longer or shorter, which no list of ours has, the first bytes count; a label that is too high
+ * is the highest.
+ */
 export function readLabel(bytes: Buffer, from: number, length: number): number {
   if (length === LABEL_BYTES) {
     return Math.min(LABEL_MAX, readWord(bytes, from) * WORD + readWord(bytes, from + 4))

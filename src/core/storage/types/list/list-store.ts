@@ -1,6 +1,7 @@
 /**
- * Stores lists. A small list is one block (list-block.ts) in its key's node. Above 8 KB it is large: its table holds blocks of up to 4 KB, and an index
- * (block-index.ts) has their order. A list that shrinks to half that size becomes small again, as in Redis.
+ * Stores lists. A small list is one block (list-block.ts) in its key's node. Above 8 KB it is large: its table holds
+ * blocks of up to 4 KB, and an index (block-index.ts) has their order. A list that shrinks to half that size becomes
+ * small again, as in Redis.
  *
  * `cursor` is for reading. It points at one element, and is valid until the list changes.
  */
@@ -40,7 +41,10 @@ const MERGE_BYTES_MAX = BLOCK_BYTES_MAX / 4
 const MERGED_BYTES_MAX = BLOCK_BYTES_MAX / 2
 
 export class ListStore {
-  /** Up to which size OBJECT ENCODING calls a list a listpack, as Redis would. How kv keeps the list depends on neither setting. */
+  /**
+   * Up to which size OBJECT ENCODING calls a list a listpack, as Redis would. How kv keeps the list depends on neither
+   * setting.
+   */
   listpackSize = -2
   compressDepth = '0'
   readonly #type: number
@@ -138,7 +142,10 @@ export class ListStore {
     return 0
   }
 
-  /** Hot path: a push or a pop that the first or the last block of several takes where it lies. False: it is something else, and nothing was done. */
+  /**
+   * Hot path: a push or a pop that the first or the last block of several takes where it lies. False: it is something
+   * else, and nothing was done.
+   */
   #applyAtEnd(index: BlockIndex, change: Change): boolean {
     const {op} = change
     if (op === OP_PART_CUT || index.length < 2) return false
@@ -158,7 +165,10 @@ export class ListStore {
     return isDone
   }
 
-  /** The element with this label becomes the value, or comes into being. `node` = 0 makes the list. The value must not be a view of this list. */
+  /**
+   * The element with this label becomes the value, or comes into being. `node` = 0 makes the list. The value must not
+   * be a view of this list.
+   */
   #set(change: Change, node: number): number {
     const {bucket, valueLen} = change
     const label = readLabel(change.part, change.partOff, change.partLen)
@@ -309,7 +319,10 @@ export class ListStore {
     index.set(i, this.#writer.cut(table, block, this.#from), firstLabel, place)
   }
 
-  /** The elements with labels from `label` up to, but without, `end` go; the list stays, even without any. Returns its node. */
+  /**
+   * The elements with labels from `label` up to, but without, `end` go; the list stays, even without any. Returns its
+   * node.
+   */
   #remove(bucket: number, node: number, label: number, end: number): number {
     if (!isLarge(this.#memory, node)) {
       this.#aim(node, label, end)

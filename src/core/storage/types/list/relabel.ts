@@ -1,6 +1,7 @@
 /**
- * Finds a label for an element that is inserted between two others. If their labels leave no room, it relabels the smallest range of neighbours that is sparse
- * enough. So a million inserts at one place each relabel only a few elements. (Order maintenance: Bender, Cole, Demaine, Farach-Colton, Zito, 2002.)
+ * Finds a label for an element that is inserted between two others. If their labels leave no room, it relabels the
+ * smallest range of neighbours that is sparse enough. So a million inserts at one place each relabel only a few
+ * elements. (Order maintenance: Bender, Cole, Demaine, Farach-Colton, Zito, 2002.)
  */
 import {NO_EXPIRY} from '../../../../record/codec.ts'
 import {OP_PART_DELETE, OP_PART_SET} from '../../../../record/op.ts'
@@ -21,7 +22,10 @@ interface Element {
   readonly value: Buffer
 }
 
-/** For an element that is to stand at this place of the list that the change names; `change.node` is its node, then and now. */
+/**
+ * For an element that is to stand at this place of the list that the change names; `change.node` is its node, then and
+ * now.
+ */
 export function freeLabel(effects: Effects, change: Change, place: number): number {
   const {lists} = effects.keyspace.types
   const before = labelAt(lists, change.node, place - 1)
@@ -36,8 +40,8 @@ export function freeLabel(effects: Effects, change: Change, place: number): numb
 }
 
 /**
- * All elements get labels around the middle: there is no room left at an end. That takes decades of pushes, or a payload of RESTORE that somebody has
- * made up; so it is done in one go.
+ * All elements get labels around the middle: there is no room left at an end. That takes decades of pushes, or a
+ * payload of RESTORE that somebody has made up; so it is done in one go.
  */
 function centre(effects: Effects, change: Change): void {
   const {lists} = effects.keyspace.types
@@ -101,7 +105,10 @@ function elements(
   return found
 }
 
-/** Those that go up begin with the last, those that go down with the first: so nobody comes to a label that is still taken. */
+/**
+ * Those that go up begin with the last, those that go down with the first: so nobody comes to a label that is still
+ * taken.
+ */
 function move(effects: Effects, change: Change, moved: readonly Element[]): void {
   const name = Buffer.alloc(LABEL_BYTES)
   change.type = PART_OF_LIST

@@ -1,8 +1,9 @@
 /**
- * Writes a value as RDB, in steps. It uses only the plain types that Redis 7.0 and every later Redis and Valkey read, except for a hash whose fields expire
- * and the types of modules.
+ * Writes a value as RDB, in steps. It uses only the plain types that Redis 7.0 and every later Redis and Valkey read,
+ * except for a hash whose fields expire and the types of modules.
  *
- * The value must not change meanwhile, since counts are written before what they count. Its node may move between steps.
+ * The value must not change meanwhile, since counts are written before what they count. Its node may move between
+ * steps.
  */
 import {NO_EXPIRY, type Change} from '../../../../record/codec.ts'
 import * as rdb from '../../../../rdb/format.ts'

@@ -1,4 +1,7 @@
-/** Writes a stream as RDB's type 19 (rdb/read-stream.ts), in steps. That type has no place for the time of a consumer's last delivery. */
+/**
+ * Writes a stream as RDB's type 19 (rdb/read-stream.ts), in steps. That type has no place for the time of a consumer's
+ * last delivery.
+ */
 import {STEP_ELEMENTS, type Reading} from '../../../../rdb/value-sink.ts'
 import {writeEntries, type StreamEntry} from '../../../../rdb/write-entries.ts'
 import {eachField} from '../stream/fields.ts'

@@ -1,10 +1,12 @@
 /**
- * Iterates over the members of a union, intersection or difference of sets, each once, in steps. No key of the bucket changes meanwhile, but nodes may move.
+ * Iterates over the members of a union, intersection or difference of sets, each once, in steps. No key of the bucket
+ * changes meanwhile, but nodes may move.
  *
- * An intersection walks the smallest set and a difference walks the first, and each member is looked up in the others. A union walks all sets, and remembers
- * the members that it has seen in a large set outside the index.
+ * An intersection walks the smallest set and a difference walks the first, and each member is looked up in the others.
+ * A union walks all sets, and remembers the members that it has seen in a large set outside the index.
  *
- * A difference with many small sets walks those first and keeps the members that they exclude. Then each member of the first set takes one lookup.
+ * A difference with many small sets walks those first and keeps the members that they exclude. Then each member of the
+ * first set takes one lookup.
  */
 import {Change, NO_EXPIRY} from '../../../../record/codec.ts'
 import {isLarge, tableOf} from '../../keyspace/node.ts'
@@ -205,7 +207,10 @@ export function isCheaperToExclude(sets: readonly {readonly count: number}[]): b
   return sets[0]!.count * (sets.length - 1) > 2 * sets.reduce((sum, {count}) => sum + count, 0)
 }
 
-/** Those that are walked first, then those that decide soonest; without keys that are not there, where these change nothing. */
+/**
+ * Those that are walked first, then those that decide soonest; without keys that are not there, where these change
+ * nothing.
+ */
 function inOrder(how: number, sources: readonly Source[]): readonly Source[] {
   if (how === UNION) return sources.filter(({node}) => node !== 0)
   if (how === INTERSECTION) return [...sources].sort((a, b) => a.count - b.count)

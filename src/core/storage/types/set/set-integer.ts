@@ -1,6 +1,6 @@
 /**
- * Integers as members of a packed set: 2, 4 or 8 bytes each, sorted, all of one width. A member counts as an integer only if its text is in canonical form, so
- * that the text can be reproduced.
+ * Integers as members of a packed set: 2, 4 or 8 bytes each, sorted, all of one width. A member counts as an integer
+ * only if its text is in canonical form, so that the text can be reproduced.
  */
 import {parseInt64, parseSafeInteger} from '../../../../base/numbers.ts'
 
@@ -66,7 +66,10 @@ export class MemberInteger {
     return at + bytes.write(text.toString(), at, 'latin1')
   }
 
-  /** Its place among `count` sorted integers of this width from `at` on; if it is not there, -1 - the place where it belongs. */
+  /**
+   * Its place among `count` sorted integers of this width from `at` on; if it is not there, -1 - the place where it
+   * belongs.
+   */
   placeIn(view: DataView, at: number, width: number, count: number): number {
     if (this.width > width) return this.high < 0 ? -1 : -1 - count
     let from = 0

@@ -5,7 +5,8 @@
  *     form 0        { length u8, member } ... in the order the members came
  *     form 1, 2, 3  integers of 2, 4 or 8 bytes, sorted (set-integer.ts)
  *
- * A set holds integers until another member comes. Limits are those of Redis' intset and listpack encodings, and CONFIG SET moves them.
+ * A set holds integers until another member comes. Limits are those of Redis' intset and listpack encodings, and CONFIG
+ * SET moves them.
  */
 import {equalBytes, viewOf} from '../../../../base/bytes.ts'
 import {
@@ -99,7 +100,9 @@ export class PackedSets {
     return this.#wanted.parse(member, from, length) && this.#findInteger(node, form) >= 0
   }
 
-  /** Adds the member, if it is not there (`isNew`: it is not). Returns the set's node, or 0: it must become large first. */
+  /**
+   * Adds the member, if it is not there (`isNew`: it is not). Returns the set's node, or 0: it must become large first.
+   */
   add(change: Change, node: number, isNew: boolean): number {
     const {bucket, part, partOff, partLen} = change
     const form = this.#form(node)

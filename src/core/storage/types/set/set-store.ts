@@ -1,8 +1,8 @@
 /**
  * Stores sets: keys whose value is a collection of distinct members.
  *
- * A small set is packed in its key's node (set-packed.ts). A large one has a node for each member in a table (dict.ts), to whose descriptor the key's node
- * points; it stays large. Writers return the set's node, which may have moved.
+ * A small set is packed in its key's node (set-packed.ts). A large one has a node for each member in a table (dict.ts),
+ * to whose descriptor the key's node points; it stays large. Writers return the set's node, which may have moved.
  *
  * Hot path: `has` and `apply`; they allocate nothing.
  */
@@ -41,7 +41,10 @@ import type {KeyStore} from '../../keyspace/key-store.ts'
 
 export class SetStore {
   readonly packed: PackedSets
-  /** Set for the next change by who has just asked `has` for the member that it adds, and was told no: nobody looks for it again. */
+  /**
+   * Set for the next change by who has just asked `has` for the member that it adds, and was told no: nobody looks for
+   * it again.
+   */
   isNew = false
   readonly #keyspace: KeyStore
   readonly #memory: Memory
@@ -166,7 +169,10 @@ export class SetStore {
     })
   }
 
-  /** Makes `part` a random member: of a large set each has nearly the same chance, else just the same. `random` gives numbers of 0..1. */
+  /**
+   * Makes `part` a random member: of a large set each has nearly the same chance, else just the same. `random` gives
+   * numbers of 0..1.
+   */
   readRandom(node: number, random: () => number, part: Change): void {
     if (isLarge(this.#memory, node)) {
       this.#picked = this.#keyspace.fairNode(tableOf(this.#memory, node), random)

@@ -1,6 +1,6 @@
 /**
- * A position between two members of a sorted set. Members are ordered by score, and by their bytes if the scores are equal. Every query on the order reduces to
- * counting the members before such a position.
+ * A position between two members of a sorted set. Members are ordered by score, and by their bytes if the scores are
+ * equal. Every query on the order reduces to counting the members before such a position.
  *
  * Hot path: one object serves a command; it allocates nothing.
  */

@@ -1,6 +1,7 @@
 /**
- * Large sorted sets. The key's value is two pointers: to a table, which finds a member by its name, and to the root of a tree, which has them in order. A member
- * is a node of its own whose value is the score; table and tree lead to the same one.
+ * Large sorted sets. The key's value is two pointers: to a table, which finds a member by its name, and to the root of
+ * a tree, which has them in order. A member is a node of its own whose value is the score; table and tree lead to the
+ * same one.
  */
 import {NO_EXPIRY} from '../../../../record/codec.ts'
 import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
@@ -109,7 +110,10 @@ export class LargeSortedSets {
     }
   }
 
-  /** The node of the member with this rank. If the next change deletes it, named by its own bytes, it need not be looked for. */
+  /**
+   * The node of the member with this rank. If the next change deletes it, named by its own bytes, it need not be looked
+   * for.
+   */
   pick(set: number, rank: number): number {
     const i = this.#tree.seek(this.#root(set), rank)
     this.#picked = memberAt(this.#memory, this.#tree.leaf, i)

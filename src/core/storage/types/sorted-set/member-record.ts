@@ -18,7 +18,10 @@ export function aimAtMember(part: Change, bytes: Buffer, off: number, len: numbe
   part.at = NO_EXPIRY
 }
 
-/** The score that a record says. One from elsewhere (RESTORE) may hold anything: what is no score counts as 0, and so does -0. */
+/**
+ * The score that a record says. One from elsewhere (RESTORE) may hold anything: what is no score counts as 0, and so
+ * does -0.
+ */
 export function scoreIn({value, valueOff, valueLen}: Change): number {
   const score = valueLen === SCORE_BYTES ? value.readDoubleLE(valueOff) : 0
   return Number.isNaN(score) ? 0 : score + 0

@@ -1,9 +1,10 @@
 /**
- * The order of a large sorted set. It is a B+ tree whose inner blocks count the members below them, so it finds a member's rank or a rank's member in a few
- * steps. The tree does not own the members' nodes, and keeps each score beside its pointer.
+ * The order of a large sorted set. It is a B+ tree whose inner blocks count the members below them, so it finds a
+ * member's rank or a rank's member in a few steps. The tree does not own the members' nodes, and keeps each score
+ * beside its pointer.
  *
- * A block has no links to its neighbours or parent. To continue past a leaf, a caller looks up the next rank. An update goes back up the path that it came
- * down.
+ * A block has no links to its neighbours or parent. To continue past a leaf, a caller looks up the next rank. An update
+ * goes back up the path that it came down.
  *
  * Hot path: ZADD and ZRANGE, measured by `npm run bench`.
  */
@@ -219,7 +220,10 @@ export class OrderTree {
     return left
   }
 
-  /** Splits a full block, in front of or behind an entry that is to come at `at`; returns the block that follows it now, 0 = there was room. */
+  /**
+   * Splits a full block, in front of or behind an entry that is to come at `at`; returns the block that follows it now,
+   * 0 = there was room.
+   */
   #makeRoom(block: number, at: number): number {
     const memory = this.#memory
     const level = levelOf(memory, block)
@@ -243,7 +247,10 @@ export class OrderTree {
     return top
   }
 
-  /** Makes a gap for an entry at `at`, whose place is in `#target` and `#place` then; returns the block that was added for it, or 0. */
+  /**
+   * Makes a gap for an entry at `at`, whose place is in `#target` and `#place` then; returns the block that was added
+   * for it, or 0.
+   */
   #open(block: number, at: number): number {
     const memory = this.#memory
     const added = this.#makeRoom(block, at)

@@ -3,7 +3,8 @@
  *
  *   value = count u16 | { member length u8, score length u8, score, member } ...
  *
- * A score is an integer of 1, 2 or 4 bytes if it is one, else a float64. These functions are the only ones that know that.
+ * A score is an integer of 1, 2 or 4 bytes if it is one, else a float64. These functions are the only ones that know
+ * that.
  */
 import type {Bound} from './bound.ts'
 

@@ -1,9 +1,9 @@
 /**
  * Sorted sets: members with scores, in the order of the scores.
  *
- * A small one is packed in its key's node (packed.ts). It becomes large when it has more than 128 members or a member longer than 64 bytes, as in
- * Redis: then each member is a node of its own, with the score as its value, in a table (dict.ts) that finds it by name and in a tree
- * (order-tree.ts) that has the order. A large one stays large.
+ * A small one is packed in its key's node (packed.ts). It becomes large when it has more than 128 members or a member
+ * longer than 64 bytes, as in Redis: then each member is a node of its own, with the score as its value, in a table
+ * (dict.ts) that finds it by name and in a tree (order-tree.ts) that has the order. A large one stays large.
  *
  * `get` leaves its answer in `score` and allocates nothing. Writers return the set's node, which may have moved.
  */
@@ -189,7 +189,10 @@ export class SortedSetStore {
     return this.#splice(bucket, node, at, entryLength(pageBytes(this.#memory, node), at), 0, -1)
   }
 
-  /** Removes the members from `part` up to but without `value`, by their bytes; nothing of either: from the first, to the last. */
+  /**
+   * Removes the members from `part` up to but without `value`, by their bytes; nothing of either: from the first, to
+   * the last.
+   */
   #cut(change: Change, node: number): number {
     const {part, partOff, partLen, value, valueOff, valueLen, bucket} = change
     const from = new Bound().atName(part, partOff, partLen, false)
@@ -263,7 +266,9 @@ export class SortedSetStore {
     return -1
   }
 
-  /** Replaces `removed` bytes at page offset `at` by a gap of `added` bytes and changes the count; the node may move. */
+  /**
+   * Replaces `removed` bytes at page offset `at` by a gap of `added` bytes and changes the count; the node may move.
+   */
   #splice(bucket: number, node: number, at: number, removed: number, added: number, countChange: number): number {
     const memory = this.#memory
     const old = pageBytes(memory, node)

@@ -1,6 +1,7 @@
 /**
- * The blocks of an order tree (order-tree.ts). A leaf holds members in order, and an inner block holds its children. Each inner entry begins with a copy of its
- * child's first member, so a search chooses a child without reading other blocks.
+ * The blocks of an order tree (order-tree.ts). A leaf holds members in order, and an inner block holds its children.
+ * Each inner entry begins with a copy of its child's first member, so a search chooses a child without reading other
+ * blocks.
  *
  *   word 0  entries      word 1  level, 0 = a leaf
  *   then the entries: a score (float64) and a node; in an inner block also a child, and the number of members below it
@@ -104,7 +105,10 @@ export function setChild(memory: Memory, block: number, i: number, child: number
   adjustChild(memory, block, i, sizeOf(memory, child))
 }
 
-/** Entry `i` of an inner block leads to the same child as before, in or below which so many members came or went; maybe the first one. */
+/**
+ * Entry `i` of an inner block leads to the same child as before, in or below which so many members came or went; maybe
+ * the first one.
+ */
 export function adjustChild(memory: Memory, block: number, i: number, by: number): void {
   const words = memory.words[block >>> PAGE_SHIFT]!
   const at = ((block & GRANULE_MASK) << 1) + i * INNER_WORDS

@@ -1,6 +1,7 @@
 /**
- * The ordered index of a large stream's blocks. For each it has the id in the stream's table, a lower bound of its parts' names, and the number of parts. The
- * arrays have spare room at both ends, because entries are added at one end and removed at the other.
+ * The ordered index of a large stream's blocks. For each it has the id in the stream's table, a lower bound of its
+ * parts' names, and the number of parts. The arrays have spare room at both ends, because entries are added at one end
+ * and removed at the other.
  */
 import {NAME_BYTES_MAX} from './part-name.ts'
 import type {PartName} from './part-name.ts'

@@ -1,10 +1,11 @@
 /**
- * A block holds parts of a stream, in order. It is the value of its own node, or follows the head (head.ts) in the key of a small stream.
+ * A block holds parts of a stream, in order. It is the value of its own node, or follows the head (head.ts) in the key
+ * of a small stream.
  *
  *   base length u8 | base | { shared u8, length u8, value length (size.ts), rest of the name, value } ...
  *
- * A name omits the prefix that it has in common with the base (`shared` bytes). The base stays the same while parts are added and removed, so no part depends
- * on its neighbours.
+ * A name omits the prefix that it has in common with the base (`shared` bytes). The base stays the same while parts are
+ * added and removed, so no part depends on its neighbours.
  *
  * This class points at one part, or past the last. It is valid until memory changes.
  */
@@ -73,8 +74,8 @@ export class Block {
   }
 
   /**
-   * Goes on to the first part with this name or a higher one. What the name has in common with the base says at once how most parts compare. Hot path:
-   * all of a block is looked at for each entry that is pending.
+   * Goes on to the first part with this name or a higher one. What the name has in common with the base says at once
+   * how most parts compare. Hot path: all of a block is looked at for each entry that is pending.
    */
   seek(name: PartName): void {
     const {bytes, end} = this

@@ -1,4 +1,7 @@
-/** Encodes the fields of an entry: the number of strings, then each string with its length. A field's value follows its name. */
+/**
+ * Encodes the fields of an entry: the number of strings, then each string with its length. A field's value follows its
+ * name.
+ */
 import {copyBytes} from '../../../../base/bytes.ts'
 import {readSize, sizeBytes, writeSize} from './size.ts'
 import type {Change} from '../../../../record/codec.ts'

@@ -1,4 +1,7 @@
-/** Groups of a stream and their consumers, read from their parts (stream-store.ts). They are found by a number that begins with a hash of their name. */
+/**
+ * Groups of a stream and their consumers, read from their parts (stream-store.ts). They are found by a number that
+ * begins with a hash of their name.
+ */
 import {readWideId} from './id.ts'
 import {PartCursor} from './part-cursor.ts'
 import {

@@ -85,8 +85,9 @@ export class StreamHead {
   }
 
   /**
-   * The entry with this name is there, a new one if it is above the last: then that is set, and one more counts as added. Returns true if no entry can be above it.
-   * Where records are applied a second time the last id is one of long ago, and entries above it are there already.
+   * The entry with this name is there, a new one if it is above the last: then that is set, and one more counts as
+   * added. Returns true if no entry can be above it. Where records are applied a second time the last id is one of long
+   * ago, and entries above it are there already.
    */
   enter(node: number, name: PartName): boolean {
     const view = pageView(this.#memory, node)

@@ -52,7 +52,8 @@ function writeWords(bytes: Buffer, at: number, high: number, low: number): numbe
 }
 
 /**
- * Writes the id that `*` stands for at `now`, after the wide one at `last`, without a BigInt; returns where it ends. -1: the last one is too high for that.
+ * Writes the id that `*` stands for at `now`, after the wide one at `last`, without a BigInt; returns where it ends.
+ * -1: the last one is too high for that.
  */
 export function writeNextId(bytes: Buffer, at: number, view: DataView, last: number, now: number): number {
   const lastMs = view.getUint32(last) * WORD + view.getUint32(last + 4)

@@ -1,6 +1,6 @@
 /**
- * The parts of large streams: blocks of up to 4 KB, which are the parts of the stream's table, and an index (block-index.ts) that has their order.
- * The stream's node stays where it is.
+ * The parts of large streams: blocks of up to 4 KB, which are the parts of the stream's table, and an index
+ * (block-index.ts) that has their order. The stream's node stays where it is.
  */
 import {Block, PartsBuilder, baseBytes, partBytes, writeBase, writePart} from './block.ts'
 import {BlockIndex} from './block-index.ts'
@@ -66,7 +66,10 @@ export class LargeParts {
     if (!isLast || !this.#append(table, index, part)) this.#set(table, index, part, isLast)
   }
 
-  /** XADD's way: the part goes to the end of the last block of its kind, without a search; false if there is none with room. */
+  /**
+   * XADD's way: the part goes to the end of the last block of its kind, without a search; false if there is none with
+   * room.
+   */
   #append(table: number, index: BlockIndex, part: NewPart): boolean {
     const i = index.lastOfKind(part.name.bytes[0]!)
     if (i < 0) return false

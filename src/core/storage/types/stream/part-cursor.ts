@@ -23,7 +23,9 @@ export class PartCursor {
     this.#parts = parts
   }
 
-  /** Goes to the first part with this name or a higher one; false: there is none, and the cursor stands behind the last. */
+  /**
+   * Goes to the first part with this name or a higher one; false: there is none, and the cursor stands behind the last.
+   */
   seek(stream: number, name: PartName): boolean {
     this.#stream = stream
     this.#index = isLarge(this.#memory, stream) ? this.#parts.index(stream) : null
@@ -75,7 +77,10 @@ export class PartCursor {
     return true
   }
 
-  /** Parts from here up to the first one with this name or a higher one, or `max` if there are more; the cursor ends somewhere. */
+  /**
+   * Parts from here up to the first one with this name or a higher one, or `max` if there are more; the cursor ends
+   * somewhere.
+   */
   countUntil(name: PartName, max: number): number {
     const index = this.#index
     const {at} = this

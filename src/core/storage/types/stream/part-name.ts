@@ -6,9 +6,11 @@
  *   2 group 0                   a group
  *   2 group 1 consumer          one of its consumers
  *   2 group 2 id                an entry that is pending in it
- *   2 group 3 consumer id       the same once more by its consumer: kept, but in no record, since it follows from the one before
+ *   2 group 3 consumer id       the same once more by its consumer: kept, but in no record, since it follows from the
+ *                               one before
  *
- * Groups and consumers have numbers of four bytes, the upper half of which is a hash of their name: so a name is found among few.
+ * Groups and consumers have numbers of four bytes, the upper half of which is a hash of their name: so a name is found
+ * among few.
  */
 import {crc16} from '../../../../base/crc16.ts'
 import {idEnd, writeId} from './id.ts'

@@ -1,6 +1,6 @@
 /**
- * The parts of streams, in the order of their names. A small stream has them packed in its key's node; above 2 KB it is large (large-parts.ts), and
- * stays so.
+ * The parts of streams, in the order of their names. A small stream has them packed in its key's node; above 2 KB it is
+ * large (large-parts.ts), and stays so.
  *
  * What parts mean is up to stream-store.ts. Writers return the stream's node, which may have moved.
  */
@@ -106,7 +106,10 @@ export class PartStore {
     return fresh
   }
 
-  /** The part becomes the value, or comes into being. `isLast`: no part of its kind is higher. The value must not be one of this stream. */
+  /**
+   * The part becomes the value, or comes into being. `isLast`: no part of its kind is higher. The value must not be one
+   * of this stream.
+   */
   set(bucket: number, node: number, part: NewPart, isLast = false): number {
     const memory = this.#memory
     const {name} = part

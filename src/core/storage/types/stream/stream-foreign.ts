@@ -1,9 +1,10 @@
 /**
- * A stream on another server: `DEL key`, `XADD key id field value ...` for each entry, `XSETID`, then its groups: `XGROUP CREATE`, their consumers, and the
- * pending entries with `XCLAIM ... FORCE JUSTID`, `PEXPIREAT key ms`.
+ * A stream on another server: `DEL key`, `XADD key id field value ...` for each entry, `XSETID`, then its groups:
+ * `XGROUP CREATE`, their consumers, and the pending entries with `XCLAIM ... FORCE JUSTID`, `PEXPIREAT key ms`.
  *
- * A request whose reply was lost is sent again, so an error that the entry or group already exists counts as success. XCLAIM accepts only existing entries, so
- * a deleted entry that is still pending gets a placeholder until the groups are written.
+ * A request whose reply was lost is sent again, so an error that the entry or group already exists counts as success.
+ * XCLAIM accepts only existing entries, so a deleted entry that is still pending gets a placeholder until the groups
+ * are written.
  */
 import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../../constants.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'
@@ -173,7 +174,10 @@ export class ForeignStream implements ForeignType {
   }
 }
 
-/** Sends the request; an error with these words says that it was carried out before. `older`: what it is for a server that does not know it. */
+/**
+ * Sends the request; an error with these words says that it was carried out before. `older`: what it is for a server
+ * that does not know it.
+ */
 function* sendOnce(request: Request, done: string, older: Request | null = null): Dialogue<void> {
   try {
     yield request

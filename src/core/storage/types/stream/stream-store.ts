@@ -1,9 +1,10 @@
 /**
- * Interprets the parts of a stream (part-name.ts), and updates what each change implies: the counts of entries and groups, the last id, and each consumer's
- * list of pending entries.
+ * Interprets the parts of a stream (part-name.ts), and updates what each change implies: the counts of entries and
+ * groups, the last id, and each consumer's list of pending entries.
  *
  *   HEAD                last id, highest deleted id, entries ever added (head.ts)
- *   an entry            its fields (fields.ts). An id above the last id is a new entry: it becomes the last id, and is counted as added
+ *   an entry            its fields (fields.ts). An id above the last id is a new entry: it becomes the last id, and is
+ *                       counted as added
  *   a group             entries read i64, last id 16, name
  *   a consumer          seen and active, Unix ms, i64 each, name
  *   a pending entry     consumer u32, time of its delivery u48, deliveries (a number of as many bytes as it needs)
@@ -93,8 +94,8 @@ export class StreamStore {
   }
 
   /**
-   * Of the entries from position `from` up to `to`, which is there: if they have about `nodeBytes` or more, the position behind their last
-   * whole block; else `from`.
+   * Of the entries from position `from` up to `to`, which is there: if they have about `nodeBytes` or more, the
+   * position behind their last whole block; else `from`.
    */
   endOfFullBlocks(node: number, from: number, to: number): number {
     if (this.nodeBytes === 0 || !isLarge(this.memory, node)) return from

@@ -1,4 +1,7 @@
-/** Bits of a string: counted, found and joined four bytes at a time. Bit 0 is the highest one of the first byte, as in Redis. */
+/**
+ * Bits of a string: counted, found and joined four bytes at a time. Bit 0 is the highest one of the first byte, as in
+ * Redis.
+ */
 
 /** Words whose counts fit in the four bytes of one number: each adds 8 at most. */
 const WORDS_AT_ONCE = 31

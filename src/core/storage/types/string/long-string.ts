@@ -1,4 +1,7 @@
-/** A string that is too large to be copied in one turn. It is built in a node outside the index, so that it becomes visible atomically. */
+/**
+ * A string that is too large to be copied in one turn. It is built in a node outside the index, so that it becomes
+ * visible atomically.
+ */
 import {FLAG_EXPIRES, NO_EXPIRY, setExpireAt, valueOffset, writeBytes} from '../../keyspace/node.ts'
 import type {Change} from '../../../../record/codec.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'

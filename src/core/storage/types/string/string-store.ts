@@ -31,7 +31,10 @@ import type {KeyStore} from '../../keyspace/key-store.ts'
 
 const EMBSTR_BYTES_MAX = 44
 const SPARSE_BYTES_DEFAULT = 3000
-/** A string that grows gets as much room again, up to this; a long one gets a share of its length, so that it is seldom copied. */
+/**
+ * A string that grows gets as much room again, up to this; a long one gets a share of its length, so that it is seldom
+ * copied.
+ */
 const DOUBLED_BYTES_MAX = 1 << 20
 const SLACK_SHARE = 1 / 8
 
@@ -51,7 +54,10 @@ export class StringStore implements KeyType {
     this.foreign = new ForeignString(keyspace)
   }
 
-  /** The key becomes this string. The value must not be a view of the keyspace's own memory that the call could free: it is a copy then. */
+  /**
+   * The key becomes this string. The value must not be a view of the keyspace's own memory that the call could free: it
+   * is a copy then.
+   */
   apply(change: Change): number {
     const keyspace = this.#keyspace
     const memory = this.#memory
@@ -86,7 +92,10 @@ export class StringStore implements KeyType {
     return node
   }
 
-  /** Gives the string this length: what of the old value fits, then zeros. `change` names the key; its node may be 0. Keeps the expiry. */
+  /**
+   * Gives the string this length: what of the old value fits, then zeros. `change` names the key; its node may be 0.
+   * Keeps the expiry.
+   */
   resize(change: Change, valueBytes: number): number {
     const memory = this.#memory
     const old = change.node
@@ -104,7 +113,10 @@ export class StringStore implements KeyType {
     return node
   }
 
-  /** A node with the key, expiry and length of `node` and room for more than `valueBytes`. It is in no index, and its bytes are yet to be copied. */
+  /**
+   * A node with the key, expiry and length of `node` and room for more than `valueBytes`. It is in no index, and its
+   * bytes are yet to be copied.
+   */
   makeLarger(node: number, valueBytes: number): number {
     const slack = Math.max(Math.min(valueBytes, DOUBLED_BYTES_MAX), Math.floor(valueBytes * SLACK_SHARE))
     const fresh = this.#keyspace.remakeNode(node, FLAG_RAW, Math.min(valueBytes + slack, VALUE_BYTES_MAX))
@@ -151,8 +163,8 @@ export class StringStore implements KeyType {
   }
 
   /**
-   * Old bytes lie at most SLAB_BYTES_MAX behind a value: a larger block is a new buffer, and no value shrinks by so much in its block. The rest
-   * is left untouched, so the system need not provide it.
+   * Old bytes lie at most SLAB_BYTES_MAX behind a value: a larger block is a new buffer, and no value shrinks by so
+   * much in its block. The rest is left untouched, so the system need not provide it.
    */
   #zero(node: number, from: number, to: number): void {
     if (to <= from) return

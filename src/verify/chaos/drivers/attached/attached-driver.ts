@@ -1,10 +1,11 @@
 /**
- * The driver for an existing cluster that the tester did not start. It observes the cluster as a client, and the user's own command injects the faults:
+ * The driver for an existing cluster that the tester did not start. It observes the cluster as a client, and the user's
+ * own command injects the faults:
  *
  *   CMD stop|kill|pause begin|end HOST:PORT
  *
- * `begin` starts the fault and returns, and `end` undoes it and returns. A non-zero exit code means that it failed. The tester knows nothing about the
- * processes, so the fault budget relies on what the cluster reports about its copies.
+ * `begin` starts the fault and returns, and `end` undoes it and returns. A non-zero exit code means that it failed. The
+ * tester knows nothing about the processes, so the fault budget relies on what the cluster reports about its copies.
  */
 import {spawn} from 'node:child_process'
 import {once} from 'node:events'
@@ -118,7 +119,8 @@ export class AttachedDriver implements Driver {
 
   async #plan(kind: FaultKind, prng: Prng): Promise<FaultPlan | null> {
     const facts = await this.#facts()
-    // How orderly the user's stop is, and what a pause does to his cluster, is not known here: each is judged as a crash would be.
+    // How orderly the user's stop is, and what a pause does to his cluster, is not known here: each is judged as a
+    // crash would be.
     const may = this.#places.filter(
       ({name, state}) => state === 'up' && facts && whyNotLose(facts, name, false) === null,
     )

@@ -1,4 +1,7 @@
-/** Reads the state of a cluster that the tester did not start: with CLUSTER STATE for kv, and CLUSTER NODES for any other. */
+/**
+ * Reads the state of a cluster that the tester did not start: with CLUSTER STATE for kv, and CLUSTER NODES for any
+ * other.
+ */
 import {type Address} from '../../../../base/address.ts'
 import {Connection} from '../../../../client/connection/connection.ts'
 import {isError, replyText} from '../../../../client/protocol/reply.ts'

@@ -1,6 +1,7 @@
 /**
- * Crashes nodes one after another, as fast as `kv cluster check` allows, because operators and their scripts rely on that command. The second crash does not
- * consult the budget. So no other fault may be active meanwhile, or a loss would be the tester's fault.
+ * Crashes nodes one after another, as fast as `kv cluster check` allows, because operators and their scripts rely on
+ * that command. The second crash does not consult the budget. So no other fault may be active meanwhile, or a loss
+ * would be the tester's fault.
  */
 import {formatAddress} from '../../../../base/address.ts'
 import {checkCluster} from '../../../../cli/check/cluster-health.ts'

@@ -1,8 +1,9 @@
 /**
  * Keeps the nodes of a run nearly full, and watches that copying never pushes one over its limit or evicts a key.
  *
- * Filler keys take most of the memory, so the clients' own keys change the total only a little. If they do grow past 90 % in a cluster at rest, the limit grows
- * with them. A run whose own keys are large is left without a limit, because its clients could reach the limit by themselves.
+ * Filler keys take most of the memory, so the clients' own keys change the total only a little. If they do grow past 90
+ * % in a cluster at rest, the limit grows with them. A run whose own keys are large is left without a limit, because
+ * its clients could reach the limit by themselves.
  */
 import {nodeFigures} from '../../../../cli/node/info-fields.ts'
 import {formatBytes} from '../../../../tools/text/units.ts'
@@ -63,7 +64,10 @@ export class FullMemory {
     this.#watching = this.#watch()
   }
 
-  /** When the cluster has healed. It removes the limits and the filler, because later checks put all data on one node. Errors: as `fill`. */
+  /**
+   * When the cluster has healed. It removes the limits and the filler, because later checks put all data on one node.
+   * Errors: as `fill`.
+   */
   async finish(): Promise<Check> {
     if (!this.#watching) return {what: WHAT, result: 'skipped', detail: "the clients' own keys are too large"}
     this.#isOver = true
@@ -86,7 +90,8 @@ export class FullMemory {
       )
       if (isTight && cluster.isCalm && (await ailmentsOf(cluster)).length === 0) {
         const bytes = Math.ceil(fullest(await this.#look()) / this.#fullness)
-        // A fault may have begun meanwhile. A node that it hits gets the limit at its next start, or with the next rise.
+        // A fault may have begun meanwhile. A node that it hits gets the limit at its next start, or with the next
+        // rise.
         if (bytes > uses[0]!.limitBytes && cluster.isCalm) await this.#limit(bytes).catch(() => undefined)
       }
       await pause(LOOK_MS)

@@ -1,7 +1,7 @@
 /**
- * A cluster of real kv processes on this machine, connected through the tester's proxies. All places are known from the start, including those of nodes that
- * join later, so every link has its proxy before the first process runs. This file has the operations that faults need. kv-faults.ts decides which to use, when
- * and for how long.
+ * A cluster of real kv processes on this machine, connected through the tester's proxies. All places are known from the
+ * start, including those of nodes that join later, so every link has its proxy before the first process runs. This file
+ * has the operations that faults need. kv-faults.ts decides which to use, when and for how long.
  */
 import {existsSync} from 'node:fs'
 import {join} from 'node:path'
@@ -80,7 +80,9 @@ export class KvCluster implements FaultyCluster {
     return existsSync(this.#faultLog) ? [`a request has failed inside a node; see ${this.#faultLog}`] : []
   }
 
-  /** Takes ports, opens the proxies, starts the guardian; no node runs yet. Errors: E_PORT_IN_USE, those of the disk. */
+  /**
+   * Takes ports, opens the proxies, starts the guardian; no node runs yet. Errors: E_PORT_IN_USE, those of the disk.
+   */
   async prepare(): Promise<void> {
     const {nodes, hasLogNode, replicas, fsync, folder, plants, isStandalone, isSpread} = this.#options
     demoteCompilerThreads()
@@ -150,7 +152,8 @@ export class KvCluster implements FaultyCluster {
   joinable(except: ProcessPlace): Address[] {
     const others = this.places.filter((other) => other !== except && other.role === 'data')
     const usable = others.filter(({state}) => state === 'up')
-    // While all others are away it asks those that may be back soon; without anybody to ask it would found a cluster of its own.
+    // While all others are away it asks those that may be back soon; without anybody to ask it would found a cluster of
+    // its own.
     return (usable.length > 0 ? usable : others.filter(({state}) => state !== 'off')).map(({address}) => address)
   }
 
@@ -185,8 +188,8 @@ export class KvCluster implements FaultyCluster {
   }
 
   /**
-   * What the budget is judged by, as fresh as can be, or null if too little is known now. `also`: a place that counts as up though something is being
-   * done to it.
+   * What the budget is judged by, as fresh as can be, or null if too little is known now. `also`: a place that counts
+   * as up though something is being done to it.
    */
   async facts(also?: ProcessPlace): Promise<BudgetFacts | null> {
     const now = this.#options.now()

@@ -1,4 +1,6 @@
-/** The driver of clusters of real kv processes: what the tester asks of it, answered by kv-cluster.ts and kv-faults.ts. */
+/**
+ * The driver of clusters of real kv processes: what the tester asks of it, answered by kv-cluster.ts and kv-faults.ts.
+ */
 import {readFileSync} from 'node:fs'
 import {dirname, join} from 'node:path'
 import {Prng} from '../../../../base/prng.ts'
@@ -159,7 +161,10 @@ export class KvDriver implements Driver {
     await this.#cluster.end()
   }
 
-  /** All data nodes lose their power at once and are started again: all that they have then is from their disks. `mayRest`: their logs may sync first. Errors: as those of a start; E_TIMEOUT. */
+  /**
+   * All data nodes lose their power at once and are started again: all that they have then is from their disks.
+   * `mayRest`: their logs may sync first. Errors: as those of a start; E_TIMEOUT.
+   */
   async restartAll(mayRest = true): Promise<void> {
     const places = this.#cluster.dataPlaces.filter(({state}) => state === 'up')
     await cutPower(this.#cluster, places, new Prng(places.length), mayRest)
@@ -176,7 +181,10 @@ export class KvDriver implements Driver {
     return withCluster({node: this.addresses().map(formatAddress).join(','), ...this.tls}, work)
   }
 
-  /** In place of `start`, for a cluster of one: it restores a backup, loses its power as soon as it serves, and is started again. Errors: as those of a start. */
+  /**
+   * In place of `start`, for a cluster of one: it restores a backup, loses its power as soon as it serves, and is
+   * started again. Errors: as those of a start.
+   */
   async startFrom(backup: string): Promise<void> {
     const cluster = this.#cluster
     await cluster.prepare()
@@ -189,8 +197,9 @@ export class KvDriver implements Driver {
   }
 
   /**
-   * Stops one node after the other in good order, the log node first, until none is left; the last one writes its savefile. Resolves to the name of the
-   * last. Not while a fault is on. Errors: E_INTERNAL if one does not end in good order.
+   * Stops one node after the other in good order, the log node first, until none is left; the last one writes its
+   * savefile. Resolves to the name of the last. Not while a fault is on. Errors: E_INTERNAL if one does not end in good
+   * order.
    */
   async stopAll(): Promise<string> {
     const log = this.#cluster.log
@@ -199,14 +208,19 @@ export class KvDriver implements Driver {
     return data.at(-1)!.name
   }
 
-  /** As `kv cluster stop`. Not while a fault is on. Errors: those of that command; E_INTERNAL if a node does not stop gracefully. */
+  /**
+   * As `kv cluster stop`. Not while a fault is on. Errors: those of that command; E_INTERNAL if a node does not stop
+   * gracefully.
+   */
   async stopTogether(): Promise<void> {
     const places = this.#cluster.places.filter(({state}) => state === 'up')
     await stopByCommand(this.#cluster, places)
     for (const place of places) requireGraceful(place, await place.stop())
   }
 
-  /** Starts the node that was stopped last, alone: it goes on with what its savefile holds. Errors: as those of a start. */
+  /**
+   * Starts the node that was stopped last, alone: it goes on with what its savefile holds. Errors: as those of a start.
+   */
   async startLast(name: string): Promise<Address> {
     const place = this.#cluster.places.find((other) => other.name === name)
     if (!place) throw new KvError('E_NOT_FOUND', `There is no place ${name}.`)

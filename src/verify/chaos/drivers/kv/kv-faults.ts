@@ -1,4 +1,7 @@
-/** Injects each fault into a cluster of kv processes: the general faults of processes and links, and those that only kv supports. */
+/**
+ * Injects each fault into a cluster of kv processes: the general faults of processes and links, and those that only kv
+ * supports.
+ */
 import {whyNotAway} from '../../budget.ts'
 import {planRestartAfterCheck} from './check-faults.ts'
 import {freeData} from '../cluster.ts'
@@ -85,7 +88,10 @@ async function planJoin(tools: KvFaultTools): Promise<FaultPlan | null> {
   })
 }
 
-/** Its data dir goes with it. One that could not leave in good order is forgotten by the others like one that lost its disk. */
+/**
+ * Its data dir goes with it. One that could not leave in good order is forgotten by the others like one that lost its
+ * disk.
+ */
 async function leaveForGood(tools: KvFaultTools, place: ProcessPlace): Promise<void> {
   const {nodeId} = place
   place.beginStop()

@@ -16,7 +16,9 @@ import type {NodeEvent} from '../../../../cli/node/run.ts'
 /** May be otherwise a moment later: its cluster cannot be heard, or its last process is not quite gone. */
 const PASSING: ReadonlySet<string> = new Set(['E_JOIN', 'E_PORT_IN_USE', 'E_DATA_DIR_IN_USE', 'E_LOG_IN_USE'])
 
-/** Old files of the data log go all the time: what is compared at the end stands on images that it asked for meanwhile. */
+/**
+ * Old files of the data log go all the time: what is compared at the end stands on images that it asked for meanwhile.
+ */
 const KEEP_LITTLE = ['--segment-size', '1mb', '--keep-bytes', '4mb']
 
 /** As the flags name them: one certificate for all nodes and clients. */
@@ -97,8 +99,8 @@ export class KvPlace extends ProcessPlace {
   }
 
   /**
-   * To be called when its process is dead: its machine had no power any more. `prng`: which part of what was not synced is gone; null: all of it. Returns how many bytes
-   * were not. Errors: those of the disk.
+   * To be called when its process is dead: its machine had no power any more. `prng`: which part of what was not synced
+   * is gone; null: all of it. Returns how many bytes were not. Errors: those of the disk.
    */
   losePower(prng: Prng | null): number {
     return this.#preload.losePower(this.dataDir, prng)

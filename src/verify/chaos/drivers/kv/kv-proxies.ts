@@ -1,6 +1,7 @@
 /**
- * The `kv proxy` processes of a run. They reach the nodes through the tester's network. A fault of the network that hits a node also hits its links to p2, as
- * when a machine is cut off. It spares those to p1, which can therefore still talk to a deposed master.
+ * The `kv proxy` processes of a run. They reach the nodes through the tester's network. A fault of the network that
+ * hits a node also hits its links to p2, as when a machine is cut off. It spares those to p1, which can therefore still
+ * talk to a deposed master.
  */
 import {formatAddress, type Address} from '../../../../base/address.ts'
 import {launcher} from '../../../../cli/framework/launcher.ts'

@@ -61,8 +61,8 @@ async function ask({address, access}: Asked, request: readonly string[], replyTi
 type HashLine = readonly [bucket: number, epoch: number, seq: number, hash: string]
 
 /**
- * Position and hash of every copy that the map counts as in sync; one that its node does not have is there with an empty hash. `placeOf`: of a
- * member's id. Errors: E_CONNECT and its kin if a node that has copies does not answer.
+ * Position and hash of every copy that the map counts as in sync; one that its node does not have is there with an
+ * empty hash. `placeOf`: of a member's id. Errors: E_CONNECT and its kin if a node that has copies does not answer.
  */
 export async function hashesOf(
   state: ClusterState,

@@ -1,4 +1,7 @@
-/** Faults of a node's machine that kill no process and break no link: a suspend, a busy thread, a full disk (preload.ts). */
+/**
+ * Faults of a node's machine that kill no process and break no link: a suspend, a busy thread, a full disk
+ * (preload.ts).
+ */
 import {LEASE_MS_MAX} from '../../../../constants.ts'
 import {whyNotAway} from '../../budget.ts'
 import {pause} from '../../deadline.ts'

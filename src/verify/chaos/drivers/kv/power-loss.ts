@@ -1,6 +1,6 @@
 /**
- * Simulates a power cut on the files of a dead node. Synced data stays (sync-notes.ts). Of the rest, any sectors may have been written, or the file may not
- * have grown yet.
+ * Simulates a power cut on the files of a dead node. Synced data stays (sync-notes.ts). Of the rest, any sectors may
+ * have been written, or the file may not have grown yet.
  *
  *   synced |------------|
  *   before |------------|-----------|
@@ -25,7 +25,10 @@ export interface Loss {
   readonly left: Synced
 }
 
-/** Takes from all files in the folder what a power cut could take. `prng`: which part of what was not synced; null: all of it. Errors: the disk's. */
+/**
+ * Takes from all files in the folder what a power cut could take. `prng`: which part of what was not synced; null: all
+ * of it. Errors: the disk's.
+ */
 export function losePower(dir: string, synced: Synced, prng: Prng | null): Loss {
   let unsynced = 0
   for (const {path, ino, size} of filesIn(dir)) {

@@ -1,9 +1,11 @@
 /**
- * A power cut: several or all nodes are killed at once, lose what they had not synced (power-loss.ts), and restart. The budget of copies is not consulted,
- * because the disks have the data. But no other fault may be active meanwhile, and a copy that is still being made would not count.
+ * A power cut: several or all nodes are killed at once, lose what they had not synced (power-loss.ts), and restart. The
+ * budget of copies is not consulted, because the disks have the data. But no other fault may be active meanwhile, and a
+ * copy that is still being made would not count.
  *
  *   always     clients work to the last moment, and nothing that was acknowledged may be missing
- *   everysec   a bucket that loses all its copies may lose its last second. So clients pause for that long first, and then nothing may be missing
+ *   everysec   a bucket that loses all its copies may lose its last second. So clients pause for that long first, and
+ *              then nothing may be missing
  */
 import {formatBytes} from '../../../../tools/text/units.ts'
 import {LOG_LAZY_SYNC_MS} from '../../../../constants.ts'
@@ -55,7 +57,10 @@ export async function planPower(tools: KvFaultTools): Promise<FaultPlan | null> 
   }
 }
 
-/** Resolves when nothing of their processes is left, to the bytes that were not synced. `takesAllCopies`: of some bucket. Errors: those of the disk. */
+/**
+ * Resolves when nothing of their processes is left, to the bytes that were not synced. `takesAllCopies`: of some
+ * bucket. Errors: those of the disk.
+ */
 export async function cutPower(
   cluster: KvCluster,
   places: readonly KvPlace[],

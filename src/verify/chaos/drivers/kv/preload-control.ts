@@ -1,4 +1,7 @@
-/** The tester's side of preload.ts. It controls one process' clock, thread and disk, and reads its notes on synced files. */
+/**
+ * The tester's side of preload.ts. It controls one process' clock, thread and disk, and reads its notes on synced
+ * files.
+ */
 import {mkdirSync, renameSync, rmSync, writeFileSync} from 'node:fs'
 import {join, resolve} from 'node:path'
 import {losePower, sizesIn} from './power-loss.ts'
@@ -23,7 +26,10 @@ export class PreloadControl {
     this.#folder = folder
   }
 
-  /** For the next process: nothing ails it. What is to stand before the program on node's command line, and in the environment. Errors: those of the disk. */
+  /**
+   * For the next process: nothing ails it. What is to stand before the program on node's command line, and in the
+   * environment. Errors: those of the disk.
+   */
   forProcess(): {readonly args: readonly string[]; readonly env: Readonly<Record<string, string>>} {
     mkdirSync(this.#folder, {recursive: true})
     for (const name of [SLEPT_FILE, DISK_FULL_FILE, BUSY_FILE]) rmSync(join(this.#folder, name), {force: true})
@@ -57,7 +63,10 @@ export class PreloadControl {
     else rmSync(path, {force: true})
   }
 
-  /** To be called when the process is dead, whose files are in `dataDir`: as `losePower` of power-loss.ts. Returns how many bytes it had not synced. */
+  /**
+   * To be called when the process is dead, whose files are in `dataDir`: as `losePower` of power-loss.ts. Returns how
+   * many bytes it had not synced.
+   */
   losePower(dataDir: string, prng: Prng | null): number {
     const [path, ofThread] = [SYNCED_FILE, THREAD_SYNCED_FILE].map((name) => join(this.#folder, name)) as [
       string,

@@ -1,11 +1,13 @@
 /**
- * Runs in each thread of a node that the tester started, before the node's own code (`--import`), and injects faults at the tester's request. So the node needs
- * no such switch, and nothing but Node.js is required. The tester communicates through files in one folder (preload-control.ts):
+ * Runs in each thread of a node that the tester started, before the node's own code (`--import`), and injects faults at
+ * the tester's request. So the node needs no such switch, and nothing but Node.js is required. The tester communicates
+ * through files in one folder (preload-control.ts):
  *
  *   slept       ms that the monotonic clock of this process has not counted, as if its machine had slept
  *   disk-full   while this file exists, the disk is full
  *   busy        while this file exists, the main thread computes and its event loop is blocked
- *   synced      written by the node: how much of each file is certainly on disk, for when the tester cuts the power (sync-notes.ts)
+ *   synced      written by the node: how much of each file is certainly on disk, for when the tester cuts the power
+ *               (sync-notes.ts)
  */
 import fs, {existsSync, fstatSync, readFileSync, rmSync} from 'node:fs'
 import fsp, {open, type FileHandle} from 'node:fs/promises'
@@ -73,7 +75,10 @@ async function fileMethods(): Promise<Methods> {
   return Object.getPrototypeOf(handle) as Methods
 }
 
-/** Files can still be opened, read and removed, as on a disk that is full. What goes to stdout, stderr and sockets is elsewhere. */
+/**
+ * Files can still be opened, read and removed, as on a disk that is full. What goes to stdout, stderr and sockets is
+ * elsewhere.
+ */
 function fillDisk(file: string, methods: Methods): void {
   for (const name of ['write', 'writev', 'writeFile', 'appendFile'] as const satisfies readonly (keyof FileHandle)[]) {
     const original = methods[name]!
@@ -100,7 +105,10 @@ function noSpace(): Error {
   return Object.assign(new Error('ENOSPC: no space left on device, write'), facts)
 }
 
-/** Before the node hears that a sync is done, which it may tell others. What was written while it went on may be there or not. */
+/**
+ * Before the node hears that a sync is done, which it may tell others. What was written while it went on may be there
+ * or not.
+ */
 function noteSyncs(notes: SyncNotes, methods: Methods): void {
   for (const name of ['sync', 'datasync'] as const satisfies readonly (keyof FileHandle)[]) {
     const original = methods[name]!

@@ -1,6 +1,7 @@
 /**
- * Loaded into `kv proxy` with --import. A proxy learns the nodes' ports from the cluster, so no flag can send it through the tester's network. This file
- * replaces those ports as the proxy connects. KV_CHAOS_VIA has the replacements: `{"6379": 40001}`.
+ * Loaded into `kv proxy` with --import. A proxy learns the nodes' ports from the cluster, so no flag can send it
+ * through the tester's network. This file replaces those ports as the proxy connects. KV_CHAOS_VIA has the
+ * replacements: `{"6379": 40001}`.
  */
 import {Socket} from 'node:net'
 import {demoteCompilerThreads} from './compiler-threads.ts'

@@ -1,8 +1,10 @@
 /**
- * Records how much of each file is certainly on disk. A node that the tester started notes it at every sync (preload.ts). The tester reads the notes after the
- * node is dead, because a killed process also leaves the data that a power cut would lose (power-loss.ts).
+ * Records how much of each file is certainly on disk. A node that the tester started notes it at every sync
+ * (preload.ts). The tester reads the notes after the node is dead, because a killed process also leaves the data that a
+ * power cut would lose (power-loss.ts).
  *
- * A file of slots for each thread: inode, bytes, when. Each slot is written in one call, so that a kill leaves the old one or the new one.
+ * A file of slots for each thread: inode, bytes, when. Each slot is written in one call, so that a kill leaves the old
+ * one or the new one.
  */
 import fs, {constants, existsSync, openSync, readFileSync, writeFileSync} from 'node:fs'
 
@@ -14,7 +16,10 @@ const SLOT_BYTES = 24
 /** Bytes that are durable, by inode. */
 export type Synced = ReadonlyMap<bigint, bigint>
 
-/** Of a thread of a process, which goes on with what is noted already. It stays open as long as that lives. Errors: the disk's. */
+/**
+ * Of a thread of a process, which goes on with what is noted already. It stays open as long as that lives. Errors: the
+ * disk's.
+ */
 export class SyncNotes {
   readonly #fd: number
   readonly #slots = new Map<bigint, number>()

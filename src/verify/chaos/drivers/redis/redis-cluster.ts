@@ -1,6 +1,7 @@
 /**
- * A Redis Cluster of real redis-server processes, created and repaired with an operator's commands. If links are to be cut, each node's two ports get a proxy.
- * Nodes announce the proxies, and the source address identifies the caller. Clients' connections are not disturbed.
+ * A Redis Cluster of real redis-server processes, created and repaired with an operator's commands. If links are to be
+ * cut, each node's two ports get a proxy. Nodes announce the proxies, and the source address identifies the caller.
+ * Clients' connections are not disturbed.
  */
 import {BUCKET_COUNT} from '../../../../constants.ts'
 import {KvError} from '../../../../errors.ts'

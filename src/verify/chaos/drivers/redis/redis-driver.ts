@@ -1,6 +1,6 @@
 /**
- * The driver of clusters of real redis-server (or valkey-server) processes. What such a cluster cannot do is not among its faults: there is no leader to isolate,
- * no log node, and nodes join, leave and give slots away only by hand.
+ * The driver of clusters of real redis-server (or valkey-server) processes. What such a cluster cannot do is not among
+ * its faults: there is no leader to isolate, no log node, and nodes join, leave and give slots away only by hand.
  */
 import {execFileSync} from 'node:child_process'
 import {basename} from 'node:path'

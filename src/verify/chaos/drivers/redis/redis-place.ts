@@ -1,6 +1,7 @@
 /**
- * A place in a Redis Cluster: one redis-server (or valkey-server) with Redis' defaults, except for its address and, on request, the node timeout. It connects
- * from its own IP address, 127.0.1.n, so that another node's proxy can identify it.
+ * A place in a Redis Cluster: one redis-server (or valkey-server) with Redis' defaults, except for its address and, on
+ * request, the node timeout. It connects from its own IP address, 127.0.1.n, so that another node's proxy can identify
+ * it.
  */
 import {mkdirSync} from 'node:fs'
 import {resolve} from 'node:path'

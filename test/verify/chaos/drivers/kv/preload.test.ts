@@ -1,5 +1,6 @@
 /**
- * What the tester does to the world of a process from inside: its clock stands still, its disk is full, its power goes, and it is over when it is to be.
+ * What the tester does to the world of a process from inside: its clock stands still, its disk is full, its power goes,
+ * and it is over when it is to be.
  *
  * @module-tag release
  */
