@@ -23,7 +23,14 @@ import {ROLE_DOWN, ROLE_FOREIGN} from '../cluster/replication/roles.ts'
 import {userOf} from '../execution/admission/guard.ts'
 import {SPREAD_TAG} from '../../base/spread.ts'
 import {BatchRunner, type BatchSource} from './master/batch-runner.ts'
-import {IS_ADMIN, MAY_REPLICATE, USES_DATABASE, mayWrite, type Command} from '../execution/command/command.ts'
+import {
+  IS_ADMIN,
+  IS_BLOCKING,
+  MAY_REPLICATE,
+  USES_DATABASE,
+  mayWrite,
+  type Command,
+} from '../execution/command/command.ts'
 import {DONE, ELSEWHERE, PARKED, WAITING} from '../execution/context.ts'
 import {NO_DATABASE} from '../execution/command/database-indexes.ts'
 import {bucketOfKeys} from '../execution/database/key-buckets.ts'
@@ -74,6 +81,11 @@ export class BatchReceiver implements Router, BatchSource {
   /** The last request was one of a batch. */
   #isInBatch = false
   readonly #notes = new ProxyNotes()
+  /**
+   * The last request that started may block. If it is handed back, the sender sends it again, and its client is still
+   * blocked in between. `unblocksWithError` is set once CLIENT UNBLOCK has named that client.
+   */
+  #wait: {unblocksWithError?: boolean} | null = null
 
   constructor(dispatch: Dispatch, connection: ClientConnection, unfinished: Map<string, BatchRunner>) {
     this.#connection = connection
@@ -106,6 +118,8 @@ export class BatchReceiver implements Router, BatchSource {
     if (this.#left > 0) {
       const verdict = this.#inBatch(request, out)
       if (verdict !== PARKED) this.#left--
+      if (verdict !== PARKED && (this.#wait !== null || verdict === WAITING || this.isBlocked))
+        this.#followWait(request)
       return verdict
     }
     const isHeader = this.#isHeader(request)
@@ -114,6 +128,17 @@ export class BatchReceiver implements Router, BatchSource {
     if (isHeader) return this.#begin(request, out)
     if (this.#notes.messageSource !== null) return this.#runNamed(request, out)
     return this.#notes.takes(this.#engine, this.#session, request) ? DONE : this.run(request, out)
+  }
+
+  /**
+   * Keeps `#wait` up to date after a request has started, and applies a CLIENT UNBLOCK that its last attempt missed.
+   */
+  #followWait(request: Request): void {
+    const mayBlock = ((this.#engine.table.find(request)?.bits ?? 0) & IS_BLOCKING) !== 0
+    this.#wait = mayBlock ? (this.#wait ?? {}) : null
+    const isError = this.#wait?.unblocksWithError
+    if (isError === undefined) return
+    if (!this.#engine.blocking.unblock(this.#session, isError)) this.unblock(isError)
   }
 
   #runNamed(request: Request, out: ReplyWriter): number {
@@ -154,6 +179,7 @@ export class BatchReceiver implements Router, BatchSource {
     header.database = Math.max(0, this.#session.database)
     this.#left = header.end - header.first
     this.#way = this.#pieces = null
+    if (this.#attempt.handBack === null) this.#wait = null
     this.#attempt.reset()
     return DONE
   }
@@ -307,6 +333,7 @@ export class BatchReceiver implements Router, BatchSource {
   }
 
   #refuse(error: string, out: ReplyWriter): number {
+    this.#wait = null
     this.#attempt.end('back')
     this.#endTransaction()
     this.#engine.stats.countError(error)
@@ -362,8 +389,10 @@ export class BatchReceiver implements Router, BatchSource {
     this.#forwarder!.drain(then)
   }
 
-  unblock(write: (out: ReplyWriter) => void): void {
-    this.#forwarder?.unblock(write)
+  unblock(isError: boolean): boolean {
+    const isSentAgain = this.#attempt.handBack !== null || this.#left > 0
+    if (this.#wait !== null) this.#wait.unblocksWithError = isError
+    return this.#forwarder?.unblock(isError, () => (this.#wait = null)) || (this.#wait !== null && isSentAgain)
   }
 
   changed(): void {

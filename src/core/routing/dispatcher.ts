@@ -218,8 +218,8 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     return this.#host.find(session)?.router?.isBlocked ?? false
   }
 
-  unblock(session: Session, write: (out: ReplyWriter) => void): void {
-    this.#host.find(session)?.router?.unblock?.(write)
+  unblock(session: Session, isError: boolean): boolean {
+    return this.#host.find(session)?.router?.unblock?.(isError) ?? false
   }
 
   changed(session: Session): void {

@@ -56,7 +56,7 @@ export interface Router {
   beforeEnd?(): void
   /** These three are described in `Forwarding`. */
   handBack(blocked: BlockedRequest | null): void
-  unblock?(write: (out: ReplyWriter) => void): void
+  unblock?(isError: boolean): boolean
   changed?(): void
   close(): void
 }

@@ -3,7 +3,6 @@
  * they reach those of all nodes.
  */
 import {userOf} from '../../execution/admission/guard.ts'
-import {ERR_UNBLOCKED} from '../../execution/waiting/blocking.ts'
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {subcommandSyntax} from '../../execution/admission/unknown.ts'
 import {
@@ -164,10 +163,8 @@ const UNBLOCK = procedure('client-unblock', unblockHere)
 function unblockHere(c: Context, {id, isError}: {id: number; isError: boolean}): boolean {
   const session = localClient(c, id)
   if (session === null) return false
-  const {forwarding} = c.engine.databases
-  if (!forwarding?.isBlocked(session)) return c.engine.blocking.unblock(session, isError)
-  forwarding.unblock(session, (out) => (isError ? out.error(ERR_UNBLOCKED) : out.nullArray()))
-  return true
+  const {blocking, databases} = c.engine
+  return blocking.unblock(session, isError) || (databases.forwarding?.unblock(session, isError) ?? false)
 }
 
 export function unblock(c: Context): void {

@@ -2,7 +2,6 @@
  * The interface through which the engine forwards requests to the masters of databases. dispatcher.ts implements it.
  */
 import type {FollowState} from '../../../protocol/migration.ts'
-import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {Session} from '../session/session.ts'
 import type {EventLoop} from '../../../tunnel/event-loop.ts'
@@ -38,8 +37,11 @@ export interface Forwarding {
   handBack(session: Session, blocked: BlockedRequest | null): void
   /** True if the session waits for a key on another node. */
   isBlocked(session: Session): boolean
-  /** It waits no longer, and is given this reply unless it was served meanwhile. */
-  unblock(session: Session, write: (out: ReplyWriter) => void): void
+  /**
+   * Ends a request that is blocked on another node or on its way there, unless it is served first. Returns false if the
+   * session has no such request.
+   */
+  unblock(session: Session, isError: boolean): boolean
   /** A command that was answered later has changed the session: its masters must be told. */
   changed(session: Session): void
   /** A forwarded session's client is to forget these keys; null: all. */

@@ -28,7 +28,12 @@ import type {Request} from '../../../resp/request.ts'
 /** Replies in one step of background work: each costs a write to a socket. */
 const STEP_ANSWERS = 200
 const MINUS = 45
-export const ERR_UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK'
+
+/** The reply, in RESP, of a request that CLIENT UNBLOCK has ended. */
+export function unblockedReply(proto: number, isError: boolean): string {
+  if (isError) return '-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n'
+  return proto === 3 ? '_\r\n' : '*-1\r\n'
+}
 
 export interface BlockedRequest {
   readonly session: Session
@@ -264,12 +269,16 @@ export class Blocking {
     this.#nextUntil -= backMs
   }
 
-  /** CLIENT UNBLOCK: as if its time were over, or with an error. False: it does not wait. */
+  /**
+   * Ends a blocked request for CLIENT UNBLOCK, also one that is about to go to another master. Returns false if the
+   * session has neither. The reply depends on no bucket, so it is sent even if the bucket leaves first.
+   */
   unblock(session: Session, isError: boolean): boolean {
-    const blocked = this.#blocked.get(session)
+    const leaving = this.#answers.get(session)
+    const blocked = leaving?.write === null ? leaving.blocked : this.#blocked.get(session)
     if (!blocked) return false
-    if (isError) this.#refuse(blocked, ERR_UNBLOCKED)
-    else this.#nothingCame(blocked)
+    this.#remove(blocked)
+    this.#answer(blocked, -1, true, (out) => out.raw(Buffer.from(unblockedReply(session.proto, isError))))
     return true
   }
 
@@ -336,11 +345,6 @@ export class Blocking {
     const blocked = this.#blocked.get(session)
     if (blocked) this.#remove(blocked)
     else this.#answers.delete(session)
-  }
-
-  #refuse(blocked: BlockedRequest, error: string): void {
-    this.#remove(blocked)
-    this.#answer(blocked, -1, true, (out) => out.error(error))
   }
 
   #nothingCame(blocked: BlockedRequest): void {

@@ -17,7 +17,6 @@ import {MANY_BUCKETS, NO_BUCKET, REPLY_OFF, REPLY_ON} from '../../execution/sess
 import {requestRefusal, spreadBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
 import {notePassed} from '../spread/foretell.ts'
 import {endTransaction} from '../../execution/admission/transaction-queue.ts'
-import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {BatchSender, type Addressee} from '../sender/batch-sender.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {BLOCKED_NOTICE} from '../../../protocol/proxy-talk.ts'
@@ -34,13 +33,14 @@ import {isUnrepeatable} from '../outgoing/unanswered.ts'
 import {ClientReplies, type PutBackDispatch} from './client-replies.ts'
 import {LaneSender, type LaneDispatch} from '../spread/lane-sender.ts'
 import {repeatSessionChanges, sessionChangesIn} from './session-changes.ts'
-import type {BlockedRequest} from '../../execution/waiting/blocking.ts'
+import {unblockedReply, type BlockedRequest} from '../../execution/waiting/blocking.ts'
 import type {QueuedCommand, Session} from '../../execution/session/session.ts'
 import type {ClientConnection, ForwardingEngine, Router} from '../host.ts'
 import type {QueuePool} from '../spread/bucket-queue.ts'
 import type {PassedPieces} from '../spread/passed-pieces.ts'
 import type {PassedAttempts} from '../sender/passed-attempts.ts'
 import type {SwitchPause} from './switch-pause.ts'
+import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Request} from '../../../resp/request.ts'
 
 export interface ForwarderDispatch extends PutBackDispatch, LaneDispatch {
@@ -307,11 +307,14 @@ export class Forwarder implements Router, Addressee {
     this.#connection.complete(() => undefined)
   }
 
-  unblock(write: (out: ReplyWriter) => void): void {
-    const out = new ReplyWriter()
-    out.proto = this.session.proto
-    write(out)
-    this.#recall(() => this.#sender.answerHere(out.take().toString(), 0))
+  /** `onEnded` is called if the request really ends in this way, and is neither served nor handed back first. */
+  unblock(isError: boolean, onEnded?: () => void): boolean {
+    if (!this.isBlocked) return false
+    this.#recall(() => {
+      onEnded?.()
+      this.#sender.answerHere(unblockedReply(this.session.proto, isError), 0)
+    })
+    return true
   }
 
   drain(then: () => void): void {

@@ -66,6 +66,21 @@ test('waiting: it ends with its time, by CLIENT UNBLOCK, or with its client, and
   expect(subject.run('lrange', 'q', 0, -1)).toEqual(['a'])
 })
 
+test.each([
+  ['before', false],
+  ['after', true],
+])('waiting: CLIENT UNBLOCK just %s the bucket leaves ends the wait', (_, isAfter) => {
+  const subject = new TestEngine()
+  const {roles, blocking} = subject.engine
+  const client = waiting(subject, 'blpop', 'q', 0)
+  if (!isAfter) expect(blocking.unblock(client.session, false)).toBe(true)
+  roles.set(bucketOf(subject, 'q'), ROLE_FOREIGN, 0)
+  blocking.handBack(client.session)
+  if (isAfter) expect(blocking.unblock(client.session, false)).toBe(true)
+  expect(blocking.unblock(client.session, false)).toBe(false)
+  expect(answer(subject, client)).toBe(null)
+})
+
 test('waiting: nobody waits on a node that has the bucket no more', () => {
   const subject = new TestEngine()
   const {roles} = subject.engine

@@ -121,6 +121,50 @@ describe.each([
   })
 })
 
+describe.each([
+  ['the master', () => master.standalone!.port],
+  ['another node', () => entry.standalone!.port],
+])('CLIENT UNBLOCK on %s', (_, port) => {
+  /** A sender whose blocked request has just been handed back, because its database was swapped. */
+  async function handedBack(): Promise<{id: string; send: (line: string) => Promise<string[]>}> {
+    const connection = await connectTo(port())
+    const id = (await connection.call('CLIENT', 'ID')).slice(1, -2)
+    const {stamp} = parseHello((await connection.call('KVBATCH', 'HELLO')).slice(1, -2))
+    const header = Object.assign(new BatchHeader(), {session: sessions.borrow().id, attempt: 1, stamp, end: 1})
+    const send = (line: string): Promise<string[]> => {
+      header.batch++
+      connection.write(Buffer.concat([runRequest(header), encodeCommand(line.split(' '))]))
+      return read(connection, 1)
+    }
+    const reply = send('BLPOP jobs 0')
+    await waitFor('the request blocks', async () =>
+      (await callOnce(master.address.port, 'INFO')).includes('blocked_clients:1'),
+    )
+    await say('SWAPDB 0 1')
+    expect((await reply)[0]).toMatch(/^-KVAGAIN/)
+    await say('SWAPDB 0 1')
+    return {id, send}
+  }
+
+  test('ends a request that is between two attempts, and no later one', async () => {
+    const {id, send} = await handedBack()
+    expect(await say(`CLIENT UNBLOCK ${id} ERROR`)).toBe(':1\r\n')
+    expect(await send('BLPOP jobs 0')).toEqual(['-UNBLOCKED client unblocked via CLIENT UNBLOCK'])
+    expect(await say(`CLIENT UNBLOCK ${id} ERROR`)).toBe(':0\r\n')
+    expect(await send('BLPOP jobs 0.01')).toEqual(['*-1'])
+  })
+
+  test('loses no element that arrives between two attempts', async () => {
+    const {id, send} = await handedBack()
+    await say('RPUSH jobs one')
+    await say(`CLIENT UNBLOCK ${id} ERROR`)
+    const [reply] = await send('BLPOP jobs 0')
+    const isServed = reply === '*2 $4 jobs $3 one'
+    expect(await say('LPOP jobs')).toBe(isServed ? '$-1\r\n' : '$3\r\none\r\n')
+    expect(await send('BLPOP jobs 0.01')).toEqual(['*-1'])
+  })
+})
+
 test('INFO counts the sessions and the bytes of their replies', async () => {
   const counts = async (): Promise<number[]> =>
     /kv_retry_sessions:(\d+)\r\nkv_receipt_reply_bytes:(\d+)/
