@@ -4,6 +4,7 @@ import {isError, replyText} from '../../../../client/protocol/reply.ts'
 import {parseState, type ClusterState} from '../../../../tools/cluster/cluster-state.ts'
 import {BUCKET_COUNT, COPYHASH_BUCKETS_MAX} from '../../../../constants.ts'
 import {KvError} from '../../../../errors.ts'
+import {pause} from '../../deadline.ts'
 import type {Address} from '../../../../base/address.ts'
 import type {CopyHash} from '../../driver.ts'
 import type {Access} from '../../../../client/connection/access.ts'
@@ -11,6 +12,7 @@ import type {Access} from '../../../../client/connection/access.ts'
 const CONNECT_TIMEOUT_MS = 1_000
 const REPLY_TIMEOUT_MS = 3_000
 const HASH_TIMEOUT_MS = 60_000
+const FOLLOW_MS = 300
 
 /** A place that can be asked. */
 export interface Asked {
@@ -41,6 +43,30 @@ export function newestOf(states: Iterable<ClusterState>): ClusterState | null {
   let newest: ClusterState | null = null
   for (const state of states) if (!newest || state.revision > newest.revision) newest = state
   return newest
+}
+
+/** Asks the places again and again until `end` settles, and returns the newest state. Errors: those of `end`. */
+export async function newestUntil(end: Promise<unknown>, places: readonly Asked[]): Promise<ClusterState | null> {
+  const states: ClusterState[] = []
+  let isOver = false
+  const follow = async (place: Asked, i: number): Promise<void> => {
+    for (; !isOver; await pause(FOLLOW_MS))
+      await stateOf(place).then(
+        (state) => (states[i] = state),
+        () => null,
+      )
+  }
+  await Promise.all([end.finally(() => (isOver = true)), ...places.map(follow)])
+  return newestOf(Object.values(states))
+}
+
+/** True if some bucket has no in-sync copy but that of this member. */
+export function hasOnlyCopy({members, ranges}: Pick<ClusterState, 'members' | 'ranges'>, id: string | null): boolean {
+  const own = members.find((member) => member.id === id)?.slot
+  return ranges.some(([, , master, replicas]) => {
+    const slots = [master, ...replicas].filter((slot) => slot >= 0)
+    return slots.length > 0 && slots.every((slot) => slot === own)
+  })
 }
 
 async function ask({address, access}: Asked, request: readonly string[], replyTimeoutMs: number): Promise<string> {

@@ -7,6 +7,7 @@ import {pause} from '../../deadline.ts'
 import {CHAOS_STEP_TIMEOUT_MS} from '../../limits.ts'
 import {drawTime, FAULT_MS_MAX, pick} from '../draws.ts'
 import {claim, orderlyEnd, seconds} from '../process-faults.ts'
+import {hasOnlyCopy, newestUntil} from './kv-states.ts'
 import type {FaultPlan} from '../fault-book.ts'
 import type {KvCluster, KvFaultTools} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
@@ -54,7 +55,10 @@ export async function planRestart(tools: KvFaultTools): Promise<FaultPlan | null
   })
 }
 
-/** No other fault may be active, because the loss of the disk does not consult the budget again. */
+/**
+ * No other fault may be active. An overloaded machine can still cost a node its copies just before the stop, so the
+ * last cluster map decides whether a disk may be lost.
+ */
 export async function planStopAll(tools: KvFaultTools): Promise<FaultPlan | null> {
   const {cluster, prng, replicas} = tools
   const facts = cluster.isCalm && cluster.fsync !== 'no' ? await cluster.facts() : null
@@ -65,6 +69,11 @@ export async function planStopAll(tools: KvFaultTools): Promise<FaultPlan | null
   const lost = replicas > 0 && facts.voters.length >= VOTERS_MIN ? pick(prng, data) : undefined
   const delays = places.map(() => prng.below(SIGNALS_MS))
   const how = isBySignal ? 'SIGTERM to all data nodes' : 'kv cluster stop'
+  const stop = async (): Promise<void> => {
+    if (isBySignal) await Promise.all(places.map((place, i) => pause(delays[i]!).then(() => place.beginStop())))
+    else await stopByCommand(cluster, places)
+    await Promise.all(places.map((place) => orderlyEnd(tools, place)))
+  }
   return {
     isAlone: true,
     places: places.map(({name}) => name),
@@ -72,10 +81,10 @@ export async function planStopAll(tools: KvFaultTools): Promise<FaultPlan | null
     begin: () => places.forEach((place) => (place.isBusy = true)),
     finish: async (wait) => {
       try {
-        if (isBySignal) await Promise.all(places.map((place, i) => pause(delays[i]!).then(() => place.beginStop())))
-        else await stopByCommand(cluster, places)
-        await Promise.all(places.map((place) => orderlyEnd(tools, place)))
-        await startInTurn(tools, places, lost, wait)
+        const last = await newestUntil(stop(), data)
+        const keepsDisk = lost !== undefined && (last === null || hasOnlyCopy(last, lost.nodeId))
+        if (keepsDisk) tools.event(`${lost.name} keeps its disk, because it may have the only copy of a bucket`)
+        await startInTurn(tools, places, keepsDisk ? undefined : lost, wait)
       } finally {
         for (const place of places) place.isBusy = false
       }

@@ -1,0 +1,19 @@
+/** The tester wipes no disk that has a bucket's only copy. */
+import {expect, test} from 'vitest'
+import {hasOnlyCopy} from '../../../../../src/verify/chaos/drivers/kv/kv-states.ts'
+import type {ClusterState} from '../../../../../src/tools/cluster/cluster-state.ts'
+
+const members = ['a', 'b', 'c'].map((id, slot) => ({id, slot})) as unknown as ClusterState['members']
+
+test.each<[string, number, number[], string[]]>([
+  ['a master and a replica', 0, [1], []],
+  ['a master that has lost its replica', 1, [], ['b']],
+  ['a replica without a master', -1, [2], ['c']],
+  ['no copy', -1, [], []],
+])('a bucket with %s', (_, master, replicas, wanted) => {
+  const ranges = [
+    [0, 9, 0, [1, 2]],
+    [10, 10, master, replicas],
+  ] as const
+  expect(['a', 'b', 'c'].filter((id) => hasOnlyCopy({members, ranges}, id))).toEqual(wanted)
+})
