@@ -137,6 +137,11 @@ export const PARTS: Readonly<Record<string, Part>> = {
     peer: 'Redis',
     load: async () => (await import('./cluster/failover.ts')).runFailover,
   },
+  'cluster indexed': {
+    about: 'the same with and without a search index',
+    flags: ['keys', 'rounds'],
+    load: async () => (await import('./cluster/failover.ts')).runIndexedFailover,
+  },
   'cluster busy': {
     about: 'failovers and elections on an overloaded machine, beside another checkout',
     flags: ['quick', 'before'],

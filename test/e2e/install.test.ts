@@ -94,7 +94,7 @@ function testsOf(name: 'packed' | 'git', source: () => Promise<string>): void {
     }
   })
 
-  test('runs the demo, and a proxy in front of it', options, async () => {
+  test('runs the demo with a vector search, and a proxy in front of it', options, async () => {
     const start = (...args: string[]): Child => {
       nodes.push(startChild(join(folder, 'node_modules/.bin/kv'), args, {cwd: folder}))
       return nodes.at(-1)!
@@ -103,7 +103,16 @@ function testsOf(name: 'packed' | 'git', source: () => Promise<string>): void {
     const demo = start('cluster', 'demo', '--port', String(port), '--json')
     await waitFor('the demo is ready', () => demo.stdout().includes('\n'))
     const {proxyUrl} = JSON.parse(demo.stdout()) as {proxyUrl: string}
-    expect(await callOnce(Number(new URL(proxyUrl).port), 'SET', 'k', 'v')).toBe('+OK\r\n')
+    const call = (line: string, ...more: string[]): Promise<string> =>
+      callOnce(Number(new URL(proxyUrl).port), ...line.split(' '), ...more)
+    expect(await call('SET k v')).toBe('+OK\r\n')
+
+    // From 64 dimensions on, the search uses the WebAssembly kernel for quantized vectors.
+    const [near, far] = ['A'.repeat(64), 'z'.repeat(64)]
+    await call('FT.CREATE vectors PREFIX 1 v: SCHEMA v VECTOR HNSW 6 TYPE UINT8 DIM 64 DISTANCE_METRIC L2')
+    await Promise.all([call(`HSET v:near v ${near}`), call(`HSET v:far v ${far}`)])
+    const query = ['*=>[KNN 1 @v $q]', 'PARAMS', '2', 'q', 'B'.repeat(64), 'NOCONTENT', 'DIALECT', '2']
+    expect(await call('FT.SEARCH vectors', ...query)).toBe('*2\r\n:1\r\n$6\r\nv:near\r\n')
 
     const proxy = start('proxy', '--node', `127.0.0.1:${port}`, '--port', String(proxyPort))
     const read = await waitFor('the proxy answers', () => callOnce(proxyPort, 'GET', 'k').catch(() => undefined))

@@ -5,6 +5,8 @@
  * and waited for.
  *
  *   npm run bench -- cluster failover [--rounds 20]
+ *
+ * `cluster indexed` compares two of our clusters with the same hashes, one of which has an index on them.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {Router} from '../../../src/client/routing/router.ts'
@@ -12,7 +14,7 @@ import {isError} from '../../../src/client/protocol/reply.ts'
 import {median} from '../processes.ts'
 import {keyIn} from './keys.ts'
 import {startOurCluster, stateOf, untilCalm} from './our-cluster.ts'
-import {RedisCluster, rangesOf} from './redis-cluster.ts'
+import {RedisCluster, askRedis, rangesOf} from './redis-cluster.ts'
 import {figure, printTable, verdict, type Cell} from '../report.ts'
 import {requirePeer} from '../programs.ts'
 import type {PartOptions} from '../options.ts'
@@ -50,10 +52,10 @@ interface Contender {
 }
 
 /** Ours: a kill of any node, all of which are masters. */
-async function startOurs(rounds: number): Promise<Contender> {
+async function startOurs(rounds: number, name = 'kv'): Promise<Contender> {
   const cluster = await startOurCluster()
   return {
-    name: 'kv',
+    name,
     rounds,
     times: [],
     leaderTimes: [],
@@ -129,20 +131,47 @@ async function untilWritten(ports: readonly number[], key: string): Promise<void
 function row({name, times, leaderTimes}: Contender): Cell[] {
   const middle = median(times)
   const worst = Math.max(...times)
-  if (name !== 'kv') return [name, times.length, middle, worst, '', '', '']
+  if (!name.startsWith('kv')) return [name, times.length, middle, worst, '', '', '']
   const isFast = verdict(middle <= MEDIAN_BAR_MS, `<= ${MEDIAN_BAR_MS}`)
   const ofLeader = leaderTimes.length === 0 ? '' : `${figure(median(leaderTimes))} (${leaderTimes.length})`
   return [name, times.length, middle, worst, ofLeader, isFast, verdict(worst <= WORST_BAR_MS, `<= ${WORST_BAR_MS}`)]
 }
 
-/** Runs the part and prints its table. */
-export async function runFailover({isQuick, rounds}: PartOptions): Promise<void> {
-  const contenders: Contender[] = []
-  try {
+export function runFailover({isQuick, rounds}: PartOptions): Promise<void> {
+  return compare(async (contenders) => {
     contenders.push(await startOurs(isQuick ? 2 : (rounds ?? 20)))
     const short = ['--cluster-node-timeout', '1000']
     contenders.push(await startRedis('redis, node timeout 1 s', isQuick ? 1 : 5, short))
     if (!isQuick) contenders.push(await startRedis('redis, defaults (15 s)', 2, []))
+  })
+}
+
+export function runIndexedFailover({keys = 100_000, rounds = 10}: PartOptions): Promise<void> {
+  return compare(async (contenders) => {
+    for (const name of ['kv without an index', 'kv with an index']) {
+      contenders.push(await startOurs(rounds, name))
+      await addDocuments(contenders.at(-1)!.nodes()[0]!.port, keys)
+    }
+    const {port} = contenders[1]!.nodes()[0]!
+    const reply = await askRedis(port, 'FT.CREATE idx PREFIX 1 doc: SCHEMA t TEXT g TAG n NUMERIC'.split(' '))
+    if (isError(reply)) throw new Error(reply.text)
+  })
+}
+
+async function addDocuments(port: number, count: number): Promise<void> {
+  const client = Router.forTool([{host: HOST, port}], {replyTimeoutMs: GIVE_UP_MS})
+  const add = (i: number): Promise<unknown> =>
+    client.send(['HSET', `doc:${i}`, 't', `common w${i % 1000}`, 'g', `g${i % 1000}`, 'n', i], `doc:${i}`)
+  for (let first = 0; first < count; first += 1000)
+    await Promise.all(Array.from({length: Math.min(1000, count - first)}, (_, i) => add(first + i)))
+  client.cut()
+}
+
+/** `start` adds the contenders. They take turns, and the table is printed. */
+async function compare(start: (contenders: Contender[]) => Promise<void>): Promise<void> {
+  const contenders: Contender[] = []
+  try {
+    await start(contenders)
     for (const contender of contenders) await contender.settled()
     while (contenders.some((contender) => contender.times.length < contender.rounds)) {
       for (const contender of contenders) if (contender.times.length < contender.rounds) await round(contender)
