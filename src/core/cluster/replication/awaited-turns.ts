@@ -1,7 +1,7 @@
 /** The turns whose replies wait for this node's own disk, under `--fsync always`. */
 
 export class AwaitedTurns {
-  /** Oldest first: the ticket of each, and its last entry in the log. */
+  /** The waiting turns, oldest first. `mark` is the number of the turn's last journal entry. */
   readonly #turns: {readonly ticket: number; readonly mark: number}[] = []
 
   get isEmpty(): boolean {
@@ -18,7 +18,7 @@ export class AwaitedTurns {
     this.#turns.push({ticket, mark})
   }
 
-  /** Entries up to this one are durable. */
+  /** Releases the turns whose journal entries, up to number `mark`, are now durable. */
   release(mark: number): void {
     let count = 0
     while (count < this.#turns.length && this.#turns[count]!.mark <= mark) count++

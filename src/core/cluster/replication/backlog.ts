@@ -11,35 +11,35 @@ import {RecordIndex} from './record-index.ts'
 
 /** Old records are dropped in pieces of this size. */
 export const BACKLOG_CHUNK_BYTES = 1024 * 1024
-/** Records of one turn that are more than this are not kept: nobody would be given them in place of an image. */
+/** A turn's records are not kept if they exceed this size, because a peer that missed them gets a snapshot anyway. */
 export const BACKLOG_PUSH_BYTES_MAX = 16 * 1024 * 1024
-/** Some ms. */
+/** The number of chunks that one call of `prepare` indexes, which takes a few ms. */
 const CHUNKS_PER_STEP = 8
 /** `pickNext` looks at about this many records in one call. */
 const RECORDS_PER_STEP = 10_000
 
 interface Chunk {
   readonly bytes: Buffer
-  /** Whole frames of whole groups up to here. */
+  /** The number of bytes in use. They hold only complete frames of complete groups. */
   end: number
   index: RecordIndex | null
 }
 
-/** A piece of a bucket's past. */
+/** A range of one bucket's records, by seq. */
 export interface Span {
   readonly bucket: number
-  /** The seq before the first record, and that of the last. */
+  /** `from` is the seq before the first record, and `to` is the seq of the last record. */
   readonly from: number
   readonly to: number
-  /** The epoch in which the record of this seq was made: there may be others with its number. */
+  /** Returns the epoch in which the wanted record was written. Records of other epochs may have the same seq. */
   readonly epochOf: (seq: number) => number
-  /** How far back to look for it, bytes of all buckets; absent: as far as the backlog goes. */
+  /** How far back to search, in bytes of all buckets' records. If absent, the whole backlog is searched. */
   readonly reach?: number
 }
 
 /** How far `pickNext` has come with a span. */
 export interface Progress {
-  /** The last record that was picked, or the span's `from`. */
+  /** The seq of the last picked record, or the span's `from` if none was picked. */
   readonly seq: number
   /** The number of the chunk in which the search continues. */
   readonly chunk: number
@@ -49,19 +49,22 @@ export class Backlog {
   readonly #chunks: Chunk[] = []
   /** The number of the oldest chunk. */
   #firstChunk = 0
-  /** Of all chunks, filled or not. */
+  /** The allocated size of all chunks, including their unused space. */
   #bytes = 0
   readonly #cursor = new RecordCursor()
   readonly #picker = new RecordPicker()
   #hasIndexes = false
   readonly #bytesMax: () => number
 
-  /** `bytesMax`: what it may take, now. */
+  /** `bytesMax` returns the backlog's current memory limit. */
   constructor(bytesMax: () => number) {
     this.#bytesMax = bytesMax
   }
 
-  /** Frames of whole groups; they are copied. What would take the place of too much else leaves a hole. */
+  /**
+   * Copies frames of complete groups into the backlog. Oversized input is skipped, which leaves a gap, because it would
+   * evict too many other records.
+   */
   push(frames: Buffer): void {
     if (frames.length > BACKLOG_PUSH_BYTES_MAX) return
     let chunk = this.#chunks.at(-1)
@@ -70,14 +73,14 @@ export class Backlog {
     chunk.end += frames.length
   }
 
-  /** As `push`, of several rows. */
+  /** Like `push`, for frames that are spread over several buffers. */
   pushRows(rows: readonly Buffer[]): void {
     if (bytesOf(rows) <= BACKLOG_PUSH_BYTES_MAX) for (const row of rows) this.push(row)
   }
 
   /**
-   * To be called before `pick` until it returns true, so that no step is long: looks where records lie, in some of the
-   * chunks.
+   * Indexes a few chunks, and returns true once all have an index. Call it until then before `pick`, so that no single
+   * step takes long.
    */
   prepare(): boolean {
     const unknown = this.#chunks.filter(({index}) => index === null)
@@ -85,7 +88,7 @@ export class Backlog {
     return unknown.length <= CHUNKS_PER_STEP
   }
 
-  /** Nobody will ask for a while: what was found out is forgotten. */
+  /** Frees the chunks' indexes. Called when no peer is expected to catch up for a while. */
   rest(): void {
     if (!this.#hasIndexes) return
     this.#hasIndexes = false
@@ -93,9 +96,9 @@ export class Backlog {
   }
 
   /**
-   * Adds these records to those that `take` will give, in order; returns their bytes, or -1 if they are not all there
-   * or have more than `bytesMax`: then none is added. `epoch`: they are to be given as if they had been made in this
-   * one.
+   * Adds the span's records, in order, to the output of `take`, and returns their size in bytes. Adds nothing and
+   * returns -1 if a record is missing or the size exceeds `bytesMax`. If `epoch` is given, the records are relabelled
+   * with that epoch.
    */
   pick(span: Span, bytesMax: number, epoch?: number): number {
     const found = this.#find(span, bytesMax)
@@ -104,8 +107,8 @@ export class Backlog {
   }
 
   /**
-   * As `pick`, for a span of any length: adds its next whole groups, up to about a chunk beyond `bytesMax`.
-   * `firstChunk`: from the last call's result, or 0. Returns null if a record is missing.
+   * Like `pick`, for a span of any length. Adds the span's next complete groups, and may exceed `bytesMax` by about a
+   * chunk. `firstChunk` is the `chunk` of the previous result, or 0 at first. Returns null if a record is missing.
    */
   pickNext(span: Span, firstChunk: number, bytesMax: number, epoch: number): (Progress & {bytes: number}) | null {
     const {bucket, from, to, epochOf} = span
@@ -144,12 +147,15 @@ export class Backlog {
     return bytes
   }
 
-  /** What was picked, as frames; the bytes are the caller's. */
+  /** Returns the picked records as frames. The caller owns the buffer. */
   take(): Buffer {
     return this.#picker.take()
   }
 
-  /** Where the records lie, the last one first. */
+  /**
+   * Returns the chunk and offset of each record of the span, newest first. Returns null if a record is missing or the
+   * size exceeds `bytesMax`.
+   */
   #find({bucket, from, to, epochOf, reach = Infinity}: Span, bytesMax: number): (readonly [Chunk, number])[] | null {
     const found: (readonly [Chunk, number])[] = []
     let seq = to
@@ -162,7 +168,7 @@ export class Backlog {
       for (let number = last[bucket]!; number !== 0 && seq > from; number = before[number]!) {
         this.#cursor.open(chunk.bytes, offset[number]!, chunk.end)
         this.#cursor.next()
-        // Others are of a past that did not come true.
+        // Skip records outside the span, and those of a history that a failover discarded.
         if (this.#cursor.seq !== seq || this.#cursor.epoch !== epochOf(seq)) continue
         bytes += this.#cursor.recordEnd - this.#cursor.recordOff
         if (bytes > bytesMax) return null
@@ -180,7 +186,7 @@ export class Backlog {
     return chunk.index
   }
 
-  /** A chunk with room for so many bytes, in place of the oldest ones if there are enough. */
+  /** Starts a chunk with room for `bytes`. Evicts the oldest chunks if the backlog would exceed its limit. */
   #begin(bytes: number): Chunk {
     const size = Math.max(bytes, BACKLOG_CHUNK_BYTES)
     const bytesMax = this.#bytesMax()

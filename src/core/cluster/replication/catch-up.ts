@@ -2,10 +2,11 @@
  * Lets a node that restarted with its disk catch up, since it already has most of the data. The copier (copier.ts) asks
  * any process that is not its node's first incarnation:
  *
- *   WHERE (many buckets) ... PLACES      its position in each of them
- *   it is on our history (history.ts), and the backlog has the rest:  SYNC_RESUME, those records, then live ones;
- *                                                                     SYNC_END as after a snapshot
- *   otherwise, or if it does not answer:                              a snapshot
+ *   WHERE (many buckets) ... PLACES    the peer reports its position in each bucket
+ *   the position is on our history (history.ts), and the backlog has the later records:
+ *       SYNC_RESUME, those records, live records, and SYNC_END as after a snapshot
+ *   otherwise, or if the peer does not answer:
+ *       a snapshot
  *
  * The records travel in windows. Meanwhile the bucket's new records go only to the backlog. The window that reaches its
  * end switches to live records in the same step, so there is no gap. If the backlog drops a record first, the peer gets
@@ -31,20 +32,20 @@ import type {Progress} from './backlog.ts'
 import type {History} from './history.ts'
 import type {ReplicaSets} from './replica-sets.ts'
 
-/** A member's process, and whether another one of its node was a member before it. */
+/** A member's incarnation. `isLater` is true if this node saw an earlier incarnation of the same member. */
 interface SeenIncarnation {
   readonly incarnation: string
   readonly isLater: boolean
 }
 
-/** What is known of a copy that is to be made. */
+/** The catch-up state of one bucket that is to be copied to a peer. */
 export interface Asked {
   readonly bucket: number
-  /** Position in the link behind the question; null: it was not asked yet. */
+  /** The link's position just after the WHERE message. Null until that message is sent. */
   askedAt: number | null
-  /** Where the peer is with it; null: it has not said. */
+  /** The peer's position in the bucket. Null until the peer answers. */
   place: Position | null
-  /** What it has been sent since; null: nothing. */
+  /** How far the missing records have been sent to the peer. Null if none were sent yet. */
   progress: Progress | null
 }
 
@@ -52,7 +53,7 @@ export class CatchUp {
   readonly #effects: Effects
   readonly #sets: ReplicaSets
   readonly #history: History
-  /** By node id. */
+  /** The last seen incarnation of each member, by node id. */
   #incarnations = new Map<string, SeenIncarnation>()
 
   constructor(effects: Effects, sets: ReplicaSets, history: History) {
@@ -61,7 +62,7 @@ export class CatchUp {
     this.#history = history
   }
 
-  /** Members came, went, or were restarted. */
+  /** Records which members have restarted. Called when the membership changes. */
   membersChanged({members}: ClusterMap): void {
     const incarnations = new Map<string, SeenIncarnation>()
     for (const member of members) {
@@ -73,13 +74,13 @@ export class CatchUp {
     this.#incarnations = incarnations
   }
 
-  /** True if this member may have come back with something. */
+  /** True if this member may have restarted with data on its disk, so that a catch-up is worth trying. */
   isFor({members, syncMode}: ClusterMap, index: number): boolean {
     const {id = '', absence} = members[index] ?? {}
     return syncMode !== 'no' && (absence !== undefined || this.#incarnations.get(id)?.isLater === true)
   }
 
-  /** Asks about those at the end of the queue that are new. `now`: monotonic ms. */
+  /** Sends WHERE for the buckets at the end of the queue that were not asked about yet. `now` is in monotonic ms. */
   ask(link: Link, queue: readonly Asked[], now: number, epochOf: (bucket: number) => number): void {
     let first = queue.length
     while (first > 0 && queue[first - 1]!.askedAt === null) first--
@@ -91,9 +92,9 @@ export class CatchUp {
   }
 
   /**
-   * True if the peer has nothing of the bucket that could be gone on with, or will not say: an answer comes before the
-   * acknowledgement of its question, or is lost with the peer's stream. No clock decides: a busy peer would be given
-   * images, and be busier.
+   * True if the peer has no usable data of the bucket, or its answer is lost. An answer arrives before the
+   * acknowledgement of its question, unless the peer's stream broke. There is no timeout, because it would send
+   * snapshots to a busy peer and make it busier.
    */
   needsSnapshot({askedAt, place}: Asked, link: Link | null): boolean {
     if (place !== null) return place.positionEpoch === 0
@@ -101,9 +102,9 @@ export class CatchUp {
   }
 
   /**
-   * Gives the peer one window of what it lacks of these copies; all that was executed must have been sent. Returns
-   * those that now have everything. The others wait for the next call, or need snapshots. `index`: up to which the
-   * agreed log is applied here.
+   * Sends the peer one window of the records that it lacks, and returns the copies that are now complete. The others
+   * wait for the next call, or need snapshots. The caller must flush all pending records first. `index` is the last
+   * Raft index that this node has applied.
    */
   give<T extends Asked>(link: Link, copies: readonly T[], index: number): readonly T[] {
     const begun: Position[] = []
@@ -132,7 +133,8 @@ export class CatchUp {
   }
 
   /**
-   * Picks the next records after this place. Null: the place is on another history, or the backlog no longer has them.
+   * Picks the next records after the peer's position. Returns null if that position is on another history, or if the
+   * backlog no longer has the records.
    */
   #pick({bucket, epoch, positionEpoch, seq}: Position, progress: Progress | null): (Progress & {bytes: number}) | null {
     const history = this.#history
@@ -145,7 +147,7 @@ export class CatchUp {
   }
 }
 
-/** The peer has some past of the bucket, and has not been given all that follows. */
+/** True if the peer reported an older state of the bucket from which it can still catch up. */
 export function hasPlace({place}: Asked): boolean {
   return place !== null && place.positionEpoch !== 0
 }

@@ -38,60 +38,67 @@ import type {Position} from '../peer/message.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {ReplicaSets} from './replica-sets.ts'
 
-/** After so much of one image the other buckets that wait for the same peer have their turn. */
+/** After this many bytes of one snapshot, the other buckets that are queued for the same peer get a turn. */
 const SYNC_TURN_BYTES = 16 * 1024 * 1024
-/** Records of an image between two looks at the window. */
+/** The number of snapshot records that are written between two checks of the send window. */
 const STEP_BUDGET = 200
-/** The SYNC_END of a bucket waits for those of others for so long, or until so many have gathered. */
+/**
+ * A bucket's SYNC_END is delayed to batch it with others, for at most this long or until SYNC_GATHER_BUCKETS are ready.
+ */
 export const SYNC_GATHER_MS = 500
 const SYNC_GATHER_BUCKETS = 128
 
 interface Copy extends Asked {
   readonly index: number
-  /** The number of the map's order to make it (cluster-map.ts): a later order for the same peer wants a later copy. */
+  /**
+   * The number of the cluster map's order for this copy (cluster-map.ts). A later order for the same peer needs a new
+   * copy.
+   */
   readonly assignment: number
-  /** The peer had the whole bucket, and has been sent every record since. */
+  /** True if the peer had the whole bucket and has been sent every record since, so it needs no snapshot. */
   readonly isFollowing: boolean
   snapshot: BucketSnapshot | null
-  /** Of the image, since other buckets had their turn. */
+  /** The snapshot bytes that were sent since this bucket last yielded to the others. */
   turnBytes: number
-  /** Position of the stream that must be acknowledged; 0 = it has not been sent whole. */
+  /** The stream position that the peer must acknowledge. 0 until the whole copy has been sent. */
   position: number
-  /** What was in the bucket's lane at that position must be acknowledged too (`Lanes.mark`). */
+  /**
+   * The peer must also acknowledge the bucket's lane up to this mark (`Lanes.mark`), taken together with `position`.
+   */
   laneMark: number
   isSent: boolean
-  /** It holds up replies; what was acknowledged without it before that must still reach it. */
+  /** True once replies wait for the peer. Changes that were acknowledged before that may still be in flight to it. */
   isCounted: boolean
 }
 
 export interface CopierContext {
   linkOf(index: number): Link | null
   epochOf(bucket: number): number
-  /** Index of the agreed log up to which this node has applied. */
+  /** The last Raft index that this node has applied. */
   appliedIndex(): number
-  /** Peers of the bucket changed: its records go to the peer from now on, or not any more. */
+  /** Called when the peer starts or stops receiving the bucket's live records. */
   updatePeers(bucket: number): void
-  /** The peer has the image: from now on it counts. */
+  /** Called when the peer has acknowledged the snapshot. From now on, replies must wait for that peer. */
   count(bucket: number, index: number, assignment: number): void
-  /** It has everything that was ever acknowledged. */
+  /** Called when the peer has every acknowledged change of the bucket, so it can join the in-sync set. */
   inStep(bucket: number, index: number, assignment: number): void
-  /** The map's present order for this bucket. */
+  /** The number of the cluster map's current order to copy this bucket. */
   assignmentOf(bucket: number): number
-  /** What the peer should know beside the image, in case that it becomes master. */
+  /** The ends of the bucket's earlier epochs. The peer gets them with the snapshot, in case it becomes master. */
   pastOf(bucket: number): readonly Position[]
-  /** For a peer that may have something already; else null. */
+  /** Returns the catch-up logic if the peer may already have data on its disk, and null otherwise. */
   catchUp(index: number): CatchUp | null
-  /** There is something to send again. */
+  /** Asks the host to call `work` again, because there is more to send. */
   requestWork(): void
   /**
-   * A count that rises while clients use this node, as master or as replica. Absent: the pace is the same with and
-   * without clients.
+   * Returns a count that rises while clients use this node, as master or as replica. If it is absent, copying runs at
+   * the same pace with and without clients.
    */
   activity?(): number
   now(): number
 }
 
-/** Copies for one peer whose images were sent, and whose SYNC_END was not. */
+/** The copies for one peer whose snapshots have been sent, but not yet their SYNC_END. */
 interface Ending {
   readonly since: number
   readonly copies: Copy[]
@@ -103,13 +110,13 @@ export class Copier {
   readonly #context: CopierContext
   readonly #copies = new Map<number, Copy>()
   readonly #queues = new Map<number, Copy[]>()
-  /** Of those the ones that wait for acknowledgements. */
+  /** The copies that were sent completely and wait for acknowledgements. */
   readonly #sent = new Set<Copy>()
   readonly #writer = new RecordWriter()
-  /** By member index. */
+  /** The copies whose SYNC_END is still to be sent, by the peer's member index. */
   readonly #endings = new Map<number, Ending>()
   readonly pace = new CopyPace()
-  /** Injected bug `early-join`: the end of the image is taken for everything. */
+  /** Injected bug `early-join`: the peer is declared in sync without waiting for its acknowledgement. */
   joinsEarly = false
 
   constructor(effects: Effects, sets: ReplicaSets, context: CopierContext) {
@@ -118,7 +125,7 @@ export class Copier {
     this.#context = context
   }
 
-  /** The peer that gets the bucket's records while it is being copied, or -1. */
+  /** The peer that gets the bucket's live records while the bucket is being copied, or -1 if there is none. */
   receiver(bucket: number): number {
     const copy = this.#copies.get(bucket)
     return copy?.snapshot || copy?.isSent || copy?.isFollowing ? copy.index : -1
@@ -132,7 +139,7 @@ export class Copier {
     return this.#copies.size
   }
 
-  /** The peer shall get a copy; again, if it was being given one. `isFollowing`: see `Copy`. */
+  /** Queues a copy of the bucket for the peer, and cancels any earlier one. For `isFollowing`, see `Copy`. */
   start(bucket: number, index: number, isFollowing = false): void {
     this.cancel(bucket)
     const assignment = this.#context.assignmentOf(bucket)
@@ -152,7 +159,7 @@ export class Copier {
     else this.#queues.set(index, [copy])
   }
 
-  /** The peer says where it is with buckets of which it is to have copies. */
+  /** Handles PLACES, in which the peer reports its position in the buckets that are to be copied to it. */
   answered(index: number, places: readonly Position[]): void {
     for (const place of places) {
       const copy = this.#copies.get(place.bucket)
@@ -162,7 +169,7 @@ export class Copier {
     this.#context.requestWork()
   }
 
-  /** True if the copy that the map's present order asks for is being made. */
+  /** True if a copy to this peer is in progress for the cluster map's current order. */
   isCopying(bucket: number, index: number): boolean {
     const copy = this.#copies.get(bucket)
     return copy?.index === index && copy.assignment === this.#context.assignmentOf(bucket)
@@ -181,7 +188,7 @@ export class Copier {
     copy.isSent = false
   }
 
-  /** What was sent to this peer is lost. Returns the buckets that it was to have. */
+  /** Restarts all copies to this peer after its stream was lost. Returns their buckets. */
   restart(index: number): readonly number[] {
     const link = this.#context.linkOf(index)
     if (link) this.pace.forget(link)
@@ -190,7 +197,7 @@ export class Copier {
     return lost
   }
 
-  /** Sends some; `budget`: records, about. True if there is more to do at once. */
+  /** Sends about `budget` records. Returns true if more can be sent at once. */
   work(budget: number): boolean {
     if (!this.#mayWork()) return false
     let left = this.#context.activity ? this.pace.scale(budget) : budget
@@ -211,9 +218,9 @@ export class Copier {
   }
 
   /**
-   * Something was acknowledged: which copies are whole now? In two steps. When the image is there the peer begins to
-   * count; but changes that were acknowledged without it while the image travelled may still be on their way, and until
-   * it has those, too, it must not be called in sync: the simulator's seed 56 lost a write there.
+   * Advances the copies after an acknowledgement, in two steps. Once the peer has the snapshot, replies start to wait
+   * for it. Changes that were acknowledged without the peer may still be in flight then, so it is reported in sync only
+   * when it has those too. Otherwise a failover could lose a write (the simulator's seed 56).
    */
   progress(): void {
     if (this.#copies.size + this.#endings.size === 0) return
@@ -254,13 +261,13 @@ export class Copier {
     for (const copy of wanted) notePosition(copy, link)
   }
 
-  /** The backlog has no part in this copy: the peer follows, or what it has of the bucket is no use, or cannot be. */
+  /** True if this copy does not use the backlog: the peer is following, or it needs a snapshot. */
   #isDirect(copy: Copy): boolean {
     if (copy.snapshot !== null || copy.isFollowing) return true
     return this.#context.catchUp(copy.index)?.needsSnapshot(copy, this.#context.linkOf(copy.index)) ?? true
   }
 
-  /** A copy waits, not for an answer, and what its peer was sent before is half acknowledged. */
+  /** True if some queued copy is not waiting for an answer, and less than half of its peer's window is in use. */
   #hasRoom(): boolean {
     const isReady = (copy: Copy): boolean => copy.askedAt === null || hasPlace(copy) || this.#isDirect(copy)
     for (const [index, queue] of this.#queues) {
@@ -286,7 +293,7 @@ export class Copier {
     let left = budget
     const ended: Copy[] = []
     while (left > 0 && this.pace.hasRoom(link)) {
-      // While a long change is under way, or a large message is being sent: others first.
+      // Skip buckets that are in a long change or are sending a large message.
       const at = queue.findIndex(
         (copy) => this.#isDirect(copy) && !this.#effects.isBusy(copy.bucket) && !link.lanes.sending.has(copy.bucket),
       )
@@ -307,7 +314,7 @@ export class Copier {
     return left
   }
 
-  /** Gives the peer what it lacks of the buckets of which it has some past. */
+  /** Asks the peer for its positions, and sends the missing records of buckets in which it can catch up. */
   #resume(link: Link, queue: Copy[], catchUp: CatchUp): void {
     catchUp.ask(link, queue, this.#context.now(), (bucket) => this.#context.epochOf(bucket))
     if (!this.pace.hasRoom(link) || !queue.some(hasPlace) || this.#sets.backlog?.prepare() === false) return
@@ -328,7 +335,7 @@ export class Copier {
     for (const copy of ended.splice(0)) notePosition(copy, link)
   }
 
-  /** A peer that is elsewhere after all refuses this, and gets an image. */
+  /** Asks a following peer to confirm that it is at our position. If it is not, it refuses and gets a snapshot. */
   #confirm(link: Link, copy: Copy): void {
     const {bucket} = copy
     const {epoch, seq} = this.#effects
@@ -341,7 +348,7 @@ export class Copier {
 
   #step(link: Link, copy: Copy, budget: number): number {
     const {bucket} = copy
-    // What happened before this step goes before it.
+    // Earlier changes must precede this step's snapshot records in the stream.
     this.#sets.flush()
     if (!copy.snapshot) {
       const epoch = this.#context.epochOf(bucket)

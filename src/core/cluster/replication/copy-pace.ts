@@ -1,7 +1,7 @@
 /**
  * How fast a master sends snapshots to its peers. Without clients it sends as fast as the peer takes them. While
- * clients are active it takes a quarter of the time and keeps little on the way, because their replicated writes queue
- * behind it.
+ * clients are active it uses a quarter of the time and keeps little data in flight, because their replicated writes
+ * queue behind that data.
  *
  * A copy never starves. A rest is at most REST_MS_MAX long, and live records cannot close the window for good: whenever
  * the peer has acknowledged the last piece, another window may follow.
@@ -9,21 +9,23 @@
 import {SYNC_WINDOW_BYTES} from '../../../constants.ts'
 import type {Link} from '../peer/link.ts'
 
-/** Clients count as active for so long after a request for keys, or after records from another master. */
+/** Clients count as active for this long after a request for keys, or after records from another master. */
 export const ACTIVE_MS = 100
 export const PACED_WINDOW_BYTES = 128 * 1024
-/** Of the time, while clients are active. */
+/** The share of the time that copying may use while clients are active. */
 export const PACED_SHARE = 0.25
-/** A slice that took long, for example because of a garbage collection, is not paid for in full. */
+/**
+ * The longest pause between two slices. It caps the pause after a slow slice, such as one with a garbage collection.
+ */
 export const REST_MS_MAX = 20
-/** Timers fire late. So much of the delay is made up for. */
+/** Timers fire late. Up to this much of the delay is deducted from the next pause. */
 const CREDIT_MS_MAX = 2
-/** Without clients a slice is so many times larger, which saves packets and system calls. */
+/** Without clients a slice is this many times larger, which saves packets and system calls. */
 const IDLE_FACTOR = 5
 
 type PacedLink = Pick<Link, 'unackedBytes' | 'position' | 'isAcked' | 'lanes'>
 
-/** What was sent to a peer since it last had acknowledged all pieces. */
+/** The copy data that was sent to a peer since it last acknowledged all such data. */
 interface Flight {
   position: number
   bytes: number
@@ -31,7 +33,7 @@ interface Flight {
 
 /** All times are monotonic ms. */
 export class CopyPace {
-  /** Unacknowledged bytes for one peer while no client is active. Tests lower it. */
+  /** The limit of unacknowledged bytes for one peer while no client is active. Tests lower it. */
   windowBytes = SYNC_WINDOW_BYTES
   readonly #flights = new WeakMap<PacedLink, Flight>()
   #activity = 0
@@ -40,7 +42,7 @@ export class CopyPace {
   #restUntil = Number.NEGATIVE_INFINITY
   #hasSent = false
 
-  /** True if copying may go on now. `activity`: a count that rises with the clients' requests. */
+  /** True if copying may continue now. `activity` is a count that rises with the clients' requests. */
   mayWork(activity: number, now: number): boolean {
     if (activity !== this.#activity) this.#activeAt = now
     this.#activity = activity
@@ -48,19 +50,19 @@ export class CopyPace {
     return !this.#isPaced || now >= this.#restUntil
   }
 
-  /** The budget of one slice. */
+  /** Returns the budget for one slice, which is larger while no client is active. */
   scale(budget: number): number {
     return this.#isPaced ? budget : budget * IDLE_FACTOR
   }
 
-  /** True if less than this part of the window is in use. */
+  /** True if less than the fraction `part` of the window is in use. */
   hasRoom(link: PacedLink, part = 1): boolean {
     const limit = part * (this.#isPaced ? Math.min(this.windowBytes, PACED_WINDOW_BYTES) : this.windowBytes)
-    // What waits in lanes has no position yet, so nothing would bound it.
+    // Data queued in lanes has no stream position yet, so the flight cannot limit it. Require empty lanes.
     return link.unackedBytes < limit || (link.lanes.queuedBytes === 0 && this.#flightOf(link).bytes < limit)
   }
 
-  /** The link has just sealed a packet with so many bytes of copies. */
+  /** Records that the link has just sealed a packet with `bytes` of copy data. */
   sent(link: PacedLink, bytes: number): void {
     const flight = this.#flightOf(link)
     flight.position = link.position
@@ -68,14 +70,14 @@ export class CopyPace {
     this.#hasSent = true
   }
 
-  /** The link begins a new stream. */
+  /** Forgets the data in flight when the link begins a new stream. */
   forget(link: PacedLink): void {
     this.#flights.delete(link)
   }
 
   /**
-   * The host says when a slice of background work began and ended. Returns after how many ms it is to offer the next
-   * one; 0: copying does not rest.
+   * The host calls this with the start and end times of a slice of background work. Returns the pause in ms before the
+   * next slice, or 0 if no pause is needed.
    */
   worked(began: number, ended: number): number {
     if (this.#hasSent && this.#isPaced) {

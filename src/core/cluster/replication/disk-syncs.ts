@@ -1,6 +1,6 @@
 /**
- * Finds out when changes are on the disks of this node and its replicas, for WAITAOF. Only with `--fsync always` does
- * an acknowledgement say so.
+ * Finds out when changes are on the disks of this node and its replicas, for WAITAOF. An ordinary acknowledgement
+ * implies that only with `--fsync always`.
  *
  *   FSYNC     number f64, loose   sync your log now, and tell me
  *   FSYNCED   number f64, loose   my log is durable as far as it was when that question came
@@ -20,7 +20,7 @@ interface SyncOwner {
   readonly journal: Journal | null
 }
 
-/** What this node has asked a peer, and heard from it. */
+/** The numbers of the last FSYNC that was sent to a peer and of the last one that it answered. */
 interface Question {
   asked: number
   askedAt: number
@@ -31,8 +31,8 @@ export class DiskSyncs {
   readonly #owner: SyncOwner
   readonly #questions = new WeakMap<Link, Question>()
   /**
-   * Of each peer, the question that waits for this node's disk. A later one is ignored meanwhile, and the peer repeats
-   * it.
+   * For each peer, the FSYNC request that waits for this node's disk. Later requests are ignored meanwhile, and the
+   * peer repeats them.
    */
   readonly #owed = new Map<Link, {readonly number: number; readonly mark: number}>()
   #number = 0
@@ -41,12 +41,12 @@ export class DiskSyncs {
     this.#owner = owner
   }
 
-  /** The number of a question about all that replicas have acknowledged until now. */
+  /** Returns a new FSYNC number, which covers all records that replicas have acknowledged so far. */
   newQuestion(): number {
     return ++this.#number
   }
 
-  /** True if the peer has answered this question or a later one. Otherwise it is asked, again if need be. */
+  /** True if the peer has answered this FSYNC or a later one. Otherwise sends or repeats the request when it is due. */
   isAnswered(link: Link, number: number): boolean {
     const {now} = this.#owner
     const question = this.#questions.get(link) ?? {asked: 0, askedAt: now, answered: 0}
@@ -70,7 +70,7 @@ export class DiskSyncs {
     } else if (journal?.isOn && !this.#owed.has(link)) this.#owed.set(link, {number, mark: journal.sync()})
   }
 
-  /** At the end of each turn, after its records have gone to the log. */
+  /** Answers the requests whose data is now durable. Called at the end of each turn, after its records are logged. */
   flush(): void {
     if (this.#owed.size === 0) return
     for (const [link, {number, mark}] of this.#owed) {
@@ -81,7 +81,7 @@ export class DiskSyncs {
   }
 }
 
-/** `mark`: from `Journal.sync`. Changes of a bucket count only when its snapshot is on the disk too. */
+/** True if the journal is durable up to `mark` (from `Journal.sync`), and every bucket's snapshot is on disk too. */
 export function isDurable(journal: Journal | null, mark: number): boolean {
   return journal !== null && journal.isComplete && journal.released >= mark
 }

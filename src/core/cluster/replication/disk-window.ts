@@ -14,11 +14,11 @@ export const PORTIONS_FOR_CHANGES = 6
 export const PORTIONS_MAX = 8
 
 export class DiskWindow {
-  /** The simulator lowers it. */
+  /** The size of one portion. The simulator lowers it. */
   portionBytes = PORTION_BYTES
-  /** Told when changes must begin to wait, and when they may go on. */
+  /** Called with true when changes must start to wait for the disk, and with false when they may continue. */
   readonly #onFull: (isFull: boolean) => void
-  /** The last entry of each portion that is not durable. */
+  /** The number of the last entry of each portion that is not durable yet. */
   #marks: number[] = []
   #bytes = 0
 
@@ -26,7 +26,7 @@ export class DiskWindow {
     this.#onFull = onFull
   }
 
-  /** Counts the entry with this number. True: it ends a portion, which is to be synced now. */
+  /** Counts the entry with number `mark`. Returns true if it completes a portion, which the caller must sync now. */
   add(mark: number, bytes: number): boolean {
     this.#bytes += bytes
     if (this.#bytes < this.portionBytes) return false
@@ -35,12 +35,12 @@ export class DiskWindow {
     return true
   }
 
-  /** The entry that must be durable before fewer than so many portions wait; 0: they do. */
+  /** Returns the entry that must become durable for fewer than `portions` to be pending, or 0 if that is so already. */
   awaitedMark(portions: number): number {
     return this.#marks.length < portions ? 0 : this.#marks.at(-portions)!
   }
 
-  /** Entries up to this one do not wait any more. */
+  /** Releases the portions that end at or before entry `mark`. */
   release(mark: number): void {
     const before = this.#marks.length
     if (before > 0) this.#marks = this.#marks.filter((other) => other > mark)

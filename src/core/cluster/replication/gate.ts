@@ -17,25 +17,31 @@ import type {ReplicaSets} from './replica-sets.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Client, KeyPositions} from '../clients.ts'
 
-/** In place of a bucket: all of them. */
+/** A pseudo bucket number that stands for all buckets. */
 const ALL = -1
 
 export interface Barrier {
   readonly session: Client
   readonly buckets: readonly number[]
-  /** What its replies speak of, if there was no lease to look at them with; else empty. ALL: every bucket. */
+  /**
+   * The buckets that were accessed without a valid lease. Their replies wait for the next lease. Empty if the lease was
+   * valid, and ALL stands for every bucket.
+   */
   readonly unproven: readonly number[]
-  /** Highest ticket of what they speak of in those buckets. */
+  /** The highest ticket of the changes in `buckets` that the replies depend on. */
   readonly ticket: number
   isOpen: boolean
-  /** Its replies wait; false while they may still leave with the turn (`GateHost.release` is not called then). */
+  /**
+   * False while the replies may still leave with the current turn. Opening the barrier then does not call
+   * `GateHost.release`.
+   */
   isDelayed: boolean
 }
 
 export interface GateHost {
-  /** Barriers of this session were opened. */
+  /** Called when barriers of this session have opened, so that their replies can be sent. */
   release(session: Client): void
-  /** Cuts the session off, its waiting replies unsent. */
+  /** Disconnects the session without sending its delayed replies. */
   abort(session: Client): void
 }
 
@@ -48,21 +54,22 @@ export class Gate {
   #barriers: Barrier[] = []
   #buckets: number[] = []
   /**
-   * Of these the first `#touchedCount` count: an array that is emptied gives its room away, and each chunk would make
-   * it again.
+   * The buckets that the current chunk accessed. Only the first `#touchedCount` are valid, because emptying the array
+   * would free its storage and every chunk would allocate it again.
    */
   readonly #touched: number[] = []
   #touchedCount = 0
   #ticket = 0
   /**
-   * Buckets that fell since anybody who waits was looked at, and whether all of their changes were acknowledged then.
+   * The buckets that this node lost since the barriers were last checked. The value is true if all changes of the
+   * bucket were acknowledged at that moment.
    */
   readonly #fallen = new Map<number, boolean>()
-  /** Their barriers are dropped together: a tunnel takes thousands of sessions with it. */
+  /** Closed sessions. Their barriers are removed in one pass, because a broken tunnel closes thousands at once. */
   readonly #gone = new Set<Client>()
-  /** False: no barrier has anything unproven. */
+  /** False only if no barrier has `unproven` buckets, which saves searching them. */
   #hasUnproven = false
-  /** Chunks of replies that spoke of keys: it shows whether clients are active. */
+  /** Counts the chunks of replies that accessed keys. The copier uses it to detect active clients. */
   sealCount = 0
   /** Monotonic ms until which reads may be answered. */
   leaseUntil = Number.NEGATIVE_INFINITY
@@ -71,7 +78,7 @@ export class Gate {
   isReadDirty = false
   isLeaseIgnored = false
 
-  /** `renewLease` is called when the lease has run out at the moment of an answer, and may renew it at once. */
+  /** `renewLease` is called if the lease has expired when a reply is due. It may renew the lease synchronously. */
   constructor(effects: Effects, sets: ReplicaSets, host: GateHost, renewLease: (now: number) => void) {
     this.#renewLease = renewLease
     this.#effects = effects
@@ -79,13 +86,16 @@ export class Gate {
     this.#host = host
   }
 
-  /** Sessions whose replies wait. */
+  /** The number of barriers that are still closed. */
   get waitingCount(): number {
     this.#dropGone()
     return this.#barriers.length
   }
 
-  /** The command that was just executed read or changed this bucket; `request`: only its own keys. */
+  /**
+   * Notes that the command just executed read or changed this bucket. If `command` and `request` are given, the reply
+   * depends only on the request's keys.
+   */
   touch(bucket: number, isWrite: boolean, command: KeyPositions | null = null, request: Request | null = null): void {
     this.#note(bucket)
     let ticket = this.#effects.ticketOf[bucket]!
@@ -101,8 +111,8 @@ export class Gate {
   }
 
   /**
-   * Others who change the bucket do not hold up who reads something else in it: with disks, or a large bucket, that
-   * would be nearly everybody.
+   * Returns the highest ticket of the request's own keys, so that the reply does not wait for writes to other keys.
+   * With disks or a large bucket, some other key nearly always has an unacknowledged write.
    */
   #ticketOfKeys(bucket: number, command: KeyPositions, request: Request): number {
     const effects = this.#effects
@@ -133,7 +143,7 @@ export class Gate {
     return this.#sets.isClean(bucket, this.#effects.ticketOf[bucket]!)
   }
 
-  /** The command read or changed all buckets, or all of this range. */
+  /** Notes that the command read or changed every bucket from `first` to `last`. */
   touchAll(isWrite: boolean, first = 0, last = BUCKET_COUNT - 1): void {
     this.#note(ALL)
     const {ticketOf} = this.#effects
@@ -141,8 +151,8 @@ export class Gate {
   }
 
   /**
-   * The replies of one session end here. Null: they may leave. Else they wait for the barrier. `now`: monotonic ms,
-   * read after the commands were executed.
+   * Ends a session's chunk of replies. Returns the barrier that they must wait for, or null if they may be sent now.
+   * `now` is in monotonic ms, and must be read after the commands were executed.
    */
   seal(session: Client, now: number): Barrier | null {
     const count = this.#touchedCount
@@ -163,7 +173,10 @@ export class Gate {
     return barrier
   }
 
-  /** Something was acknowledged, the lease renewed or the in-sync sets changed: opens what can be opened. */
+  /**
+   * Opens the barriers that need not wait any longer. Called after an acknowledgement, a lease renewal or a change of
+   * the in-sync sets.
+   */
   progress(now: number): void {
     this.#dropGone()
     this.#cutOff()
@@ -180,12 +193,13 @@ export class Gate {
   }
 
   /**
-   * This node is not the bucket's master any more. Cuts those off who wait for changes of it that are not acknowledged,
-   * since nobody knows what becomes of them, and those who wait for a lease with what they read in it: the next lease,
-   * which comes with the news of the new master, does not make an old value true (the simulator's seed 302). `isClean`:
-   * all changes are acknowledged.
+   * Called when this node stops being the bucket's master. Disconnects the sessions that wait for unacknowledged
+   * changes of the bucket, because the outcome is unknown. Also disconnects those that read the bucket without a lease:
+   * the next lease arrives with the news of the new master, and does not make the old value current (the simulator's
+   * seed 302). `isClean` is true if all changes of the bucket are acknowledged.
    *
-   * It is done before any barrier is opened or added, for all buckets that fell: often they all fall at once.
+   * Buckets are often lost all at once, so the work is deferred and done in one pass before any barrier is opened or
+   * added.
    */
   fail(bucket: number, isClean = false): void {
     if (this.#barriers.length > 0) this.#fallen.set(bucket, isClean && this.#fallen.get(bucket) !== false)
@@ -204,7 +218,7 @@ export class Gate {
     this.#abort(failed)
   }
 
-  /** Cuts off those of these sessions whose replies wait. */
+  /** Disconnects the sessions that have delayed replies and match `isMeant`. */
   abortWhere(isMeant: (session: Client) => boolean): void {
     this.#dropGone()
     this.#abort(new Set(this.#barriers.map(({session}) => session).filter(isMeant)))
@@ -216,14 +230,14 @@ export class Gate {
     for (const session of failed) this.#host.abort(session)
   }
 
-  /** True while replies that were read without a lease wait for one. */
+  /** True while replies that read this bucket without a lease wait for a new lease. */
   isUnproven(bucket: number): boolean {
     if (!this.#hasUnproven) return false
     this.#dropGone()
     return this.#barriers.some(({unproven}) => unproven.includes(bucket) || unproven.includes(ALL))
   }
 
-  /** The session is gone. */
+  /** Drops the barriers of a closed session. */
   forget(session: Client): void {
     this.groupCommit.forget(session)
     if (this.#barriers.length > 0) this.#gone.add(session)

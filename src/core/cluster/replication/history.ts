@@ -3,8 +3,8 @@
  * (epoch, seq) identifies one state of the bucket. A copy is on our history if its epoch is one of ours and had not
  * ended before its seq. Such a copy lacks only the later changes:
  *
- *   here    epoch 5 up to seq 100, then 6 up to 200        (5, 90) and (6, 150) are on it; (5, 105) is not: its last
- *                                                          five changes never were acknowledged
+ *   local history: epoch 5 up to seq 100, then epoch 6 up to seq 200
+ *   (5, 90) and (6, 150) are on it. (5, 105) is not: its last five changes were never acknowledged.
  *
  * A position that is older than the recorded epochs counts as a different history.
  */
@@ -12,14 +12,14 @@ import {BUCKET_COUNT} from '../../../constants.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {Position} from '../peer/message.ts'
 
-/** Epochs of each bucket beside the present one. */
+/** The number of earlier epochs that are remembered for each bucket. */
 const ENDS = 4
 
 export class History {
   readonly #effects: Effects
-  /** By bucket, the last one first; 0: none. */
+  /** Each bucket's earlier epochs, newest first. 0 marks an unused slot. */
   readonly #epochs = new Uint32Array(BUCKET_COUNT * ENDS)
-  /** Seq of the last change that counts of each. */
+  /** For each slot of `#epochs`, the seq of the last change that survived from that epoch. */
   readonly #ends = new Float64Array(BUCKET_COUNT * ENDS)
   /** Injected bug `any-past`. */
   isIgnored = false
@@ -28,7 +28,7 @@ export class History {
     this.#effects = effects
   }
 
-  /** The bucket, as it is, goes on in this epoch. */
+  /** Moves the bucket to a new epoch with its current data, and records where the previous epoch ended. */
   goOn(bucket: number, epoch: number): void {
     const before = this.#effects.epoch[bucket]!
     if (before === epoch) return
@@ -41,7 +41,7 @@ export class History {
     this.#ends[first] = this.#effects.seq[bucket]!
   }
 
-  /** Where epochs of the bucket ended, the last one first. */
+  /** Returns the positions at which the bucket's earlier epochs ended, newest first. */
   ends(bucket: number): Position[] {
     const ends: Position[] = []
     for (let i = bucket * ENDS; i < (bucket + 1) * ENDS && this.#epochs[i] !== 0; i++)
@@ -49,7 +49,7 @@ export class History {
     return ends
   }
 
-  /** As `ends` gave it to another, of a bucket whose past is not known here. */
+  /** Adopts the history that `ends` returned on the master. The bucket must have no local history. */
   learn(ends: readonly Position[]): void {
     ends.slice(0, ENDS).forEach(({bucket, positionEpoch, seq}, i) => {
       this.#epochs[bucket * ENDS + i] = positionEpoch
@@ -57,12 +57,12 @@ export class History {
     })
   }
 
-  /** What is here of the bucket, if anything, has no past. */
+  /** Erases the bucket's earlier epochs. */
   forget(bucket: number): void {
     this.#epochs.fill(0, bucket * ENDS, (bucket + 1) * ENDS)
   }
 
-  /** True if the bucket here was once as it is at this place. */
+  /** True if the local copy of the bucket has passed through this position. */
   has(bucket: number, epoch: number, seq: number): boolean {
     if (seq > this.#effects.seq[bucket]!) return false
     if (this.isIgnored || epoch === this.#effects.epoch[bucket]) return true
@@ -71,7 +71,7 @@ export class History {
     return false
   }
 
-  /** The epoch of this change of the bucket. */
+  /** Returns the epoch in which the bucket's change with this seq was made. */
   epochOf(bucket: number, seq: number): number {
     let epoch = this.#effects.epoch[bucket]!
     for (let i = bucket * ENDS; i < (bucket + 1) * ENDS && this.#epochs[i] !== 0 && seq <= this.#ends[i]!; i++)

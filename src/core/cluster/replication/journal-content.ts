@@ -23,7 +23,7 @@ import type {Effects} from '../../storage/changes/effects.ts'
 const NONE = 0
 const BEGUN = 1
 const WHOLE = 2
-/** Whole, and an image of the same is passed over. */
+/** The bucket is complete, and the records of a snapshot that only renews it are being skipped. */
 const RENEWED = 3
 
 export class JournalContent {
@@ -35,8 +35,8 @@ export class JournalContent {
   readonly #keyCounts: readonly number[]
 
   /**
-   * Fills the keyspace behind `effects`, which is empty. `firstSegments` says for each bucket where its last complete
-   * snapshot begins, and `keyCounts` about how many keys it will have.
+   * Fills the empty keyspace behind `effects`. For each bucket, `firstSegments` has the segment in which its last
+   * complete snapshot begins, and `keyCounts` its expected number of keys.
    */
   constructor(
     effects: Effects,
@@ -50,14 +50,14 @@ export class JournalContent {
   }
 
   /**
-   * Returns what is wrong with the entry, or null. What earlier entries have deleted is freed first: a log may hold a
-   * large bucket several times.
+   * Applies one entry. Returns an error message if it is malformed, and null otherwise. First frees the data that
+   * earlier entries deleted, because a log may hold a large bucket several times.
    */
   take(kind: number, body: Buffer, segment = 0): string | null {
     this.#effects.keyspace.collect(Number.MAX_SAFE_INTEGER)
     if (kind === LOG_RECORDS || kind === LOG_SNAPSHOT) {
       const isSnapshot = kind === LOG_SNAPSHOT
-      // Whoever read the entry has checked all of it.
+      // The log's reader has already verified the entry's checksum.
       return walkSealed(body, this.#cursor, (cursor) => {
         const state = this.#state[cursor.bucket]
         if (state === BEGUN || (state !== NONE && !isSnapshot)) this.#replay.apply(cursor)
@@ -69,7 +69,7 @@ export class JournalContent {
     return lines ? null : 'its lines cannot be read'
   }
 
-  /** To be called at the end: the buckets that are whole. The others are empty then. */
+  /** Finishes loading. Returns the complete buckets, and empties the others. */
   end(): readonly number[] {
     const {keyspace} = this.#effects
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {

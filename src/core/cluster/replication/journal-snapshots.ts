@@ -1,29 +1,29 @@
 /**
- * The snapshots that a node's own log (journal.ts) still has to write. A bucket that a long change holds is passed
- * over, so that it delays no other.
+ * The snapshots that a node's own log (journal.ts) still has to write. A bucket that is in a long change is skipped, so
+ * that it delays no other bucket.
  */
 import {RECORD_WRITER_KEEP_BYTES_MAX} from '../../../constants.ts'
 import {RecordWriter} from '../../../record/codec.ts'
 import {BucketSnapshot} from '../../storage/keyspace/bucket-snapshot.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 
-/** Records of a snapshot in one step, about. */
+/** The approximate number of snapshot records in one step. */
 const STEP_BUDGET = 200
-/** Renewals that begin together, so that one entry announces them all. */
+/** The most renewals that begin together, so that one log entry announces them all. */
 const RENEWALS_MAX = 256
 
 /**
- * Snapshots are written so many times as fast as changes, in bytes, or the log would grow for as long as clients are
- * busy ...
+ * Snapshots are written at this many times the byte rate of changes. Otherwise the log would grow for as long as
+ * clients are busy.
  */
 const PACE = 3
-/** ... but take at most so many times their budget in one turn. */
+/** Snapshots that lag behind the changes may use at most this many times their budget in one turn. */
 const ROUNDS_MAX = 12
 
 export interface SnapshotLog {
-  /** A renewal begins. */
+  /** Called when a new snapshot begins for a bucket that the log already has. */
   renews(bucket: number): void
-  /** As `LogSink.append`. */
+  /** Appends snapshot records to the log, under the rules of `LogSink.append`. */
   write(bucket: number, rows: readonly Buffer[]): void
   ended(bucket: number): void
 }
@@ -55,7 +55,7 @@ export class JournalSnapshots {
     return this.#owedBytes > 0
   }
 
-  /** The log was given so many bytes of changes. */
+  /** Notes that `bytes` of changes were logged, which raises the amount of snapshot data that is due. */
   noteChanges(bytes: number): void {
     this.#owedBytes = this.isEmpty ? 0 : this.#owedBytes + PACE * bytes
   }
@@ -84,7 +84,7 @@ export class JournalSnapshots {
     this.stale.clear()
   }
 
-  /** Writes about `budget` records, and more while it is behind. */
+  /** Writes about `budget` snapshot records, or more if the snapshots lag behind the changes. */
   work(budget: number): void {
     for (let left = budget; left > 0; left -= STEP_BUDGET) this.#round(Math.min(left, STEP_BUDGET))
     for (let round = 1; round < ROUNDS_MAX && this.isBehind && this.hasWork; round++) this.#round(budget)

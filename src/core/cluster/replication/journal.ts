@@ -2,12 +2,11 @@
  * A node's own log, of the buckets that it holds as master or replica. It has the format of a data log
  * (record/log-entry.ts).
  *
- *   as master   the turn's records, as they go to the replicas          as replica   what the master sends, as it is applied
- *   a bucket that is not in the log yet: SNAPSHOT_BEGIN at once, so that no record precedes it; then its snapshot in
- *   steps, interleaved with its
- *   changes; SNAPSHOT_END
- *   old files can be deleted once their buckets have new snapshots (`renew`). Until such a snapshot ends, the old one
- *   and the later changes apply
+ * - A master logs each turn's records as they go to the replicas. A replica logs records as it applies them.
+ * - A bucket that is not in the log yet gets SNAPSHOT_BEGIN at once, so that no record precedes it. Its snapshot
+ *   follows in steps, interleaved with its changes, and then SNAPSHOT_END.
+ * - Old files can be deleted once their buckets have new snapshots (`renew`). Until a new snapshot ends, the old one
+ *   and the later changes stay valid.
  *
  * What must be durable before what, by the mode of the cluster (ClusterMap.syncMode):
  *
@@ -47,51 +46,57 @@ import type {LogLine, JournalSink} from '../../../record/log-entry.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 
-/** The bucket's changes are not written: it is not here, or its image comes first. */
+/** The bucket's changes are not logged: this node does not hold it, or its snapshot has not begun. */
 const OFF = 0
-/** Its image is under way, and its changes follow each other from there. */
+/** The bucket's snapshot is in progress, and the log has every change since that snapshot began. */
 const BEGUN = 1
 const WHOLE = 2
 
 export interface JournalOwner {
-  /** Called before an image begins or goes on: changes that were made before it go before it. */
+  /** Flushes pending changes to the log. Called before a snapshot begins or continues, so that they precede it. */
   readonly flushChanges: () => void
-  /** Changes must begin to wait for the disk, or may go on. */
+  /** Called with true when changes must start to wait for the disk, and with false when they may continue. */
   readonly onFull: (isFull: boolean) => void
 }
 
 export class Journal {
   mode: FsyncMode = 'no'
-  /** The disk takes nothing. */
+  /** True while the disk is failing, so nothing is written. */
   isBroken = false
   readonly #effects: Effects
   readonly #sink: JournalSink
   readonly #state = new Uint8Array(BUCKET_COUNT)
-  /** Lines of one kind that were not handed on yet. */
+  /** Bucket lines of kind `#lineKind` that are being collected for one entry. */
   #lines: LogLine[] = []
   #lineKind = 0
-  /** Number of the last entry. */
+  /** The number that the sink gave to the last appended entry. */
   #mark = 0
-  /** Number of the last end of an image, renewals aside; and whether such an end is among the lines. */
+  /**
+   * The number of the last entry that ended a snapshot, not counting renewals. `#endsSnapshot` is true while such an
+   * end is pending in `#lines`.
+   */
   #snapshotMark = 0
   #endsSnapshot = false
-  /** What must be durable before a master may send more. */
+  /** The entry that must be durable before received data is acknowledged. This slows masters to the disk's pace. */
   #receivedMark = 0
   readonly turns = new AwaitedTurns()
   readonly #snapshots: JournalSnapshots
   readonly window: DiskWindow
-  /** Buckets whose image is not durable, with its mark when that is known. */
+  /**
+   * The buckets whose snapshot is not durable, each with the number of its last entry, or Infinity until that is known.
+   */
   readonly #unsaved = new Map<number, number>()
   /**
-   * Buckets of which masters were told less than they wait for: no copy is acknowledged until their images are durable.
+   * Buckets whose master is waiting for a snapshot that this node still has to write itself. No received data is
+   * acknowledged until those snapshots are durable.
    */
   readonly #owed = new Set<number>()
   #released = 0
-  /** Buckets that are not here any more, and whose last complete snapshot must stay in the files. */
+  /** Buckets that this node no longer holds, but whose last complete snapshot must stay in the files. */
   readonly kept = new Set<number>()
   /**
-   * Buckets that begin empty, and at which seq: they are whole there as soon as their beginning is written, though
-   * memory may be further by then.
+   * Buckets whose snapshot is empty, with its seq. Such a snapshot ends at that seq right after SNAPSHOT_BEGIN is
+   * written, even if the bucket has changed by then.
    */
   readonly #empty = new Map<number, number>()
   /** Injected bugs. */
@@ -100,7 +105,7 @@ export class Journal {
   readonly #late: Buffer[] = []
   readonly #owner: JournalOwner
 
-  /** `whole`: buckets that the log has, and that were loaded from it. */
+  /** `whole` lists the buckets that were loaded completely from the log. */
   constructor(effects: Effects, sink: JournalSink, whole: readonly number[], owner: JournalOwner) {
     this.#owner = owner
     this.window = new DiskWindow(owner.onFull)
@@ -122,10 +127,10 @@ export class Journal {
     return this.isOn && !this.isBroken
   }
 
-  /** The cluster agreed on this mode. `copies`: what is here of each bucket (COPY_*). */
+  /** Switches to the cluster's fsync mode. `copies` has the state (COPY_*) of each local bucket. */
   follow(mode: FsyncMode, copies: Uint8Array): void {
     if (mode === this.mode) return
-    // They belong to the mode in which they were made: an image that begins now has them already.
+    // Flush pending changes under the old mode, because a snapshot that begins now already contains them.
     this.#owner.flushChanges()
     const wasOn = this.isOn
     if (mode === 'no') this.#end()
@@ -138,8 +143,8 @@ export class Journal {
   }
 
   /**
-   * A write failed: what was appended and is not known to be durable counts as lost, whatever the system says of it
-   * later.
+   * Called when a disk write fails. Every entry that is not known to be durable counts as lost, even if a later fsync
+   * succeeds.
    */
   fail(): void {
     this.isBroken = true
@@ -149,14 +154,14 @@ export class Journal {
     this.window.release(Number.POSITIVE_INFINITY)
   }
 
-  /** The disk works again, and has the log up to `positions`. */
+  /** Resumes logging when the disk works again. `positions` is how far the files reach in each bucket. */
   resume(positions: LogPositions, copies: Uint8Array): void {
     this.isBroken = false
     this.turns.release(Number.POSITIVE_INFINITY)
     this.#unsaved.clear()
     this.#owed.clear()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#goOn(bucket, positions, copies[bucket]!)
-    // What came meanwhile is acknowledged when something is durable that stands behind it.
+    // Data received during the failure is acknowledged once a later entry is durable, so write one.
     this.note(Buffer.from('{"resumed":true}'))
   }
 
@@ -174,7 +179,7 @@ export class Journal {
 
   #goOn(bucket: number, {state, epoch, seq}: LogPositions, copy: number): void {
     const isWhole = state[bucket] === LOG_WHOLE
-    // Not let in yet: it is as it was loaded.
+    // The node is not admitted to the cluster yet, so the bucket is unchanged since it was loaded.
     if (!this.isOn && isWhole && this.#state[bucket] === WHOLE) return
     this.#state[bucket] = OFF
     if (!this.isOn) {
@@ -188,7 +193,9 @@ export class Journal {
     } else if (copy === COPY_SYNCING) this.#line(LOG_SNAPSHOT_BEGIN, bucket)
   }
 
-  /** Nothing is written any more. What is there must not count as whole later, when others have changed it. */
+  /**
+   * Stops logging. Marks the logged buckets as incomplete, so that a restart does not load outdated data as current.
+   */
   #end(): void {
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
       this.release(bucket)
@@ -199,12 +206,12 @@ export class Journal {
     this.flush()
   }
 
-  /** Everything that is here could be given back, but for changes of the last moment. */
+  /** True if a restart could recover every local bucket from disk, except for the most recent changes. */
   get isComplete(): boolean {
     return this.#isWriting && this.#unsaved.size === 0
   }
 
-  /** Buckets whose snapshot is not on the disk yet. */
+  /** The number of buckets whose snapshot is not on disk yet. */
   get unsavedCount(): number {
     return this.#unsaved.size
   }
@@ -213,12 +220,12 @@ export class Journal {
     return !this.isBroken && this.#state[bucket] === WHOLE && !this.#unsaved.has(bucket)
   }
 
-  /** Images are under way. */
+  /** True while snapshots are in progress or queued. */
   get isBusy(): boolean {
     return !this.#snapshots.isEmpty
   }
 
-  /** ... and the disk can take more of them. */
+  /** True if a snapshot can continue now and the disk window has room for it. */
   get hasWork(): boolean {
     return (
       this.#snapshots.hasWork &&
@@ -227,12 +234,13 @@ export class Journal {
   }
 
   /**
-   * Of these buckets there is only an old image, in files that are to go. Those that are not here any more need none.
+   * Queues new snapshots for buckets whose only snapshot is in files that are due for deletion. A bucket that this node
+   * no longer holds is logged as dropped instead.
    */
   renew(buckets: readonly number[]): void {
     if (this.isBroken) return
     for (const bucket of buckets) {
-      // A large image fills many files, and the end of each asks for it again.
+      // A large snapshot fills many files, and each full file repeats the request. Ignore the repeats.
       if (this.#snapshots.has(bucket)) continue
       if (this.#state[bucket] === WHOLE) this.#snapshots.stale.add(bucket)
       else if (this.#state[bucket] === OFF && this.isOn && !this.kept.has(bucket))
@@ -241,18 +249,21 @@ export class Journal {
     this.flush()
   }
 
-  /** The bucket is here, whole, and goes on in the epoch that `Effects` has: as ours, or as a copy. */
+  /**
+   * Logs that a complete local bucket continues in its current epoch, or begins its snapshot if the log lacks it.
+   * `isOurs` is true if this node is the master.
+   */
   hold(bucket: number, isOurs = false): void {
     if (!this.#isWriting) return
     if (this.#state[bucket] !== WHOLE) return this.#beginSnapshot(bucket)
     this.#line(LOG_EPOCH, bucket)
-    // What came while it was a copy is durable with the next entry, which has this line.
+    // Records received as a replica are durable only once the next entry, which has this line, is durable.
     if (isOurs && this.mode === 'always') this.#unsaved.set(bucket, this.#mark + 1)
   }
 
   /**
-   * What is here of the bucket is not continued. `isGone`: the log says so, and no restore takes its old state for the
-   * current one.
+   * Stops logging the bucket. With `isGone` it is also logged as dropped, so that a restore does not mistake its old
+   * state for the current one.
    */
   forget(bucket: number, isGone = false): void {
     if (isGone && this.#isWriting && this.#state[bucket] !== OFF && !this.kept.has(bucket))
@@ -278,7 +289,7 @@ export class Journal {
       this.#line(LOG_SNAPSHOT_BEGIN, bucket, SNAPSHOT_DROPPED)
   }
 
-  /** A master begins to send an image of the bucket, which is empty until then. */
+  /** Called when a master begins to send the bucket's snapshot. The local bucket is empty at that point. */
   copyBegins(bucket: number): void {
     if (!this.#isWriting) return
     this.forget(bucket)
@@ -294,33 +305,33 @@ export class Journal {
     }
     if (this.#snapshots.has(bucket)) return void this.#owed.add(bucket)
     if (this.#state[bucket] === BEGUN) return this.#endSnapshot(bucket)
-    // Its beginning came while nothing was written.
+    // The copy began while logging was off or failing, so write a snapshot from memory.
     this.#beginSnapshot(bucket)
     this.#owed.add(bucket)
   }
 
-  /** Records that a master sent, as they were applied. */
+  /** Logs the records that this replica received from a master and applied. */
   received(kind: typeof LOG_RECORDS | typeof LOG_SNAPSHOT, body: Buffer): void {
     if (this.#isWriting) this.#append(kind, body)
     const awaited = this.window.awaitedMark(kind === LOG_SNAPSHOT ? PORTIONS_FOR_SNAPSHOTS : PORTIONS_FOR_CHANGES)
     this.#receivedMark = Math.max(this.#receivedMark, awaited)
   }
 
-  /** Records of this node as master. */
+  /** Logs the records that this node wrote as master. */
   changed(frames: Buffer, ticket: number): void {
     if (!this.isOn) return
     if (!this.isBroken) this.#append(LOG_RECORDS, frames)
     this.#await(ticket)
   }
 
-  /** As `changed`, of rows that become one entry. */
+  /** Like `changed`, for several buffers that become one entry. */
   changedRows(rows: readonly Buffer[], ticket: number): void {
     if (!this.isOn) return
     if (!this.isBroken) this.#appendRows(LOG_RECORDS, rows)
     this.#await(ticket)
   }
 
-  /** The bucket has changes that the log was not given: it gets a new snapshot. */
+  /** Begins a new snapshot of a bucket that has changes which were not logged. */
   rewrite(bucket: number): void {
     if (!this.#isWriting || this.#state[bucket] === OFF) return
     this.#snapshots.stale.delete(bucket)
@@ -328,17 +339,20 @@ export class Journal {
   }
 
   #await(ticket: number): void {
-    // Of a broken disk the first one says it all.
+    // While the disk is failing, the first waiting turn already blocks all later ones.
     const isAwaited = this.mode === 'always' && !this.acksEarly
     if (isAwaited && (!this.isBroken || this.turns.isEmpty)) this.turns.add(ticket, this.#mark)
   }
 
-  /** Nothing of the bucket may be acknowledged: this disk could not give it back. */
+  /**
+   * True if no change of the bucket may be acknowledged yet, because the mode is `always` and the bucket could not be
+   * recovered from this disk.
+   */
   isUnsaved(bucket: number): boolean {
     return this.#unsaved.size > 0 && this.mode === 'always' && this.#unsaved.has(bucket)
   }
 
-  /** What must be durable before what was received until now may be acknowledged. */
+  /** The number of the entry that must be durable before the data received so far may be acknowledged. */
   get ackMark(): number {
     if (!this.isOn) return 0
     if (this.isBroken) return this.mode === 'always' ? this.#mark + 1 : 0
@@ -347,12 +361,12 @@ export class Journal {
     return Math.max(this.#snapshotMark, this.#receivedMark)
   }
 
-  /** What was received up to here may be acknowledged. */
+  /** Received data may be acknowledged if its `ackMark` is at most this number. */
   get released(): number {
     return this.isBroken && this.mode !== 'always' ? Number.POSITIVE_INFINITY : this.#released
   }
 
-  /** Entries up to this one are durable. */
+  /** Called when all entries up to number `mark` are durable. */
   logged(mark: number): void {
     if (this.isBroken) return
     this.window.release(mark)
@@ -365,7 +379,7 @@ export class Journal {
     if (this.#owed.size === 0) this.#released = mark
   }
 
-  /** Hands on what was gathered. */
+  /** Writes the collected lines to the sink, and ends the snapshots of empty buckets. */
   flush(): void {
     if (this.#lines.length > 0) this.#writeLines()
     if (this.#empty.size === 0) return
@@ -386,7 +400,7 @@ export class Journal {
     this.#sink.hurry()
   }
 
-  /** Goes on with images. True if there is more to do at once. */
+  /** Continues writing snapshots. Returns true if more can be written at once. */
   work(budget: number): boolean {
     if (!this.hasWork) return false
     this.#owner.flushChanges()
@@ -436,7 +450,7 @@ export class Journal {
     if (this.window.add(mark, bytes)) this.#sink.hurry()
   }
 
-  /** At the position where the bucket is. */
+  /** Queues a log line with the bucket's current epoch and, by default, its current seq. */
   #line(kind: number, bucket: number, code = SNAPSHOT_FIRST, seq = this.#effects.settledSeq(bucket)): void {
     if (this.#lineKind !== kind && this.#lines.length > 0) this.#writeLines()
     this.#lineKind = kind

@@ -1,14 +1,15 @@
 /**
  * A master's stream to one data-log node: for each of its buckets a snapshot if one is needed, and then every record.
  *
- *   OFF --we become master, or the log node appears---> ASKED --it is at our position--> FOLLOWING
- *                                                        --it is elsewhere--> COPYING --the snapshot is durable
- *                                                        there--> FOLLOWING
- *                                                        --it is behind, and the backlog has the rest, sent with a
- *                                                        second question--> RESUMED
- *   RESUMED --the answer to the first question--> ASKED_AGAIN --yes--> SETTLING --what came from the backlog is durable
- *   there--> FOLLOWING
- *                                                             --no--> COPYING
+ *   OFF          -> ASKED         we become master, or the log node appears
+ *   ASKED        -> FOLLOWING     the log node is at our position
+ *   ASKED        -> COPYING       it is at another position
+ *   ASKED        -> RESUMED       it is behind, and we send the rest from the backlog with a second question
+ *   RESUMED      -> ASKED_AGAIN   the answer to the first question arrives
+ *   ASKED_AGAIN  -> SETTLING      the second answer is yes
+ *   ASKED_AGAIN  -> COPYING       the second answer is no
+ *   SETTLING     -> FOLLOWING     the records from the backlog are durable on the log node
+ *   COPYING      -> FOLLOWING     the snapshot is durable on the log node
  *
  * A log node that misses nothing may still want a new snapshot, so that it can delete old segments. It gets it while it
  * follows, after all buckets that miss something.
@@ -27,20 +28,20 @@ import type {Position, Verdict} from '../peer/message.ts'
 import type {ReplicaSets} from './replica-sets.ts'
 import type {Member} from '../map/member.ts'
 
-/** Unacknowledged packets are sent to a data-log node again after this. Its acknowledgement waits for a disk. */
+/** The resend timeout for a data-log node. It is long because that node acknowledges only after a disk sync. */
 const LOG_RESEND_MS = 2_000
-/** What goes to an asynchronous data-log node waits so long, so that one packet has the records of many turns. */
+/** Records for an asynchronous data-log node are delayed this long, so that one packet covers many turns. */
 const LOG_LAZY_MS = 5
-/** For a data-log node that is back so much of them is looked through, in one go. */
+/** How many bytes of the backlog are searched, in a single step, for a data-log node that has returned. */
 const LOG_REACH_BYTES = 32 * 1024 * 1024
-/** ... and it gets no more than this. */
+/** The most bytes from the backlog that a returning data-log node gets in one message. */
 const LOG_REST_BYTES_MAX = 16 * 1024 * 1024
 /**
- * Images of buckets that a master sends to one data-log node without an answer. Each round waits for a disk, and most
- * buckets are small; bytes have a limit of their own.
+ * The most unacknowledged snapshots that a master sends to one data-log node. The limit is high because each round
+ * waits for a disk and most buckets are small. Bytes have a separate limit.
  */
 const LOG_SNAPSHOTS_MAX = 1_024
-/** Bytes of snapshots on the way to an asynchronous data-log node. Each round takes a sync of its disk. */
+/** The most snapshot bytes in flight to an asynchronous data-log node. Each round takes a sync of its disk. */
 const LOG_WINDOW_BYTES = 4 * 1024 * 1024
 const OFF = 0
 const ASKED = 1
@@ -50,18 +51,18 @@ const SETTLING = 4
 const COPYING = 5
 const FOLLOWING = 6
 
-/** What a feed knows of its master. */
+/** The parts of the master that a feed uses. */
 export interface FeedContext {
   readonly effects: Effects
   readonly sets: ReplicaSets
-  /** The epoch in which we are master of each bucket; 0 = we are not. */
+  /** The epoch in which this node is master of each bucket, or 0 if it is not the master. */
   readonly masterEpoch: Uint32Array
   linkOf(index: number): Link | null
   appliedIndex(): number
   now(): number
   requestWork(): void
   propose(entry: MapEntry): void
-  /** The peers of the bucket changed. */
+  /** Recomputes which peers receive the bucket's records. */
   updatePeers(bucket: number): void
 }
 
@@ -69,18 +70,18 @@ export class LogFeed {
   readonly index: number
   readonly incarnation: string
   readonly #id: string
-  /** It is waited for (`Member.isLogOn`). */
+  /** True if replies wait for this log node (`Member.isLogOn`). */
   isOn = false
   readonly #c: FeedContext
-  /** The bucket is followed now, or not any more. */
+  /** Called when the log node starts or stops following the bucket. */
   readonly #changed: (bucket: number) => void
   readonly #state = new Uint8Array(BUCKET_COUNT)
   readonly #copier: Copier
-  /** Buckets that wait for their image. */
+  /** The buckets that wait for their snapshot to start. */
   readonly #queue = new Set<number>()
-  /** Buckets that are followed, and whose image is wanted again. */
+  /** The buckets that the log node follows, and for which it has requested a new snapshot. */
   readonly #renewals = new Set<number>()
-  /** Position in the link behind what each got from the backlog; while it is RESUMED to SETTLING. */
+  /** For each bucket in the states RESUMED to SETTLING, the link's position after its records from the backlog. */
   readonly #restAt = new Map<number, number>()
   #asks: Position[] = []
   #gaveUpAt = Number.NEGATIVE_INFINITY
@@ -106,18 +107,18 @@ export class LogFeed {
     })
   }
 
-  /** It has, or will have, every record of ours. */
+  /** True if the log node has every record of the bucket, apart from those in flight. */
   isFollowing(bucket: number): boolean {
     return this.#state[bucket] === FOLLOWING
   }
 
-  /** The bucket's records are for it. Until its image begins, a log node that is elsewhere has no use for them. */
+  /** True if the log node is sent the bucket's live records. If it needs a snapshot, it gets none until that begins. */
   isReceiver(bucket: number): boolean {
     const state = this.#state[bucket]
     return state !== OFF && (state !== COPYING || this.#copier.receiver(bucket) >= 0)
   }
 
-  /** Is it where we are? */
+  /** Queues the question (AGREE) whether the log node is at this position. */
   ask(position: Position): void {
     const {bucket} = position
     this.#clear(bucket)
@@ -126,7 +127,7 @@ export class LogFeed {
     this.#changed(bucket)
   }
 
-  /** Asks about all of our buckets, in the middle of their epochs. */
+  /** Asks for the log node's position in every bucket of which this node is already master. */
   begin(): void {
     const {effects, masterEpoch} = this.#c
     masterEpoch.forEach((epoch, bucket) => {
@@ -134,15 +135,15 @@ export class LogFeed {
     })
   }
 
-  /** Nothing of this bucket is for it any more. */
+  /** Stops sending this bucket to the log node. */
   end(bucket: number): void {
     this.#clear(bucket)
     this.#state[bucket] = OFF
   }
 
-  /** Answers to our questions. */
+  /** Handles the log node's answers to AGREE. */
   agreed(verdicts: readonly Verdict[]): void {
-    // It executes what we send; from now on only its disk is waited for.
+    // An answer shows that the log node processes our packets. From now on, only its disk delays acknowledgements.
     const link = this.#c.linkOf(this.index)
     if (link) link.resendMs = LOG_RESEND_MS
     for (const {bucket, epoch, code} of verdicts) {
@@ -154,21 +155,21 @@ export class LogFeed {
     const state = this.#state[bucket]
     if (state === OFF || state === COPYING) return
     if (state === RESUMED) this.#state[bucket] = ASKED_AGAIN
-    // A no counts in any state: an older yes may have made us believe that it follows (the simulator's seed 1081).
+    // A no applies in any state, because an outdated yes may have moved us to FOLLOWING (the simulator's seed 1081).
     else if (!isSame) this.#copy(bucket)
     else if (state === ASKED) this.#follow(bucket)
     else if (state === ASKED_AGAIN) this.#state[bucket] = SETTLING
   }
 
-  /** It is behind us, at these places: it gets what it missed, if that is still there. */
+  /** Sends a log node that is behind the records after `places`, if the backlog still has them. */
   resume(places: readonly Position[]): void {
     const link = this.#c.linkOf(this.index)
     const {effects, masterEpoch, sets} = this.#c
     if (!link || !sets.backlog) return
-    // All that was executed is in the backlog then.
+    // Flush first, so that the backlog has every executed change.
     sets.flush()
     const {backlog} = sets
-    // One message: it is not to take long.
+    // All records go into one message, so limit its size to keep this step short.
     let left = LOG_REST_BYTES_MAX
     const asks = places.filter(({bucket, positionEpoch: epoch, seq: from}) => {
       const to = effects.seq[bucket]!
@@ -188,21 +189,21 @@ export class LogFeed {
     }
   }
 
-  /** It misses nothing, but wants a new image. */
+  /** Queues a new snapshot of a bucket that the log node follows without a gap. */
   renew(bucket: number): void {
     if (this.#state[bucket] !== FOLLOWING || this.#copier.isCopying(bucket, this.index)) return
     this.#renewals.add(bucket)
     this.#c.requestWork()
   }
 
-  /** It has a gap, and says so once. */
+  /** Queues a snapshot after the log node reported a gap in the bucket. It reports each gap only once. */
   refused(bucket: number): void {
     if (this.#state[bucket] !== OFF) this.#copy(bucket)
   }
 
   /**
-   * One that is late is not counted on any more, by agreement; if its link broke all begins again: what was on its way
-   * is lost.
+   * Proposes to stop waiting for a synchronous log node that lags or whose link broke. If replies do not wait for the
+   * node, a broken link restarts the whole feed, because the data in flight is lost.
    */
   tick(link: Link, now: number): void {
     if (this.isOn && (link.isBroken || link.lateness(now) > ACK_TIMEOUT_MS)) {
@@ -215,7 +216,7 @@ export class LogFeed {
     }
   }
 
-  /** Sends questions, begins images that wait, takes note of what has arrived. */
+  /** Sends queued questions, starts queued snapshots and processes acknowledgements. */
   pump(): void {
     const link = this.#c.linkOf(this.index)
     if (this.#asks.length > 0) {
@@ -226,14 +227,14 @@ export class LogFeed {
     this.#copier.pace.windowBytes = this.isOn ? SYNC_WINDOW_BYTES : LOG_WINDOW_BYTES
     this.#copier.progress()
     if (link) link.lazyMs = this.isOn ? 0 : LOG_LAZY_MS
-    // What came from the backlog carries no ticket: until it is on the disk there, the bucket is not followed (the
-    // simulator's seed 1383).
+    // Records from the backlog carry no ticket, so the bucket counts as followed only when they are on the log node's
+    // disk (the simulator's seed 1383).
     for (const [bucket, restAt] of this.#restAt) {
       if (this.#state[bucket] === SETTLING && link?.isAcked(restAt)) this.#follow(bucket)
     }
   }
 
-  /** Sends some of the images; `budget`: records, about. True if there is more to do at once. */
+  /** Sends about `budget` snapshot records. Returns true if more can be sent at once. */
   work(budget: number): boolean {
     return this.#copier.work(budget)
   }

@@ -18,13 +18,13 @@ import type {Link} from '../peer/link.ts'
 import type {BucketEpoch, Position, Verdict} from '../peer/message.ts'
 import type {Member} from '../map/member.ts'
 
-/** The last records that a node keeps for others that were away: a minute of 1 MB/s. */
+/** The backlog's minimum size limit, enough for a minute of writes at 1 MB/s. */
 const BACKLOG_BYTES_MIN = 64 * 1024 * 1024
-/** One that holds much keeps more: it takes longer to start, and to copy. This part of the memory in use ... */
+/** The backlog grows to this share of the memory in use, because larger nodes take longer to start and to copy. */
 const BACKLOG_SHARE = 1 / 16
-/** ... or this many times as much while a node restarts ... */
+/** While a member is away for a restart, the backlog's share of memory is this many times larger. */
 const BACKLOG_AWAY_FACTOR = 4
-/** ... up to this. */
+/** The backlog never exceeds this size, however much memory is in use. */
 const BACKLOG_BYTES_MAX = 1024 * 1024 * 1024
 
 export interface FeedsContext extends FeedContext {
@@ -38,7 +38,7 @@ export interface LogLag {
   readonly records: number
   readonly bytes: number
   readonly ms: number
-  /** Our buckets that it does not follow yet. */
+  /** The number of this master's buckets that the log node does not follow yet. */
   readonly buckets: number
 }
 
@@ -50,7 +50,7 @@ export class LogFeeds {
     this.#c = context
   }
 
-  /** Members came, went, or changed: who is to be given records? */
+  /** Starts, ends and updates the feeds to match the data-log nodes in the cluster map. */
   membersChanged(): void {
     this.keepBacklog()
     for (const [index, feed] of this.#feeds) {
@@ -66,12 +66,14 @@ export class LogFeeds {
     }
   }
 
-  /** This node becomes master of the bucket, with what it has; before anything is executed in the new epoch. */
+  /**
+   * Asks each log node whether it is at the new master's position. Call it before any command runs in the new epoch.
+   */
   becameMaster(position: Position): void {
     for (const feed of this.#feeds.values()) feed.ask(position)
   }
 
-  /** It is not master any more. */
+  /** Stops feeding a bucket of which this node is no longer master. */
   resign(bucket: number): void {
     if (this.#feeds.size === 0) return
     for (const feed of this.#feeds.values()) feed.end(bucket)
@@ -82,7 +84,9 @@ export class LogFeeds {
     return this.#feeds.has(index)
   }
 
-  /** Adds the log nodes that hold up replies of the bucket, and those that only get its records, in ascending order. */
+  /**
+   * Adds the bucket's log nodes to `required` if replies wait for them, and otherwise to `receiving`. Sorts both lists.
+   */
   addTo(bucket: number, required: number[], receiving: number[]): void {
     if (this.#feeds.size === 0) return
     for (const feed of this.#feeds.values()) {
@@ -100,7 +104,7 @@ export class LogFeeds {
     this.#feeds.get(index)?.resume(places)
   }
 
-  /** The log node misses nothing, but wants new images of these buckets. */
+  /** Handles a log node's request for new snapshots of buckets that it already has completely. */
   renew(index: number, lines: readonly BucketEpoch[]): void {
     for (const {bucket, epoch} of lines)
       if (this.#c.masterEpoch[bucket] === epoch) this.#feeds.get(index)?.renew(bucket)
@@ -124,13 +128,13 @@ export class LogFeeds {
     for (const feed of this.#feeds.values()) feed.pump()
   }
 
-  /** How far each is behind. `now`: monotonic ms. */
+  /** Returns the lag of each data-log node. `now` is in monotonic ms. */
   lags(now: number): LogLag[] {
     return [...this.#feeds.values()].map((feed) => {
       const {index} = feed
       const link = this.#c.linkOf(index)
       const {masterEpoch} = this.#c
-      // Every INFO comes here, so no list of buckets is built.
+      // This runs for every INFO, so count the buckets without building a list.
       let buckets = 0
       for (let one = 0; one < BUCKET_COUNT; one++) if (masterEpoch[one] !== 0 && !feed.isFollowing(one)) buckets++
       if (!link) return {index, buckets, records: 0, bytes: 0, ms: 0}
@@ -141,8 +145,8 @@ export class LogFeeds {
   }
 
   /**
-   * Whoever keeps a log, and so does each node while the cluster writes to disks, comes back with something. A node
-   * alone gives nobody anything.
+   * Creates or drops the backlog. It is needed if a peer can return with older data: the cluster has a data-log node,
+   * or it writes to disk and has more than one node that holds buckets.
    */
   keepBacklog(): void {
     const {sets, replica} = this.#c

@@ -48,23 +48,23 @@ import type {Member} from '../map/member.ts'
 import type {ParkedWork} from '../clients.ts'
 
 /**
- * A busy replica is removed at most this much later than a silent one. It is short, because writes wait for the
- * replica.
+ * A busy replica is removed at most this much later than a silent one. The extra time is short, because writes wait for
+ * the replica.
  */
 const BUSY_REPLICA_MS_MAX = 2_000
-/** A handoff that is not decided by then is withdrawn. */
+/** A handoff that is not committed within this time is withdrawn. */
 const HANDOFF_TIMEOUT_MS = 500
 /**
  * The source of a handoff keeps parked requests until the target serves, but no longer than this. A target that has not
  * heard of the move would redirect them back, so the source waits for as long as a healthy node may be silent.
  */
 const HANDOFF_SERVING_MS = FAILURE_TIMEOUT_MS
-/** Buckets of one master that are handed over at once. */
+/** The most buckets that one master hands over at the same time. */
 const HANDOFF_BUCKETS_MAX = 256
-/** A node hands its last bucket over so long after the one before it. */
+/** A node waits this long after its previous handoff before it hands over its last bucket. */
 export const HANDOFF_LAST_MS = 300
 
-/** What this node shares with its master half. */
+/** The parts of this node that `Master` uses. */
 export interface MasterContext {
   readonly effects: Effects
   readonly parking: ParkedWork
@@ -83,20 +83,20 @@ export interface MasterContext {
   now(): number
   propose(entry: MapEntry): void
   requestWork(): void
-  /** This node has just ceased to be the bucket's master. */
+  /** Called when this node has just stopped being the bucket's master. */
   resigned(bucket: number): void
 }
 
-/** An epoch that has not begun: who has not agreed yet. */
+/** The state of a bucket that is not served until its replicas (`pending`) confirm the master's position (R5). */
 interface Agreement {
   readonly pending: Set<number>
-  /** Those who answered that they are somewhere else: they know of the new epoch. */
+  /** The replicas that reported a different position. Their answer proves that they know the new epoch. */
   readonly different: Set<number>
-  /** Whom to tell when we serve. */
+  /** The previous master, which is notified when this node starts serving. */
   readonly previous: number
-  /** A copy was taken out of the map without a word from it: its lease may run until then. */
+  /** The earliest time to serve. A replica that was removed without answering may hold a lease until then. */
   readyAt: number
-  /** When the copies were asked last. */
+  /** When AGREE was last sent to the replicas. */
   askedAt: number
 }
 
@@ -107,33 +107,33 @@ interface Handing {
 
 export class Master {
   readonly #c: MasterContext
-  /** The epoch in which we are master; 0 = we are not. */
+  /** The epoch in which this node is master of each bucket, or 0 if it is not the master. */
   readonly masterEpoch = new Uint32Array(BUCKET_COUNT)
-  /** The Raft index that was applied when that epoch began here. */
+  /** For each bucket, the last applied Raft index when this node became its master. */
   readonly promotedAt = new Float64Array(BUCKET_COUNT)
-  /** A peer that is in step and proposed as in-sync. */
+  /** For each bucket, the new replica that replies already wait for although it is not in the in-sync set yet. */
   readonly #adding = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
-  /** ... and the assignment (of the map) by which it was given the copy. */
+  /** For each bucket, the cluster map's assignment under which the replica in `#adding` was copied. */
   readonly #addingBy = new Float64Array(BUCKET_COUNT)
   readonly #agreements = new Map<number, Agreement>()
   readonly #handing = new Map<number, Handing>()
-  /** Handed over, parked until the new master serves. */
+  /** Buckets that were handed over, each with a deadline. Their requests stay parked until the new master serves. */
   readonly #departed = new Map<number, number>()
-  /** When a bucket was handed over last. */
+  /** When this node last handed over a bucket. */
   #departedAt = Number.NEGATIVE_INFINITY
-  /** Buckets that are to be handed to a peer whose copy is in sync: they can begin. */
+  /** The buckets whose handoff can begin, because the target is in sync. */
   readonly #targeted = new Set<number>()
   readonly copier: Copier
   readonly #catchUp: CatchUp
-  /** What data-log nodes are given. */
+  /** The streams to the data-log nodes. */
   readonly logs: LogFeeds
   readonly proposals: Proposals
   readonly weigher: Weigher
   #asks = new Map<number, Position[]>()
   #notices = new Map<number, BucketEpoch[]>()
-  /** The last one who was master before us. */
+  /** The last known master of each bucket. */
   readonly #previous = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
-  /** When each late peer was last given up on. */
+  /** By member index, when this node last proposed to remove that lagging peer. */
   readonly #gaveUpAt = new Map<number, number>()
   /** Injected bugs. */
   skipsAgreement = false
@@ -174,7 +174,7 @@ export class Master {
     })
   }
 
-  /** The map's line of this bucket names us as master. `kind`: of the entry that changed it. */
+  /** Called when a bucket changes in the cluster map and this node is its master. `kind` is the Raft entry's type. */
   lead(bucket: number, kind: MapEntry['type'] | 'snapshot'): void {
     const map = this.#c.map()
     const epoch = map.epoch[bucket]!
@@ -189,7 +189,7 @@ export class Master {
     else this.#targeted.delete(bucket)
   }
 
-  /** True if the map's line does not show yet what was proposed. */
+  /** True if the proposed change is still needed, because the cluster map does not show it yet. */
   #isOpen(kind: Wish, bucket: number, index: number): boolean {
     const map = this.#c.map()
     if (kind === 'in-sync') return this.#isAdding(bucket, index)
@@ -197,14 +197,14 @@ export class Master {
     return map.target[bucket] === index
   }
 
-  /** The peer counts because it was given the copy that the map wants: not one that was assigned to it before. */
+  /** True if the peer is being added as a replica under the cluster map's current assignment, not an earlier one. */
   #isAdding(bucket: number, index: number): boolean {
     const {syncing, assignment} = this.#c.map()
     if (this.#adding[bucket] !== index || syncing[bucket] !== index) return false
     return this.#addingBy[bucket] === assignment[bucket]
   }
 
-  /** The map's line names another, or a peer has told us of a newer epoch. */
+  /** Stops being the bucket's master, because the cluster map names another node or a peer reported a newer epoch. */
   resign(bucket: number, isHandedOver: boolean): void {
     if (this.masterEpoch[bucket] === 0) return
     const {sets, gate, effects, parking} = this.#c
@@ -232,12 +232,12 @@ export class Master {
     return this.#departed.has(bucket)
   }
 
-  /** The new master of these buckets serves: those who waited are sent to it. */
+  /** Called when the new master serves these buckets. Redirects their parked requests to it. */
   serving(lines: readonly BucketEpoch[]): void {
     for (const {bucket} of lines) this.#leave(bucket)
   }
 
-  /** Answers of copies to our question. */
+  /** Handles a peer's answers to AGREE, which asked whether it is at our position. */
   agreed(index: number, verdicts: readonly Verdict[]): void {
     if (this.logs.isLog(index)) return this.logs.agreed(index, verdicts)
     for (const {bucket, epoch, code} of verdicts) {
@@ -245,7 +245,7 @@ export class Master {
       if (!agreement || this.masterEpoch[bucket] !== epoch) continue
       if (code === 1) agreement.pending.delete(index)
       else {
-        // It has another past: out of the map with it, then a new copy.
+        // The replica is at another position. Remove it from the in-sync set; it is then copied again.
         agreement.different.add(index)
         this.proposals.want('out-of-sync', bucket, index)
       }
@@ -253,7 +253,7 @@ export class Master {
     }
   }
 
-  /** A peer did not apply our records. Returns what it knows of newer epochs. */
+  /** Handles a peer's refusal of our records. Returns the buckets for which the peer knows a newer epoch. */
   refused(index: number, verdicts: readonly Verdict[]): BucketEpoch[] {
     const newer: BucketEpoch[] = []
     for (const {bucket, epoch, code} of verdicts) {
@@ -266,7 +266,10 @@ export class Master {
     return newer
   }
 
-  /** Everything on its way to this peer is lost. */
+  /**
+   * Called when all data in flight to this peer is lost. Restarts its copies and proposes to remove it from the in-sync
+   * sets.
+   */
   linkBroken(index: number): void {
     this.copier.restart(index)
     const map = this.#c.map()
@@ -276,7 +279,7 @@ export class Master {
     }
   }
 
-  /** True if no bucket of ours counts on this peer. */
+  /** True if the peer is neither in sync nor being added in any bucket of this master. */
   isFreeOf(index: number): boolean {
     const map = this.#c.map()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
@@ -286,7 +289,7 @@ export class Master {
     return true
   }
 
-  /** Acknowledgements came, time went by: goes on with what waited for that. */
+  /** Advances copies, handoffs, agreements and proposals that were waiting for acknowledgements or for a deadline. */
   pump(now: number): void {
     this.copier.progress()
     if (!this.copier.isBusy) this.#c.sets.backlog?.rest()
@@ -298,7 +301,7 @@ export class Master {
     this.#sendLines()
   }
 
-  /** Takes peers out that owe acknowledgements for too long, and reminds those that owe an answer. */
+  /** Proposes to remove peers whose acknowledgements are overdue, and repeats unanswered AGREE messages. */
   tick(now: number): void {
     this.weigher.tick(now)
     const map = this.#c.map()
@@ -332,7 +335,9 @@ export class Master {
     return link.lateness(now) > 0 && this.#c.stalls.isBusyFor(link, ACK_TIMEOUT_MS + BUSY_REPLICA_MS_MAX, now)
   }
 
-  /** It will acknowledge nothing before its disk works again: to wait until that is late helps nobody. */
+  /**
+   * True if the peer cannot acknowledge anything until its disk works again, so waiting for the timeout is pointless.
+   */
   #isMute({hasBadDisk}: Member): boolean {
     return hasBadDisk === true && this.#c.map().syncMode === 'always'
   }
@@ -350,7 +355,8 @@ export class Master {
     this.masterEpoch[bucket] = epoch
     this.promotedAt[bucket] = this.#c.appliedIndex()
     if (!replica.claim(bucket)) {
-      // Not to be served as empty (R8). Only a bug or a damaged map leads here.
+      // There is no complete local copy, and the bucket must not be served empty (R8). Only a bug or a damaged map
+      // leads here.
       roles.set(bucket, ROLE_WAITING, this.#c.now())
       return
     }
@@ -371,7 +377,7 @@ export class Master {
     this.#tryReady(bucket)
   }
 
-  /** Who executes what we send has had the question. But its answer is lost if its own stream to us broke meanwhile. */
+  /** Repeats AGREE to replicas that keep up but have not answered. Their answer is lost if their stream to us broke. */
   #askAgain(bucket: number, agreement: Agreement, now: number): void {
     agreement.askedAt = now
     const position = this.#c.replica.position(bucket, this.masterEpoch[bucket]!)
@@ -381,19 +387,19 @@ export class Master {
     }
   }
 
-  /** Members came, went, or changed. */
+  /** Called when a member joins, leaves or changes its state. */
   membersChanged(): void {
     this.#catchUp.membersChanged(this.#c.map())
     this.logs.membersChanged()
   }
 
-  /** This node's disk, or a backup, wants the records of all buckets, or does not any more. */
+  /** Recomputes the receivers of every bucket, after the journal or a backup starts or stops needing records. */
   peersChanged(): void {
     this.logs.keepBacklog()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.masterEpoch[bucket] !== 0) this.#updatePeers(bucket)
   }
 
-  /** Remembers who was master, for when it is our turn. */
+  /** Records the bucket's current master, so that this node can notify it after taking over. */
   noteMaster(bucket: number, index: number): void {
     this.#previous[bucket] = index
   }
@@ -418,22 +424,22 @@ export class Master {
   }
 
   /**
-   * The peer that is to be given a copy was in sync until this very entry (member-loss.ts), so all records of the
-   * bucket are in its stream.
+   * True if the peer that is to get a copy was in sync until this Raft entry (member-loss.ts). Its stream then has all
+   * records of the bucket.
    */
   #wasReplica(bucket: number, kind: MapEntry['type'] | 'snapshot'): boolean {
     const {assignment, revision} = this.#c.map()
     return (kind === 'down' || kind === 'out-of-sync') && assignment[bucket] === revision
   }
 
-  /** Copies that the map does not have any more need not agree. */
+  /** Stops waiting for the agreement of replicas that have left the in-sync set. */
   #pruneAgreement(bucket: number, agreement: Agreement, kind: MapEntry['type'] | 'snapshot'): void {
     const map = this.#c.map()
     for (const index of [...agreement.pending]) {
       if (map.isInSync(bucket, index)) continue
       agreement.pending.delete(index)
-      // Declared down: the leader has waited for its lease. Away: it has given that up. Else it may still answer reads,
-      // if it has not heard of the new epoch.
+      // After `down` the leader has waited out the replica's lease, and after `away` the replica has given it up.
+      // Otherwise a replica that does not know the new epoch may still answer reads, so wait for its lease to end.
       if (kind !== 'down' && kind !== 'away' && !agreement.different.has(index)) {
         agreement.readyAt = this.#c.now() + LEASE_MS_MAX * (1 + 2 * CLOCK_DRIFT)
       }
@@ -491,12 +497,12 @@ export class Master {
       this.proposals.want('in-sync', bucket, index)
   }
 
-  /** The peer's copy has a hole. */
+  /** Handles a peer's report that its copy of the bucket has a gap. */
   #lostCopy(bucket: number, index: number): void {
     const map = this.#c.map()
     if (map.isInSync(bucket, index)) {
-      // Its acknowledgements are worth nothing. Who waits for them waits until the map does not have it any more: the
-      // others have it all.
+      // The replica acknowledges packets without applying them. Delay replies until it has left the in-sync set. The
+      // other replicas have all the records.
       this.#c.sets.doubt(bucket, true)
       const agreement = this.#agreements.get(bucket) ?? this.#newAgreement(NO_NODE)
       agreement.pending.add(index)
@@ -514,7 +520,7 @@ export class Master {
   #giveUpOn(index: number): void {
     const map = this.#c.map()
     const now = this.#c.now()
-    // What is wanted stays wanted: only buckets that came since are new.
+    // Earlier proposals are retried anyway. A new scan only finds buckets gained since, so it need not run often.
     if (now - (this.#gaveUpAt.get(index) ?? Number.NEGATIVE_INFINITY) < PROPOSAL_RETRY_MS) return
     this.#gaveUpAt.set(index, now)
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
@@ -522,7 +528,8 @@ export class Master {
       this.proposals.want('out-of-sync', bucket, index)
       if (this.shrinksEarly) this.#updatePeers(bucket)
     }
-    // A new copy holds up replies before it is in sync, and may be proposed already: only the map can end that.
+    // Replies wait for a new replica before it is in sync, and it may already be proposed. So only a Raft entry can
+    // cancel it.
     const buckets = formatBuckets(bucketsWhere((bucket) => this.#adding[bucket] === index))
     if (buckets !== '') this.#c.propose({type: 'unassign', node: map.members[index]!.id, buckets})
   }
@@ -542,7 +549,8 @@ export class Master {
       this.#handing.set(bucket, {to, since: now})
       if (!this.servesAfterHandoff) roles.set(bucket, ROLE_HANDING, now)
     }
-    // The target has it all on its own disk. Clients who wait for ours are told nothing all the same (`resign`).
+    // If the local disk has failed, do not wait for it: the target has the data on its own disk. Clients that wait for
+    // the local disk are still disconnected without a reply (`resign`).
     const isOnDisk = replica.journal?.isBroken ? false : undefined
     for (const [bucket, {to, since}] of this.#handing) {
       const isDrained =
@@ -557,9 +565,9 @@ export class Master {
   }
 
   /**
-   * The last bucket of a node goes some time after the others. With it the node leaves the list of masters, and there
-   * are clients that cut a connection as soon as they read that, and give up what they have sent on it: by then they
-   * shall have nothing to send here any more.
+   * True if the handoff of this node's last bucket must wait. That handoff removes the node from the list of masters,
+   * and some clients then close their connection and abandon the requests on it. The delay lets them redirect their
+   * other traffic first.
    */
   #isKeptBack(now: number): boolean {
     if (this.#c.roles.servingCount > 1) return false

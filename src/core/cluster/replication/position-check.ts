@@ -1,7 +1,7 @@
 /**
- * Asks a peer whether it is at our position in these buckets (AGREE). Its yes may cover records that are not on its
- * disk yet. So all existing data counts as changed now, and as acknowledged together with the question. By then the
- * peer's disk has what it must have.
+ * Asks a peer whether it is at our position in these buckets (AGREE). A yes may cover records that are not on the
+ * peer's disk yet. So the buckets' existing data is marked as changed in this turn, and counts as acknowledged only
+ * when the question does. By then the data is as durable on the peer as the fsync mode requires.
  */
 import {MESSAGE_AGREE, encodePositions} from '../peer/message.ts'
 import type {Effects} from '../../storage/changes/effects.ts'

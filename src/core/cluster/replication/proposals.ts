@@ -13,16 +13,16 @@ export type Wish = 'damaged' | 'in-sync' | 'out-of-sync' | 'move' | 'untarget'
 interface Wanted {
   readonly kind: Wish
   readonly index: number
-  /** In the entry that is under way. */
+  /** The buckets in the proposal that is in flight. */
   readonly open: Set<number>
-  /** For the next one. */
+  /** The buckets that are collected for the next proposal. */
   readonly waiting: Set<number>
   proposedAt: number
 }
 
 export interface ProposalContext {
   readonly epochs: Uint32Array
-  /** Of the copy that is to be called in sync. */
+  /** The assignment number of the bucket's new replica, for an `in-sync` proposal. */
   assignmentOf(bucket: number): number
   readonly selfId: string
   readonly incarnation: string
@@ -53,13 +53,13 @@ export class Proposals {
     return wanted !== undefined && (wanted.open.has(bucket) || wanted.waiting.has(bucket))
   }
 
-  /** True if such a change is wanted of any bucket. */
+  /** True if a change of this kind is pending for any bucket. */
   has(kind: Wish): boolean {
     for (const wanted of this.#wanted.values()) if (wanted.kind === kind) return true
     return false
   }
 
-  /** The bucket's line changed: forgets what came true or became pointless. */
+  /** Called when the bucket changes in the cluster map. Drops its proposals that took effect or became pointless. */
   settle(bucket: number, isOpen: (kind: Wish, index: number) => boolean): void {
     for (const [key, {kind, index, open, waiting}] of this.#wanted) {
       if (!(open.has(bucket) || waiting.has(bucket)) || isOpen(kind, index)) continue
@@ -69,7 +69,7 @@ export class Proposals {
     }
   }
 
-  /** Proposes what has not been, or not for a while. */
+  /** Sends new proposals, and repeats those that have been in flight for PROPOSAL_RETRY_MS. */
   pump(now: number): void {
     for (const wanted of this.#wanted.values()) {
       const {open, waiting, proposedAt} = wanted

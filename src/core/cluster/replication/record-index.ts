@@ -9,17 +9,17 @@ import {RecordCursor, walkSealed} from '../../../record/codec.ts'
 const ROOM_MIN = 1024
 
 export class RecordIndex {
-  /** By bucket: the number of its last record, from 1; 0: none. */
+  /** For each bucket, the number of its last record, or 0 if it has none. Records are numbered from 1. */
   readonly last = new Uint32Array(BUCKET_COUNT)
-  /** By number: that of the record of the same bucket before it, and where it lies. */
+  /** By record number: `before` is the number of the bucket's previous record, and `offset` is the byte offset. */
   before = new Uint32Array(ROOM_MIN)
   offset = new Uint32Array(ROOM_MIN)
   readonly #cursor = new RecordCursor()
   #count = 0
-  /** Up to here the frames are known. */
+  /** The byte offset up to which the frames are indexed. */
   #end = 0
 
-  /** Takes up what was added: the frames go up to `end` now. */
+  /** Indexes the frames that were appended since the last call, up to offset `end`. */
   extend(bytes: Buffer, end: number): void {
     if (end === this.#end) return
     const cursor = this.#cursor
@@ -29,7 +29,7 @@ export class RecordIndex {
     cursor.close()
   }
 
-  /** Where the bucket's records are, the first one first. */
+  /** Returns the offsets of the bucket's records, oldest first. */
   offsetsOf(bucket: number): number[] {
     const offsets: number[] = []
     for (let number = this.last[bucket]!; number !== 0; number = this.before[number]!)

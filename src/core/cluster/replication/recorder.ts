@@ -2,8 +2,8 @@
  * The receiving side of a data-log node. It writes down what a replica would apply, for every bucket of the cluster
  * (record/log-entry.ts).
  *
- *   unknown --SYNC_BEGIN--> begun --SYNC_END--> complete        a gap, or a master at another position --> cannot
- *                                                               continue: needs a snapshot
+ *   unknown --SYNC_BEGIN--> begun --SYNC_END--> complete
+ *   a gap, or a master at another position --> adrift: the bucket needs a snapshot
  *
  * A master asks for the log's position in each of its buckets (AGREE), and sends its records right after the question.
  * If the positions match, the log follows. Otherwise it refuses once, and then ignores that bucket until the snapshot
@@ -42,37 +42,37 @@ import type {Effects} from '../../storage/changes/effects.ts'
 import type {ReplicaHost} from './replica.ts'
 import type {LargeMessage} from './receiving/staging.ts'
 
-/** From this feature level on a data log may have a new image that is not finished. */
+/** From this feature level on, a data log may contain an unfinished renewal snapshot. */
 const LEVEL_OPEN_RENEWALS = 5
 
 const TAKEN = 0
-/** Not written, and nothing is said about it. */
+/** The verdict for a record that is skipped without sending a refusal. */
 const SILENT = -1
 
 export class Recorder extends Replica {
   readonly positions = new LogPositions()
   readonly #sink: LogSink
-  /** Buckets in which the log follows nobody: it said so, and waits for an image. */
+  /** 1 for each bucket in which the log follows no master. The log has reported that and waits for a snapshot. */
   readonly #isAdrift = new Uint8Array(BUCKET_COUNT)
   readonly #renewals = new Renewals()
-  /** Buckets whose new image is being written. */
+  /** The buckets whose renewal snapshot is being written. */
   readonly #renewing = new Set<number>()
   /** The cluster's feature level. */
   level = LEVEL_FIRST
-  /** Number of the last entry. */
+  /** The number that the sink gave to the last appended entry. */
   mark = 0
   recordCount = 0
-  /** Images that began because the log could not go on. */
+  /** The number of snapshots that were started to close a gap. */
   gaps = 0
-  /** Images that were written though nothing was missing. */
+  /** The number of completed renewals: snapshots of buckets that had no gap. */
   renewed = 0
-  /** Injected bug `log-skip-record`: forgets one record in so many. */
+  /** Injected bug `log-skip-record`: skips every nth record. */
   skipEvery = 0
   #seen = 0
-  /** Of each record of the message that is looked at; used again. */
+  /** The verdict for each record of the current message. The array is reused. */
   readonly #verdicts: number[] = []
 
-  /** `positions`: what the log has from before. */
+  /** `positions` is how far the existing log files reach in each bucket. */
   constructor(effects: Effects, host: ReplicaHost, sink: LogSink, positions: LogPositions) {
     super(effects, host)
     this.#sink = sink
@@ -88,13 +88,13 @@ export class Recorder extends Replica {
     return this.positions.state[bucket] === LOG_WHOLE && this.#isAdrift[bucket] === 0
   }
 
-  /** A new image of the bucket would be taken, though nothing is missing. */
+  /** True if the bucket is complete in the log and a renewal snapshot of it could start now. */
   isRenewable(bucket: number): boolean {
     if (!this.isWhole(bucket) || this.#renewing.has(bucket)) return false
     return this.level >= LEVEL_OPEN_RENEWALS || this.#renewals.isPossible(bucket)
   }
 
-  /** Buckets of which the log has everything. */
+  /** Counts the buckets that are complete in the log. */
   countWhole(): number {
     let count = 0
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.isWhole(bucket)) count++
@@ -107,7 +107,7 @@ export class Recorder extends Replica {
       if (!this.admit(bucket, epoch, index)) return REFUSED_STALE
       if (this.#isAdrift[bucket] === 1) return SILENT
       if (this.skipEvery > 0 && ++this.#seen % this.skipEvery === 0) {
-        // The injected bug hides what it does.
+        // The injected bug advances the position, so that no gap is detected.
         this.positions.seq[bucket] = seq
         return SILENT
       }
@@ -133,7 +133,7 @@ export class Recorder extends Replica {
   protected override takeLarge(_index: number, message: LargeMessage): number {
     const {bucket, epoch, firstSeq, lastSeq} = message
     const isSnapshot = message.type !== MESSAGE_RECORDS
-    // A renewal that is held back would lack these records.
+    // Cancel a buffered renewal, because it would lack these records.
     this.#renewals.cancel(bucket)
     if (this.#isAdrift[bucket] === 1) return 0
     if (isSnapshot && this.positions.state[bucket] !== LOG_BEGUN && !this.#renewing.has(bucket)) return 0
@@ -183,7 +183,7 @@ export class Recorder extends Replica {
       (positions.epoch[bucket] === positionEpoch || positions.epoch[bucket] === epoch)
     if (isSame) this.#isAdrift[bucket] = 0
     else this.#drift(bucket)
-    // Its master begins again.
+    // AGREE means that the master has restarted its feed, which abandons any renewal.
     this.#cancelRenewal(bucket)
     if (isSame && positions.epoch[bucket] !== epoch) this.#line(LOG_EPOCH, {bucket, epoch, seq, code: 0})
     return isSame
@@ -195,7 +195,7 @@ export class Recorder extends Replica {
     return {bucket, epoch: this.fence[bucket]!, positionEpoch: epoch[bucket]!, seq: seq[bucket]!}
   }
 
-  /** A log is never dropped, and never serves. */
+  /** A data-log node never drops a bucket and never becomes its master. */
   override drop(): void {}
 
   override claim(): boolean {
@@ -218,7 +218,7 @@ export class Recorder extends Replica {
     this.#renewing.delete(bucket)
   }
 
-  /** Writes the new image that was held back, where the log is now. */
+  /** Writes the buffered renewal snapshot at the bucket's current position in the log. */
   #renew(bucket: number): void {
     const at = {bucket, epoch: this.positions.epoch[bucket]!, seq: this.positions.seq[bucket]!}
     this.#line(LOG_SNAPSHOT_BEGIN, {...at, code: SNAPSHOT_RENEWED})
@@ -232,7 +232,10 @@ export class Recorder extends Replica {
     this.mark = this.#sink.append(kind, encodeLogLines([line]))
   }
 
-  /** Writes the records of which `judge` says TAKEN; all of them, as is nearly always so, as they came. */
+  /**
+   * Writes the records for which `judge` returns TAKEN, and returns the refusals. Usually all are taken, and the
+   * message is written unchanged.
+   */
   #take(kind: number, body: Buffer, judge: (cursor: RecordCursor) => number): Verdict[] {
     const refused = new Map<number, Verdict>()
     const verdicts = this.#verdicts
@@ -253,7 +256,7 @@ export class Recorder extends Replica {
     return [...refused.values()]
   }
 
-  /** A message without the records that were not taken. */
+  /** Returns a copy of the message with only the records that were taken. */
   #some(body: Buffer): Buffer {
     return this.reader.filter(body, (i) => this.#verdicts[i] === TAKEN)
   }

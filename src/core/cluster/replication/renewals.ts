@@ -7,27 +7,24 @@
 import {RecordPicker} from '../../../record/codec.ts'
 import type {RecordCursor} from '../../../record/codec.ts'
 
-/**
- * Below feature level 5 a bucket of which a data-log node wants a new image, though it misses nothing, may be this
- * large: it is held in memory until it is whole.
- */
+/** The size limit of a renewal snapshot below feature level 5, where it is buffered in memory until it is complete. */
 const LOG_RENEWAL_BYTES_MAX = 1024 * 1024 * 1024
 
 interface Renewal {
   readonly picker: RecordPicker
   readonly parts: Buffer[]
-  /** Of the parts. */
+  /** The total size of `parts`. */
   bytes: number
 }
 
 export class Renewals {
   readonly #renewals = new Map<number, Renewal>()
-  /** Those that got records from the present message. */
+  /** The renewals that got records from the current message. */
   readonly #touched = new Set<Renewal>()
-  /** Buckets that are too large to be held in memory: their old images stay. */
+  /** The buckets that are too large to buffer in memory. The log keeps their old snapshots. */
   readonly #tooLarge = new Set<number>()
 
-  /** False: it is known to be too large. */
+  /** False if an earlier attempt found the bucket too large to buffer. */
   isPossible(bucket: number): boolean {
     return !this.#tooLarge.has(bucket)
   }
@@ -36,19 +33,19 @@ export class Renewals {
     return this.#renewals.has(bucket)
   }
 
-  /** The image begins, and takes the place of one that was not finished. */
+  /** Starts buffering a snapshot of the bucket, and discards any unfinished one. */
   begin(bucket: number): void {
     this.#renewals.set(bucket, {picker: new RecordPicker(), parts: [], bytes: 0})
   }
 
-  /** The bucket's records do not go on. */
+  /** Discards the bucket's buffered snapshot, because its stream of records was interrupted. */
   cancel(bucket: number): void {
     this.#renewals.delete(bucket)
   }
 
   /**
-   * Takes a record of a message, be it of the image or a change, if its bucket is being renewed. `endMessage` must
-   * follow.
+   * Buffers a snapshot record or a change if its bucket is being renewed. Call `endMessage` after the message's last
+   * record.
    */
   take(cursor: RecordCursor): void {
     if (this.#renewals.size === 0) return
@@ -73,7 +70,7 @@ export class Renewals {
     }
   }
 
-  /** The image is whole: frames of its records, in order. */
+  /** Ends the bucket's completed snapshot, and returns its buffered frames in order. */
   end(bucket: number): readonly Buffer[] {
     const parts = this.#renewals.get(bucket)?.parts ?? []
     this.#renewals.delete(bucket)

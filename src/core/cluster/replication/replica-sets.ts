@@ -1,8 +1,7 @@
 /**
  * Which peers get a bucket's records. Buckets with the same peers share a set, a record writer and so one frame a turn.
  *
- *   effects -> the set's writer ... flush -> one RECORDS message for each peer of the set, stamped with the turn's
- *   ticket
+ *   effects -> the set's writer ... flush -> one RECORDS message for each peer of the set, with the turn's ticket
  *
  * `required` peers hold up replies until they have executed the records (rule R3). `receiving` peers are still being
  * copied, and only get the records. When a bucket's required peers have executed everything up to ticket t, its changes
@@ -21,12 +20,12 @@ import type {Link} from '../peer/link.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {Journal} from './journal.ts'
 
-/** A peer of the bucket acknowledges records that it refuses. */
+/** A reason to doubt a bucket: a peer acknowledges its packets but refuses the records in them. */
 export const DOUBT_REFUSES = 1
-/** A synchronous data-log node does not follow the bucket yet. */
+/** A reason to doubt a bucket: a synchronous data-log node does not follow it yet. */
 export const DOUBT_UNLOGGED = 2
 
-/** Sets that are kept before it is asked which of them are still used. */
+/** Unused sets are not collected until there are at least this many sets. */
 const SETS_MIN = 16
 const LARGE_GROUP_BYTES = 1024 * 1024
 
@@ -40,27 +39,27 @@ export class ReplicaSets {
   readonly #effects: Effects
   readonly #linkOf: (index: number) => Link | null
   readonly #sets = new Map<string, ReplicaSet>()
-  /** Some bucket has had required peers. */
+  /** True once any bucket has had a required peer. */
   #hasPeers = false
-  /** With so many it is time to forget some. */
+  /** The number of sets at which the unused ones are collected next. */
   #setsMax = SETS_MIN
   readonly #setOf = new Array<ReplicaSet | null>(BUCKET_COUNT).fill(null)
-  /** Buckets whose peers changed in the middle of a long change. */
+  /** The new required and receiving peers of buckets that are in a long change. They take effect when it ends. */
   readonly #late = new Map<number, readonly [readonly number[], readonly number[]]>()
-  /** Buckets of which some peer acknowledges what it does not execute, and why (DOUBT_*, added). */
+  /** The buckets whose acknowledgements cannot be trusted, each with its reasons as DOUBT_* bits. */
   readonly #doubted = new Map<number, number>()
-  /** What was sent, for data-log nodes that are away; null: there are none. */
+  /** The recently sent records, from which returning peers catch up. Null if no peer can need them. */
   backlog: Backlog | null = null
-  /** This node's own disk; null: it has none. */
+  /** This node's own log, or null if it has none. */
   journal: Journal | null = null
-  /** Backups that want every frame. The bytes are theirs only during the call. */
+  /** Callbacks of running backups, which get every frame. The bytes are valid only during the call. */
   readonly taps = new Set<(frames: Buffer) => void>()
-  /** A larger group, or piece of a snapshot, travels in parts. Tests lower it. */
+  /** A group or snapshot piece that exceeds this size is sent in parts. Tests lower it. */
   largeBytes = LARGE_GROUP_BYTES
-  /** What one entry of the log can hold. Tests lower it. */
+  /** The size limit of one journal entry. Tests lower it. */
   entryBytesMax = LOG_ENTRY_BYTES_MAX
   readonly #sorter = new RecordSorter()
-  /** Injected bug `drop-record`: forgets one frame in so many. */
+  /** Injected bug `drop-record`: drops every nth frame. */
   dropEvery = 0
   #frames = 0
   /** Injected bug `ack-majority`. */
@@ -71,10 +70,10 @@ export class ReplicaSets {
     this.#linkOf = linkOf
   }
 
-  /** From now on the bucket's records go to these peers. Both lists ascending. */
+  /** Sends the bucket's records to these peers from now on. Both lists must be in ascending order. */
   assign(bucket: number, required: readonly number[], receiving: readonly number[]): void {
     if (this.#effects.isBusy(bucket)) {
-      // The records of the long change go to whom they were meant for; the new peers come after it.
+      // Defer the switch: all records of a long change must go to the peers that the bucket had when it began.
       this.#late.set(bucket, [required, receiving])
       return
     }
@@ -83,11 +82,11 @@ export class ReplicaSets {
     const before = this.#setOf[bucket]
     if (set === before) return
     this.#switch(bucket, set)
-    // The long change was meant for nobody and has no records: an image that was begun before its end begins again.
+    // The long change had no receivers, so it wrote no records. Restart a journal snapshot that began before it ended.
     if (isLate && !before) this.journal?.hold(bucket, true)
   }
 
-  /** The bucket is not ours any more. */
+  /** Stops replicating a bucket of which this node is no longer master. */
   release(bucket: number): void {
     this.#late.delete(bucket)
     this.#doubted.delete(bucket)
@@ -106,7 +105,10 @@ export class ReplicaSets {
     this.#effects.listen(bucket, set?.writer ?? null)
   }
 
-  /** While `isOn` nothing of the bucket counts as acknowledged. `why`: one reason does not end another. */
+  /**
+   * Sets or clears one reason (`why`) to doubt the bucket. While any reason is set, none of the bucket's changes counts
+   * as acknowledged.
+   */
   doubt(bucket: number, isOn: boolean, why = DOUBT_REFUSES): void {
     const reasons = this.#doubted.get(bucket) ?? 0
     const left = isOn ? reasons | why : reasons & ~why
@@ -114,7 +116,7 @@ export class ReplicaSets {
     else this.#doubted.set(bucket, left)
   }
 
-  /** True while a change of the bucket's peers waits. */
+  /** True while a change of the bucket's peers waits for a long change to end. */
   isLate(bucket: number): boolean {
     return this.#late.has(bucket)
   }
@@ -124,14 +126,14 @@ export class ReplicaSets {
     return this.#setOf[bucket]?.required.some((index) => this.#linkOf(index)?.lanes.sending.has(bucket)) ?? false
   }
 
-  /** Whatever is changed, no reply has to wait: there are no copies, and the disk follows later. */
+  /** True if no reply ever has to wait for a write: there are no required peers, and the fsync mode is not `always`. */
   get isAlone(): boolean {
     return !this.#hasPeers && this.#doubted.size === 0 && this.journal?.mode !== 'always'
   }
 
   /**
-   * True if every required peer has executed the bucket's records up to this ticket, and (`isOnDisk`) this node's own
-   * disk has them, where that is agreed.
+   * True if every required peer has executed the bucket's records up to this ticket. With `isOnDisk`, the default under
+   * `--fsync always`, they must also be on this node's disk.
    */
   isClean(bucket: number, ticket: number, isOnDisk = this.journal?.mode === 'always'): boolean {
     if (this.#doubted.size > 0 && this.#doubted.has(bucket)) return false
@@ -150,8 +152,9 @@ export class ReplicaSets {
   }
 
   /**
-   * Of records that may wait (peer/group-commit.ts); Infinity if a reply may leave before some of them. All sets wait
-   * or none, because they share the ticket.
+   * The size of the pending records that group commit may delay (peer/group-commit.ts). Infinity, which forbids a
+   * delay, if some of them have no required peer and so hold up no reply. All sets wait or none, because they share the
+   * ticket.
    */
   get delayableBytes(): number {
     let bytes = 0
@@ -215,8 +218,8 @@ export class ReplicaSets {
   }
 
   /**
-   * The turn's records do not fit one entry of the log. A bucket with a group that fits none gets a new snapshot
-   * instead.
+   * Logs a turn's records that do not fit into one journal entry as several entries. A bucket whose records are too
+   * large for any entry gets a new snapshot instead.
    */
   #logApart({rest, portions}: SortedRecords, ticket: number): void {
     const oversized = new Set<number>()
@@ -248,7 +251,7 @@ export class ReplicaSets {
     return set
   }
 
-  /** Peers come and go, and each turn goes over all sets: lets go of those that no bucket has any more. */
+  /** Removes the sets that no bucket uses. They accumulate as peers change, and every turn iterates over all sets. */
   #forgetUnused(): void {
     const used = new Set(this.#setOf)
     for (const [key, set] of this.#sets) if (!used.has(set) && set.writer.pendingBytes === 0) this.#sets.delete(key)

@@ -2,13 +2,17 @@
  * The replica's side of replication: it checks what masters send, and applies it.
  *
  * For each bucket, `fence` is the highest epoch that this node has seen in the cluster map or in a message, and
- * `source` is the master of that epoch. A message from a lower epoch is refused and its sender is told (rule R2), so a
- * deposed master can complete nothing, whatever its clock says. A message from a higher epoch raises the fence.
+ * `source` is the master of that epoch. A message from a lower epoch is refused and its sender is notified (rule R2),
+ * so a deposed master can complete nothing, regardless of its clock. A message from a higher epoch raises the fence.
  *
- *   copy:  NONE --SYNC_BEGIN--> SYNCING --SYNC_END--> WHOLE        dropped by the map, or started over --> NONE
- *          WHOLE --a gap, or a new master is elsewhere--> KEPT     becomes master, or a newer master is at its position
- *                                                                  --> WHOLE
- *          KEPT --the map has moved on without it--> STALE --SYNC_RESUME--> SYNCING        nothing needs it any more (cluster/stale-copies.ts) --> NONE
+ *   NONE     -> SYNCING   SYNC_BEGIN
+ *   SYNCING  -> WHOLE     SYNC_END
+ *   WHOLE    -> KEPT      a gap, or a new master at another position
+ *   KEPT     -> WHOLE     this node becomes master, or a newer master is at the same position
+ *   KEPT     -> STALE     the cluster map removes the copy
+ *   STALE    -> SYNCING   SYNC_RESUME
+ *   STALE    -> NONE      the copy is no longer needed (cluster/stale-copies.ts)
+ *   any      -> NONE      the cluster map drops the copy, or it starts over
  *
  * A bucket's records must arrive without a gap. After a gap the copy accepts nothing more, but it is kept until the map
  * removes it: it has every change that it acknowledged, and may be the last copy that does. A copy loaded from this
@@ -32,17 +36,21 @@ import type {Journal} from './journal.ts'
 import type {BucketEpoch, Part, Position, SyncBegin, Verdict} from '../peer/message.ts'
 import type {ParkedWork} from '../clients.ts'
 
-/** Who is master in the epoch of the fence is not known yet. */
+/** The value of `source` while the master of the fence's epoch is unknown. */
 const NO_SOURCE = 255
 /** Applying gets a larger budget than copying, because the clients of a promoted replica wait for it. */
 const APPLY_FACTOR = 5
-/** So does the log while clients are told LOADING: short steps help nobody then. */
+/**
+ * The journal's budget is this many times larger while clients get LOADING, because short steps help no client then.
+ */
 const LOADING_FACTOR = 20
 
 export interface ReplicaHost {
-  /** A newer epoch of this bucket is known: whatever this node thought to be in it, it is not any more. */
+  /** Called when a newer epoch of the bucket becomes known. This node must give up its role in the older epoch. */
   fenced(bucket: number): void
-  /** Long commands of clients that read copies (READONLY): given up when the copy changes under them. */
+  /**
+   * The long commands of clients that read from this replica (READONLY). They are abandoned when their bucket changes.
+   */
   readonly parking: Pick<ParkedWork, 'hasJobs' | 'abandon'>
 }
 
@@ -51,35 +59,38 @@ export class Replica {
   readonly fence = new Uint32Array(BUCKET_COUNT)
   readonly source = new Uint8Array(BUCKET_COUNT).fill(NO_SOURCE)
   readonly history: History
-  /** 1: a copy under way that has been some past of the bucket all the time. */
+  /** 1 for a SYNCING bucket that catches up without a snapshot, and so always holds a consistent older state. */
   readonly #isPast = new Uint8Array(BUCKET_COUNT)
-  /** Buckets that began with loaded keys, until this node's log has them. */
+  /** The buckets that started with loaded keys which are not yet in this node's log. */
   readonly #loaded = new Set<number>()
   #hasStale = false
-  /** Copies that masters began here with an image, and from what was here. */
+  /** How many copies to this node began with a snapshot, and how many resumed from local data. */
   snapshotCount = 0
   resumeCount = 0
-  /** Messages with live records. */
+  /** The number of RECORDS messages received. */
   messageCount = 0
-  /** Entries of the agreed log below this index do not decide about the copy: it was begun by one who knew more. */
+  /**
+   * For each bucket, the Raft index that the master had applied when it began the copy. Earlier entries must not drop
+   * the copy.
+   */
   readonly #keepFrom = new Float64Array(BUCKET_COUNT)
   readonly #effects: Effects
   readonly applier: Applier
   protected readonly reader = new MessageReader()
   readonly staging = new Staging(this.reader)
   readonly #host: ReplicaHost
-  /** This node's own disk; null: it has none. */
+  /** This node's own log, or null if it has none. */
   journal: Journal | null = null
-  /** What was received, for when this node is master; null: nobody could want it. */
+  /** The recently received records, kept in case this node becomes master. Null if no peer can need them. */
   backlog: Backlog | null = null
-  /** The cluster's feature level allows stale copies in a node's own log. */
+  /** True if the cluster's feature level allows stale copies in a node's own log. */
   keepsStale = false
   /** Injected bugs. */
   isFenceIgnored = false
   copyIgnoresDeletes = false
   promotesHalf = false
   skipsInCatchUp = false
-  /** One tail in so many is dropped: the last record of a message; 0 = none. */
+  /** Injected bug: drops the last record of every nth message. 0 turns it off. */
   dropTailEvery = 0
   #tails = 0
 
@@ -91,14 +102,14 @@ export class Replica {
   }
 
   /**
-   * What the last message had that this version does not know, in words; null: nothing. The feature level keeps that
-   * from happening.
+   * Returns and clears the description of a record that this version could not read, or null if there was none. The
+   * feature level should prevent such records.
    */
   takeUnreadable(): string | null {
     return this.reader.takeUnreadable()
   }
 
-  /** The agreed map says who is master of the bucket in this epoch; false if something newer is known already. */
+  /** Records the bucket's master and epoch from the cluster map. Returns false if a newer epoch is already known. */
   learn(bucket: number, epoch: number, index: number): boolean {
     if (epoch < this.fence[bucket]!) return false
     this.fence[bucket] = epoch
@@ -108,7 +119,8 @@ export class Replica {
   }
 
   /**
-   * A peer knows this newer epoch of the bucket. Older lines of the log, and older masters, do not count here any more.
+   * Raises the bucket's fence to a newer epoch that a peer reported. Map entries and masters of older epochs are
+   * ignored from now on.
    */
   raise(bucket: number, epoch: number): void {
     if (epoch <= this.fence[bucket]!) return
@@ -118,7 +130,7 @@ export class Replica {
     this.#host.fenced(bucket)
   }
 
-  /** It has everything that was acknowledged with it. */
+  /** True if the local copy has every change that was acknowledged while it was in sync. */
   isComplete(bucket: number): boolean {
     return this.copy[bucket]! >= COPY_KEPT
   }
@@ -138,7 +150,7 @@ export class Replica {
     return (this.journal?.work(this.isLoading ? budget * LOADING_FACTOR : budget) ?? false) || this.applier.hasWork
   }
 
-  /** This node becomes master, with the copy that it has; false if it has none (rule R8). */
+  /** Prepares the local copy for this node to become master. Returns false if there is no complete copy (rule R8). */
   claim(bucket: number): boolean {
     if (!this.isComplete(bucket)) return false
     if (this.promotesHalf) this.applier.forget(bucket)
@@ -146,14 +158,17 @@ export class Replica {
     return true
   }
 
-  /** This node is not to have a copy, says the entry at `logIndex`. `mayReturn`: it may be wanted here again soon. */
+  /**
+   * Drops the local copy, as the Raft entry at `logIndex` requires. With `mayReturn`, the bucket may be assigned here
+   * again soon, so an outdated copy is kept as stale.
+   */
   drop(bucket: number, logIndex: number, mayReturn = false): void {
     if (this.copy[bucket] === COPY_NONE || logIndex < this.#keepFrom[bucket]!) return
     if (mayReturn && this.copy[bucket] !== COPY_WHOLE && this.#isSomePast(bucket)) this.#shelve(bucket)
     else this.forget(bucket)
   }
 
-  /** Discards the stale copies, except those that `isNeeded` names. False: there was nothing to discard. */
+  /** Discards the stale copies for which `isNeeded` is false. Returns true if it discarded any. */
   forgetStale(isNeeded: (bucket: number) => boolean = () => false): boolean {
     if (!this.#hasStale) return false
     const stale = bucketsWhere((bucket) => this.copy[bucket] === COPY_STALE)
@@ -169,28 +184,28 @@ export class Replica {
     return isPast || (this.journal?.kept.has(bucket) ?? false)
   }
 
-  /** What was loaded from this node's disk is what was acknowledged, says the map. */
+  /** Marks buckets that were loaded from this node's disk as complete, once the cluster map confirms them. */
   keep(buckets: readonly number[]): void {
     for (const bucket of buckets) this.copy[bucket] = COPY_KEPT
   }
 
-  /** The bucket begins here, with what is there of it: nothing, or what was loaded. */
+  /** Starts the bucket on this node with its local content: either empty or loaded from a file. */
   begin(bucket: number): void {
     this.journal?.forget(bucket)
     this.history.forget(bucket)
-    // Its numbers are of something else that was here.
+    // Reset the epoch, which is left over from an unrelated earlier copy.
     if (this.copy[bucket] !== COPY_WHOLE) this.#effects.epoch[bucket] = 0
     this.copy[bucket] = COPY_WHOLE
   }
 
-  /** The bucket has just begun with what was loaded from a backup, a savefile or another log. */
+  /** Notes that the bucket has just started with keys from a backup, a savefile or another log. */
   noteLoaded(bucket: number): void {
     if (this.journal?.isOn && this.#effects.keyspace.bucketCount(bucket) > 0) this.#loaded.add(bucket)
   }
 
   /**
-   * True until the log has all that was loaded. Before that a crash loses those buckets with every write to them, so
-   * clients are told LOADING.
+   * True until the journal has all loaded keys. Clients get LOADING meanwhile, because a crash would lose those buckets
+   * and every write to them.
    */
   get isLoading(): boolean {
     if (this.#loaded.size === 0) return false
@@ -201,7 +216,7 @@ export class Replica {
     return false
   }
 
-  /** Forgets what was loaded of a bucket, from a file or as a stale copy. */
+  /** Discards the bucket's data if it was only loaded from a file or is a stale copy. */
   dropLoaded(bucket: number): void {
     if (this.copy[bucket]! <= COPY_STALE) this.forget(bucket)
   }
@@ -210,7 +225,7 @@ export class Replica {
     return {bucket, epoch, positionEpoch: this.#effects.epoch[bucket]!, seq: this.#effects.settledSeq(bucket)}
   }
 
-  /** Applies a message of records; returns what was refused, a line for each bucket. */
+  /** Applies a message of records. Returns one verdict for each bucket whose records were refused. */
   records(index: number, body: Buffer): Verdict[] {
     this.messageCount++
     const refused = new Map<number, Verdict>()
@@ -226,7 +241,7 @@ export class Replica {
     return [...refused.values()]
   }
 
-  /** Takes a part of a large message. Returns why the message is refused (REFUSED_*), or 0. */
+  /** Accepts one part of a large message. Returns a REFUSED_* code, or 0 if the message is not refused. */
   part(index: number, part: Part): number {
     const {bucket, epoch, offset, bytes, totalBytes} = part
     const isLast = offset + bytes.length === totalBytes
@@ -236,7 +251,7 @@ export class Replica {
     return isLast ? this.missed(bucket) : 0
   }
 
-  /** A large message is complete, and its sender is the bucket's master. Returns as `part` does. */
+  /** Accepts a complete large message from the bucket's master. Returns a REFUSED_* code, or 0 if it is not refused. */
   protected takeLarge(index: number, message: LargeMessage): number {
     const {bucket, epoch, firstSeq, body} = message
     const isSnapshot = message.type !== MESSAGE_RECORDS
@@ -251,7 +266,7 @@ export class Replica {
   }
 
   /**
-   * The copy lacks something that its master takes for granted, such as the first parts of a large message. Returns
+   * Marks the copy as having a gap, for example when the first parts of a large message are missing. Returns
    * REFUSED_GAP.
    */
   protected missed(bucket: number): number {
@@ -267,14 +282,14 @@ export class Replica {
       if (!apply(cursor)) passedOver.add(count)
       count++
     })
-    // All of it: nobody is given what did not come true (history.ts).
+    // Keep refused records too. A catch-up sends only those that are on the bucket's history (history.ts).
     if (kind === LOG_RECORDS) this.backlog?.push(body)
     if (!this.journal?.isOn || passedOver.size === count) return
     const applied = passedOver.size === 0 ? body : this.reader.filter(body, (i) => !passedOver.has(i))
     this.journal.received(kind, applied)
   }
 
-  /** All of them; of an injected bug, all but the last. */
+  /** Returns how many records of the message to apply: Infinity, unless the injected bug drops the last one. */
   #countToApply(body: Buffer): number {
     if (this.dropTailEvery === 0 || ++this.#tails % this.dropTailEvery !== 0) return Infinity
     let count = 0
@@ -292,10 +307,10 @@ export class Replica {
     })
   }
 
-  /** A copy of the bucket begins; false if the sender is not its master any more. */
+  /** Handles SYNC_BEGIN, which starts a snapshot. Returns false if the sender is no longer the bucket's master. */
   syncBegin(index: number, {bucket, epoch, positionEpoch, seq, index: logIndex}: SyncBegin): boolean {
     if (!this.admit(bucket, epoch, index)) return false
-    // The master may die before its snapshot is complete.
+    // Keep the old copy in the journal, because the master may die before its snapshot is complete.
     if (this.keepsStale && this.#isSomePast(bucket)) this.journal?.keep(bucket)
     this.forget(bucket)
     this.snapshotCount++
@@ -308,8 +323,8 @@ export class Replica {
   }
 
   /**
-   * Discards the part of a snapshot that `index` has sent so far; false if none is under way. The sender must be told
-   * of the gap.
+   * Discards the partial snapshot that member `index` has sent, or returns false if none is in progress. The caller
+   * must report the gap to the sender.
    */
   abandonSnapshot(index: number, bucket: number): boolean {
     if (this.copy[bucket] !== COPY_SYNCING || this.#isPast[bucket] === 1 || this.source[bucket] !== index) return false
@@ -317,7 +332,7 @@ export class Replica {
     return true
   }
 
-  /** What came before the copy that has just begun: whoever is master here may be asked for it. */
+  /** Stores the epoch history that comes with a snapshot. This node needs it for catch-ups if it becomes master. */
   past(index: number, ends: readonly Position[]): void {
     const [last] = ends
     if (!last || this.copy[last.bucket] !== COPY_SYNCING || this.source[last.bucket] !== index) return
@@ -332,12 +347,15 @@ export class Replica {
     this.journal?.copyEnds(bucket)
   }
 
-  /** A master that is to make a copy here asks what there is of it already. Epoch 0: nothing. */
+  /** Answers WHERE with the position of the local copy. `positionEpoch` is 0 if there is no usable copy. */
   placeOf({bucket, epoch}: BucketEpoch): Position {
     return this.#isSomePast(bucket) ? this.position(bucket, epoch) : {bucket, epoch, positionEpoch: 0, seq: 0}
   }
 
-  /** What this copy lacks from there on follows. Returns why not (REFUSED_*), or 0. */
+  /**
+   * Handles SYNC_RESUME, after which the master sends the records that this copy lacks. Returns a REFUSED_* code, or 0
+   * on success.
+   */
   resume(index: number, {bucket, epoch, positionEpoch, seq, index: logIndex}: SyncBegin): number {
     if (!this.admit(bucket, epoch, index)) return REFUSED_STALE
     const place = this.placeOf({bucket, epoch})
@@ -354,12 +372,14 @@ export class Replica {
     return 0
   }
 
-  /** Where this copy could go on, if it is not where its master is; null: nowhere. */
+  /** The position from which a copy that disagrees with its master could resume, or null. Only a data log has one. */
   whereabouts(_bucket: number): Position | null {
     return null
   }
 
-  /** A new master asks whether this copy is where its own is. Null: it is not master any more. */
+  /**
+   * Answers AGREE: true if this copy is at the new master's position. Returns null if the sender is no longer master.
+   */
   agree(index: number, {bucket, epoch, positionEpoch, seq}: Position): boolean | null {
     if (!this.admit(bucket, epoch, index)) return null
     const effects = this.#effects
@@ -384,7 +404,7 @@ export class Replica {
     return REFUSED_GAP
   }
 
-  /** True if `index` may speak for the bucket in this epoch. */
+  /** True if member `index` is accepted as the bucket's master in this epoch. A newer epoch raises the fence. */
   protected admit(bucket: number, epoch: number, index: number): boolean {
     if (this.isFenceIgnored) return true
     const fence = this.fence[bucket]!
@@ -404,7 +424,7 @@ export class Replica {
     this.applier.take(cursor)
   }
 
-  /** What is here is the bucket as it once was, not a part of it. */
+  /** True if the local data is a consistent state of the bucket, current or older, and not a partial snapshot. */
   #isSomePast(bucket: number): boolean {
     const copy = this.copy[bucket]
     return copy === COPY_SYNCING ? this.#isPast[bucket] === 1 : copy !== COPY_NONE
@@ -417,8 +437,8 @@ export class Replica {
   }
 
   /**
-   * The copy cannot go on. What was whole until here is kept for the map to decide about; the beginning of one is worth
-   * nothing.
+   * Stops the copy from accepting records. A complete copy is kept until the cluster map removes it, a catch-up becomes
+   * stale, and a partial snapshot is discarded.
    */
   #spoil(bucket: number): void {
     if (this.copy[bucket] === COPY_WHOLE) {

@@ -20,32 +20,32 @@ export const ROLE_DOWN = 4
 const IS_PARKED = [false, false, true, true, false]
 
 export interface RoleListener {
-  /** The bucket became another node's, or is not any more. */
+  /** Called when the bucket's role changes to or from FOREIGN. */
   changedOwner(bucket: number): void
   startedServing(bucket: number): void
-  /** The bucket is not served here any more, at least for now. */
+  /** Called when this node stops serving the bucket, even temporarily. */
   stoppedServing(bucket: number): void
-  /** The bucket is another node's now, or nobody's. */
+  /** Called when the bucket's role becomes FOREIGN or DOWN. */
   becameForeign(bucket: number): void
 }
 
 export class Roles {
   readonly role = new Uint8Array(BUCKET_COUNT)
   servingCount = BUCKET_COUNT
-  /** This node has had no lease for a while (routing/cut-off.ts). */
+  /** True if this node has had no lease for a while (routing/cut-off.ts). */
   isCutOff = false
   /**
-   * Some buckets are followed (execution/database/following.ts); the standalone port passes its commands to the old
-   * server.
+   * `isFollowing` is true while a migration or restore fills some buckets (execution/database/following.ts).
+   * `isPassing` is true while the standalone port passes its commands to the old server.
    */
   isFollowing = false
   isPassing = false
-  /** A restore into one database fences only these keys of the followed buckets. Null: all their keys are fenced. */
+  /** The keys that a restore into one database fences in the followed buckets. Null means that all keys are fenced. */
   fencedKeys: DatabaseKeys | null = null
   readonly #followed = new Uint8Array(BUCKET_COUNT)
   readonly #listener: RoleListener
   readonly #parking: ParkedWork
-  /** Since when buckets are parked, monotonic ms. */
+  /** The time at which each parked bucket was parked, in monotonic ms. */
   readonly #parkedAt = new Map<number, number>()
 
   constructor(parking: ParkedWork, listener: RoleListener) {
@@ -53,7 +53,7 @@ export class Roles {
     this.#parking = parking
   }
 
-  /** Requests that wait are tried again, in the order they came, when the bucket is not parked any more. */
+  /** Sets the bucket's role. If that unparks the bucket, its waiting requests are retried in arrival order. */
   set(bucket: number, role: number, now: number): void {
     const before = this.role[bucket]!
     if (before === role) return
@@ -98,7 +98,10 @@ export class Roles {
     return this.role[bucket] === ROLE_SERVING && !this.isFenced(bucket, node) && !this.#parking.protects(bucket, node)
   }
 
-  /** Only the follower of a migration, or a restore, changes these buckets, or these keys in them, from now on. */
+  /**
+   * Reserves these buckets for a migration's follower or a restore. If `keys` is not null, only those keys are
+   * reserved.
+   */
   follow(buckets: readonly number[], keys: DatabaseKeys | null): void {
     this.fencedKeys = keys
     this.#followed.fill(0)
@@ -110,12 +113,14 @@ export class Roles {
     return this.isFollowing && this.#followed[bucket] === 1
   }
 
-  /** True if a migration or restore has the key, so it must neither expire nor be evicted. Node 0: any key. */
+  /**
+   * True if a migration or restore owns the key, so it must neither expire nor be evicted. `node` 0 stands for any key.
+   */
   isFenced(bucket: number, node: number): boolean {
     return this.isFollowed(bucket) && (node === 0 || (this.fencedKeys?.has(node) ?? true))
   }
 
-  /** The same for all keys in this bucket of the database with this tag. */
+  /** True if a migration or restore owns this bucket's keys of the database with this tag. */
   isDatabaseFenced(bucket: number, tag: number): boolean {
     return this.isFollowed(bucket) && (this.fencedKeys?.tag ?? tag) === tag
   }

@@ -18,23 +18,23 @@ import {OFFSET_BYTES} from '../../../storage/types/bloom/bloom-parts.ts'
 import type {Effects} from '../../../storage/changes/effects.ts'
 import type {LargeMessage} from './staging.ts'
 
-/** Each record that joins a queue pays for applying this much of it, so that a queue shrinks under any load. */
+/** Queueing a record also applies this many times its cost from the queue, so that the queue shrinks under any load. */
 const COST_PER_QUEUED = 2
 /** A bucket whose queue exceeds this applies the excess at once. */
 const QUEUE_BYTES_MAX = LOG_ENTRY_BYTES_MAX + LINK_BUFFER_BYTES_MAX
 const EXCESS_STEP = 1000
 
 interface Queue {
-  /** Rows of frames. The next frame begins at `offset` of the first. */
+  /** Buffers of queued frames. The next frame begins at `offset` in the first buffer. */
   readonly rows: Buffer[]
   offset: number
-  /** Records behind the rows. */
+  /** The records that were queued after those in `rows`. */
   readonly tail: RecordWriter
-  /** In the frame that is being applied. */
+  /** The current record of the frame that is being applied. */
   readonly cursor: RecordCursor
   /** The value of the cursor's record, while it is being copied. */
   value: LongString | null
-  /** Of the records that were not begun, about. */
+  /** The approximate size of the queued records that have not been started. */
   bytes: number
 }
 
@@ -54,7 +54,7 @@ export class Applier {
     return this.#queues.size > 0
   }
 
-  /** Takes the record at the cursor. */
+  /** Applies the record at the cursor, or queues it if its bucket has a queue. */
   take(record: RecordCursor): void {
     const queue = this.#queues.size === 0 ? undefined : this.#queues.get(record.bucket)
     if (!queue) return this.#apply(record)
@@ -64,7 +64,7 @@ export class Applier {
     this.#step(record.bucket, COST_PER_QUEUED * (record.changes + bytes / BYTES_PER_COST))
   }
 
-  /** The body must not change afterwards. */
+  /** Queues a large message. The body is not copied, so the caller must not change it afterwards. */
   takeLarge({bucket, epoch, lastSeq, body}: LargeMessage): void {
     const queue = this.#queues.get(bucket) ?? this.#open(bucket)
     queue.rows.push(...queue.tail.frames(), body)
@@ -76,7 +76,7 @@ export class Applier {
     for (const bucket of [...this.#queues.keys()]) this.#step(bucket, budget / this.#queues.size)
   }
 
-  /** Drops what was not applied. The caller empties the bucket. */
+  /** Drops the bucket's queued records. If any were unapplied, the caller must empty the bucket. */
   forget(bucket: number): void {
     if (this.#queues.size === 0) return
     this.#queues.get(bucket)?.value?.drop()
@@ -118,7 +118,7 @@ export class Applier {
     queue.bytes -= cursor.recordEnd - cursor.recordOff
     if (cursor.op !== OP_SET || cursor.valueLen <= keyspace.longValueBytes) {
       this.#apply(cursor)
-      // Each offset in a filter's added item leads to another page.
+      // Each offset of an item added to a Bloom filter touches a different page, so each one costs a unit.
       const pages = cursor.type === PART_OF_BLOOM ? cursor.fieldLen / OFFSET_BYTES : 0
       return cursor.changes + pages + cursor.valueLen / BYTES_PER_COST
     }
@@ -144,7 +144,7 @@ export class Applier {
     if (this.#effects.watches.isActive) this.#touch(record)
   }
 
-  /** What a session read here (READONLY), or a snapshot is copying, has changed. */
+  /** Reports the change to the key's watchers: READONLY sessions that read it, and snapshots that are copying it. */
   #touch({bucket, op, buf, keyOff, keyLen}: RecordCursor): void {
     const {watches} = this.#effects
     if (op === OP_CLEAR) watches.bucketLeft(bucket)
@@ -152,7 +152,7 @@ export class Applier {
   }
 }
 
-/** Moves the queue's cursor to its next record. False: there is none. */
+/** Moves the queue's cursor to the next record. Returns false if the queue is empty. */
 function advance(queue: Queue): boolean {
   const {rows, cursor} = queue
   while (!cursor.next()) {

@@ -12,19 +12,19 @@ export class MessageReader {
   readonly #picker = new RecordPicker()
   #unreadable: string | null = null
 
-  /** What the last message had that this version does not know, in words; null: nothing. */
+  /** Returns and clears the description of a record that this version could not read, or null if there was none. */
   takeUnreadable(): string | null {
     const reason = this.#unreadable
     this.#unreadable = null
     return reason
   }
 
-  /** Visits all records of a message, up to one that only a newer kv knows. */
+  /** Visits the records of a message. Stops at the first record that only a newer kv can read. */
   each(body: Buffer, visit: Visitor): void {
     this.eachBetween(body, 0, body.length, visit)
   }
 
-  /** As `each`, of the frames between two offsets. False if it met a record of a newer kv. */
+  /** Like `each`, for the frames between two offsets. Returns false if it stopped at a record of a newer kv. */
   eachBetween(body: Buffer, from: number, to: number, visit: Visitor): boolean {
     const fault = walkSealed(body, this.#cursor, visit, from, to)
     this.#judge(fault)

@@ -12,7 +12,7 @@ import {FRAME_HEAD_BYTES, type RecordCursor} from '../../../../record/codec.ts'
 import {MESSAGE_RECORDS, type Part} from '../../peer/message.ts'
 import type {MessageReader} from './message-reader.ts'
 
-/** Frames with records of one bucket and one epoch. Those of RECORDS are one group, with consecutive seqs. */
+/** Frames with records of one bucket and one epoch. In a RECORDS message they form one group with consecutive seqs. */
 export interface LargeMessage {
   readonly bucket: number
   readonly epoch: number
@@ -25,7 +25,7 @@ export interface LargeMessage {
 }
 
 interface Staged extends LargeMessage {
-  /** Bytes of the body that have arrived, and those that were checked. */
+  /** How many bytes of the body have arrived, and how many of them were checked. */
   received: number
   checked: number
 }
