@@ -7,7 +7,7 @@ import type {StoredSetting} from './catalog.ts'
 import {levelNeeded, type MapEntry} from './entry.ts'
 import type {MemberInfo} from './member.ts'
 
-/** What a node that founds a cluster decides. */
+/** The choices of the node that creates a cluster. */
 export interface Founding {
   readonly buckets?: readonly number[] | undefined
   /** The feature level to begin at, if it is not the newest. */

@@ -19,26 +19,31 @@ import type {Spread} from '../../../base/spread.ts'
 import type {CatalogContent, StoredLibrary, StoredScript, StoredUser} from '../../../record/catalog.ts'
 import type {StoredIndex} from '../../../base/search/stored-index.ts'
 
-/** By these a proposer knows that a change was its own, also when a snapshot has brought it. */
+/**
+ * How many tokens of recent changes are kept. A proposer finds its own change by its token, even if the change arrived
+ * in a Raft snapshot.
+ */
 const TOKENS_MAX = 256
 
 /** A value of CONFIG SET for all nodes. */
 export interface StoredSetting {
   readonly name: string
   readonly value: string
-  /** Of the change that set it: a value that is set again is applied again. */
+  /**
+   * The token of the change that set the value. A new token makes nodes apply the value again, even if it is the same.
+   */
   readonly token: string
 }
 
-/** What a restore adds to the catalog when it finishes. */
+/** The content that a restore adds to the catalog when it finishes. */
 export interface RestoredCatalog
   extends Required<Omit<CatalogContent, 'spread' | 'indexes'>>, Pick<CatalogContent, 'spread' | 'indexes'> {
   readonly settings: readonly StoredSetting[]
-  /** 0: the cluster keeps its own. */
+  /** The restored `notify-keyspace-events` bits. 0 keeps the cluster's current value. */
   readonly databaseEvents: number
 }
 
-/** A step of `kv restore`; null ends it. */
+/** A step of `kv restore`. The restore ends when `restore` is null. */
 export interface RestorationEntry {
   readonly type: 'restoration'
   readonly version: number
@@ -70,7 +75,7 @@ export type CatalogEntry =
       readonly type: 'indexes'
       readonly version: number
       readonly token: string
-      /** By their ids. */
+      /** The ids of the removed indexes. */
       readonly removed: readonly string[]
       readonly added: readonly StoredIndex[]
     }
@@ -88,7 +93,7 @@ export type CatalogEntry =
       readonly first: number
       readonly second: number
     }
-  /** A phase of `kv database spread`; null gives it up. */
+  /** A phase of `kv database spread`. A null `spread` cancels it. */
   | {readonly type: 'spread'; readonly version: number; readonly token: string; readonly spread: Spread | null}
   | {readonly type: 'database-events'; readonly version: number; readonly token: string; readonly bits: number}
   | {
@@ -99,24 +104,24 @@ export type CatalogEntry =
       /** The databases' tags, after a SWAPDB on the source. */
       readonly tags?: readonly number[]
     }
-  /** An operator wants the databases in these buckets on this node; or leaves all to the cluster again. */
+  /** `pin` keeps the databases in these buckets on this node, at an operator's request. `unpin` removes all pins. */
   | {readonly type: 'pin'; readonly node: string; readonly buckets: string}
   | {readonly type: 'unpin'}
 
 export interface CatalogSnapshot extends CatalogContent {
   readonly pins?: readonly (readonly [bucket: number, node: string])[]
   readonly databaseEvents?: number
-  /** From feature level 7 on. */
+  /** `settings` and `migration` exist from feature level 7 on. */
   readonly settings?: readonly StoredSetting[]
   readonly migration?: Migration
-  /** From feature level 8 on. */
+  /** The restore in progress. The field exists from feature level 8 on. */
   readonly restore?: Restore
   readonly flushes: number
   readonly version: number
   readonly tokens: readonly string[]
 }
 
-/** What it takes in a snapshot. */
+/** Returns the value's size in a snapshot of the cluster map. */
 export function storedBytes(value: StoredScript | readonly StoredLibrary[]): number {
   return Buffer.byteLength(JSON.stringify(value))
 }
@@ -157,32 +162,32 @@ function exchanged<T extends {readonly name: string}>(
 }
 
 export class Catalog {
-  /** By SHA-1, the oldest first. */
+  /** The scripts by SHA-1, oldest first. */
   readonly scripts = new Map<string, StoredScript>()
   scriptBytes = 0
   flushes: number
-  /** Another array after each change. */
+  /** Each change replaces this array, so readers can detect changes by identity. */
   libraries: readonly StoredLibrary[]
-  /** The same. */
+  /** Like `libraries`, the arrays `users` and `indexes` are replaced on each change. */
   users: readonly StoredUser[]
   indexes: readonly StoredIndex[]
-  /** The same; the oldest first. They are not part of the content, so savefiles do not have them. */
+  /** The settings, oldest first. Each change replaces the array. They are not in `content`, so savefiles omit them. */
   settings: readonly StoredSetting[]
-  /** As in CatalogContent; another array after each change. */
+  /** The tag of each database (see CatalogContent). Each change replaces the array. */
   databaseTags: readonly number[]
   spread: Spread | null
   /** notify-keyspace-events of the standalone port, as bits of changes/events.ts. */
   databaseEvents: number
-  /** By bucket, the id of the node on which its database stays wherever its clients are. */
+  /** By bucket, the id of the node that its database is pinned to, regardless of where its clients connect. */
   readonly pins: Map<number, string>
-  /** The last one; another object after each change. */
+  /** The most recent migration, or null. Each change replaces the object. */
   migration: Migration | null
-  /** The one under way; another object after each change. */
+  /** The restore in progress, or null. Each change replaces the object. */
   restore: Restore | null
-  /** Changes of the libraries, users, settings and databases. */
+  /** Counts the catalog's changes, except those of scripts and pins. An entry applies only if it names this version. */
   version: number
   tokens: readonly string[]
-  /** Those of the scripts that came by EVAL. */
+  /** The SHA-1s of the scripts that were added by EVAL. They are evicted before those from SCRIPT LOAD. */
   readonly #evaluated = new Set<string>()
 
   constructor(snapshot: Partial<CatalogSnapshot> = {}) {
@@ -203,7 +208,7 @@ export class Catalog {
     this.tokens = tokens
   }
 
-  /** Null: there is nothing in it. */
+  /** The part of the catalog that savefiles hold, or null if that part is empty. */
   get content(): CatalogContent | null {
     const {scripts, libraries, databaseTags, users, indexes, spread} = this
     if (scripts.size + libraries.length + databaseTags.length + users.length + indexes.length === 0 && spread === null)
@@ -218,7 +223,7 @@ export class Catalog {
     }
   }
 
-  /** Undefined: it was never used. */
+  /** Returns undefined if the catalog was never used. */
   toSnapshot(): CatalogSnapshot | undefined {
     const {content, flushes, version, tokens, databaseEvents, pins, settings, migration, restore} = this
     return content || flushes + version + pins.size > 0

@@ -3,7 +3,7 @@
  * order and gets the same map. Proposals may arrive late, twice or never, so an entry whose condition no longer holds
  * is refused, bucket by bucket if it names several.
  *
- * member-loss.ts says how failed nodes leave their buckets; snapshot.ts writes the map as text.
+ * member-loss.ts reassigns the buckets of failed nodes, and snapshot.ts writes the map as text.
  *
  * `syncing` and `target` are orders that the master carries out. They go through Raft like the rest, so they survive
  * the loss of the leader or master that was working on them, and one entry cancels them.
@@ -30,14 +30,14 @@ export {COPIES_MAX, NO_NODE}
 
 export interface ApplyResult {
   readonly changed: boolean
-  /** Why it was refused, for a person; null if it was not. */
+  /** A human-readable reason why the entry was refused, or null if it was accepted. */
   readonly error: string | null
-  /** Whose line changed. */
+  /** The buckets whose state in the map changed. */
   readonly buckets: readonly number[]
   readonly membersChanged: boolean
 }
 
-/** The entries that may have one of these types. */
+/** Selects the members of the union `MapEntry` whose `type` can be one of `T`. */
 type Entry<T extends MapEntry['type'], E = MapEntry> = E extends {readonly type: infer U}
   ? Extract<U, T> extends never
     ? never
@@ -142,7 +142,7 @@ export class ClusterMap extends MapState {
     }
   }
 
-  /** The revision stays, because neither clients nor the planner need to learn of it. */
+  /** Changes the lease terms without raising the revision, because neither clients nor the planner need to know. */
   #setLease({grantMs, waitMs}: Entry<'lease'>): ApplyResult {
     const error = leaseProblem(this.lease, {grantMs, waitMs})
     if (error === null) this.lease = {grantMs, waitMs}
@@ -165,7 +165,7 @@ export class ClusterMap extends MapState {
 
   #raiseLevel(level: number): string | null {
     if (level <= this.level) return 'it is so already'
-    // One that is down may come back as it was.
+    // Members that are down count too, because they may return with their old version.
     const late = this.members.find((member) => member !== null && levelOf(member.incarnation) < level)
     if (late) return `node ${late.id} reaches only feature level ${levelOf(late.incarnation)}`
     this.level = level
@@ -174,7 +174,7 @@ export class ClusterMap extends MapState {
 
   #setBalancing(entry: Entry<'rebalance'> | Entry<'balanced'>): string | null {
     if (this.isBalancing === (entry.type === 'rebalance')) return 'it is so already'
-    // Proposed while a node joined: the planner had not seen it, and without this it would stay empty.
+    // Refuse an outdated `balanced`. A node that joined after the planner ran would otherwise stay empty.
     if (entry.type === 'balanced' && entry.revision !== this.revision) return 'the map has changed since'
     this.isBalancing = entry.type === 'rebalance'
     if (!this.isBalancing) this.isRestoring = false
@@ -211,7 +211,7 @@ export class ClusterMap extends MapState {
     if (index >= MEMBERS_MAX) return `a cluster has at most ${MEMBERS_MAX} members`
     this.members[index] = newcomer(member, index)
     this.isBalancing = true
-    // It may replace a node that has lost its disk.
+    // The new node may replace one that lost its disk, so stop waiting for the nodes that are away.
     if (!member.isVoterOnly) endWaits(this)
     return null
   }
@@ -219,21 +219,21 @@ export class ClusterMap extends MapState {
   #joinedAgain(known: Member, member: MemberInfo): void {
     const {index, isDown} = known
     if (known.incarnation !== member.incarnation && !this.injectedBugs.has('keep-seat')) {
-      // A new process: what the old one had in memory is gone.
+      // The node has restarted, so the copies that its previous incarnation had in memory are gone.
       removeCopies(this, index, true)
       this.isBalancing = true
       this.members[index] = newcomer(member, index)
       return
     }
-    // The same process: it has another address, or its request came twice. What it is and does stays as it is.
+    // The same incarnation has a new address or has repeated its request. It keeps its copies and its other state.
     if (isDown) this.isBalancing = true
     const {incarnation, host, port, peerHost, peerPort} = member
     this.members[index] = {...known, incarnation, host, port, peerHost, peerPort, isDown: false}
   }
 
   /**
-   * A log node that is in step is waited for from now on; one that is late not any more: never without this entry, or
-   * its being down.
+   * Makes masters start or stop waiting for a synchronous data-log node. A master never stops on its own: that takes
+   * this entry, or one that marks the node as down or leaving.
    */
   #logSync({node, incarnation, isOn}: Entry<'log-sync'>): string | null {
     const member = this.member(node)
@@ -244,7 +244,7 @@ export class ClusterMap extends MapState {
     return null
   }
 
-  /** The member, if this process of it is in the map. */
+  /** Returns a list with the member if the map has this incarnation, and an empty list otherwise. */
   #process({node, incarnation}: {readonly node: string; readonly incarnation: string}): Member[] {
     const member = this.member(node)
     return member?.incarnation === incarnation ? [member] : []
@@ -266,7 +266,7 @@ export class ClusterMap extends MapState {
       member.isDown = false
       this.isBalancing = true
     }
-    // One that is back is the successor of those that are not: before, nobody was there to be it.
+    // A member that is back may now take over buckets from members that are still down and had no live successor.
     for (const other of this.members) if (other?.isDown) removeCopies(this, other.index, false)
     return null
   }
@@ -294,8 +294,8 @@ export class ClusterMap extends MapState {
   #removed({node, incarnation}: Entry<'removed'>): string | null {
     const member = this.member(node)
     if (!member) return 'no such member'
-    // It left, was killed before it was out, and has come back as a new process: what was meant for the old one must
-    // not hit that.
+    // The node may have been killed while leaving and have rejoined since. An entry for its old incarnation must not
+    // remove the new one.
     if (incarnation !== undefined && (member.incarnation !== incarnation || !member.isLeaving)) return 'it stays'
     if (!member.isDown && this.#holdsCopies(member.index)) return 'it is alive and holds buckets: stop it first'
     removeCopies(this, member.index, true)
@@ -322,7 +322,7 @@ export class ClusterMap extends MapState {
     })
   }
 
-  /** Orders of the planner and of operators. */
+  /** Applies an order of the planner or of an operator. */
   #order({type, node, buckets}: Entry<'assign' | 'unassign' | 'target' | 'drop'>): string | null {
     const member = this.member(node)
     if (!member) return 'no such member'
@@ -355,7 +355,7 @@ export class ClusterMap extends MapState {
     return true
   }
 
-  /** An order to drop that comes late, after another copy went, would leave fewer than there should be. */
+  /** Counts the in-sync copies on live members. `drop` checks this, because a late order could leave too few copies. */
   #aliveCopies(bucket: number): number {
     return this.copies(bucket).filter((index) => !this.members[index]!.isDown).length
   }
@@ -397,7 +397,7 @@ export class ClusterMap extends MapState {
     for (const group of groups) {
       this.#eachOf([group], from.index, (bucket) => this.#addCopy(bucket, other, group.assignment))
     }
-    // A word of one who is down by now: its new copies need not wait for it.
+    // If the proposing master has gone down since, its new replicas can take over its buckets at once.
     if (from.isDown) removeCopies(this, from.index, false)
     return null
   }

@@ -28,13 +28,13 @@ import {LEVEL_RESTORE, isRestore} from '../../../protocol/restore.ts'
 import type {MemberInfo} from './member.ts'
 import {isIndexList} from '../../../base/search/stored-index.ts'
 
-/** Buckets and the epoch that the proposer knows of them: if it is another by now, the proposal is void for them. */
+/** Buckets and their epoch as the proposer knows it. The entry does not apply to a bucket whose epoch has changed. */
 export interface EpochBuckets {
   readonly epoch: number
   readonly buckets: string
 }
 
-/** ... and the number of the order by which their copies were made (`ClusterMap.assignment`). */
+/** Like EpochBuckets, with the number of the order under which the copies were made (`ClusterMap.assignment`). */
 export interface AssignedBuckets extends EpochBuckets {
   readonly assignment: number
 }
@@ -52,38 +52,38 @@ export type MapEntry =
       readonly replicas: number
       readonly member: MemberInfo
       /**
-       * Only these have a master; the others are lost from the start. The simulator's: a cluster with few buckets costs
-       * little.
+       * If present, only these buckets get a master, and the others start as lost. The simulator uses this, because a
+       * cluster with few buckets is cheap.
        */
       readonly buckets?: string
-      /** The feature level that it begins at; absent: the first. */
+      /** The cluster's initial feature level. The default is LEVEL_FIRST. */
       readonly level?: number
       readonly fsync?: FsyncMode
-      /** What came with the content that it is founded with. */
+      /** The catalog that came with the data from which the cluster is created. */
       readonly catalog?: CatalogContent
-      /** Those of the cluster that ended in the same data dir. */
+      /** The settings of the previous cluster that used the same data dir. */
       readonly settings?: readonly StoredSetting[]
     }
   | CatalogEntry
   | ReportsEntry
   | {readonly type: 'joined'; readonly member: MemberInfo}
   /**
-   * As `joined`, of a process that has on its disk what the life before it (`previous`) held: `whole` are the buckets
-   * of which that is so. See returning-members.ts.
+   * Like `joined`, for a process whose disk has the data of its `previous` incarnation. `whole` lists the buckets that
+   * are complete on that disk. See returning-members.ts.
    */
   | {readonly type: 'returned'; readonly member: MemberInfo; readonly previous: string; readonly whole: string}
-  /** Who goes on with the buckets that only these have, at this revision of the map. */
+  /** Names the new masters of the buckets that the recovering `nodes` hold. Valid only at this revision of the map. */
   | {
       readonly type: 'recovered'
       readonly revision: number
       readonly nodes: readonly {readonly node: string; readonly incarnation: string}[]
       readonly masters: readonly {readonly node: string; readonly buckets: string}[]
-      /** Copies that have less than the master, and are out of sync therefore; from LEVEL_BEHIND on. */
+      /** The copies that are behind their new master, and so leave the in-sync set. Used from LEVEL_BEHIND on. */
       readonly behind?: readonly {readonly node: string; readonly buckets: string}[]
     }
   /**
-   * A person lets the others go on without these, and where they have no copy in sync, with older ones; see
-   * forced-recovery.ts. `mark`: of this recovery alone.
+   * An operator removes `nodes` permanently (forced-recovery.ts). Buckets without a surviving in-sync copy continue
+   * with the stale copies in `older`. `mark` identifies this recovery.
    */
   | {
       readonly type: 'given-up'
@@ -93,23 +93,23 @@ export type MapEntry =
     }
   | {readonly type: 'fsync'; readonly mode: FsyncMode}
   | ({readonly type: 'lease'} & LeaseTerms)
-  /** A process cannot write what it holds to its disk, or can again; see disk-wish.ts. */
+  /** A node reports that it cannot write its buckets to disk, or that it can again (recovery/own-disk.ts). */
   | {readonly type: 'disk'; readonly node: string; readonly incarnation: string; readonly isBad: boolean}
   | {
       readonly type: 'down'
       readonly node: string
       readonly incarnation: string
-      /** Who is silent as well: down in the same step, so that none of them inherits from another. */
+      /** Other failed members. They go down in the same step, so that none of them is promoted in place of another. */
       readonly also?: readonly {readonly node: string; readonly incarnation: string}[]
     }
   | {readonly type: 'up'; readonly node: string; readonly incarnation: string}
   | {readonly type: 'leaving'; readonly node: string; readonly incarnation: string; readonly isLeaving: boolean}
   /**
-   * With an incarnation: only if that process is still leaving. One that was killed meanwhile and has come back, or
-   * stays after all, is not removed.
+   * Removes a member. With `incarnation`, it applies only if that incarnation is still leaving, so a node that has
+   * restarted or cancelled its departure stays.
    */
   | {readonly type: 'removed'; readonly node: string; readonly incarnation?: string}
-  /** This and the next four: see stops.ts. With `voters`, the entry is refused if the restart would stop service. */
+  /** stops.ts explains this entry and the next four. With `voters`, it is refused if the restart would stop service. */
   | {
       readonly type: 'stopping'
       readonly node: string
@@ -139,11 +139,11 @@ export type MapEntry =
   | {readonly type: 'replicas'; readonly count: number}
   | {readonly type: 'rebalance'}
   | {readonly type: 'balanced'; readonly revision: number}
-  /** All members can work at this feature level: from now on what it brings may be used. */
+  /** Raises the feature level. All members support it, so its features may be used from now on. */
   | {readonly type: 'level'; readonly level: number}
   /** Whether clients need a password; see password.ts. */
   | {readonly type: 'password'; readonly isWanted: boolean}
-  /** A master says which of its buckets are heavy, or not any more; see weights.ts. */
+  /** A master reports which of its buckets are heavy, or no longer heavy (weights.ts). */
   | {readonly type: 'weights'; readonly node: string; readonly weights: readonly Weight[]}
 
 const PORT_MAX = 65_535
@@ -166,7 +166,7 @@ const isBoolean = (value: unknown): boolean => typeof value === 'boolean'
 const isPort = (value: unknown): boolean => Number.isInteger(value) && Number(value) > 0 && Number(value) <= PORT_MAX
 const isHost = (value: unknown): boolean => typeof value === 'string' && value !== '' && value.length <= HOST_CHARS_MAX
 
-/** A data-log node holds no buckets. */
+/** Validates a member's `log` field. A data-log node must be voter-only, because it holds no buckets. */
 function isLog(log: unknown, isVoterOnly: unknown): boolean {
   return log === undefined || ((log === 'async' || log === 'sync') && isVoterOnly === true)
 }
@@ -224,7 +224,7 @@ const NODE_BUCKETS = {node: isId, buckets: isBuckets}
 const NODE_INCARNATION = {node: isId, incarnation: isIncarnation}
 const FROM = {from: isId, incarnation: isIncarnation, groups: isGroups}
 
-/** What each type must have. Total: a new type does not compile until it is here. */
+/** The field validators of each entry type. A new type does not compile until it is listed here. */
 const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: unknown) => boolean>>>> = {
   genesis: {
     clusterId: isId,
@@ -317,8 +317,8 @@ const SHAPES: Readonly<Record<MapEntry['type'], Readonly<Record<string, (value: 
 }
 
 /**
- * The feature level that brought a type; older nodes pass over its entries as if they were not there. Those of the
- * first are not listed.
+ * The feature level that introduced each entry type. Older nodes skip entries of such a type. Types of the first level
+ * are not listed.
  */
 const SINCE: Partial<Record<MapEntry['type'], number>> = {
   level: 2,
@@ -352,12 +352,13 @@ const SINCE: Partial<Record<MapEntry['type'], number>> = {
   indexes: LEVEL_SEARCH,
 }
 
-/** From this feature level on `recovered` says who has less. */
+/** From this feature level on, a `recovered` entry lists the copies that are behind their new master. */
 export const LEVEL_BEHIND = 4
 
-/** The feature level that a cluster must have for such an entry to count. */
+/** The feature level that a cluster needs before it accepts entries of this type. */
 export function levelNeeded(type: MapEntry['type']): number {
-  // It is what leads there: refused by those who know it as long as one is a member who does not.
+  // A `level` entry must be allowed at the first level, or no cluster could leave it. The map refuses the entry while
+  // any member is too old.
   return type === 'level' ? LEVEL_FIRST : (SINCE[type] ?? LEVEL_FIRST)
 }
 
@@ -367,7 +368,7 @@ export function isCatalogEntry(entry: MapEntry): entry is CatalogEntry {
   )
 }
 
-/** The entry that a text is; null if it is none that a process of this level knows. */
+/** Parses and validates an entry. Returns null if it is invalid, or if its type is unknown at this feature level. */
 export function parseEntry(text: string, level = LEVEL_MAX): MapEntry | null {
   let value: unknown
   try {

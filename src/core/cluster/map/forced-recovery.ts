@@ -17,14 +17,14 @@ import type {MapEntry} from './entry.ts'
 import type {MapState} from './map-state.ts'
 
 /**
- * So far the epochs of all buckets leap when members are given up for good: a bucket never had so many masters
- * meanwhile.
+ * Every bucket's epoch jumps by this much in a forced recovery. The lost members cannot have changed a bucket's master
+ * that often.
  */
 export const EPOCH_LEAP = 1_000_000
 
 type GivenUp = Extract<MapEntry, {type: 'given-up'}>
 
-/** Returns why it is refused, or null. */
+/** Applies a `given-up` entry. Returns the reason if it is refused, and null otherwise. */
 export function giveUp(map: MapState, {nodes, older, mark}: GivenUp): string | null {
   const gone = nodes.map((id) => map.member(id))
   if (gone.includes(null)) return 'no such member'
@@ -52,7 +52,7 @@ function seatOlder(map: MapState, older: GivenUp['older']): void {
     if (!member || member.isVoterOnly) continue
     for (const bucket of parseBuckets(buckets) ?? []) {
       const copies = map.copies(bucket)
-      // Who of them is furthest is found out when all are back (recovery.ts).
+      // Add every stale copy. The most advanced one becomes master when all nodes are back (recovery.ts).
       if (copies.length < COPIES_MAX && !copies.includes(member.index))
         map.setCopies(bucket, copies[0] ?? member.index, [...copies, member.index])
       if (map.syncing[bucket] === member.index) map.endSyncing(bucket)

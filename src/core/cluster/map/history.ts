@@ -13,12 +13,12 @@ import {
 } from '../../../base/monitoring/cluster-event.ts'
 import {printable} from '../../../base/monitoring/printable.ts'
 
-/** Of JSON. That is about 250 events. */
+/** The limit for each kind of event, in bytes of JSON. That is about 250 events. */
 export const KIND_BYTES_MAX = 64 * 1024
 const TEXT_CHARS_MAX = 400
 const BY_CHARS_MAX = 120
 
-/** The last report of a node that the history has. */
+/** The number of a node's last report that was added to the history. */
 interface Receipt {
   readonly node: string
   readonly incarnation: string
@@ -59,7 +59,7 @@ export function timed({kind, text, by, ...rest}: EventFacts, time: number): Time
 }
 
 export class History {
-  /** In the order of their ids. */
+  /** The events, in ascending order of id. */
   readonly #events: HistoryEvent[]
   readonly #bytes = new Map<EventKind, number>()
   #receipts: readonly Receipt[]
@@ -99,8 +99,8 @@ export class History {
   }
 
   /**
-   * `isMember`: says whether the map has this process. Reports of other processes are dropped, and so are their
-   * receipts.
+   * Adds the reports that are not in the history yet. `isMember` checks whether an incarnation is in the cluster map.
+   * The reports and receipts of other incarnations are dropped.
    */
   addReports(entry: ReportsEntry, isMember: (node: string, incarnation: string) => boolean): void {
     const {node, incarnation, first, reports} = entry
@@ -111,12 +111,12 @@ export class History {
     this.#receipts = [...others, {node, incarnation, number: first + reports.length - 1}]
   }
 
-  /** Undefined: it is empty, as it is below its feature level. */
+  /** Returns undefined if the history is empty, which it always is below its feature level. */
   toSnapshot(): HistorySnapshot | undefined {
     return this.#events.length === 0 ? undefined : {events: this.#events, receipts: this.#receipts}
   }
 
-  /** Returns the bytes of the event's kind. */
+  /** Adds the event's size to the total of its kind, or subtracts it. Returns the new total. */
   #count(event: HistoryEvent, sign: 1 | -1): number {
     const bytes = (this.#bytes.get(event.kind) ?? 0) + sign * Buffer.byteLength(JSON.stringify(event))
     this.#bytes.set(event.kind, bytes)

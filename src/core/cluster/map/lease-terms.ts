@@ -31,7 +31,7 @@ export function isLeaseTerms(terms: LeaseTerms | null): boolean {
   return terms !== null && isLeaseMs(terms.grantMs) && isLeaseMs(terms.waitMs) && terms.grantMs <= terms.waitMs
 }
 
-/** Why the terms cannot change in this way, or null. */
+/** Returns the reason why the terms may not change in this way, or null if they may. */
 export function leaseProblem(from: LeaseTerms, to: LeaseTerms): string | null {
   if (!isLeaseTerms(to)) return 'a lease would outlast the wait for it'
   if (to.grantMs === from.grantMs) return to.waitMs === from.waitMs ? 'it is so already' : null

@@ -14,18 +14,20 @@ export interface Past {
   readonly givenUp: readonly string[]
 }
 
-/** Of a cluster that was never recovered. */
+/** The past of a cluster that never had a forced recovery. */
 export const NO_PAST: Past = {marks: [], givenUp: []}
 
-/** What a node that was given up is told. */
+/** The message with which a node is refused after a forced recovery gave it up. */
 export const GIVEN_UP = 'its cluster was recovered without this node'
 
-/** How a cluster is called between its nodes; '' if there is none. */
+/** The cluster's internal name, which changes with each forced recovery. Empty if the node has no cluster. */
 export function nameBetweenNodes(clusterId: string, {marks}: Past): string {
   return marks.length === 0 || clusterId === '' ? clusterId : `${clusterId}.${marks.length}.${marks.at(-1)}`
 }
 
-/** Why nodes of these two names must not talk to each other, or null. `past`: of our own. */
+/**
+ * Returns the reason why nodes with these cluster names must not connect, or null if they may. `marks` are this node's.
+ */
 export function judgeNames(own: string, other: string, {marks}: Past): string | null {
   if (own === '' || other === '' || own === other) return null
   const [ownId] = own.split('.')

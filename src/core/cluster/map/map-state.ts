@@ -24,28 +24,33 @@ import type {Member} from './member.ts'
 
 export class MapState {
   clusterId = ''
-  /** Copies besides the master that are wished for. */
+  /** The configured number of replicas for each bucket. */
   replicas = 0
   /** The feature level that all members have agreed to work at (base/feature-level.ts). */
   level = LEVEL_FIRST
-  /** Clients need a password: a process that has none is not let in. */
+  /** True if clients need a password. A node without one is then not admitted. */
   wantsPassword = false
-  /** Asked for; what is done is `syncMode`. */
+  /** The configured fsync mode. `syncMode` is the mode in effect. */
   fsync: FsyncMode = 'everysec'
-  /** Another object after each change. */
+  /** The lease terms. Each change replaces the object. */
   lease = LONG_LEASE
-  /** One for each time that members were given up for good, and the ids of all of them (lineage.ts). */
+  /**
+   * `marks` has one mark for each forced recovery, and `givenUp` the ids of all members that they removed (lineage.ts).
+   */
   marks: readonly string[] = NO_PAST.marks
   givenUp: readonly string[] = NO_PAST.givenUp
-  /** Of heavy buckets. */
+  /** The weights of the heavy buckets. */
   weights = NO_WEIGHTS
   catalog = new Catalog()
   history = new History()
   /** +1 for each entry that changed something. */
   revision = 0
-  /** Members came or went since the planner last found everything in balance. */
+  /** True if members have joined or left since the planner last found the cluster balanced. */
   isBalancing = false
-  /** Copies went with a node since the cluster was balanced last, as far as this process has seen: not agreed on. */
+  /**
+   * True if copies were lost with a node since the cluster was last balanced. This is a local observation, not in Raft
+   * snapshots.
+   */
   isRestoring = false
   readonly members: (Member | null)[] = []
   readonly epoch = new Uint32Array(BUCKET_COUNT)
@@ -54,9 +59,9 @@ export class MapState {
   readonly syncing = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   readonly assignment = new Float64Array(BUCKET_COUNT)
   readonly target = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
-  /** Bugs on purpose (injected-bugs.ts). */
+  /** The names of the injected bugs (injected-bugs.ts). */
   injectedBugs: ReadonlySet<string> = new Set()
-  /** Buckets whose line the current entry has changed. */
+  /** The buckets that the current entry has changed. */
   protected changed: number[] = []
 
   member(id: string): Member | null {
@@ -78,8 +83,9 @@ export class MapState {
   }
 
   /**
-   * Members that may hold buckets: there, staying, and with a disk that works. If all are leaving, one keeps
-   * everything: the last one saves it. If no disk works, none counts: memory is better than nothing.
+   * True if the member may hold buckets: it is up, is not leaving, and has a working disk. If all members are leaving,
+   * one stays usable, to keep and save all data. If no member has a working disk, disk failures are ignored, because
+   * memory is better than nothing.
    */
   isUsable(index: number): boolean {
     const member = this.members[index]
@@ -90,9 +96,9 @@ export class MapState {
   }
 
   /**
-   * Of nodes that all want to leave the one that must be the last, NO_NODE if somebody stays: the one with the most
-   * copies. They rarely ask in the same moment, and what the first has given away by then would have to be copied back
-   * to it.
+   * If all data nodes are leaving, returns the one that must leave last, and otherwise NO_NODE. That is the node with
+   * the most copies: nodes rarely ask at the same moment, and another choice would copy back what the first has already
+   * given away.
    */
   #keeper(): number {
     const candidates = this.members.filter((member) => member !== null && !member.isDown && !member.isVoterOnly)
@@ -105,18 +111,18 @@ export class MapState {
     }, NO_NODE)
   }
 
-  /** When changes are safe on disks. Clusters that may have nodes without logs keep everything in memory. */
+  /** The fsync mode in effect. It is `no` while the feature level allows nodes that cannot write logs. */
   get syncMode(): FsyncMode {
     return this.level < levelNeeded('fsync') ? 'no' : this.fsync
   }
 
-  /** Copies that each bucket should have: as many as are wished for and there are members to hold them. */
+  /** The number of copies that each bucket should have: the master and its replicas, limited by the usable members. */
   wantedCopies(): number {
     if (this.#keeper() !== NO_NODE) return 1
     return Math.min(this.replicas + 1, this.members.filter((_member, index) => this.isUsable(index)).length)
   }
 
-  /** Marks a bucket's line as changed. */
+  /** Records that the current entry has changed the bucket. */
   touch(bucket: number): void {
     this.changed.push(bucket)
   }
@@ -146,19 +152,19 @@ export class MapState {
     return copies
   }
 
-  /** The entry that is being applied orders a copy. */
+  /** Orders a copy of the bucket on this member. The assignment is the revision that the current entry will produce. */
   beginSyncing(bucket: number, index: number): void {
     this.syncing[bucket] = index
     this.assignment[bucket] = this.revision + 1
   }
 
-  /** Nobody is being given a copy any more. */
+  /** Clears the bucket's order for a new copy. */
   endSyncing(bucket: number): void {
     this.syncing[bucket] = NO_NODE
     this.assignment[bucket] = 0
   }
 
-  /** Takes a copy out that is not the master's. */
+  /** Removes a replica from the bucket's in-sync set. `index` must not be the master. */
   removeCopy(bucket: number, index: number): void {
     const others = this.copies(bucket).filter((copy) => copy !== index)
     this.setCopies(bucket, this.master[bucket]!, others)
@@ -166,7 +172,7 @@ export class MapState {
   }
 }
 
-/** It could hold all buckets, on its disk too. */
+/** True if the member can hold buckets both in memory and on its disk. */
 export function isSound({isDown, isLeaving, isVoterOnly, hasBadDisk}: Member): boolean {
   return !isDown && !isLeaving && !isVoterOnly && !hasBadDisk
 }

@@ -2,21 +2,25 @@
  * Reassigns the buckets of a node that has failed. There are two cases. A node that is *down* may return with all its
  * data. A node is *gone* if its memory is lost: a new incarnation has joined, or the node was removed.
  *
- *   other in-sync copies are alive:      the one with the fewest buckets becomes master, and the node loses its copy
+ *   other in-sync copies are alive:      the node loses its copy. If it was master, the replica with the fewest masters
+ *                                        is promoted
  *   other in-sync copies are all down:   down: it stays, so the first node to return serves; gone: the first of them is
  *                                        master when it returns
  *   there is no other copy:              down: it stays master, and the bucket waits for it; gone: the bucket is lost
  *                                        (rule R8)
  *
  * A copy of a heavy bucket (weights.ts) is too expensive to discard because of a broken link. So a node that is only
- * down stays in `syncing`, and an in-sync replica moves there. Writes do not wait for it, but the master keeps
- * streaming to it (replication/copier.ts) until the leader gives up (awaited-copies.ts).
+ * down keeps such a copy, in the state `syncing` even if it was in sync before. Writes do not wait for it, but the
+ * master keeps streaming to it (replication/copier.ts) until the leader gives up (awaited-copies.ts).
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {COPIES_MAX, NO_NODE} from './layout.ts'
 import type {MapState} from './map-state.ts'
 
-/** `isGone`: what it had is, of all buckets or of some. */
+/**
+ * Removes a member's copies. `isGone` is true, for all buckets or per bucket, if its data is lost. It is false if the
+ * member is only down.
+ */
 export function removeCopies(map: MapState, index: number, isGone: boolean | ((bucket: number) => boolean)): void {
   if (!isAnywhere(map, index)) return
   const masters = countMasters(map)
@@ -38,20 +42,20 @@ export function removeCopies(map: MapState, index: number, isGone: boolean | ((b
 }
 
 /**
- * A replica was just taken out of the in-sync set: of a heavy bucket it is the one that is being given a copy now,
- * unless another node is.
+ * Called when a replica has just left the in-sync set. If the bucket is heavy and no other node is being given a copy,
+ * the replica stays as `syncing`.
  */
 export function keepSyncing(map: MapState, bucket: number, index: number): void {
   const isWorthIt = map.weights.has(bucket) && isAlive(map, map.master[bucket]!)
   if (isWorthIt && map.syncing[bucket] === NO_NODE) map.beginSyncing(bucket, index)
 }
 
-/** False for most whose copies are removed again because another came back: then nothing need be counted. */
+/** True if the member has any role in any bucket. This saves work when `removeCopies` is repeated for a down member. */
 function isAnywhere({inSync, syncing, target}: MapState, index: number): boolean {
   return inSync.includes(index) || syncing.includes(index) || target.includes(index)
 }
 
-/** True if the bucket's line changed. */
+/** Removes one in-sync copy, and promotes a replica if that was the master. Returns true if the bucket changed. */
 function removeCopy(map: MapState, bucket: number, index: number, isGone: boolean, masters: number[]): boolean {
   if (!isGone && !hasOtherAlive(map, bucket, index)) return false
   if (map.master[bucket] !== index) {
@@ -67,7 +71,7 @@ function removeCopy(map: MapState, bucket: number, index: number, isGone: boolea
     map.setCopies(bucket, NO_NODE, [])
     return true
   }
-  // The stream that could have gone on was the old master's.
+  // A node that is down could resume its copy only from the old master's stream, so cancel that copy.
   if (map.weights.has(bucket) && !isAlive(map, map.syncing[bucket]!)) map.endSyncing(bucket)
   const successor = alive.length > 0 ? fewest(alive, masters) : others[0]!
   masters[successor]!++
@@ -109,7 +113,7 @@ function fewest(indexes: readonly number[], masters: readonly number[]): number 
   return indexes.reduce((best, index) => (masters[index]! < masters[best]! ? index : best))
 }
 
-/** Throws if the map contradicts itself: for tests and the simulator. */
+/** Throws if the map is inconsistent. Used when a snapshot is read, and by tests and the simulator. */
 export function checkMap(map: MapState): void {
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
     const copies = map.copies(bucket)

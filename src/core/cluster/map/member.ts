@@ -7,57 +7,60 @@ export type LogMode = 'async' | 'sync'
 export interface MemberInfo {
   /** 40 hex digits. */
   readonly id: string
-  /** Hex digits, others at each start of the process. */
+  /** Hex digits that change at each start of the process. */
   readonly incarnation: string
   readonly host: string
   readonly port: number
   readonly peerHost: string
   readonly peerPort: number
-  /** Holds no buckets. */
+  /** True if the member holds no buckets. */
   readonly isVoterOnly: boolean
-  /** A data-log node: is it to be waited for? Absent: it is none. */
+  /** Present only for a data-log node. With `sync`, masters are to wait for it. */
   readonly log?: LogMode
-  /** Of its kv; absent: older than 0.2. Whatever somebody says of itself: for people only. */
+  /** The member's kv version, absent before 0.2. It is self-reported, and only for display. */
   readonly version?: string
-  /** What fails together with it; see base/zone.ts. Absent: its host. */
+  /** The member's failure zone (base/zone.ts). The default is its host. */
   readonly zone?: string
   readonly standalonePort?: number
   readonly sentinelPort?: number
-  /** A second standalone port, which calls itself a replica. */
+  /** A second standalone port, which reports itself to clients as a replica. */
   readonly replicaPort?: number
-  /** A second client port, which speaks only TLS. */
+  /** A second client port, which accepts only TLS. */
   readonly tlsPort?: number
   readonly core?: CorePlace
-  /** It keeps its id, its vote and its buckets when it restarts. Absent: it does not, or is older than 0.8. */
+  /** True if the member keeps its id, vote and buckets across restarts. Absent if it does not, or is older than 0.8. */
   readonly hasDataDir?: boolean
 }
 
 export const STOPS = ['restart', 'leave', 'cluster', 'drained'] as const
 
-/** What a member had before a planned stop (stops.ts). It lasts until the member has that again, or the wait ends. */
+/** The buckets that a member had before a planned stop (stops.ts). Kept until it has them back, or the wait ends. */
 export interface Absence {
-  /** Bucket ranges. */
+  /** `copies` and `masters` are bucket ranges in text form. */
   readonly copies: string
   readonly masters: string
   readonly waitMs: number
-  /** Unix ms: when it went away, or came back. Absent: it is still stopping. */
+  /** When the member went away or came back, in Unix ms. Absent while it is still stopping. */
   readonly since?: number
-  /** It hands over its copies too, because writes need all of them. */
+  /** True if the member hands over its replicas as well as its masters, because writes need every configured copy. */
   readonly copiesFirst?: boolean
 }
 
 export interface Member extends MemberInfo {
-  /** Its place in the map's list, one byte. Snapshots and JSON call it `slot`. */
+  /** The member's position in the map's list, which fits one byte. Snapshots and JSON call it `slot`. */
   readonly index: number
   isDown: boolean
-  /** Back with what it has on its disk, and down until it is decided who goes on with that (returning-members.ts). */
+  /**
+   * True if the member has restarted from its disk, and counts as down until the leader has chosen its buckets' masters
+   * (returning-members.ts).
+   */
   isRecovering?: boolean
   isLeaving: boolean
-  /** It cannot write what it holds to its disk; absent: it can. */
+  /** True if the member cannot write its buckets to disk. Absent if it can. */
   hasBadDisk?: boolean
-  /** A synchronous data-log node that every master waits for: never while it is down or leaving. */
+  /** True for a synchronous data-log node that every master waits for. Never true while it is down or leaving. */
   isLogOn: boolean
-  /** How this process stops; absent: it does not. */
+  /** The kind of planned stop that this process is in. Absent if it is not stopping. */
   stop?: (typeof STOPS)[number]
   absence?: Absence
 }
@@ -71,7 +74,7 @@ export function isInClusterStop({stop}: Member): boolean {
   return stop === 'cluster' || stop === 'drained'
 }
 
-/** A member as it begins. */
+/** Returns the initial state of a member that has just joined. */
 export function newcomer(member: MemberInfo, index: number): Member {
   return {...member, index, isDown: false, isLeaving: false, isLogOn: false}
 }

@@ -2,7 +2,8 @@
  * The cluster map records that clients need a password, but not the password itself. This keeps a node that was started
  * without one from serving the cluster's data to everybody.
  *
- *   a node with a password is admitted, or a member gets one   --> wanted          a node is told to run without one   --> not wanted
+ *   a node with a password is admitted, or a member gets one   --> wanted
+ *   a node is configured to run without a password             --> not wanted
  *
  * Existing members stay, so that operators can add or remove the password one node at a time.
  */
@@ -11,20 +12,23 @@ import {levelNeeded} from './entry.ts'
 import type {ClusterMap} from './cluster-map.ts'
 import type {MapEntry} from './entry.ts'
 
-/** Why a process without one is not let in. */
+/** The message with which a node without a password is refused. */
 export const NEEDS_PASSWORD = 'clients of this cluster need a password, and this node has none'
 
 export class PasswordWish {
-  /** What the map is to say; null: whatever it says. */
+  /** The value of `wantsPassword` to propose, or null if there is nothing to propose. */
   #isWanted: boolean | null = null
   #proposedAt = Number.NEGATIVE_INFINITY
 
-  /** This node has a password now, or none any more. */
+  /** Notes that this node's password was set (true) or removed (false). */
   note(isWanted: boolean): void {
     this.#isWanted = isWanted
   }
 
-  /** Proposes it until the map shows it: proposals may be lost, and an older cluster cannot remember it yet. */
+  /**
+   * Repeats the proposal until the map shows it, because proposals may be lost and older feature levels cannot store
+   * it.
+   */
   tick(map: ClusterMap, now: number, propose: (entry: MapEntry) => void): void {
     if (this.#isWanted === null || map.level < levelNeeded('password')) return
     if (map.wantsPassword === this.#isWanted) this.#isWanted = null

@@ -28,7 +28,7 @@ import type {MapState} from './map-state.ts'
 type Returned = Extract<MapEntry, {type: 'returned'}>
 type Recovered = Extract<MapEntry, {type: 'recovered'}>
 
-/** Returns why it is refused, or null. */
+/** Applies a `returned` entry. Returns the reason if it is refused, and null otherwise. */
 export function takeBack(map: MapState, entry: Returned): string | null {
   const {member, previous, whole} = entry
   const its = levelOf(member.incarnation)
@@ -39,7 +39,7 @@ export function takeBack(map: MapState, entry: Returned): string | null {
   const {index} = known
   const isWhole = new Set(parseBuckets(whole))
   if (map.injectedBugs.has('outsider-serves')) takeOutsider(map, index, isWhole)
-  // Down, so that it is nobody's successor, nor its own.
+  // Mark the member as down, so that `removeCopies` cannot promote it.
   const back = {...newcomer(member, index), ...absenceAfterReturn(known, entry)}
   map.members[index] = {...back, isDown: true, isRecovering: true}
   removeCopies(map, index, (bucket) => !isWhole.has(bucket))
@@ -48,7 +48,7 @@ export function takeBack(map: MapState, entry: Returned): string | null {
   return null
 }
 
-/** Injected bug: what it has on its disk counts, in sync or not. */
+/** Injected bug `outsider-serves`: adds the member to the in-sync set of every bucket on its disk. */
 function takeOutsider(map: MapState, index: number, buckets: ReadonlySet<number>): void {
   for (const bucket of buckets) {
     const copies = map.copies(bucket)
@@ -57,7 +57,7 @@ function takeOutsider(map: MapState, index: number, buckets: ReadonlySet<number>
   }
 }
 
-/** Returns why it is refused, or null. */
+/** Applies a `recovered` entry. Returns the reason if it is refused, and null otherwise. */
 export function recover(map: MapState, {revision, nodes, masters, behind = []}: Recovered): string | null {
   if (revision !== map.revision) return 'the map has changed since'
   const back = nodes.map(({node, incarnation}) => memberIn(map, node, incarnation))
@@ -80,13 +80,13 @@ export function recover(map: MapState, {revision, nodes, masters, behind = []}: 
     map.touch(bucket)
   })
   if (map.level >= LEVEL_BEHIND) takeOutBehind(map, behind)
-  // Who is not back by now has less, or the same.
+  // Members that are still down have no newer data than the new masters, so remove their copies.
   for (const other of map.members) if (other?.isDown) removeCopies(map, other.index, false)
   if (back.some((member) => !member!.absence)) map.isBalancing = true
   return null
 }
 
-/** Else one of them could be the next successor. */
+/** Removes the copies that are behind their new master from the in-sync sets, so that no failover promotes them. */
 function takeOutBehind(map: MapState, behind: Recovered['masters']): void {
   for (const {node, buckets} of behind) {
     const index = map.member(node)?.index ?? NO_NODE
@@ -103,7 +103,7 @@ function memberIn(map: MapState, id: string, incarnation: string): Member | null
   return member?.incarnation === incarnation ? member : null
 }
 
-/** By bucket. */
+/** Returns the member index of each bucket's new master, or NO_NODE where the entry names none. */
 function successorsOf(map: MapState, masters: Recovered['masters']): Uint8Array {
   const successors = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   for (const {node, buckets} of masters) {

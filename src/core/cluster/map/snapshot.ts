@@ -1,5 +1,5 @@
 /**
- * The cluster map as JSON, in which adjacent buckets with the same line are one item. The parser is strict and throws
+ * The cluster map as JSON, in which adjacent buckets with the same state are one item. The parser is strict and throws
  * on invalid input.
  */
 import {LEVEL_FIRST} from '../../../base/feature-level.ts'
@@ -24,22 +24,22 @@ type StoredMember = Omit<Member, 'index'> & {readonly slot: number}
 interface Snapshot {
   readonly clusterId: string
   readonly replicas: number
-  /** Absent: the first. Nodes of the first level do not expect it. */
+  /** Omitted at the first feature level, whose nodes do not expect the field. */
   readonly level?: number
-  /** Absent: no. */
+  /** Omitted if false. */
   readonly wantsPassword?: boolean
-  /** Absent: `everysec`. */
+  /** Omitted if it is `everysec`. */
   readonly fsync?: FsyncMode
-  /** Absent: LONG_LEASE. */
+  /** Omitted if it is LONG_LEASE. */
   readonly lease?: LeaseTerms
-  /** Absent: nobody was given up. */
+  /** `marks` and `givenUp` are omitted if the cluster never had a forced recovery. */
   readonly marks?: readonly string[]
   readonly givenUp?: readonly string[]
-  /** Absent: no bucket is heavy. */
+  /** Omitted if no bucket is heavy. */
   readonly weights?: readonly Weight[]
-  /** Absent: there never was a script or function. */
+  /** Omitted if the catalog was never used. */
   readonly catalog?: CatalogSnapshot | undefined
-  /** Absent: the cluster's feature level has no history. */
+  /** Omitted if the history is empty, as it is below its feature level. */
   readonly history?: HistorySnapshot | undefined
   readonly revision: number
   readonly isBalancing: boolean
@@ -72,7 +72,7 @@ export function writeSnapshot(map: MapState): string {
   return JSON.stringify(snapshot)
 }
 
-/** The field keeps its place, so that all versions write the same text. */
+/** Renames a field and keeps its position, so that all versions write the same JSON. */
 function renamed(member: object, from: string, to: string): object {
   return Object.fromEntries(Object.entries(member).map(([name, value]) => [name === from ? to : name, value]))
 }

@@ -1,22 +1,23 @@
 /**
- * What an entry of the Raft log says about its circumstances. The map cannot read a clock, so the leader writes the
- * time into each entry, and every node derives the same events from it. Entries have a stamp from LEVEL_EVENTS on.
+ * The metadata of a Raft entry: when it was proposed, by whom, and why. The map cannot read a clock, so the leader
+ * writes the time into each entry, and every node derives the same events from it. Entries have a stamp from
+ * LEVEL_EVENTS on.
  */
 import {levelNeeded, type MapEntry} from './entry.ts'
 
 export const LEVEL_EVENTS = levelNeeded('events')
 
-/** Why a node is down, and the words for it. */
+/** The causes for which a node is declared down, each with its text for events. */
 export const CAUSES = {
   disconnected: 'its connection closed',
   silent: 'it stopped answering',
   restarted: 'its process ended',
 } as const
 
-/** What the leader knew of a process that an entry declares down or replaces. */
+/** The leader's last observation of a process that an entry declares down or replaces. */
 export interface Silence {
   readonly node: string
-  /** Since the process last answered. Absent: the leader started later, and has never heard from it. */
+  /** The time since the process last answered. Absent if this leader has never heard from it. */
   readonly ms?: number
   readonly cause: keyof typeof CAUSES
 }
@@ -24,7 +25,7 @@ export interface Silence {
 export interface Stamp {
   /** Unix ms; the leader sets it. */
   readonly time?: number
-  /** The client that asked for the entry; the node of that client sets it. */
+  /** The client that requested the entry. The node that the client is connected to sets it. */
   readonly by?: string
   readonly silences?: readonly Silence[]
 }

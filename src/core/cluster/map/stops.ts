@@ -58,7 +58,7 @@ function beginStop(map: MapState, member: Member, {mode, waitMs, minCopies, vote
   if (mode === 'restart' && !member.isVoterOnly) {
     const copiesFirst = mustCopyFirst(map, member, minCopies)
     member.absence = {...absenceOf(map, member, waitMs), ...(copiesFirst && {copiesFirst})}
-    // The copies that it gives away come back through the balance.
+    // The member gives its copies away, and only balancing brings them back.
     if (copiesFirst) map.isBalancing = true
   }
   const holders = liveMembers(map).filter(({isVoterOnly}) => !isVoterOnly)
@@ -85,8 +85,8 @@ function goAway(map: MapState, member: Member, entry: StopEntry): string | null 
 }
 
 /**
- * These members have just gone down, and still have their places. A planned stop starts its wait. A failure ends all
- * waits, because copies are scarce now.
+ * Called when members have just gone down, before their copies are removed. A planned stop starts the wait for the
+ * member. A failure ends all waits, because copies are scarce now.
  */
 export function noteDown(map: MapState, members: readonly Member[], entry: MapEntry): void {
   const hasFailed = ({isVoterOnly, stop, absence}: Member): boolean => !isVoterOnly && !(stop && absence)
@@ -120,8 +120,8 @@ function sinceOf(entry: MapEntry): Pick<Absence, 'since'> {
 }
 
 /**
- * What the member has now, and what it still has to get back from an earlier restart. It claims no master that it keeps
- * for another node, or is handing over.
+ * Lists the buckets that the member holds now or still has to get back from an earlier restart. `masters` omits those
+ * that it leads in place of an absent node, or is handing over.
  */
 function absenceOf(map: MapState, {index, absence: earlier}: Member, waitMs: number): Absence {
   const isLent = new Set(map.members.flatMap((other) => (other?.absence ? parseBuckets(other.absence.masters)! : [])))
@@ -137,7 +137,7 @@ function liveMembers({members}: MapState): Member[] {
   return members.filter((member): member is Member => member !== null && !member.isDown)
 }
 
-/** Why a stop of all nodes in place would lose data, or null. */
+/** Returns the reason why stopping all nodes in place would lose data, or null if it is safe. */
 export function clusterStopProblem(map: MapState): string | null {
   if (map.syncMode === 'no') return 'the cluster keeps no logs (fsync no)'
   const member = liveMembers(map).find(({hasDataDir, hasBadDisk}) => !hasDataDir || hasBadDisk)
@@ -181,8 +181,8 @@ function mustCopyFirst(map: MapState, member: Member, minCopies: number): boolea
 }
 
 /**
- * Why a restart of this member would stop service, or null. `voters`: as they will be then. `minCopies`: a write needs
- * this many copies.
+ * Returns the reason why restarting this member would stop service, or null if it would not. `voters` are the voters at
+ * the time of the restart, and `minCopies` is the number of copies that a write needs.
  */
 export function restartProblem(
   map: MapState,

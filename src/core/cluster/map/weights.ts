@@ -9,13 +9,13 @@ import {BUCKET_COUNT} from '../../../constants.ts'
 
 export interface Weight {
   readonly bucket: number
-  /** In memory, estimated. In an entry 0: the bucket is not heavy any more. */
+  /** The bucket's estimated size in memory. In an entry, 0 means that the bucket is no longer heavy. */
   readonly bytes: number
-  /** What one of its master's other buckets counts for, on average; more than 0. */
+  /** The mean size of the same master's ordinary buckets. Always above 0. */
   readonly usualBytes: number
 }
 
-/** By bucket, ascending. Replaced as a whole, never changed. */
+/** The weights by bucket, in ascending order. A change replaces the whole map. */
 export type Weights = ReadonlyMap<number, Weight>
 
 export const NO_WEIGHTS: Weights = new Map()
@@ -29,7 +29,7 @@ export function withWeights(before: Weights, changes: readonly Weight[]): Weight
   return new Map([...after].sort(([a], [b]) => a - b))
 }
 
-/** Checks what came from a disk or a peer. */
+/** Validates a list of weights that came from a disk or a peer. */
 export function isWeightList(value: unknown): boolean {
   return Array.isArray(value) && value.length <= BUCKET_COUNT && value.every(isWeight)
 }

@@ -19,13 +19,13 @@
  */
 import {sha1} from '../../../base/sha1.ts'
 
-/** What a waiting node tells the others. */
+/** The answer that a node gives to the others while it waits for a cluster. */
 export interface Waiter {
-  /** Another name after each start. */
+  /** The name of the node's process, which changes at each start. */
   readonly process: string
   readonly expects: number
   readonly canCreate: boolean
-  /** A digest of the processes that it saw in its last round. */
+  /** A digest of the processes that the node saw in its last round. */
   readonly saw: string
 }
 
@@ -44,7 +44,7 @@ export function isWaiter(value: unknown): value is Waiter {
 }
 
 export class BootstrapRule {
-  /** What to answer until the next round ends. */
+  /** This node's answer to the others until its next round ends. */
   self: Waiter
   /** Injected bug `second-cluster`. */
   ignoresMemories = false
@@ -53,7 +53,7 @@ export class BootstrapRule {
     this.self = {...self, saw: ''}
   }
 
-  /** Ends a round. The node may be among the sightings, and so may any other node more than once. */
+  /** Decides what to do at the end of a round. `sightings` may include this node itself, and duplicates of any node. */
   decide<Member>(sightings: readonly Sighting<Member>[]): Decision<Member> {
     const running = sightings.find((one) => 'member' in one)
     if (running) return {action: 'join', member: running.member}

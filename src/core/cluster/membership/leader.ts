@@ -29,14 +29,14 @@ import type {MapEntry} from '../map/entry.ts'
 import type {RaftConfig} from '../consensus/types.ts'
 import {isInClusterStop, sameAddress, type Member, type MemberInfo} from '../map/member.ts'
 
-/** A node id that answers under its old incarnation for so long after another asked to be let in is running twice. */
+/** If a node's old incarnation still answers this long after a new one asked to join, the node is running twice. */
 const TWICE_MS = FAILURE_TIMEOUT_MS * 2
 
-/** Who was not heard of for so long is declared down. */
+/** A member that has been silent for this long is declared down. */
 const DOWN_MS = FAILURE_TIMEOUT_MS * (1 + CLOCK_DRIFT)
-/** Who was heard of within this certainly lived a moment ago. */
+/** A member that was heard within this time counts as certainly alive. */
 const HEARD_MS = HEARTBEAT_MS * 2
-/** Who was not heard of for so long may be dead, too. */
+/** A member that has been silent for this long is suspected to be dead. */
 const SUSPECT_MS = HEARTBEAT_MS * 3
 
 export interface JoinVerdict {
@@ -55,23 +55,23 @@ export interface LeaderContext extends PlanningContext {
 export class Leader {
   readonly #c: LeaderContext
   readonly #since: number
-  /** What a majority answered up to here may be long ago. */
+  /** When the machine last woke from sleep. A majority's answer from before then may be far older than it seems. */
   #sleptAt = Number.NEGATIVE_INFINITY
   readonly #heardAt = new Map<string, number>()
   readonly leases: Leases
   /**
-   * Whom a proposal of ours takes its buckets from, and the index of that: no lease until it is applied or known to be
-   * void.
+   * By node id, the Raft index of this leader's proposal that takes the node's buckets away. The node gets no lease
+   * until that index is applied.
    */
   readonly #endingAt = new Map<string, number>()
-  /** When another incarnation of this id first asked to be let in. */
+  /** By node id, when a new incarnation first asked to join. */
   readonly #knockedAt = new Map<string, number>()
   readonly #restarts = new Restarts()
   readonly #planning: Planning
   readonly #absences = new AbsenceTimer()
   readonly recovery = new Recovery()
 
-  /** `now`: when the node became leader, monotonic ms. */
+  /** `now` is the time at which the node became leader, in monotonic ms. */
   constructor(context: LeaderContext, now: number) {
     this.#c = context
     this.#since = now
@@ -80,14 +80,17 @@ export class Leader {
   }
 
   /**
-   * True when it knows everything that was ever agreed, and every live member has had time to answer. Old leases have
-   * run out by then.
+   * True once this leader has every committed entry, and every live member has had time to answer. The leases of
+   * earlier leaders have run out by then.
    */
   isReady(now: number): boolean {
     return this.#hasCaughtUp && now - this.#since >= DOWN_MS
   }
 
-  /** The machine slept at `now`, for longer than that shows: others may have elected a new leader meanwhile. */
+  /**
+   * Notes that the machine slept for a time that `now` does not include. Another leader may have been elected
+   * meanwhile.
+   */
   slept(now: number): void {
     this.#sleptAt = now
   }
@@ -98,9 +101,9 @@ export class Leader {
   }
 
   /**
-   * The lease that may be given now, to anybody or to itself. Not to one who is down, or about to be: its buckets go to
-   * others without waiting for a lease of it (the simulator's seed 2504: a master that was cut off came back, and read
-   * on while its successor wrote).
+   * Decides on a lease for a member, which may be the leader itself. A member that is down, or proposed as down, gets
+   * none, because its buckets move without waiting for a lease. Otherwise a master that was cut off could return and
+   * serve reads while its successor accepts writes (the simulator's seed 2504).
    */
   grant(id: string, incarnation: string, now: number): Grant {
     const {raft} = this.#c
@@ -118,21 +121,26 @@ export class Leader {
     return {durationMs, index, problem: 'none'}
   }
 
-  /** Answers another node's request. A refusal is sent too, so that the node learns when its link is good again. */
+  /**
+   * Answers another node's lease request. A refusal is sent too, so that the node learns when its link is good again.
+   */
   answer(id: string, incarnation: string, isLate: boolean, now: number): Grant {
     const {quorumAt, commitIndex} = this.#c.raft
     const map = this.#c.map()
     const deafMs = this.#deafMs(id)
     const isDeaf = isLate && deafMs > REFUSAL_MS && isToBlame(map, id, quorumAt, now)
     const isHopeless = this.leases.isHopeless(id, isLate, quorumAt, map, now)
-    // A deaf node counts as silent since its last answer.
+    // A node that sends requests but receives nothing counts as silent since its last Raft answer.
     if (isDeaf && this.#silence({id}, now) < deafMs) this.#heardAt.set(id, now - deafMs)
     return isDeaf || isHopeless
       ? {durationMs: 0, index: commitIndex, problem: 'down'}
       : this.grant(id, incarnation, now)
   }
 
-  /** A process asks to be a member; `hasPassword`: its clients need one; `kept`: what it has on its disk. */
+  /**
+   * Handles a request to join. `hasPassword` is true if the node requires a password from clients, and `kept` describes
+   * the data on its disk.
+   */
   join(info: MemberInfo, now: number, hasPassword = false, kept: Kept | null = null): JoinVerdict {
     if (!this.#hasCaughtUp) return {status: 'wait', reason: 'the leader is new'}
     const {level, wantsPassword} = this.#c.map()
@@ -140,8 +148,8 @@ export class Leader {
     if (its < level) return {status: 'refused', reason: tooOld(its, level)}
     const known = this.#c.map().member(info.id)
     if (known?.incarnation === info.incarnation) {
-      // It does not know yet that it is in, so it asks for no lease: one that lives is not to be declared down with a
-      // dead one for that.
+      // The node does not know yet that it is admitted, so it asks for no lease. Count this request as a sign of life,
+      // or it could be declared down together with a dead node.
       if (!known.isDown) this.#heardAt.set(info.id, now)
       if (!sameAddress(known, info)) this.#c.propose({type: 'joined', member: info})
       return {status: 'admitted', reason: ''}
@@ -159,16 +167,17 @@ export class Leader {
         return {status: 'refused', reason: `node ${info.id} runs already, at ${where}: was its data dir copied?`}
       }
       this.#restarts.note(known, kept)
-      // Its old process may still answer reads. One that is down has no lease from any leader.
+      // The old incarnation may still answer reads under a lease. A member that is down has no lease from any leader.
       const mayServe = (!known.isDown && !this.isReady(now)) || this.leases.isRunning(info.id, now)
       if (mayServe) return {status: 'wait', reason: 'its old lease runs'}
     }
     const entry = entryOf(this.#c.map(), info, kept)
-    // A dead one that the map takes for alive would be the successor.
+    // Wait, because `returned` could promote a dead member that the map still lists as up.
     if (entry.type === 'returned' && this.#isAnyUnclear(known!, now))
       return {status: 'wait', reason: 'others may be dead'}
     this.#heardAt.set(info.id, now)
-    // What it is heard of from now on may be the new process; and killed once more it knocks again.
+    // From now on `#heardAt` may come from the new incarnation. If that restarts too, the check for duplicates starts
+    // over.
     this.#knockedAt.delete(info.id)
     this.#c.propose(entry)
     this.#planning.formers.note(entry)
@@ -177,12 +186,13 @@ export class Leader {
   }
 
   /**
-   * Of some member that counts as alive it is not known that it is. This node itself is one of them until its present
-   * life is in the map.
+   * True if some member is up in the map but is not known to be alive. That includes this node until its current
+   * incarnation is in the map.
    */
   #isAnyUnclear(asker: Member, now: number): boolean {
     const {selfId, incarnation, stalls} = this.#c
-    // A short lease ends so soon that a member which died with the asker's last process may not be missed yet.
+    // A short lease ends before a member that died with the asker's old process looks silent. So require a sign of life
+    // from after that process ended.
     const isRecent = !asker.isDown && asker.id !== selfId && this.#c.map().level >= LEVEL_SHORT_LEASE
     const since = Math.max(now - SUSPECT_MS, isRecent ? this.#endedBy(asker) : Number.NEGATIVE_INFINITY)
     const isClear = ({id, isDown, incarnation: its}: Member): boolean => {
@@ -208,8 +218,8 @@ export class Leader {
   }
 
   /**
-   * The processes of a cluster stop exit at different times. Until the last has, nothing may change: the first would
-   * lose their places in the in-sync sets.
+   * True while a process of a cluster stop is still running. Nothing may change until the last has exited, or the first
+   * to exit would be removed from the in-sync sets.
    */
   #isClusterStopping(now: number): boolean {
     const {selfId, incarnation} = this.#c
@@ -222,24 +232,27 @@ export class Leader {
       .members.some((member) => member && isInClusterStop(member) && !member.isDown && isRunning(member))
   }
 
-  /** True while it is open who goes on with what came back on disks: nothing else is to be decided then. */
+  /**
+   * Chooses masters for the buckets of members that restarted from disk. Returns true while that is undecided, and the
+   * leader must then decide nothing else.
+   */
   #recover(now: number): boolean {
     const {raft, selfId} = this.#c
     const isHeard = ({id}: Member): boolean => id === selfId || this.#silence({id}, now) <= SUSPECT_MS
     const map = this.#c.map()
     if (!this.recovery.isOpen(map, isHeard)) return false
-    // What is on its way would make it void.
+    // Decide only when every Raft entry is applied: a pending one could invalidate the decision.
     const entry = raft.lastIndex > this.#c.appliedIndex() ? null : this.recovery.decide(map, isHeard, now)
     if (entry) this.#c.propose(entry)
     return true
   }
 
-  /** Somebody else proposes this here: the planner makes room for what operators want. */
+  /** Notes an entry that the leader did not originate, so that the planner respects the orders of operators. */
   noteProposal(entry: MapEntry): void {
     this.#planning.orders.note(entry, this.#c.map())
   }
 
-  /** Voters as they should be: a config that is one step from the present one, or null. */
+  /** Returns the Raft configuration that is one step closer to the wanted voters, or null if no change is due. */
   nextConfig(now: number): RaftConfig | null {
     const {raft, selfId} = this.#c
     const hasAsked = (id: string): boolean => now - (this.#heardAt.get(id) ?? Number.NEGATIVE_INFINITY) <= HEARD_MS
@@ -250,7 +263,10 @@ export class Leader {
     )
   }
 
-  /** How long the node has not answered Raft. A node that hears nothing still asks for leases. 0: it is no peer yet. */
+  /**
+   * How long the node has not answered Raft, or 0 if it is not a Raft peer yet. A node that receives nothing still asks
+   * for leases.
+   */
   #deafMs(id: string): number {
     const ms = this.#c.raft.lastHeardAt(id)
     return Number.isFinite(ms) ? ms : 0
@@ -264,7 +280,7 @@ export class Leader {
         this.#c.propose({type: 'up', node: id, incarnation})
       return
     }
-    // A member whose next process is being admitted was heard of, but that was not this process.
+    // Do not propose `up` while a new incarnation is being admitted: the sign of life came from that one.
     if (member.isRecovering || member.stop === 'restart' || this.#isEnding(id)) return
     if (this.#c.stalls.refusedAt(incarnation) !== null) return
     if (member.isDown && this.#silence(member, now) <= DOWN_MS && this.#heardAt.has(id))
@@ -272,10 +288,10 @@ export class Leader {
   }
 
   /**
-   * Who is silent is down when its last lease has run out. All of them in one entry, and not while it is unclear of
-   * others: with one after the other, the first's buckets would be left to the second alone, which may be dead, while
-   * the first comes back with all it had. The last life of this node is one of the dead: what its disk has may be less
-   * than what theirs have.
+   * Declares silent members down once their leases have run out. They go down in one entry, which waits while other
+   * members are suspect. With separate entries, the first member's buckets could be left only to the second, which may
+   * be dead, while the first returns with all its data. This node's previous incarnation counts as one of the dead,
+   * because its disk may have less than theirs.
    */
   #declareDown(now: number): void {
     const members = this.#c.map().members.filter((member) => member !== null)
@@ -293,9 +309,9 @@ export class Leader {
   }
 
   /**
-   * Members whose port refuses are down when their leases have run out, for they may be serving behind a firewall.
-   * Every other member must have been heard since: one that died with them must not be promoted. True if that is
-   * proposed.
+   * Declares members down whose port refuses connections, and returns true if that is proposed. Their leases must have
+   * run out, because they may still be serving behind a firewall. Every other member must have been heard since, so
+   * that none that died with them is promoted.
    */
   #declareRefusing(up: readonly Member[], now: number): boolean {
     const map = this.#c.map()
@@ -307,7 +323,7 @@ export class Leader {
     const mayServe =
       !this.leases.hasOutwaitedEarlier(map, now) || refusing.some(({id}) => this.leases.isRunning(id, now))
     if ((mayServe || !isClear) && !map.injectedBugs.has('promote-on-reset')) return false
-    // Their last requests are recent, and would bring them up again.
+    // Forget their last requests, which are recent enough to make `#watch` propose them as up again.
     for (const {id} of refusing) this.#heardAt.delete(id)
     this.#planning.pausedUntil = now + DOWN_MS - map.lease.grantMs
     this.#proposeDown(refusing[0]!, refusing.slice(1))
@@ -315,8 +331,8 @@ export class Leader {
   }
 
   /**
-   * `up`: the processes that the map takes for alive, other than this one. If all of them have ended, no lease is left
-   * to wait for.
+   * Declares the old incarnations down early if all of them are known to have ended, because no lease is left to wait
+   * for. `up` lists the incarnations that are up in the map, except this process.
    */
   #declareRestarted(up: readonly Member[]): void {
     const {selfId} = this.#c
@@ -333,8 +349,8 @@ export class Leader {
     const {id: node, incarnation} = first
     this.#c.propose({type: 'down', node, incarnation, ...(also.length > 0 ? {also} : {})})
     for (const {node: id} of [{node}, ...also]) this.#noteEnding(id)
-    // Its masters went to whoever had the copies, and copies are made again: load is spread without anybody's help. If
-    // it comes back, once more.
+    // The failover moves masters to whichever nodes have the replicas, so rebalance automatically unless the stop was
+    // planned. If the member returns, the cluster is balanced again.
     if (![first, ...rest].every(({stop, absence}) => stop && absence)) this.#c.propose({type: 'rebalance'})
   }
 
@@ -359,7 +375,9 @@ export class Leader {
     return this.#c.stalls.aliveAt(incarnation, this.#heardAt.get(id) ?? this.#since)
   }
 
-  /** A process that has ended did so before this moment, or it would have been heard again. */
+  /**
+   * If the member's process has ended, it did so before the returned time. Otherwise it would have been heard again.
+   */
   #endedBy({id, incarnation}: Member): number {
     const missedAt = (this.#heardAt.get(id) ?? this.#since) + HEARD_MS
     return Math.max(missedAt, this.#c.stalls.refusedAt(incarnation) ?? missedAt)
@@ -378,7 +396,7 @@ export class Leader {
     else this.#handOn(next.voters, now)
   }
 
-  /** This node is not to vote any more: another leads first. */
+  /** Transfers the leadership to another live voter, which must happen before this node gives up its vote. */
   #handOn(voters: readonly string[], now: number): void {
     const {raft, selfId} = this.#c
     const successor = voters.find((id) => id !== selfId && !this.#c.map().member(id)?.isDown)

@@ -14,32 +14,35 @@ import {LEASE_MARGIN_MS, LEASE_MS_MAX} from '../../../constants.ts'
 import {LEVEL_SHORT_LEASE, type LeaseTerms} from '../map/lease-terms.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 
-/** Leases stay long for so long after a node has reported a slow round trip. */
+/** Leases keep their maximum length for this long after a node has reported a slow round trip. */
 export const SLOW_TRIP_KEPT_MS = 10_000
 
-/** While a majority has answered a round within this time, the leader's own links are good. */
+/** If a majority has answered a Raft round within this time, the leader's own links count as good. */
 const QUORUM_FRESH_MS = 300
-/** The least that such a leader grants of the longest lease. A node to which a refusal takes longer stays late. */
+/**
+ * The shortest grant that a leader with good links gives under the longest lease. A node whose refusal takes longer
+ * than this to arrive still counts as late.
+ */
 export const REFUSAL_MS = LEASE_MS_MAX - QUORUM_FRESH_MS
 
 export interface Grant {
-  /** 0 = none. */
+  /** The length of the lease, or 0 if it is refused. */
   readonly durationMs: number
-  /** The holder must have applied the log up to here. */
+  /** The lease is valid only once its holder has applied the Raft log up to this index. */
   readonly index: number
   readonly problem: 'none' | 'unknown' | 'removed' | 'down' | 'no-quorum'
 }
 
 export class Leases {
   readonly #electedAt: number
-  /** By node id. */
+  /** By node id, when the last lease from this leader ends. */
   readonly #grantedUntil = new Map<string, number>()
   /** The terms in the map, and since when this leader has granted by them. */
   #seen: {readonly terms: LeaseTerms; readonly at: number} | null = null
-  /** Of those that were reported since the last look at the terms. */
+  /** The longest round trip that nodes have reported since the last call of `nextTerms`. */
   #longestTripMs = 0
   #slowAt = Number.NEGATIVE_INFINITY
-  /** By node id; minus infinity once it is hopeless. */
+  /** By node id, since when the node's leases have arrived too late. -Infinity once that has lasted a whole lease. */
   readonly #lateSince = new Map<string, number>()
 
   constructor(electedAt: number) {
@@ -50,15 +53,16 @@ export class Leases {
     this.#grantedUntil.set(id, Math.max(this.#grantedUntil.get(id) ?? 0, until))
   }
 
-  /** A node's requests for a lease take so long. */
+  /** Notes the round-trip time that a node reports for its lease requests. */
   noteTrip(tripMs: number): void {
     this.#longestTripMs = Math.max(this.#longestTripMs, tripMs)
   }
 
   /**
-   * Call it for each request. True: the node has been late for a whole lease (own-lease.ts), so the request does not
-   * count. That time begins again unless a majority has answered a recent round, at `quorumAt`, because otherwise the
-   * slow link may be the leader's. A node that is master of nothing needs no lease.
+   * Called for each lease request. Returns true if the node has been late for a whole lease (own-lease.ts), so that the
+   * request does not count as a sign of life. The timer restarts if the last majority (`quorumAt`) is not recent,
+   * because the slow link may be the leader's. It also restarts for a node that is master of no bucket and so needs no
+   * lease.
    */
   isHopeless(id: string, isLate: boolean, quorumAt: number, map: ClusterMap, now: number): boolean {
     // A node that was declared down while it was late stays down until an answer reaches it in time.
@@ -74,19 +78,19 @@ export class Leases {
     return isHopeless
   }
 
-  /** True while a lease from this leader may run. */
+  /** True while a lease that this leader granted to the node may still be valid. */
   isRunning(id: string, now: number): boolean {
     return now < (this.#grantedUntil.get(id) ?? 0) + LEASE_MARGIN_MS
   }
 
-  /** True when no lease from an earlier leader runs. The map must have every committed entry. */
+  /** True once every lease of an earlier leader has ended. The map must have every committed entry. */
   hasOutwaitedEarlier({lease}: ClusterMap, now: number): boolean {
     return now >= this.#electedAt + lease.waitMs + LEASE_MARGIN_MS
   }
 
   /**
-   * The next step toward leases of the wanted length; null: none is due. The map must have every entry of the log, or
-   * the step may follow other terms than these.
+   * Returns the next step toward leases of the wanted length, or null if none is due. Every entry of the Raft log must
+   * be applied, because a pending one could change the terms first.
    */
   nextTerms({lease, level}: ClusterMap, settingMs: number, now: number): LeaseTerms | null {
     if (this.#longestTripMs > settingMs / 3) this.#slowAt = now

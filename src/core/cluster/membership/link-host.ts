@@ -63,17 +63,17 @@ export interface LinkOwner {
   readonly host: ClusterHost
   readonly calls: PeerCalls
   readonly events: Events
-  /** A message of the stream, from the member at `index`. */
+  /** Handles a message of the ordered stream from the member at `index`. */
   ordered(link: Link, index: number, type: number, body: Buffer): void
 }
 
-/** The link to this incarnation of a peer. */
+/** Creates the link to this incarnation of a peer. */
 export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, incarnation: string): Link {
   const {host} = owner
   const link: Link = new Link(id, incarnation, cluster.self.incarnation, {
     sendPacket: (packet) => host.sendPacket(id, packet),
     keepsPackets: host.keepsPackets,
-    // Not before both are in the map: what is executed is acknowledged.
+    // Execute nothing until both incarnations are in the cluster map, because executing a packet acknowledges it.
     canExecute: () => cluster.isAdmitted && cluster.map.member(id)?.incarnation === incarnation,
     message: (type, body) => {
       const {index} = cluster.map.member(id)!
@@ -81,7 +81,7 @@ export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, i
       owner.ordered(link, index, type, body)
       const reason = cluster.replica.takeUnreadable()
       if (reason === null) return
-      // Nothing that it sends is acknowledged any more, so its master goes on without this copy.
+      // Stop acknowledging the peer's packets, so that it removes this replica and continues without it.
       link.isDeaf = true
       host.event('peer-too-new', {peer: id, reason})
     },
@@ -101,7 +101,7 @@ export function makeLink(cluster: LinkedCluster, owner: LinkOwner, id: string, i
   return link
 }
 
-/** A message that came outside of the stream, and may have been lost. */
+/** Dispatches a loose message: one that travels outside the ordered stream and is not resent if it is lost. */
 function loose(cluster: LinkedCluster, link: Link, type: number, body: Buffer): void {
   const {raft, relay, now} = cluster
   if (type === MESSAGE_RAFT) {

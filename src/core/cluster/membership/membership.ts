@@ -3,11 +3,11 @@
  * length. They travel as loose messages, which may be lost. So a node repeats each request until the cluster map or a
  * lease shows that it was granted.
  *
- *   JOIN (id, incarnation, addresses, password or none, what is on the disk)   -> JOIN_REPLY, and the entry `joined` or
- *                                                                              `returned`
- *   HELD (the positions of the copies that were loaded from disk)               -> the entry `recovered`
- *   LEASE (when it was requested, how the earlier ones fared) -> GRANT (its duration from then; valid once the log is
- *   applied up to its index)
+ *   JOIN    carries the id, incarnation, addresses, whether there is a password, and what is on the disk. It leads to
+ *           JOIN_REPLY, and to the entry `joined` or `returned`
+ *   HELD    carries the positions of the copies that were loaded from disk. It leads to the entry `recovered`
+ *   LEASE   carries the time of the request and how earlier ones fared. It leads to GRANT, whose duration counts from
+ *           that time, and which is valid once the log is applied up to its index
  */
 import {
   MESSAGE_GRANT,
@@ -33,7 +33,7 @@ import type {Gate} from '../replication/gate.ts'
 import type {Link} from '../peer/link.ts'
 import type {Member, MemberInfo} from '../map/member.ts'
 
-/** How often a process that came back with its disk says what is on it. */
+/** The interval at which a recovering node reports the positions of its copies to the leader. */
 const HELD_MS = 500
 const JOIN_MS = 200
 
@@ -43,21 +43,21 @@ export interface MembershipContext {
   readonly links: Links
   raft(): Raft
   map(): ClusterMap
-  /** Null: this node does not lead. */
+  /** Returns null unless this node is the Raft leader. */
   leader(): Leader | null
-  /** The agreed map has this incarnation in it. */
+  /** True if this incarnation is in the cluster map. */
   isAdmitted(): boolean
   appliedIndex(): number
   now(): number
   propose(entry: MapEntry): void
-  /** Where this node keeps what it holds; null: nowhere. */
+  /** The disk on which this node logs its buckets, or null if it has none. */
   readonly disk: OwnDisk | null
-  /** What is agreed on cannot be written down here. */
+  /** True if this node cannot write its Raft log to disk. */
   isMute(): boolean
   selfIndex(): number
-  /** Clients of this node need one. */
+  /** True if this node requires a password from its clients. */
   hasPassword(): boolean
-  /** The leader does not know this node any more. */
+  /** Called when the leader reports that this node is no longer a member. */
   removed(): void
   refused(reason: string): void
 }
@@ -65,13 +65,13 @@ export interface MembershipContext {
 export class Membership {
   readonly #c: MembershipContext
   #isJoining = false
-  /** It asks to be relieved of everything and taken out of the map. */
+  /** True if this node wants to hand over all its buckets and be removed from the cluster map. */
   isLeaving = false
   #askedAt = Number.NEGATIVE_INFINITY
   #chance = ''
   #heldAt = Number.NEGATIVE_INFINITY
   readonly #lease: OwnLease
-  /** Why the cluster does not let this node in, or ''. */
+  /** The reason why the cluster refuses to admit this node, or ''. */
   problem = ''
   readonly password = new PasswordWish()
 
@@ -80,12 +80,12 @@ export class Membership {
     this.#lease = new OwnLease(context)
   }
 
-  /** Asks to be let in, by whoever is connected, until it is. */
+  /** Starts sending JOIN to all connected peers, and repeats it until this node is admitted. */
   join(): void {
     this.#isJoining = true
   }
 
-  /** The agreed map has this node in it now. */
+  /** Called when this incarnation has entered the cluster map. */
   admitted(): void {
     this.#isJoining = false
     if (this.#c.hasPassword()) this.password.note(true)
@@ -105,37 +105,38 @@ export class Membership {
   }
 
   /**
-   * So much time has passed that `now` does not count: the machine slept. What this node was granted ends that much
-   * sooner, and a new lease is asked for at once; what it owes to others' leases it still waits for by `now`.
+   * Called when the machine slept for `ms`, which `now` does not include. This node's lease ends that much sooner, and
+   * a new one is requested at once. Waits for other nodes' leases are not shortened.
    */
   slept(ms: number): void {
     this.#lease.slept(ms)
     this.#c.leader()?.slept(this.#c.now())
   }
 
-  /** This process answers no more reads. */
+  /** Gives up the lease permanently, so that this process answers no more reads. */
   giveUpLease(): void {
     this.#lease.giveUp()
   }
 
-  /** More of the log is applied. */
+  /** Called when more of the Raft log is applied, which may make a pending lease valid. */
   applied(): void {
     this.#lease.applied()
   }
 
-  /** The leader grants to itself, too, by the same rules. */
+  /** Renews the leader's own lease, under the same rules as for other nodes. */
   renewOwn(): void {
     const {self} = this.#c
     const raft = this.#c.raft()
     if (!this.#c.leader() || !this.#c.isAdmitted()) return
-    // The only voter need not wait for anybody; but it may have fallen by this.
+    // A sole voter confirms its majority in one tick. That tick may also end its leadership, so `leader()` is read
+    // again.
     if (raft.committedConfig.voters.length === 1) raft.tick(this.#c.now())
     const now = this.#c.now()
     const grant = this.#c.leader()?.grant(self.id, self.incarnation, now)
     if (grant && grant.durationMs > 0) this.#lease.take(now, grant)
   }
 
-  /** A loose message about this. */
+  /** Handles a loose message about leases, joining or recovery. */
   receive(link: Link, type: number, body: Buffer): void {
     if (type === MESSAGE_LEASE) this.#leaseAsked(link, body)
     else if (type === MESSAGE_GRANT) this.#granted(body)
@@ -144,7 +145,7 @@ export class Membership {
     else if (type === MESSAGE_HELD) this.#c.leader()?.recovery.note(link.incarnation, decodePositions(body) ?? [])
   }
 
-  /** Until it is decided who goes on with what came back on disks. */
+  /** Reports the positions of the copies loaded from disk to the leader, repeatedly while this node is recovering. */
   #sayWhatIsHeld(): void {
     const now = this.#c.now()
     const {id, incarnation} = this.#c.self
@@ -172,7 +173,7 @@ export class Membership {
     if (!grant) return
     const {sentAt, durationMs, index, problem} = grant
     if (typeof sentAt !== 'number' || typeof durationMs !== 'number' || typeof index !== 'number') return
-    // One who leads no more, or does not know all yet, may not have heard that we joined.
+    // Believe `removed` only from a leader that is at least as current as we are. Any other may have missed our join.
     if (problem === 'removed' && this.#c.isAdmitted() && index >= this.#c.appliedIndex()) return this.#c.removed()
     this.#lease.answered(sentAt, {durationMs, index})
   }
@@ -183,8 +184,8 @@ export class Membership {
     const leader = this.#c.leader()
     if (entry?.type !== 'joined' || !leader) return
     const clusterId = asked?.['clusterId']
-    // After a restart of all, a leader does not know its own before it has applied its log; it lets nobody in until
-    // then.
+    // After a restart of all nodes, the leader does not know its cluster id until it has applied its log. It admits no
+    // node before then.
     const own = this.#c.map().clusterId
     const isForeign = typeof clusterId === 'string' && clusterId !== '' && own !== '' && clusterId !== own
     const foreign = {status: 'refused', reason: 'it belongs to another cluster'}
@@ -215,8 +216,8 @@ export class Membership {
     if (raft.role === 'leader') return this.renewOwn()
     const request = {...due, incarnation: self.incarnation}
     if (raft.leader !== null) return sendJson(links.connectedTo(raft.leader), MESSAGE_LEASE, request)
-    // Whoever leads answers. One that was removed while it was cut off hears of no leader any more, and only so of its
-    // removal.
+    // No leader is known, so ask every peer. Only this way does a node learn that it was removed while it was cut off,
+    // because no leader contacts it any more.
     for (const link of links.all) sendJson(link, MESSAGE_LEASE, request)
   }
 
@@ -234,7 +235,7 @@ export class Membership {
     if (!this.#isJoining && !known) return
     this.#askedAt = now
     const leader = this.#c.leader()
-    // Our own last incarnation is certainly dead: the data dir's lock says so.
+    // A leader admits itself directly. The data dir's lock proves that its previous incarnation has ended.
     const hasPassword = this.#c.hasPassword()
     const kept = this.#c.disk?.kept ?? null
     if (leader) {
@@ -260,7 +261,7 @@ export class Membership {
   }
 }
 
-/** Null: nothing that could be believed. */
+/** Validates the `kept` field of a JOIN message. Returns null if it is absent or malformed. */
 function keptOf(value: unknown): Kept | null {
   if (typeof value !== 'object' || value === null) return null
   const {lives, whole} = value as Record<string, unknown>

@@ -13,15 +13,18 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 
 export class OlderPeers {
-  /** Where the last entry `level` stands that was proposed here. */
+  /** The Raft index of the last `level` entry that this node proposed. */
   #raisedAt = Infinity
 
-  /** Proposed here, at this index. */
+  /** Notes that this node, as leader, has appended an entry at this index. */
   note({type}: MapEntry, index: number): void {
     if (type === 'level') this.#raisedAt = index
   }
 
-  /** Sends what the peer may hear of the message, if it is connected. `applied`: the last entry that `map` has. */
+  /**
+   * Sends a Raft message to a connected peer, within the limits for older peers. `applied` is the last index applied to
+   * `map`.
+   */
   send(link: Link | null, message: RaftMessage, map: ClusterMap, applied: number): void {
     const said = link && this.#mayHear(link.incarnation, message, map, applied)
     if (said) link.sendLoose(MESSAGE_RAFT, encodeMessage(said))
@@ -31,7 +34,7 @@ export class OlderPeers {
     if (levelOf(incarnation) < map.level) return null
     const isOpen = applied < this.#raisedAt
     if (message.type !== 'append' || !isOpen || message.commit < this.#raisedAt) return message
-    // Whoever reaches the next level, too, hears of it with the next message.
+    // Hold the commit index below the `level` entry. Peers that support the new level get it with a later message.
     return {...message, commit: this.#raisedAt - 1}
   }
 }

@@ -2,26 +2,23 @@
  * A node's side of its lease: when to ask, what a grant is worth, and what the leader must know about the link
  * (leases.ts). All times are monotonic ms.
  *
- * A grant counts from its request, and only once the log is applied up to its index. So a node may be answered all the
- * time and never hold a lease. It then says that it is late. A refusal is judged like a grant of REFUSAL_MS, so that a
- * node which is down learns when its link is good again.
+ * A grant counts from its request, and only once the log is applied up to its index. So a node may get an answer to
+ * every request and never hold a lease. It then reports that it is late. A refusal is timed like a grant of REFUSAL_MS,
+ * so that a node which is down learns when its link is good again.
  */
 import {CLOCK_DRIFT, HEARTBEAT_MS} from '../../../constants.ts'
 import {REFUSAL_MS, type Grant} from './leases.ts'
 import type {Gate} from '../replication/gate.ts'
 
-/** A node asks so often within one lease, and at least at every heartbeat. */
+/** A node requests a renewal this many times per lease, and at least once per heartbeat. */
 const RENEWALS = 6
-/**
- * The round trip that a node reports is the shortest of so long a time, so that one stall does not look like a slow
- * link.
- */
+/** A node reports the shortest round trip within this window, so that one stall does not look like a slow link. */
 const TRIP_WINDOW_MS = 250
 
 export interface LeaseRequest {
   readonly sentAt: number
   readonly tripMs: number
-  /** No answer has been of use since the request before. */
+  /** True if the answers that arrived in time had all expired when the previous request was sent. */
   readonly isLate: boolean
 }
 
@@ -41,13 +38,13 @@ export class OwnLease {
   readonly #c: OwnLeaseContext
   #askedAt = Number.NEGATIVE_INFINITY
   /**
-   * They count when the log is applied up to their index. A newer one replaces no older one: a node that follows a
-   * growing log would never reach it.
+   * Answers that take effect once the Raft log is applied up to their index. A newer one does not replace an older one,
+   * because a node that lags behind a growing log might never reach the newest index.
    */
   #pending: Answer[] = []
-  /** The end of the latest answer that came in time. */
+  /** When the latest answer that arrived in time expires. */
   #answeredUntil = Number.NEGATIVE_INFINITY
-  /** Time that has passed beside `now`: a lease is asked for and measured with it. */
+  /** The total time that the machine slept, which `now` does not include. It is added to the `sentAt` of requests. */
   #sleptMs = 0
   #tripMs = 0
   #trips = {since: Number.NEGATIVE_INFINITY, shortestMs: 0}
@@ -57,7 +54,7 @@ export class OwnLease {
     this.#c = context
   }
 
-  /** The request that is due now, with leases of this length; null: none is. */
+  /** Returns the request to send now, or null if none is due. `grantMs` is the current length of leases. */
   nextRequest(grantMs: number): LeaseRequest | null {
     const now = this.#c.now()
     if (now - this.#askedAt < Math.min(HEARTBEAT_MS, grantMs / RENEWALS)) return null
@@ -70,7 +67,7 @@ export class OwnLease {
     this.#askedAt = Number.NEGATIVE_INFINITY
   }
 
-  /** The leader has answered the request with this `sentAt`. */
+  /** Handles the leader's answer to the request with this `sentAt`. */
   answered(sentAt: number, grant: Pick<Grant, 'durationMs' | 'index'>): void {
     this.#noteTrip(this.#c.now() + this.#sleptMs - sentAt)
     this.take(sentAt - this.#sleptMs, grant)
@@ -82,7 +79,7 @@ export class OwnLease {
     this.applied()
   }
 
-  /** More of the log is applied. */
+  /** Puts the pending answers into effect whose Raft index is now applied. */
   applied(): void {
     if (this.#pending.length === 0) return
     const {gate} = this.#c
@@ -97,7 +94,7 @@ export class OwnLease {
     }
   }
 
-  /** So much time has passed that `now` does not count. What this node was granted ends that much sooner. */
+  /** Shortens the lease by `ms`, a time for which the machine slept and which `now` does not include. */
   slept(ms: number): void {
     this.#c.gate.leaseUntil -= ms
     this.#sleptMs += ms
@@ -105,7 +102,7 @@ export class OwnLease {
     this.askAtOnce()
   }
 
-  /** This process answers no more reads. */
+  /** Gives up the lease permanently, so that this process answers no more reads. */
   giveUp(): void {
     this.#isGivenUp = true
     this.#c.gate.leaseUntil = Number.NEGATIVE_INFINITY

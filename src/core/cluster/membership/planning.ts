@@ -18,7 +18,7 @@ export interface PlanningContext {
   readonly memory: Pick<MemoryReports, 'version' | 'budget'>
   readonly selfId: string
   map(): ClusterMap
-  /** Index of the last entry of the log that the map has. */
+  /** The last Raft index that is applied to the cluster map. */
   appliedIndex(): number
   propose(entry: MapEntry): void
 }
@@ -32,19 +32,25 @@ export class Planning {
   readonly #awaited = new AwaitedCopies()
   #plannedAt = Number.NEGATIVE_INFINITY
   #plannedIndex = 0
-  /** After a quick failover the promoted masters serve first: ordering thousands of replicas keeps every node busy. */
+  /**
+   * Planning pauses after a quick failover so that the new masters can serve first. Ordering thousands of replicas
+   * would keep every node busy.
+   */
   pausedUntil = Number.NEGATIVE_INFINITY
   /** The planner had nothing to do at this revision of the map. */
   #settledRevision = -1
-  /** At this revision the planner had only drops that were not due. It is too slow to be asked with each tick. */
+  /**
+   * The revision at which the planner wanted only drops that were not due yet. It is too slow to run again on every
+   * tick.
+   */
   #earlyRevision = -1
   /**
-   * The version of the memory reports with which a copy did not fit; null: all did. Newer reports are a reason to plan
-   * again.
+   * The version of the memory reports under which a copy did not fit, or null if all fitted. Newer reports trigger a
+   * new plan.
    */
   #deniedVersion: number | null = null
 
-  /** `handOn`: makes another of these voters the leader. */
+  /** `handOn` transfers the leadership to another of the given voters. */
   constructor(context: PlanningContext, handOn: (voters: readonly string[], now: number) => void) {
     this.#c = context
     this.#handOn = handOn

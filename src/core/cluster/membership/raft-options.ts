@@ -4,7 +4,7 @@ import type {RaftOptions} from '../consensus/types.ts'
 import type {ClusterOptions} from '../cluster-host.ts'
 import type {Stalls} from '../peer/stalls.ts'
 
-/** Entries of the agreed log that are kept before they are replaced by a snapshot of the map. */
+/** The number of Raft entries that are kept before a snapshot of the cluster map replaces them. */
 export const RAFT_COMPACT_ENTRIES = 500
 
 export function raftOptionsOf({self, seed, now, injectedBugs}: ClusterOptions, stalls: Stalls): RaftOptions {

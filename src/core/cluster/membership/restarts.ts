@@ -11,7 +11,8 @@ export class Restarts {
   readonly #ended = new Map<string, string>()
 
   /**
-   * Another process of this member asks to be admitted. A member without buckets reports no disk, and answers no reads.
+   * Called when a new incarnation of this member asks to join. A voter-only member needs no proof from its disk,
+   * because it answers no reads.
    */
   note({id, incarnation, isVoterOnly}: Member, kept: Kept | null): void {
     if (isVoterOnly || kept?.lives.includes(incarnation)) this.#ended.set(id, incarnation)

@@ -7,8 +7,8 @@
  *                                         -> handed-over  a restart; after `withdraw` it goes away
  *                                         -> in-place     the others have no majority without it, so it keeps its
  *                                                         places in the in-sync sets
- *   any phase -> cluster-stop                             the map says so; after `withdraw` it reports that it is
- *                                                         drained, and waits for the others
+ *   any phase -> cluster-stop                             the map shows one; after `withdraw` the node reports that it
+ *                                                         is drained, and waits for the others
  *   any phase of a stop -> in-place                       it has had no lease for too long
  *
  * Signals to several nodes arrive apart. So a node gives up no copy and no vote at first: if the others stop too, all
@@ -26,16 +26,21 @@ import type {OwnDisk} from '../recovery/own-disk.ts'
 import type {Links} from '../peer/links.ts'
 import type {Membership} from './membership.ts'
 
-/** A second for the signals, and some time to agree on the last of them. */
+/**
+ * How long a stopping node waits to see whether the others stop too: a second for their signals, plus time to commit.
+ */
 export const GATHER_MS = 1_300
 /** Without a lease for this long, the node expects no more answers from a leader. */
 export const NO_LEASE_MS = 5_000
 /**
- * With no order under way for this long, the planner can do no more for the node. A new leader plans only after one
- * lease.
+ * If no order has been in progress for this long, the planner can do no more for the node. The time allows for a new
+ * leader, which plans only after one lease.
  */
 const IDLE_MS = 2_000
-/** The longest wait for the vote to move, and in a cluster stop for the replicas and the other nodes. */
+/**
+ * VOTE_MS limits the wait for another node to take over the vote. DRAINED_MS limits the wait for the other nodes in a
+ * cluster stop.
+ */
 const VOTE_MS = 5_000
 const DRAINED_MS = 20_000
 
@@ -44,15 +49,15 @@ export type StopPhase =
 
 export interface StopWish {
   readonly mode: 'restart' | 'leave' | 'cluster'
-  /** A restart goes on even if it stops service, and a cluster stop even if no leader answers. */
+  /** If true, a restart proceeds even if it stops service, and a cluster stop even if no leader answers. */
   readonly isForced: boolean
-  /** How long the cluster is to wait for the node. */
+  /** How long the cluster should wait for the node to return. */
   readonly waitMs: number
-  /** A write needs this many copies. */
+  /** The number of in-sync copies that a write needs. */
   readonly minCopies: number
 }
 
-/** What the duty needs of `Cluster`. */
+/** The parts of `Cluster` that `StopDuty` uses. */
 interface StoppingCluster {
   readonly self: MemberInfo
   readonly map: ClusterMap
@@ -67,14 +72,14 @@ interface StoppingCluster {
 
 export class StopDuty {
   phase: StopPhase = 'running'
-  /** Why the stop was refused, or stops service; '' otherwise. */
+  /** The reason why the stop was refused or will interrupt service, or ''. */
   problem = ''
-  /** After `withdraw`: the other nodes need nothing more from this one. */
+  /** Becomes true after `withdraw`, once the other nodes need nothing more from this one. */
   isDone = false
   readonly #c: StoppingCluster
   readonly #onClusterStop: () => void
   #wish: StopWish | null = null
-  /** All are monotonic ms. */
+  /** The following times are in monotonic ms. */
   #beganAt = 0
   #leaseAt = 0
   #progressAt = 0
@@ -88,7 +93,7 @@ export class StopDuty {
     this.#onClusterStop = onClusterStop
   }
 
-  /** Why this node cannot stop in this mode and keep its data, or null. */
+  /** Returns the reason why this node cannot stop in this mode and keep its data, or null if it can. */
   obstacle(mode: StopWish['mode']): string | null {
     const {map, self, disk, isAdmitted} = this.#c
     if (!isAdmitted) return 'the node is not a member of a cluster'
@@ -99,7 +104,7 @@ export class StopDuty {
     return disk?.problem ? 'the node cannot write to its disk' : null
   }
 
-  /** There must be no `obstacle`. `now`: monotonic ms. */
+  /** Begins the stop. The caller must first check that there is no `obstacle`. `now` is in monotonic ms. */
   begin(wish: StopWish, now: number): void {
     if (this.phase !== 'running' && this.phase !== 'refused') return
     this.#wish = wish
@@ -109,12 +114,12 @@ export class StopDuty {
     this.tick(now)
   }
 
-  /** The stop was called off. A cluster stop cannot be. */
+  /** Cancels the stop, unless it is a cluster stop that has been committed. */
   cancel(): void {
     if (this.phase !== 'cluster-stop') this.#enter('running')
   }
 
-  /** The node owes its clients no more replies, and accepts no more writes. */
+  /** The host calls this once the node owes its clients no more replies and accepts no more writes. */
   withdraw(now: number): void {
     this.#withdrawnAt ??= now
     this.tick(now)
@@ -127,7 +132,7 @@ export class StopDuty {
     if (hasLease) this.#leaseAt = now
     if (isInClusterStop(own)) return this.#stopWithCluster(own, now)
     if (this.phase === 'running' || this.phase === 'refused') {
-      // An earlier proposal may be agreed on late.
+      // The proposal of a cancelled or refused stop may have been committed late, so revoke it.
       if (own.stop !== undefined) this.#propose(this.#stopping('none'), now)
       return
     }
@@ -183,13 +188,14 @@ export class StopDuty {
       return this.#enter('handed-over')
     }
     if (now - this.#progressAt > IDLE_MS + VOTE_MS) return this.#stayInPlace('no other node took over its vote')
-    // The last step, because a new leader plans nothing at first.
+    // Transfer the leadership last, because a new leader plans nothing at first.
     const next = remainingWithout(map, own).find(({id}) => raft.config.voters.includes(id))
     if (next) raft.transfer(next.id, now)
   }
 
   /**
-   * Nodes that leave at the same time give their copies and votes to the others. That counts as progress of this stop.
+   * True while this stop should wait for leaving nodes to hand over their copies and votes. Their progress counts as
+   * progress of this stop.
    */
   #awaitsLeavers(now: number): boolean {
     const {map} = this.#c
@@ -234,10 +240,10 @@ export class StopDuty {
     if (this.#withdrawnAt === null) return
     const live = map.members.filter((member): member is Member => member !== null && !member.isDown)
     const isLate = now - this.#withdrawnAt > DRAINED_MS || now - this.#leaseAt > IDLE_MS
-    // The next process of a killed node is let in only when this one has ended.
+    // Do not wait for a node that was killed and restarted: its new process is admitted only after this one has ended.
     const isReplaced = ({id, incarnation}: Member): boolean =>
       (links.connectedTo(id)?.incarnation ?? incarnation) !== incarnation
-    // No node is declared down during a cluster stop.
+    // No node is declared down during a cluster stop, so detect dead nodes by their links.
     const isGone = ({index}: Member): boolean => {
       const link = links.ofMember(index)
       return link !== null && !link.isConnected && now - link.heardAt > IDLE_MS
@@ -288,7 +294,7 @@ export class StopDuty {
   }
 }
 
-/** True while a copy or a master of one of the member's buckets is on its way to a live node. */
+/** True while one of the member's buckets is being copied or handed over to a live node. */
 function hasOrders(map: ClusterMap, {index}: Member): boolean {
   const isOrder = (to: number, bucket: number): boolean =>
     to !== NO_NODE && map.members[to]?.isDown === false && map.isInSync(bucket, index)

@@ -9,15 +9,15 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 import type {RaftConfig} from '../consensus/types.ts'
 import type {Member} from '../map/member.ts'
 
-/** Fewer would survive no crash. */
+/** The fewest voters that can survive a crash. */
 const VOTERS_MIN = 3
 
 /**
- * If they are even, a present voter that is down makes them odd: it may come back. Who is down never becomes a voter:
- * with it the others might not have a majority any more. Of two the one with the data votes: it could do nothing
- * without the other, and the other is of no use without it.
+ * Returns the ids of the members that should vote. If the number of candidates is even, a current voter that is down
+ * stays to make it odd, since it may return. A member that is down never becomes a new voter, because that could cost
+ * the majority. Of two members, the one with the data votes, because the cluster is useless without it anyway.
  *
- * If one machine restarts and the others have no majority without it, its votes move to them first. `restarting`: a
+ * If one machine restarts and the others have no majority without it, its votes move to them first. `restarting` is a
  * member that is about to announce its restart.
  */
 export function wantedVoters(map: ClusterMap, voters: readonly string[], restarting?: Member): string[] {
@@ -32,8 +32,9 @@ export function wantedVoters(map: ClusterMap, voters: readonly string[], restart
 }
 
 /**
- * The configuration that is one step closer to the wanted voters, or null. A majority of its voters must just have been
- * heard: a configuration counts once it is in the log, and one that cannot agree is the end.
+ * Returns the configuration that is one step closer to the wanted voters, or null. A majority of its voters must have
+ * been heard recently: a configuration takes effect once it is in the log, and one without a majority blocks the
+ * cluster.
  */
 export function nextConfig(map: ClusterMap, config: RaftConfig, isHeard: (id: string) => boolean): RaftConfig | null {
   const {voters, learners} = config
@@ -47,9 +48,9 @@ export function nextConfig(map: ClusterMap, config: RaftConfig, isHeard: (id: st
 }
 
 /**
- * Those who are down go first: without them the others can agree on the rest. Then data logs, which end without waiting
- * to be relieved of their vote: if all stop at once, one that was left as one of two voters would take the last node's
- * with it.
+ * Removes one surplus voter. Voters that are down go first, so that the others can agree on the later steps. Data-log
+ * nodes go next, because they exit without handing over their vote. If all nodes stop at once and one of them is left
+ * as one of two voters, the last node loses its majority.
  */
 function withoutOne(map: ClusterMap, voters: readonly string[], wanted: readonly string[]): string[] {
   const surplus = voters.filter((id) => !wanted.includes(id))
@@ -64,7 +65,7 @@ function sameIds(a: readonly string[], b: readonly string[]): boolean {
 
 function chooseVoters(map: ClusterMap, members: readonly Member[], voters: readonly string[]): string[] {
   const live = members.filter(({isDown}) => !isDown)
-  // If all are leaving, one of them keeps the buckets to the end, and decides alone when the others are gone.
+  // If all members are leaving, one stays usable: it keeps the buckets and ends as the only voter.
   const staying = live.filter(({isLeaving, index}) => !isLeaving || map.isUsable(index))
   const pool = staying.length > 0 ? staying : live
   const rank = ({id, isVoterOnly}: Member): number =>
@@ -72,14 +73,14 @@ function chooseVoters(map: ClusterMap, members: readonly Member[], voters: reado
   const ranked = zoneByZone([...pool].sort((a, b) => rank(a) - rank(b) || a.index - b.index))
   const spare = members.find(({id, isDown, isLeaving}) => isDown && !isLeaving && voters.includes(id))
   if (ranked.length % 2 === 0) {
-    // Two voters would survive no crash at all, one survives that of the other.
+    // Make the number odd. Two voters survive no crash, whereas a single voter survives the other node's crash.
     if (spare) ranked.push(spare)
     else ranked.pop()
   }
   return withoutMajority(ranked.slice(0, VOTERS_MAX)).map(({id}) => id)
 }
 
-/** The first of each zone, then the second of each, and so on; otherwise in the order in which they came. */
+/** Orders the members round-robin by zone: the first of each zone, then the second, and so on. The sort is stable. */
 function zoneByZone(members: readonly Member[]): Member[] {
   const counts = new Map<string, number>()
   const placed = members.map((member) => {
@@ -91,8 +92,8 @@ function zoneByZone(members: readonly Member[]): Member[] {
 }
 
 /**
- * As many of the first as leave no zone with a majority, without which nothing could be agreed on; all of them if that
- * cannot be.
+ * Returns the longest prefix in which no zone has a majority, so that the cluster survives the loss of any zone.
+ * Returns the whole list if there is no such prefix.
  */
 function withoutMajority(ranked: readonly Member[]): readonly Member[] {
   for (let count = ranked.length; count >= VOTERS_MIN; count -= 2) {

@@ -17,7 +17,7 @@ import type {Absence, Member} from '../map/member.ts'
 import type {Orders} from './orders.ts'
 import type {Survey} from './survey.ts'
 
-/** A replica may get this many masters more than another before the next range goes to that one. */
+/** Consecutive buckets keep going to the same replica until it has this many more masters than the least loaded one. */
 const RANGE_BUCKETS = 64
 
 type Absent = Member & {readonly absence: Absence}
@@ -34,8 +34,8 @@ function absentOf({members}: ClusterMap): Absent[] {
 }
 
 /**
- * Must come before the passes that make copies, which leave the buckets alone that it reserves. Returns the entries for
- * the nodes that have everything back.
+ * Gives the orders for planned stops, and returns `away-ended` entries for the nodes that have all their buckets back.
+ * Must run before the passes that make copies, so that they skip the buckets that it reserves.
  */
 export function planAbsences(survey: Survey, orders: Orders): MapEntry[] {
   const {map} = survey
@@ -47,7 +47,7 @@ export function planAbsences(survey: Survey, orders: Orders): MapEntry[] {
   return done.map(({id: node, incarnation}) => ({type: 'away-ended', node, incarnation, isOverdue: false}))
 }
 
-/** A handover copies nothing, so all masters are ordered at once. */
+/** Moves the masters of stopping nodes to their replicas. A handoff copies no data, so all are ordered at once. */
 function relieveStopping(survey: Survey, orders: Orders): void {
   const {map, usable, masters} = survey
   const isStopping = (index: number): boolean => map.members[index]?.stop !== undefined
@@ -65,21 +65,21 @@ function relieveStopping(survey: Survey, orders: Orders): void {
   }
 }
 
-/** Returns how many buckets the member still has to get. */
+/** Orders a returned member's former copies and then its masters back to it. Returns how many are still outstanding. */
 function giveBack(survey: Survey, orders: Orders, {index, absence}: Absent): number {
   const {map, room} = survey
   let open = 0
   for (const bucket of parseBuckets(absence.copies)!) {
     if (survey.isServed[bucket] === 0 || map.isInSync(bucket, index)) continue
     if (map.syncing[bucket] !== index && survey.usableCopies[bucket]! >= survey.wanted) continue
-    // It has come back without this copy, or with a lower limit.
+    // The member may have returned without this copy, or with a lower memory limit.
     const lacksMemory = map.syncing[bucket] !== index && !survey.hasMemory(index, bucket)
     if (!lacksMemory || !survey.memory!.isCurrent) open++
     if (lacksMemory || map.syncing[bucket] !== NO_NODE || orders.has(bucket) || room[index]! <= 0) continue
     orders.add('assign', index, bucket)
     survey.addCopy(index, bucket)
   }
-  // Copies first: until it has them all, another failure can lose data.
+  // Restore the copies before the masters: until the member has them all, another failure can lose data.
   if (open > 0) return open
   for (const bucket of parseBuckets(absence.masters)!) {
     const master = map.master[bucket]!
@@ -93,7 +93,10 @@ function giveBack(survey: Survey, orders: Orders, {index, absence}: Absent): num
   return open
 }
 
-/** A bucket waits if it lacks only copies that absent nodes will bring. A node that leaves must not wait for them. */
+/**
+ * Reserves the buckets that lack only copies which absent nodes will bring back. A bucket with a copy on a leaving node
+ * is not reserved, because that node must not wait.
+ */
 function reserve(survey: Survey, orders: Orders, absent: readonly Absent[]): void {
   if (absent.length === 0) return
   const {map, usableCopies, leavingCopies, wanted} = survey
@@ -112,10 +115,10 @@ function reserve(survey: Survey, orders: Orders, absent: readonly Absent[]): voi
  * wall clocks differ.
  */
 export class AbsenceTimer {
-  /** Monotonic ms. */
+  /** When this leader first saw each absence, in monotonic ms. */
   readonly #seenAt = new WeakMap<Absence, number>()
 
-  /** `now`: monotonic ms. */
+  /** Returns `away-ended` entries for the waits that have expired. `now` is in monotonic ms. */
   overdue(map: ClusterMap, now: number, unixMs: number): MapEntry[] {
     return absentOf(map).flatMap(({id: node, incarnation, absence, isDown, stop}) => {
       if (absence.since === undefined || (stop !== undefined && !isDown)) return []

@@ -8,20 +8,20 @@
 import type {ClusterMap} from '../map/cluster-map.ts'
 
 /**
- * The leader waits for a node that is down as long as a new copy of its heavy bucket would take at this speed, within
- * these bounds.
+ * The assumed speed of copying. The leader waits for a down node as long as a new copy of its heavy bucket would take,
+ * within the two bounds below.
  */
 const COPY_WAIT_BYTES_PER_MS = 100 * 1024
 export const COPY_WAIT_MS_MIN = 5_000
 const COPY_WAIT_MS_MAX = 60_000
 
 export class AwaitedCopies {
-  /** Those whose copy the planner shall not take back yet. */
+  /** The buckets whose copy on a down node the planner must not cancel yet. */
   buckets: ReadonlySet<number> = new Set()
-  /** By bucket: since when the node that is to get it has been down. */
+  /** By bucket, since when the node that is receiving its copy has been down. */
   #since = new Map<number, number>()
 
-  /** True if a wait has ended. `now`: monotonic ms. */
+  /** Updates `buckets`, and returns true if a wait has ended. `now` is in monotonic ms. */
   tick({weights, members, syncing, master}: ClusterMap, now: number): boolean {
     if (weights.size === 0 && this.#since.size === 0) return false
     const [before, sinceBefore] = [this.buckets, this.#since]

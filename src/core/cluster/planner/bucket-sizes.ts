@@ -9,15 +9,17 @@ import {BUCKET_COUNT} from '../../../constants.ts'
 import {SAMPLES_DEFAULT} from '../../storage/types/type.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 
-/** Keys of one bucket that are looked at before other buckets have their turn. */
+/** The number of keys of one bucket that are visited before other buckets get their turn. */
 const PORTION_KEYS = 16_384
-/** A key of this size stands for itself alone: a node could not hold many portions of them. */
+/**
+ * A key of at least this size is counted exactly and not extrapolated. A node cannot hold many portions of such keys.
+ */
 const LARGE_KEY_BYTES = 1024 * 1024
 
-/** One way through all keys of a bucket. */
+/** One scan over all keys of a bucket. */
 interface Walk {
   cursor: number
-  /** Keys until the portion ends. */
+  /** The number of keys left in the current portion. */
   left: number
   smallKeys: number
   smallBytes: number
@@ -30,11 +32,11 @@ interface Walk {
 export class BucketSizes {
   /** The last estimate of each bucket. */
   readonly bytes = new Float64Array(BUCKET_COUNT)
-  /** Keys and lines of the index that were looked at: what the steps have cost. */
+  /** The number of keys and hash-table lines visited, which measures the cost of the steps. */
   looks = 0
   readonly #effects: Effects
   readonly #walks = new Map<number, Walk>()
-  /** Of the last walk that has ended. */
+  /** For each bucket, the total size of the large keys that its last complete walk found. */
   readonly #largeBytes = new Float64Array(BUCKET_COUNT)
   /** Keys that each bucket had at its last estimate. */
   readonly #keys = new Uint32Array(BUCKET_COUNT)
@@ -44,7 +46,10 @@ export class BucketSizes {
     this.#effects = effects
   }
 
-  /** Looks at a few keys of the bucket. True: its estimate is renewed, or it has not changed since the last one. */
+  /**
+   * Visits a few keys of the bucket. Returns true if its estimate was updated, or if the bucket is unchanged since the
+   * last walk.
+   */
   step(bucket: number): boolean {
     if (this.#walked[bucket] === this.#version(bucket)) return true
     const {keyspace} = this.#effects
@@ -65,8 +70,8 @@ export class BucketSizes {
   }
 
   /**
-   * The last estimate, scaled to the keys that the bucket has now, with its index. Null: there is none, or the bucket
-   * was empty then.
+   * Returns the last estimate, scaled to the bucket's current key count, plus the size of its hash table. Returns null
+   * if there is no estimate or the bucket was empty at the time.
    */
   presentBytes(bucket: number): number | null {
     const {keyspace} = this.#effects
@@ -75,7 +80,7 @@ export class BucketSizes {
     return scaled + keyspace.dict.tableBytes(keyspace.table(bucket))
   }
 
-  /** Rises with each change and each new master. */
+  /** Returns a number that rises with each change of the bucket and each new master. */
   #version(bucket: number): number {
     return this.#effects.epoch[bucket]! + this.#effects.seq[bucket]!
   }

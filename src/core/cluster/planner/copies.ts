@@ -12,7 +12,7 @@ import {successor} from './masters.ts'
 import {Survey} from './survey.ts'
 import type {Orders} from './orders.ts'
 
-/** Takes back what was ordered for nodes that are leaving by now, or down and not awaited. */
+/** Cancels the copies and handoffs to nodes that are now leaving or down, except for the `awaited` buckets. */
 export function cancelUseless(survey: Survey, orders: Orders, awaited?: ReadonlySet<number>): void {
   if (!survey.hasUseless) return
   const {map, usable} = survey
@@ -20,13 +20,13 @@ export function cancelUseless(survey: Survey, orders: Orders, awaited?: Readonly
     if (awaited?.has(bucket)) continue
     const coming = map.syncing[bucket]!
     const target = map.target[bucket]!
-    // Taking back the copy takes the target with it, if it is the same.
+    // `unassign` also clears the handoff target if that is the same node.
     if (coming !== NO_NODE && usable[coming] === 0) orders.add('unassign', coming, bucket)
     else if (target !== NO_NODE && usable[target] === 0) orders.add('untarget', target, bucket)
   }
 }
 
-/** Drops what is too many, and takes off the load of each node what it will lose. */
+/** Drops surplus copies, and deducts from each node's load the copies that it is going to lose. */
 export function shedExtra(survey: Survey, orders: Orders): void {
   if (!survey.hasExtra) return
   let last = NO_NODE
@@ -42,8 +42,8 @@ export function shedExtra(survey: Survey, orders: Orders): void {
 }
 
 /**
- * A leaving node's copy goes when others hold what is wanted, or more than was ever wished for (there must be room for
- * the next).
+ * Drops a leaving node's replica once usable nodes have enough copies. Also drops it if the bucket has more copies than
+ * configured, to make room for the next replacement.
  */
 function shedLeaving(survey: Survey, orders: Orders, bucket: number): void {
   const {map, wanted} = survey
@@ -60,7 +60,9 @@ function shedLeaving(survey: Survey, orders: Orders, bucket: number): void {
   }
 }
 
-/** Returns whom it took the last copy from. */
+/**
+ * Chooses the bucket's surplus copies on usable nodes, and drops those that can go now. Returns the last node chosen.
+ */
 function shedUsable(survey: Survey, orders: Orders, bucket: number, extra: number, last: number): number {
   const {map} = survey
   const mayOrder = map.target[bucket] === NO_NODE && !orders.has(bucket)
@@ -78,7 +80,7 @@ function shedUsable(survey: Survey, orders: Orders, bucket: number, extra: numbe
       orders.add('drop', last, bucket)
       continue
     }
-    // The master goes in two steps: once another is master, this one is a replica like others.
+    // A master's copy is dropped in two steps: a handoff first, and then it is an ordinary replica.
     if (!orders.has(bucket)) giveAway(survey, orders, bucket, last)
     droppable = 0
   }
@@ -86,8 +88,8 @@ function shedUsable(survey: Survey, orders: Orders, bucket: number, extra: numbe
 }
 
 function giveAway(survey: Survey, orders: Orders, bucket: number, master: number): void {
-  // The same one for a whole run, as far as that goes: masters that alternate bucket by bucket would make CLUSTER SLOTS
-  // endless.
+  // Prefer the same successor for a whole run. Masters that alternate bucket by bucket would make CLUSTER SLOTS very
+  // long.
   const last = Survey.isSameRun(survey.givenBucket, bucket) ? survey.givenTo : NO_NODE
   const to = successor(survey, bucket, last)
   if (to === NO_NODE) return
@@ -98,11 +100,14 @@ function giveAway(survey: Survey, orders: Orders, bucket: number, master: number
 }
 
 /**
- * Which copy of a bucket is one too many: its place in the list, or -1. Replicas above the mean go before a master
- * above the mean, for they cost no handoff. A node at the larger of the two permitted loads goes only if nobody is
- * above it. `last` is taken again while it has too much for sure, to keep ranges whole. `taken`: bits of places that
- * are gone already. The copy that an operator wants where it is is never one too many; of the others those that share a
- * zone go first.
+ * Chooses a bucket's surplus copy. Returns its position in the in-sync list, or -1. `taken` is a bit mask of the
+ * positions that were chosen already.
+ *
+ * - The copy on the node that an operator chose as master is never dropped.
+ * - Copies that share a zone go first.
+ * - `last` is chosen again while it certainly has too many copies, to keep ranges contiguous.
+ * - A node that certainly has too many goes before one at the higher of the two permitted loads.
+ * - At equal rank a replica goes before the master, because it needs no handoff.
  */
 function victimAt(survey: Survey, bucket: number, taken: number, last: number): number {
   const {map, usable, zones} = survey
@@ -126,14 +131,14 @@ function victimAt(survey: Survey, bucket: number, taken: number, last: number): 
   return rank(masterAt) > rank(replicaAt) && rank(masterAt) > 0 ? masterAt : replicaAt
 }
 
-/** 2: has too much for sure. 1: may have too much. 0: has not. */
+/** Returns 2 if the node certainly has too many copies, 1 if it may have, and 0 if it does not. */
 function rankOf(survey: Survey, index: number): number {
   return survey.hasTooMany(index) ? 2 : survey.over(index) > 0 ? 1 : 0
 }
 
 /**
- * Makes copies where some are missing: first (`isUrgent`) where changes have fewer holders than they should, then where
- * holders are leaving.
+ * Orders missing copies. With `isUrgent`, it handles the buckets that have too few copies now. Without, it handles
+ * those that will have too few when the leaving nodes are gone.
  */
 export function fillUp(survey: Survey, orders: Orders, isUrgent: boolean): void {
   if (!survey.hasLack) return
@@ -147,7 +152,7 @@ export function fillUp(survey: Survey, orders: Orders, isUrgent: boolean): void 
     if (map.syncing[bucket] !== NO_NODE || orders.has(bucket) || map.copyCount(bucket) >= COPIES_MAX) continue
     if (copies + survey.leavingCopies[bucket]! < wanted !== isUrgent) continue
     const back = returner(survey, bucket)
-    // It is there sooner than a new copy would be.
+    // Wait for a busy node that has a stale copy, because its catch-up is still faster than a new copy.
     if (back !== NO_NODE && survey.room[back]! <= 0) continue
     const to = back === NO_NODE ? receiver(survey, bucket, last) : {index: back, isWorthWaiting: false}
     if (to.index === NO_NODE || (!isUrgent && to.isWorthWaiting)) continue
@@ -158,8 +163,8 @@ export function fillUp(survey: Survey, orders: Orders, isUrgent: boolean): void 
 }
 
 /**
- * Gives a bucket whose copies share a zone one in another zone. When that is in sync there is one too many, of those
- * that are too close.
+ * Orders a copy in another zone for each bucket whose copies share a zone. Once it is in sync, one of the copies that
+ * share a zone is dropped as surplus.
  */
 export function spreadOut(survey: Survey, orders: Orders): void {
   const {map, zones, surplus} = survey
@@ -181,13 +186,15 @@ export function spreadOut(survey: Survey, orders: Orders): void {
   }
 }
 
-/** Moves copies from nodes that have too many to those that have too few; first back to where they were. */
+/**
+ * Moves copies from nodes that have too many to nodes that have too few. Nodes with a stale copy of a bucket go first.
+ */
 export function balanceCopies(survey: Survey, orders: Orders): void {
   if (survey.formers) moveCopies(survey, orders, true)
   keepingRoom(survey, orders, () => moveCopies(survey, orders, false))
 }
 
-/** First those of which the giver is not the master. */
+/** Moves replicas first and masters' copies second. With `isReturn`, only nodes with a stale copy receive a bucket. */
 function moveCopies(survey: Survey, orders: Orders, isReturn: boolean): void {
   const {surplus, room, nodes} = survey
   for (const isMaster of [false, true]) {
@@ -204,7 +211,7 @@ function moveCopies(survey: Survey, orders: Orders, isReturn: boolean): void {
   }
 }
 
-/** Returns who got one, or else `last`. */
+/** Tries to move one copy of the bucket. Returns the receiving node, or `last` if nothing moves. */
 function moveCopy(
   survey: Survey,
   orders: Orders,
@@ -220,22 +227,23 @@ function moveCopy(
     if (at < 0) return last
     const from = survey.map.inSync[bucket * COPIES_MAX + at]!
     const index = isReturn ? returner(survey, bucket, from, true) : receiver(survey, bucket, last, from).index
-    // Of two in different zones both may have one more than the smaller number: moved to and fro, it would never rest.
+    // Require a gap above one. Nodes in different zones may both be one above their floor, and a copy would move back
+    // and forth forever.
     if (index !== NO_NODE && surplus[index]! < 0 && survey.over(from) > survey.over(index) + 1) {
       orders.add('assign', index, bucket)
       survey.addCopy(index, bucket)
       surplus[from]!--
       return index
     }
-    // Without zones it makes no difference to the taker who gives.
+    // Without zones, the possible receivers do not depend on the giver, so trying another is pointless.
     if (!zones) return last
     tried |= 1 << at
   }
 }
 
 /**
- * Of the bucket's copies (its master's, or one of the others) the one whose node has most too many: its place, or -1.
- * `tried`: bits of places.
+ * Returns the in-sync position of the copy whose node has the largest surplus, or -1. `isMaster` selects the master's
+ * copy instead of the replicas. `tried` is a bit mask of positions to skip.
  */
 function giverAt(survey: Survey, bucket: number, isMaster: boolean, tried: number): number {
   const {map, surplus} = survey
@@ -251,15 +259,16 @@ function giverAt(survey: Survey, bucket: number, isMaster: boolean, tried: numbe
 }
 
 interface Receiver {
-  /** NO_NODE: nobody can take it now. */
+  /** The receiving node, or NO_NODE if no node can take the copy now. */
   index: number
-  /** It has enough already, while another that has too little is only too busy. */
+  /** True if this node already has enough copies, and a node with too few was passed over only because it is busy. */
   isWorthWaiting: boolean
 }
 
 /**
- * The node that should get a copy of a bucket, instead of the one that `from` has: of those in a zone that has none
- * yet, if there is one, the node that lacks most; `last` again while it lacks any, to keep ranges whole.
+ * Chooses the node for a new copy of the bucket, which replaces the copy on `from` if that is given. It takes the node
+ * with the largest deficit, in a zone without a copy if there is one. `last` is chosen again while it has any deficit,
+ * to keep ranges contiguous.
  */
 function receiver(survey: Survey, bucket: number, last: number, from = NO_NODE): Receiver {
   const {map, surplus, room, nodes, zones} = survey

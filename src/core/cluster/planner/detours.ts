@@ -8,16 +8,18 @@ import {NO_NODE} from '../map/layout.ts'
 import {Survey} from './survey.ts'
 import type {Orders} from './orders.ts'
 
-/** What one node could give to another that has too few. */
+/** A copy that an intermediate node could give to a node with too few (`to`). */
 interface Gift {
   readonly bucket: number
   readonly to: number
 }
 
-/** With less than that too many or too few nothing is gained for sure, and it would never rest. */
+/**
+ * The smallest surplus or deficit that justifies a detour. Below it the gain is uncertain, and moves might never end.
+ */
 const WORTH = 2
 
-/** For when no copy can go directly any more. */
+/** Orders detours. Runs only when no copy is in progress and none can move directly. */
 export function balanceOverOthers(survey: Survey, orders: Orders): void {
   const {surplus, room} = survey
   if (!survey.zones || survey.copiesUnderWay > 0 || orders.hasAny('assign')) return
@@ -44,7 +46,7 @@ export function balanceOverOthers(survey: Survey, orders: Orders): void {
   })
 }
 
-/** By the node that could give them, which has as many as it shall have. */
+/** Lists, for each node that has exactly its share, the copies that it could give to one of the `takers`. */
 function giftsOf(survey: Survey, orders: Orders, takers: readonly number[]): Map<number, Gift[]> {
   const gifts = new Map<number, Gift[]>()
   eachCopy(survey, orders, (bucket, from) => {
@@ -58,7 +60,7 @@ function giftsOf(survey: Survey, orders: Orders, takers: readonly number[]): Map
   return gifts
 }
 
-/** The next one that still can be given. */
+/** Pops gifts from the list until it finds one that is still possible. */
 function nextGift({surplus, room, hasMemory}: Survey, orders: Orders, list: Gift[]): Gift | undefined {
   for (let gift = list.pop(); gift; gift = list.pop()) {
     const {bucket, to} = gift
@@ -68,8 +70,8 @@ function nextGift({surplus, room, hasMemory}: Survey, orders: Orders, list: Gift
 }
 
 /**
- * Calls for each copy that may move, until its bucket has an order; the zones are those of the others then. A master,
- * which costs a handoff, comes last.
+ * Calls `visit` for each movable copy, until its bucket has an order. During the call, `survey.zones` describes the
+ * bucket's other copies. The master comes last, because moving it costs a handoff.
  */
 function eachCopy(survey: Survey, orders: Orders, visit: (bucket: number, from: number) => void): void {
   const {map} = survey

@@ -10,17 +10,17 @@ import type {MapEntry} from '../map/entry.ts'
 
 interface Former {
   readonly incarnation: string
-  /** 1: the process had the bucket. */
+  /** 1 for each bucket that the process had on its disk. */
   readonly buckets: Uint8Array
 }
 
-/** By member index. */
+/** By member index, the buckets that a restarted member had on its disk. */
 export type Formers = ReadonlyMap<number, Uint8Array>
 
 export class FormerCopies {
   readonly #byId = new Map<string, Former>()
 
-  /** This lets a process in. */
+  /** Records the buckets of a `returned` entry that the leader proposes. */
   note(entry: MapEntry): void {
     if (entry.type !== 'returned') return
     const {id, incarnation} = entry.member
@@ -29,7 +29,10 @@ export class FormerCopies {
     this.#byId.set(id, {incarnation, buckets})
   }
 
-  /** What may still be there, for the planner; null: nothing. Processes forget it when all is in balance. */
+  /**
+   * Returns the stale copies that may still exist, or null if there are none. Nodes discard them once the cluster is
+   * balanced.
+   */
   standing(map: ClusterMap): Formers | null {
     if (this.#byId.size === 0) return null
     const formers = new Map<number, Uint8Array>()

@@ -8,15 +8,15 @@ import {parseBuckets, formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 
-/** A bucket with a new master keeps the copies that it has too many for so long. */
+/** A bucket keeps its surplus copies for this long after it gets a new master. */
 export const PLAN_DROP_AFTER_MS = 200
 
 export class FreshMasters {
   readonly #epoch = new Uint32Array(BUCKET_COUNT)
-  /** Monotonic ms. */
+  /** When each bucket's current epoch was first seen, in monotonic ms. */
   readonly #since = new Float64Array(BUCKET_COUNT).fill(Number.NEGATIVE_INFINITY)
 
-  /** Looks at the map, to be called often. */
+  /** Records which buckets have a new epoch. Call it often, because a change is timed from the call that sees it. */
   note({epoch}: ClusterMap, now: number): void {
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
       if (epoch[bucket] === this.#epoch[bucket]) continue
@@ -25,7 +25,7 @@ export class FreshMasters {
     }
   }
 
-  /** The entry without the drops that are too early; null if nothing is left of it. */
+  /** Returns the entry without the drops that are not due yet, or null if nothing remains. */
   without(entry: MapEntry, now: number): MapEntry | null {
     const isDue = (bucket: number): boolean => now - this.#since[bucket]! >= PLAN_DROP_AFTER_MS
     if (entry.type === 'out-of-sync')

@@ -14,19 +14,19 @@ import type {Orders} from './orders.ts'
 import type {Survey} from './survey.ts'
 import type {HeavyBucket} from './node-weights.ts'
 
-/** Weights are estimates: burdens must differ by so many times the weight of what moves. */
+/** A bucket moves only if the two burdens differ by this many times its weight, because weights are estimates. */
 const MARGIN = 1.25
-/** Two nodes are level while one has no more than so many times the bytes of the other. */
+/** Two nodes count as level while the larger load is at most this many times the smaller. */
 const LEVEL_RATIO = 1.1
 
 interface HeavyMove {
   readonly heavy: HeavyBucket
   readonly to: number
-  /** Half of what it takes off the sum of squares. */
+  /** Half of the amount by which the move lowers the sum of the squared burdens. */
   readonly gain: number
 }
 
-/** Makes the copies that are missing, and one in another zone where two share theirs. */
+/** Orders the missing copies of heavy buckets, and a copy in another zone where two share a zone. */
 export function placeHeavy(survey: Survey, orders: Orders): void {
   const {map, zones, burdens} = survey
   for (const heavy of burdens.buckets) {
@@ -41,8 +41,8 @@ export function placeHeavy(survey: Survey, orders: Orders): void {
 }
 
 /**
- * True if no heavy bucket is left to be ordered elsewhere: only then it is known how many other buckets each node shall
- * have.
+ * Orders the next move of a heavy bucket. Returns true if none is left to order. Only then is each node's share of
+ * ordinary buckets known.
  */
 export function balanceHeavy(survey: Survey, orders: Orders): boolean {
   const {map, burdens, usable} = survey
@@ -57,7 +57,7 @@ export function balanceHeavy(survey: Survey, orders: Orders): boolean {
   return move === null && !burdens.buckets.some(isOrdered)
 }
 
-/** The move of a copy that lowers the sum of squares most; null: none is worth it. */
+/** Returns the move of a copy that lowers the sum of the squared burdens most, or null if no move is worthwhile. */
 function bestMove(survey: Survey, orders: Orders): HeavyMove | null {
   const {buckets, copies} = survey.burdens
   const total = (index: number): number => copies[index]! + survey.floor[index]!
@@ -94,7 +94,7 @@ function spreadMasters(survey: Survey, orders: Orders): void {
   }
 }
 
-/** The nodes that may get a copy instead of the one that `from` has, the smallest burden first. */
+/** Returns the nodes that may get a copy in place of the one on `from`, smallest burden first. */
 function takersOf({map, nodes, zones, burdens}: Survey, bucket: number, from: number): number[] {
   zones?.look(bucket, from)
   return nodes
@@ -102,7 +102,10 @@ function takersOf({map, nodes, zones, burdens}: Survey, bucket: number, from: nu
     .sort((a, b) => burdens.copies[a]! - burdens.copies[b]!)
 }
 
-/** A node that is busy is waited for: to correct a worse choice would cost a second copy. */
+/**
+ * Orders the copy, unless the node is busy. The planner then waits, because correcting a worse choice would cost a
+ * second copy.
+ */
 function assign(survey: Survey, orders: Orders, {bucket, weight}: HeavyBucket, to: number | undefined): void {
   if (to === undefined || survey.room[to]! <= 0) return
   orders.add('assign', to, bucket)

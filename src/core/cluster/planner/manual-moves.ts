@@ -8,27 +8,27 @@ import type {MapEntry} from '../map/entry.ts'
 import type {Member} from '../map/member.ts'
 
 export interface MovePlan {
-  /** To be proposed in this order. None, without an error, if all that was asked for is under way already. */
+  /** The entries to propose, in order. Empty without an error if all requested moves are already in progress. */
   readonly entries: MapEntry[]
-  /** Why nothing can be done, for a person. */
+  /** A human-readable reason why nothing can be done, or null. */
   readonly error: string | null
 }
 
 export interface MemberBalance {
   readonly id: string
   readonly index: number
-  /** Buckets of which it is master now. */
+  /** The number of buckets of which the member is master. */
   readonly masters: number
-  /** Buckets that it holds in sync, as master or replica. */
+  /** The number of buckets that the member holds in sync, as master or replica. */
   readonly copies: number
-  /** Buckets that it is being given. */
+  /** The number of buckets that are being copied to the member. */
   readonly syncing: number
 }
 
 /**
- * Entries that make a node master of these buckets: of each it gets a copy first, if it has none. Buckets that cannot
- * go there now (lost, their master down, or with no room for another copy) are left out; if that leaves none it is an
- * error.
+ * Returns the entries that make a node master of these buckets, and first give it a copy where it has none. Skips a
+ * bucket that is lost, whose master is down, or that has no room for another copy. Returns an error if no bucket is
+ * left to move.
  */
 export function planMove(map: ClusterMap, buckets: readonly number[], toId: string): MovePlan {
   const to = map.member(toId)
@@ -69,7 +69,7 @@ function orderMove(map: ClusterMap, orders: Orders, bucket: number, to: number):
   const coming = map.syncing[bucket]!
   const target = map.target[bucket]!
   if (map.master[bucket] === to) {
-    // It was about to go elsewhere.
+    // The node is already master, so cancel the pending handoff to another node.
     orders.add('untarget', target, bucket)
     return
   }
@@ -80,7 +80,7 @@ function orderMove(map: ClusterMap, orders: Orders, bucket: number, to: number):
   if (target !== to) orders.add('target', to, bucket)
 }
 
-/** How much each member has, by member index. */
+/** Counts the buckets of each member, in the order of the member indexes. */
 export function describeBalance(map: ClusterMap): MemberBalance[] {
   const masters = new Uint32Array(NO_NODE + 1)
   const copies = new Uint32Array(NO_NODE + 1)

@@ -12,12 +12,12 @@ import {COPIES_MAX, NO_NODE} from '../map/layout.ts'
 import {Survey} from './survey.ts'
 import type {Orders} from './orders.ts'
 
-/** Paths in one plan; the next plan finds the next ones. */
+/** The most paths that one plan orders. Later plans find the rest. */
 const PATHS_MAX = 8
 
 /**
- * Who should be master of a bucket instead of its present master: of the usable in-sync copies the one with the fewest
- * masters; `last` again while it has too few. NO_NODE if nobody can now.
+ * Chooses a bucket's next master: the usable in-sync replica with the fewest masters, or `last` again while that has
+ * too few. Returns NO_NODE if no replica can take over now.
  */
 export function successor(survey: Survey, bucket: number, last: number): number {
   const {map, usable, room, masters} = survey
@@ -32,7 +32,7 @@ export function successor(survey: Survey, bucket: number, last: number): number 
   return best
 }
 
-/** Leaving nodes' masters get a target, where one is in sync. */
+/** Orders a handoff for each bucket whose master is leaving and that has a usable in-sync replica. */
 export function relieveLeaving(survey: Survey, orders: Orders): void {
   if (!survey.hasLeavingMaster) return
   const {map} = survey
@@ -54,7 +54,7 @@ export function relieveLeaving(survey: Survey, orders: Orders): void {
 export function balanceMasters(survey: Survey, orders: Orders): void {
   if (isEven(survey)) return
   giveDirectly(survey, orders)
-  // While copies still move, direct ways may open that cost fewer handoffs.
+  // Use paths only after all copies have moved, because a new copy may allow a direct move with fewer handoffs.
   if (survey.copiesUnderWay === 0 && !orders.hasAny('assign')) givePaths(survey, orders)
 }
 
@@ -74,14 +74,17 @@ function giveDirectly(survey: Survey, orders: Orders): void {
   }
 }
 
-/** From above the permitted to below its upper end, or from above its lower end to below it. */
+/**
+ * True if the giver is above the ceiling and the taker below it, or the giver is above the floor and the taker below
+ * it.
+ */
 function mayGive(survey: Survey, from: number, to: number): boolean {
   const {masters, mastersFloor, mastersCeil} = survey
   if (masters[from]! > mastersCeil) return masters[to]! < mastersCeil
   return masters[from]! > mastersFloor && masters[to]! < mastersFloor
 }
 
-/** A giver keeps at least, and a taker gets at most, so many masters. */
+/** The fewest masters that a giver must keep, and the most that a taker may end up with. */
 interface Bounds {
   readonly giver: number
   readonly taker: number
@@ -94,7 +97,7 @@ function isEven({masters, mastersFloor, mastersCeil, nodes}: Survey): boolean {
 function givePaths(survey: Survey, orders: Orders): void {
   if (isEven(survey)) return
   const {mastersFloor: floor, mastersCeil: ceil} = survey
-  // The first are the long steps: from far too many to far too few. The others even out what is off by one.
+  // Try moves from far too many to far too few first. The other two kinds fix counts that are off by one.
   const kinds: readonly Bounds[] = [
     {giver: ceil, taker: floor},
     {giver: ceil, taker: ceil},
@@ -107,7 +110,7 @@ function givePaths(survey: Survey, orders: Orders): void {
   }
 }
 
-/** Orders what the shortest path carries; false if there is none. */
+/** Orders as many handoffs as the shortest path can carry. Returns false if there is no path. */
 function givePath(survey: Survey, orders: Orders, edges: Int32Array, bounds: Bounds): boolean {
   const path = findPath(survey, edges, bounds)
   if (path === null) return false
@@ -118,7 +121,7 @@ function givePath(survey: Survey, orders: Orders, edges: Int32Array, bounds: Bou
   return true
 }
 
-/** How many buckets each node (row) could give each other (column). */
+/** Returns a matrix of how many masters each node (row) could hand to each other node (column). */
 function countEdges(survey: Survey, orders: Orders): Int32Array {
   const size = survey.map.members.length
   const edges = new Int32Array(size * size)
@@ -135,8 +138,8 @@ function addEdges({map, wanted}: Survey, edges: Int32Array, bucket: number, coun
 }
 
 /**
- * The shortest way from one that may give, of these from the one with the most, to one that may take; null if there is
- * none.
+ * Returns the shortest path from a node that may give a master to one that may take it, or null if there is none.
+ * Givers with more masters are tried first.
  */
 function findPath(survey: Survey, edges: Int32Array, bounds: Bounds): number[] | null {
   const {masters, nodes, room} = survey
@@ -145,7 +148,7 @@ function findPath(survey: Survey, edges: Int32Array, bounds: Bounds): number[] |
     .filter((node) => masters[node]! > bounds.giver)
     .sort((a, b) => masters[b]! - masters[a]! || a - b)
   const cameFrom = new Map<number, number>(givers.map((node) => [node, NO_NODE]))
-  // What is added meanwhile is visited as well, in the order in which it came.
+  // A Map also iterates over keys that are added during the loop, in order, so it serves as the search's queue.
   for (const node of cameFrom.keys()) {
     if (masters[node]! < bounds.taker) return trace(cameFrom, node)
     for (const next of nodes) {
@@ -162,7 +165,10 @@ function trace(cameFrom: ReadonlyMap<number, number>, end: number): number[] {
   return path
 }
 
-/** Masters that can go along a path at once. No two steps of it want the same bucket: each begins at another master. */
+/**
+ * The number of masters that can move along a path at once. Steps never compete for a bucket, because each starts at a
+ * different master.
+ */
 function capacity(survey: Survey, edges: Int32Array, path: readonly number[]): number {
   let count = BUCKET_COUNT
   for (let i = 1; i < path.length; i++) {
@@ -172,7 +178,7 @@ function capacity(survey: Survey, edges: Int32Array, path: readonly number[]): n
   return count
 }
 
-/** Orders so many buckets from their master to a node that holds them. */
+/** Orders `count` handoffs from `from` to `to`, of buckets that `to` holds in sync. */
 function give(survey: Survey, orders: Orders, edges: Int32Array, from: number, to: number, count: number): void {
   const {map} = survey
   for (let bucket = 0; bucket < BUCKET_COUNT && count > 0; bucket++) {

@@ -19,42 +19,45 @@ export function noneHeld(): Float32Array {
   return new Float32Array(BUCKET_COUNT).fill(NOT_HELD)
 }
 
-/** What a node says about its memory. */
+/** A node's report about its memory. */
 export interface NodeMemory {
-  /** Of the cluster map that it had applied. */
+  /** The revision of the cluster map that the node had applied. */
   readonly revision: number
-  /** 0: none. */
+  /** The node's memory limit, or 0 if it has none. */
   readonly limitBytes: number
   readonly usedBytes: number
   /** False while `usedBytes` is about to change without any request: dropped copies are being freed. */
   readonly isSteady: boolean
-  /** Its policy is one of `allkeys-*`. */
+  /** True if the node's eviction policy is one of `allkeys-*`. */
   readonly isCache: boolean
-  /** It keeps its copies on disk. */
+  /** True if the node logs its copies to disk. */
   readonly hasLog: boolean
-  /** It has seen replicas missing for the whole wait. */
+  /** True if the node has seen replicas missing for longer than the cluster waits for an absent node. */
   readonly isOverdue: boolean
   /**
-   * Estimated bytes of each bucket of which it has a complete or an older copy; NOT_HELD for the others. Each node gets
-   * many reports a second, so it is no `Map`.
+   * The estimated size of each bucket of which the node has a complete or stale copy, and NOT_HELD for the others. A
+   * typed array is used instead of a `Map`, because each node gets many reports a second.
    */
   readonly held: Float32Array
-  /** Buckets whose snapshots it has abandoned lately. */
+  /** The buckets whose snapshots the node has recently abandoned. */
   readonly refused: ReadonlySet<number>
 }
 
-/** By member index. `silent`: the node's version sends no reports. Undefined: its first report has not come yet. */
+/**
+ * The reports by member index. `silent` means that the node's version sends none, and undefined that none has arrived
+ * yet.
+ */
 export type MemoryByMember = readonly (NodeMemory | 'silent' | undefined)[]
 
 export class MemoryBudget {
   /** Estimated bytes of each bucket. */
   readonly sizes = new Float64Array(BUCKET_COUNT)
-  /** By member index. Infinity: no limit. */
+  /** The memory limit by member index, or Infinity if the member has none. */
   readonly limitBytes = new Float64Array(NO_NODE + 1)
   readonly usedBytes = new Float64Array(NO_NODE + 1)
-  /** Every usable node has reported since the map last changed. */
+  /** True if every usable node has sent a steady report since the map last changed. */
   readonly isCurrent: boolean
-  /** The planner wanted to make a copy that did not fit. */
+  /** True if the planner wanted to make a copy that did not fit. */
   isDenied = false
   readonly #map: ClusterMap
   readonly #reports: readonly (NodeMemory | undefined)[]
@@ -88,7 +91,7 @@ export class MemoryBudget {
     return this.#heldBytes(index, bucket) === NOT_HELD ? this.sizes[bucket]! : 0
   }
 
-  /** Until the node is at this share of its limit; 0 if it is above. */
+  /** The bytes that the node can take before it reaches this share of its limit, or 0 if it is above that. */
   freeBytes(index: number, share = MEMORY_COPY_SHARE): number {
     return Math.max(0, share * this.limitBytes[index]! - this.usedBytes[index]!)
   }
@@ -120,8 +123,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Only a master weighs its buckets, so its word counts first. A bucket that only silent nodes have counts as an
-   * average one.
+   * Estimates each bucket's size. Only masters weigh their buckets, so the master's report is preferred. A bucket that
+   * is only on silent nodes gets the average size.
    */
   #estimateSizes(): void {
     const {inSync, weights} = this.#map

@@ -7,12 +7,15 @@ import {NO_NODE} from '../map/layout.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Zones} from './zones.ts'
 
-/** A node with heavy buckets keeps at least this part of an even share of the others: requests go where buckets are. */
+/**
+ * A node with heavy buckets keeps at least this fraction of an even share of ordinary buckets, so that it still gets
+ * requests.
+ */
 export const PLAN_SHARE_MIN = 1 / 4
-/** Halvings that find a level to less than one bucket. */
+/** Enough bisection steps to find the water level to within one bucket. */
 const BISECTIONS = 60
 
-/** What is needed of the survey. */
+/** The parts of `Survey` that `Burdens` uses. */
 interface Surveyed {
   readonly map: ClusterMap
   readonly usable: Uint8Array
@@ -29,12 +32,15 @@ export interface HeavyBucket {
 }
 
 export class Burdens {
-  /** Those that are served, the heaviest first. */
+  /** The heavy buckets that have a live master, heaviest first. */
   readonly buckets: readonly HeavyBucket[]
-  /** By member index: the weight of its heavy copies, and of those of which it is master. */
+  /**
+   * By member index, the total weight of the heavy buckets that the member holds (`copies`) or is master of
+   * (`masters`).
+   */
   readonly copies = new Float64Array(NO_NODE + 1)
   readonly masters = new Float64Array(NO_NODE + 1)
-  /** By bucket: the places of its copies that are too many, in the order in which they go. */
+  /** By bucket, the in-sync positions of its surplus copies, in the order in which they are dropped. */
   readonly victims = new Map<number, number[]>()
 
   constructor(survey: Surveyed) {
@@ -52,8 +58,8 @@ export class Burdens {
   }
 
   /**
-   * The node with the largest burden gives its copy up; of equal ones a replica, which costs no handoff. Zones and
-   * operators count as for any bucket.
+   * Chooses a heavy bucket's surplus copies. The node with the largest burden loses its copy, and on a tie a replica
+   * does, because it needs no handoff. Zones and operators' orders apply as for any bucket.
    */
   #shed(survey: Surveyed, {bucket, weight}: HeavyBucket): number[] {
     const {map, usable, zones} = survey
@@ -77,9 +83,9 @@ export class Burdens {
 }
 
 /**
- * Shares `total` buckets among nodes so that burden and buckets together are level (water-filling), but no node has
- * less than a part of the even share or more than `most` says. Returns for each node how many it gets fewer than the
- * node that gets most.
+ * Shares `total` buckets among the nodes so that burden plus buckets is level (water-filling). Each node gets at least
+ * PLAN_SHARE_MIN of an even share, and at most `most(index)`. Returns each node's handicap: how many fewer buckets it
+ * gets than the node that gets most.
  */
 export function handicaps(
   nodes: readonly number[],

@@ -14,19 +14,21 @@ import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 
-/** So long they stand while nothing is balanced: a node may be just about to join. */
+/** How long orders are kept while the cluster is not balancing, in case a node is about to join. */
 export const ORDERS_KEPT_MS = 5_000
 
 export class OperatorOrders {
-  /** By bucket: the index of the node that shall be its master; NO_NODE: the planner may decide. */
+  /**
+   * By bucket, the index of the node that an operator wants as its master. NO_NODE leaves the choice to the planner.
+   */
   readonly #homes = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
   #hasAny = false
-  /** Monotonic ms; null: not counted yet. */
+  /** When the orders expire, in monotonic ms. Null until the next tick starts the timer. */
   #keptUntil: number | null = null
 
   /**
-   * Somebody else than the planner proposes this; whether it holds does not matter: a bucket that is there already
-   * shall stay there.
+   * Records an entry that does not come from the planner. The order counts even if the map refuses the entry, because a
+   * bucket that is already on the wanted node must stay there.
    */
   note(entry: MapEntry, map: ClusterMap): void {
     if (entry.type === 'rebalance') this.#forget()
@@ -37,13 +39,15 @@ export class OperatorOrders {
     this.#keptUntil = null
   }
 
-  /** Time passes. `now`: monotonic ms. */
+  /** Expires the orders ORDERS_KEPT_MS after balancing has ended. `now` is in monotonic ms. */
   tick({isBalancing}: ClusterMap, now: number): void {
     if (isBalancing || this.#keptUntil === null) this.#keptUntil = now + ORDERS_KEPT_MS
     else if (now >= this.#keptUntil) this.#forget()
   }
 
-  /** What still counts, for the planner; null: nothing. */
+  /**
+   * Returns the wanted master of each bucket, without orders for unusable nodes. Returns null if there are no orders.
+   */
   standing(map: ClusterMap): Uint8Array | null {
     if (!this.#hasAny) return null
     const isVoid = Uint8Array.from({length: NO_NODE + 1}, (_, index) => Number(!map.isUsable(index)))

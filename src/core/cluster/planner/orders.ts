@@ -6,13 +6,13 @@ import type {MapEntry} from '../map/entry.ts'
 
 export type OrderType = 'untarget' | 'unassign' | 'assign' | 'target' | 'drop'
 
-/** In this order they are applied. */
+/** The order types, in the sequence in which their entries are applied. */
 const TYPES: readonly OrderType[] = ['untarget', 'unassign', 'assign', 'target', 'drop']
 
 export class Orders {
   readonly #map: ClusterMap
   readonly #isOrdered = new Uint8Array(BUCKET_COUNT)
-  /** By type, then by member index. */
+  /** The ordered buckets, by order type and then by member index. */
   readonly #buckets = new Map<OrderType, Map<number, number[]>>()
 
   constructor(map: ClusterMap) {
@@ -24,19 +24,19 @@ export class Orders {
   }
 
   /**
-   * A bucket that has its order gets no other kind in the same plan: what comes next depends on what becomes of the
-   * first.
+   * True if the bucket has an order or is reserved. It then gets no other order in this plan, because the next step
+   * depends on the outcome of the first.
    */
   has(bucket: number): boolean {
     return this.#isOrdered[bucket] === 1
   }
 
-  /** The bucket gets no order in this plan. */
+  /** Keeps the bucket from getting any order in this plan. */
   reserve(bucket: number): void {
     this.#isOrdered[bucket] = 1
   }
 
-  /** `index`: the node that the order is about; for `untarget` who was the target. */
+  /** Adds an order about member `index`. For `untarget`, that is the target whose handoff is cancelled. */
   add(type: OrderType, index: number, bucket: number): void {
     this.#isOrdered[bucket] = 1
     const byIndex = this.#buckets.get(type) ?? new Map<number, number[]>()

@@ -41,24 +41,24 @@ import type {MapEntry} from '../map/entry.ts'
 export {describeBalance, planMove} from './manual-moves.ts'
 
 export interface PlanOptions {
-  /** Buckets with a copy or a master on the way to one node at once, at most. */
+  /** The most buckets that may be being copied or handed over to one node at the same time. */
   readonly moving: number
   /**
-   * Who shall be master of a bucket because an operator wants it, by member index; NO_NODE: whoever suits the balance.
-   * Null: nothing is wanted.
+   * By bucket, the member index of the master that an operator wants, or NO_NODE to let the planner choose. Null if
+   * there are no such orders.
    */
   readonly homes?: Uint8Array | null
-  /** Who still has some past of a bucket, and so can have a copy for little; null: nobody. */
+  /** The stale copies of restarted members, which can catch up cheaply. Null if there are none. */
   readonly formers?: Formers | null
-  /** Buckets whose copy for a node that is down is not to be taken back yet. */
+  /** The buckets whose copy on a down node must not be cancelled yet. */
   readonly awaited?: ReadonlySet<number>
-  /** It is spent by the plan. Null: no node has a memory limit. */
+  /** The memory budget, from which planning deducts each new copy. Null if no node has a memory limit. */
   readonly memory?: MemoryBudget | null
 }
 
 /**
- * The next entries towards the goal; none when it is reached, or while all that can be done is under way. In the moment
- * when nothing is left to do and the map is still balancing: the one entry `balanced`.
+ * Returns the next entries toward the goal. The list is empty if the goal is reached, or if all possible work is in
+ * progress. If nothing is left to do and the map is still balancing, it returns the single entry `balanced`.
  */
 export function plan(map: ClusterMap, options: PlanOptions): MapEntry[] {
   const {survey, orders, returns, shortage} = draft(map, options)
@@ -68,7 +68,7 @@ export function plan(map: ClusterMap, options: PlanOptions): MapEntry[] {
     ...releaseLeaving(map, shortage?.buckets ?? []),
     ...removals(survey),
   ]
-  // What did not fit may fit when the nodes have reported again.
+  // A copy that did not fit may fit once the nodes have sent current memory reports.
   const isOpen = survey.memory !== null && survey.memory.isDenied && !survey.memory.isCurrent
   if (entries.length > 0 || survey.underWay > 0 || isOpen || !map.isBalancing || hasAbsences(map)) return entries
   return [{type: 'balanced', revision: map.revision}]
@@ -101,7 +101,7 @@ function draft(map: ClusterMap, options: PlanOptions): Draft {
   return {survey, orders, returns, shortage: stretchMemory(survey, orders)}
 }
 
-/** In the order of their importance: the first ones take the room that a node has for what is under way. */
+/** Runs the passes in order of importance, because earlier passes use up each node's limit of concurrent moves. */
 function giveOrders(survey: Survey, orders: Orders): void {
   shedExtra(survey, orders)
   survey.setGoals()
@@ -117,7 +117,7 @@ function giveOrders(survey: Survey, orders: Orders): void {
   balanceMasters(survey, orders)
 }
 
-/** Those who are leaving and hold nothing any more. Somebody stays. */
+/** Returns `removed` entries for the leaving members that hold no copies. The last member is never removed. */
 function removals(survey: Survey): MapEntry[] {
   const members = survey.map.members.filter((member) => member !== null)
   const done = members.filter(({isLeaving, index}) => isLeaving && survey.held[index] === 0)

@@ -8,8 +8,8 @@ import type {Orders} from './orders.ts'
 import type {Survey} from './survey.ts'
 
 /**
- * The node that had the bucket and has too few copies, for one in place of that of `from`; NO_NODE: nobody. `hasRoom`:
- * it can take it now.
+ * Returns a node that has a stale copy of the bucket and too few copies, and that may replace the copy on `from`.
+ * Returns NO_NODE if there is none. With `hasRoom`, the node must also be able to start the copy now.
  */
 export function returner(survey: Survey, bucket: number, from = NO_NODE, hasRoom = false): number {
   const {formers, map, zones, usable, surplus, room} = survey
@@ -24,8 +24,8 @@ export function returner(survey: Survey, bucket: number, from = NO_NODE, hasRoom
 }
 
 /**
- * Calls `balance` while nodes that had buckets of which something is under way take nothing else: these may come back
- * to them when that has ended. Something is under way then, so the planner is asked again.
+ * Runs `balance` without giving anything to returned nodes whose former buckets are being moved, since those buckets
+ * may come back to them afterwards. The planner runs again when those moves end.
  */
 export function keepingRoom(survey: Survey, orders: Orders, balance: () => void): void {
   const {room} = survey

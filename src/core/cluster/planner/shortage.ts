@@ -23,13 +23,15 @@ import type {Survey} from './survey.ts'
 /** Copies that stay missing because no node has room for them. */
 export interface Shortage {
   readonly buckets: readonly number[]
-  /** Of all missing copies, estimated. */
+  /** The estimated total size of the missing copies. */
   readonly bytes: number
   /** Member indexes of leaving nodes that are masters of buckets which no other node has or can take. */
   readonly stranded: readonly number[]
 }
 
-/** Last copies get the room before any replica does. */
+/**
+ * Orders copies of the buckets that are only on leaving nodes, so that they get free memory before any replica does.
+ */
 export function placeLastCopies(survey: Survey, orders: Orders): void {
   if (!survey.memory || !survey.hasLeavingMaster) return
   const {hasMemory} = survey
@@ -38,7 +40,10 @@ export function placeLastCopies(survey: Survey, orders: Orders): void {
   survey.hasMemory = hasMemory
 }
 
-/** Steps 1 and 2, after all ordinary orders. Returns what is still missing if nothing more can be done, else null. */
+/**
+ * Runs steps 1 and 2 of the file header, after all ordinary orders. Returns the missing copies if nothing more can be
+ * done, and null otherwise.
+ */
 export function stretchMemory(survey: Survey, orders: Orders): Shortage | null {
   const {memory, usableCopies, wanted, nodes} = survey
   if (!memory?.isDenied || !memory.isCurrent || survey.copiesUnderWay > 0 || orders.hasAny('assign')) return null
@@ -57,7 +62,7 @@ export function stretchMemory(survey: Survey, orders: Orders): Shortage | null {
     placeMissing(survey, orders)
     if (orders.hasAny('assign')) return null
   }
-  // A node that is busy with handovers could not be asked.
+  // Report no shortage yet: a node that is busy with handoffs was not considered for the copies.
   if (survey.underWay > 0 || orders.hasAny('target')) return null
   const masters = lacking.filter((bucket) => usableCopies[bucket] === 0).map((bucket) => survey.map.master[bucket]!)
   return {buckets: lacking, bytes, stranded: [...new Set(masters)]}
@@ -70,8 +75,9 @@ function placeMissing(survey: Survey, orders: Orders): void {
 }
 
 /**
- * Step 3. The map refuses a `drop` that leaves too few copies, so these are `out-of-sync` entries in the name of the
- * master. Nodes of all versions know them, and they are void once the bucket has another master.
+ * Runs step 3 of the file header: removes the replicas of leaving nodes. The map refuses a `drop` that leaves too few
+ * copies, so this uses `out-of-sync` entries in the master's name. All versions know that entry, and it has no effect
+ * once the bucket has another master.
  */
 export function releaseLeaving(map: ClusterMap, buckets: readonly number[]): MapEntry[] {
   const isUsable = map.members.map((_, index) => map.isUsable(index))

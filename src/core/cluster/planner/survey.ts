@@ -14,12 +14,14 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Formers} from './former-copies.ts'
 import type {MemoryBudget} from './memory-budget.ts'
 
-/** Member indexes are bytes, and NO_NODE is one of them: it may be used like the others, and is nobody. */
+/**
+ * The length of arrays by member index. It covers every byte value, so NO_NODE can be used as an index without a check.
+ */
 const MEMBER_INDEXES = 256
 /** Buckets are visited in runs: long enough to keep ranges whole, short enough to have many masters send at once. */
 const RUN_BUCKETS = 64
 const RUNS = BUCKET_COUNT / RUN_BUCKETS
-/** Odd, so that runs far apart follow each other and each has its turn. */
+/** The step from one visited run to the next. It is large to spread the runs, and odd so that each is visited once. */
 const RUN_STRIDE = 89
 /** Buckets in the order in which they are visited. */
 const VISITS = Uint16Array.from({length: BUCKET_COUNT}, (_, i) => {
@@ -30,61 +32,61 @@ const VISITS = Uint16Array.from({length: BUCKET_COUNT}, (_, i) => {
 export class Survey {
   readonly map: ClusterMap
   readonly usable = new Uint8Array(MEMBER_INDEXES)
-  /** Those that live and are to hold nothing: they are leaving, or only vote. */
+  /** 1 for each live member that must hold no buckets, for example because it is leaving or only votes. */
   readonly isLeaving = new Uint8Array(MEMBER_INDEXES)
-  /** The usable ones, ascending. */
+  /** The indexes of the usable members, in ascending order. */
   readonly nodes: number[] = []
   /** Copies that a bucket should have. */
   readonly wanted: number
-  /** Null: the copies of a bucket lie in different zones whatever is done, or cannot. */
+  /** Null if zones do not constrain the placement, because copies are always in different zones or never can be. */
   readonly zones: Zones | null
   readonly burdens: Burdens
-  /** 1: heavy-buckets.ts places the bucket. */
+  /** 1 for each heavy bucket, which heavy-buckets.ts places. */
   readonly isHeavy = new Uint8Array(BUCKET_COUNT)
-  /** Copies that each node shall have, or one more. */
+  /** Each node's target number of copies, rounded down. */
   readonly floor = new Int32Array(MEMBER_INDEXES)
-  /** 1: its pool's copies cannot be shared evenly, so one more is right, too. */
+  /** 1 if the node may have one copy more than `floor`, because its pool's copies do not divide evenly. */
   readonly isOneMoreRight = new Uint8Array(MEMBER_INDEXES)
-  /** Copies of each node when all that is ordered has happened. */
+  /** The number of copies that each node will have once all orders are carried out. */
   readonly load = new Int32Array(MEMBER_INDEXES)
-  /** Buckets of which each node will be master, and as many more as it shall have fewer for its heavy ones. */
+  /** The number of buckets of which each node will be master, plus its handicap for heavy buckets (node-weights.ts). */
   readonly masters = new Int32Array(MEMBER_INDEXES)
-  /** Copies of each node now, under way included, whatever its state. */
+  /** The number of copies that each member has now, including those in progress, whether or not it is usable. */
   readonly held = new Int32Array(MEMBER_INDEXES)
-  /** Buckets that may still be ordered to each node. */
+  /** How many more copies or handoffs may be ordered to each node. */
   readonly room = new Int32Array(MEMBER_INDEXES)
-  /** Copies above (or, negative, below) what each node shall have; valid after `setGoals`. */
+  /** Each node's copies minus its target, so a deficit is negative. Valid after `setGoals`. */
   readonly surplus = new Int32Array(MEMBER_INDEXES)
   /** In-sync copies of each bucket on usable nodes, and on leaving ones. */
   readonly usableCopies = new Uint8Array(BUCKET_COUNT)
   readonly leavingCopies = new Uint8Array(BUCKET_COUNT)
-  /** 1: its master lives. The others wait for theirs, or are lost; nothing can be done for them here. */
+  /** 1 if the bucket's master is up. The planner can do nothing for the other buckets, which are waiting or lost. */
   readonly isServed = new Uint8Array(BUCKET_COUNT)
-  /** The last bucket whose master was told to give it away, and to whom. */
+  /** The last bucket that `giveAway` (copies.ts) ordered a handoff for, and that handoff's target. */
   givenBucket = -1
   givenTo = NO_NODE
-  /** Buckets with a copy or a master under way. */
+  /** The number of buckets with a copy or handoff in progress. */
   underWay = 0
   copiesUnderWay = 0
-  /** What occurs in the map at all: most of the time nothing, and then nobody has to look for it. */
+  /** These flags show which rare cases occur in the map, so that the passes for the others can be skipped. */
   hasUseless = false
   hasExtra = false
   hasLack = false
   hasLeavingMaster = false
-  /** Null: no node has a memory limit. */
+  /** Null if no node has a memory limit. */
   memory: MemoryBudget | null = null
-  /** 1: a copy of the bucket was wanted on a node that had no memory for it. */
+  /** 1 if a copy of the bucket was wanted on a node that had no memory for it. */
   readonly isDenied = new Uint8Array(BUCKET_COUNT)
   #copiesGoal = 0
   #served = 0
-  /** What `masters` has beside buckets, of all nodes. */
+  /** The sum of the handicaps that are included in `masters`. */
   #mastersHandicap = 0
   #pools: readonly Pool[] = []
 
   readonly #homes: Uint8Array | null
   readonly formers: Formers | null
 
-  /** `moving`: buckets that may be under way to one node at once; `homes`, `formers`: see `PlanOptions`. */
+  /** For `moving`, `homes` and `formers`, see `PlanOptions`. */
   constructor(map: ClusterMap, moving: number, homes: Uint8Array | null = null, formers: Formers | null = null) {
     this.map = map
     this.#homes = homes
@@ -114,17 +116,20 @@ export class Survey {
     return Math.floor(a / RUN_BUCKETS) === Math.floor(b / RUN_BUCKETS)
   }
 
-  /** True for the first bucket of a run: a choice that was kept for the sake of whole ranges is made again. */
+  /**
+   * True if visit `i` starts a run. Passes then choose a node again, instead of keeping the last one for a contiguous
+   * range.
+   */
   static isRunStart(i: number): boolean {
     return i % RUN_BUCKETS === 0
   }
 
-  /** Above what it shall have for sure. */
+  /** True if the node has more copies than even its rounded-up target. */
   hasTooMany(index: number): boolean {
     return this.over(index) > this.isOneMoreRight[index]!
   }
 
-  /** Copies above the smaller of the numbers that it may have. */
+  /** The number of copies that the node has above its rounded-down target. */
   over(index: number): number {
     return this.load[index]! - this.floor[index]!
   }
@@ -137,36 +142,40 @@ export class Survey {
     return Math.ceil((this.#served + this.#mastersHandicap) / this.nodes.length)
   }
 
-  /** Who will be master when all that is ordered has happened. */
+  /** The node that will be the bucket's master once all orders are carried out. */
   futureMaster(bucket: number): number {
     const target = this.map.target[bucket]!
     return this.usable[target] === 1 ? target : this.map.master[bucket]!
   }
 
-  /** True if the bucket is just as it should be and nothing is under way: only such buckets are moved for balance. */
+  /**
+   * True if the bucket has exactly the wanted copies and no move in progress. Only such buckets are moved for balance.
+   */
   isSettled(bucket: number): boolean {
     const {map} = this
     if (this.isServed[bucket] === 0 || map.syncing[bucket] !== NO_NODE || map.target[bucket] !== NO_NODE) return false
     return this.usableCopies[bucket] === this.wanted && map.copyCount(bucket) === this.wanted
   }
 
-  /** Who shall be its master because an operator wants it; NO_NODE: nobody asked. */
+  /** The node that an operator wants as the bucket's master, or NO_NODE if there is no such order. */
   homeOf(bucket: number): number {
     return this.#homes?.[bucket] ?? NO_NODE
   }
 
-  /** True if a copy of it may move for balance. One that an operator's order is still to bring home is left to that. */
+  /**
+   * True if a copy of the bucket may move for balance: it is settled, and no operator's order for it is outstanding.
+   */
   isFree(bucket: number): boolean {
     const home = this.homeOf(bucket)
     return this.isSettled(bucket) && (home === NO_NODE || home === this.map.master[bucket])
   }
 
-  /** True if a copy of it may move to even out numbers of buckets. */
+  /** True if a copy of the bucket may move to even out the nodes' copy counts. */
   mayMoveCopy(bucket: number): boolean {
     return this.isHeavy[bucket] === 0 && this.isFree(bucket)
   }
 
-  /** True if it may get another master for that. */
+  /** True if the bucket may get another master to even out the nodes' master counts. */
   mayMoveMaster(bucket: number): boolean {
     return this.isHeavy[bucket] === 0 && this.homeOf(bucket) === NO_NODE && this.isSettled(bucket)
   }
@@ -193,9 +202,8 @@ export class Survey {
   }
 
   /**
-   * Decides how many copies each node shall have: floor or ceil of the mean, and ceil for those that have the most, so
-   * that as few as possible move. The one choice that is left when loads are within one of each other is the one that
-   * moves nothing.
+   * Sets each node's target number of copies: the mean, rounded down or up. The nodes with the most copies get the
+   * higher target, so that as few as possible move. If all loads are within one of each other, nothing moves.
    */
   setGoals(): void {
     for (const {nodes, copies} of this.#pools) {
@@ -206,8 +214,8 @@ export class Survey {
   }
 
   /**
-   * True if the node has the memory for a copy of the bucket. Ask this last: a no counts as a shortage. shortage.ts
-   * replaces the rule for its passes.
+   * True if the node has the memory for a copy of the bucket. Check this last, because a false result is recorded as a
+   * shortage. shortage.ts replaces this function for its passes.
    */
   hasMemory = (index: number, bucket: number): boolean => {
     if (!this.memory || this.memory.fits(index, bucket)) return true
@@ -224,14 +232,14 @@ export class Survey {
     this.room[index]!--
   }
 
-  /** Counts a mastership that is being ordered. */
+  /** Counts a handoff that is being ordered. */
   moveMaster(from: number, to: number): void {
     this.masters[from]!--
     this.masters[to]!++
     this.room[to]!--
   }
 
-  /** One pass over the whole map, for each look at it: plain loops over local arrays. */
+  /** Counts all buckets in one pass. This runs for every plan, so it uses plain loops over local arrays. */
   #countBuckets(): void {
     const {map, usable, isLeaving, held, load, usableCopies, leavingCopies, masters, wanted} = this
     const {master, inSync, syncing, target} = map
@@ -280,7 +288,7 @@ export class Survey {
   }
 }
 
-/** Whether a survey would count anything as `underWay`, at a small share of its cost. */
+/** True if a survey would count any bucket as `underWay`. This is much cheaper than a survey. */
 export function hasMoves(map: ClusterMap): boolean {
   const {master, syncing, target} = map
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {

@@ -13,54 +13,57 @@ import type {Effects} from '../../storage/changes/effects.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Weight} from '../map/weights.ts'
 
-/** A bucket is heavy from this size on ... */
+/** The minimum size of a heavy bucket. */
 const HEAVY_BUCKET_BYTES_MIN = 64 * 1024 * 1024
-/** ... if it also has so many times the bytes of its master's median bucket. */
+/** A heavy bucket must also be this many times as large as its master's median bucket. */
 const HEAVY_BUCKET_FACTOR = 16
 /** Keys that a master weighs in one tick of the cluster. */
 const WEIGH_KEYS_PER_TICK = 500
-/** Pause between two rounds over its buckets: longer with many keys, whose weighing takes time from clients. */
+/**
+ * The pause between two rounds over the buckets. It grows with the number of keys, because weighing takes time from
+ * clients.
+ */
 const WEIGH_PAUSE_MS = 1_000
 const WEIGH_PAUSE_MS_PER_KEY = 0.2
 const WEIGH_PAUSE_MS_MAX = 60_000
-/** A heavy bucket that has shrunk keeps its weight for so long. */
+/** A heavy bucket that has shrunk keeps its weight for this long. */
 export const WEIGHT_FALL_MS = 60_000
 const RISE = 1.25
 const FALL = 0.5
 /**
- * An empty bucket has its share of the requests and of the data to come: it counts for this part of the lightest heavy
- * one.
+ * An ordinary bucket counts as at least this fraction of the minimum heavy size, because even an empty one gets its
+ * share of requests and future data.
  */
 const USUAL_SHARE_MIN = 1 / 1024
 
 export interface WeigherContext {
   readonly effects: Effects
   readonly selfId: string
-  /** The epoch in which this node is master of each bucket; 0 = it is not. */
+  /** The epoch in which this node is master of each bucket, or 0 if it is not the master. */
   readonly masterEpoch: Uint32Array
   map(): ClusterMap
   propose(entry: MapEntry): void
 }
 
 export class Weigher {
-  /** No smaller bucket is heavy. Simulated clusters, which hold little, lower it. */
+  /** The minimum size of a heavy bucket. Simulated clusters, which hold little data, lower it. */
   heavyBytesMin = HEAVY_BUCKET_BYTES_MIN
-  /** Some node has a memory limit, so the sizes of light buckets matter too. */
+  /** True if some node has a memory limit, so that the sizes of ordinary buckets matter too. */
   weighsAll = false
   readonly #c: WeigherContext
   #sizes: BucketSizes | null = null
-  /** The bucket whose turn it is, and those that this round has weighed. */
+  /** `#next` is the bucket that is being weighed, and `#weighed` lists those that this round has finished. */
   #next = 0
   #weighed: number[] = []
   #pausedUntil = Number.NEGATIVE_INFINITY
-  /** Since when each bucket has weighed much less than the map says. */
+  /** Since when each bucket has been much smaller than its weight in the cluster map. */
   #lowSince = new Map<number, number>()
 
   constructor(context: WeigherContext) {
     this.#c = context
   }
 
-  /** `now`: monotonic ms. */
+  /** Weighs some keys, and proposes changed weights at the end of a round. `now` is in monotonic ms. */
   tick(now: number): void {
     if (now < this.#pausedUntil || !this.#isNeeded()) return
     const sizes = (this.#sizes ??= new BucketSizes(this.#c.effects))
@@ -90,7 +93,7 @@ export class Weigher {
     return this.weighsAll || weights.size > 0 || this.#c.effects.keyspace.memory.usedBytes >= this.heavyBytesMin
   }
 
-  /** What the map should be told after this round. A proposal that is lost is made again after the next one. */
+  /** Returns the weights to propose after this round. A lost proposal is repeated after the next round. */
   #changes(sizes: Float64Array, now: number): Weight[] {
     const {weights, isBalancing} = this.#c.map()
     const lowBefore = this.#lowSince
@@ -107,17 +110,18 @@ export class Weigher {
       if (isBalancing) return []
       const hasFallen = now - (this.#lowSince.get(bucket) ?? now) >= WEIGHT_FALL_MS
       if (hasFallen || found.bytes > RISE * agreed.bytes) return [found]
-      // While a bucket waits for its data, as before a restore, the others are empty too and their mean says nothing.
+      // While a heavy bucket waits for its data, as before a restore, the others are empty too and their mean is
+      // meaningless.
       if (this.#lowSince.has(bucket)) return []
       const drift = usualBytes / agreed.usualBytes
       return drift > RISE || drift < FALL ? [{...agreed, usualBytes}] : []
     })
   }
 
-  /** From which size on a bucket is heavy among these, and the mean of the others. */
+  /** Returns the size from which a weighed bucket is heavy, and the mean size of the buckets below it. */
   #scale(sizes: Float64Array): {heavyBytes: number; usualBytes: number} {
     const weighed = this.#weighed
-    // A median below these would change nothing, and they are few: not all buckets are sorted.
+    // Sort only the few large buckets. A median below them could not raise the threshold above its minimum.
     const larger = weighed.filter((bucket) => HEAVY_BUCKET_FACTOR * sizes[bucket]! > this.heavyBytesMin)
     const median = larger.map((bucket) => sizes[bucket]!).sort((a, b) => b - a)[weighed.length >> 1] ?? 0
     const heavyBytes = Math.max(this.heavyBytesMin, HEAVY_BUCKET_FACTOR * median)

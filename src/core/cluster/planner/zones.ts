@@ -16,10 +16,10 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 
 const MEMBER_INDEXES = 256
 
-/** Nodes that shall have as many copies as each other, or one more. */
+/** A group of nodes whose copy counts should differ by at most one. */
 export interface Pool {
   readonly nodes: readonly number[]
-  /** Of all of them. */
+  /** The total number of copies that the pool's nodes share. */
   readonly copies: number
 }
 
@@ -28,11 +28,11 @@ export class Zones {
   readonly #usable: Uint8Array
   /** Usable nodes of each zone. */
   readonly #nodes: readonly (readonly number[])[]
-  /** By member index: the number of its zone. */
+  /** The zone number of each member, by member index. */
   readonly #zoneOf = new Uint8Array(MEMBER_INDEXES)
-  /** By zone: copies of the bucket that was looked at last. */
+  /** By zone, the number of copies of the bucket that was last passed to `look`. */
   readonly #copies = new Uint8Array(MEMBER_INDEXES)
-  /** Zones that have any. */
+  /** The number of zones that have a copy of that bucket. */
   #used = 0
   #counted = 0
 
@@ -45,7 +45,10 @@ export class Zones {
     })
   }
 
-  /** Null if copies cannot but lie as they should: there is one of each bucket, one zone, or one node in each zone. */
+  /**
+   * Returns null if zones cannot affect the placement: buckets have one copy, there is one zone, or each zone has one
+   * node.
+   */
   static of(map: ClusterMap, nodes: readonly number[], usable: Uint8Array, wanted: number): Zones | null {
     const byName = new Map<string, number[]>()
     for (const index of nodes) {
@@ -59,8 +62,8 @@ export class Zones {
   }
 
   /**
-   * Looks at the copies of a bucket, those under way included. `but`: the index of one that does not count; `gone`:
-   * bits of places that do not.
+   * Counts a bucket's copies by zone, including one in progress, for the queries below. It skips the member `but`, and
+   * the in-sync positions in the bit mask `gone`.
    */
   look(bucket: number, but: number, gone = 0): void {
     const {inSync, syncing} = this.#map
@@ -80,30 +83,30 @@ export class Zones {
     if (this.#copies[this.#zoneOf[index]!]!++ === 0) this.#used++
   }
 
-  /** Of the bucket that was looked at: some copies share a zone. */
+  /** True if some copies of the bucket last passed to `look` share a zone. */
   get isAnyShared(): boolean {
     return this.#used < this.#counted
   }
 
-  /** ... and need not: there is a zone without one. */
+  /** True if some of that bucket's copies share a zone although another zone has none. */
   get isTooClose(): boolean {
     return this.isAnyShared && this.#used < this.#nodes.length
   }
 
-  /** ... and one that this node has is among them. */
+  /** True if this node's zone has more than one copy of the bucket last passed to `look`. */
   isShared(index: number): boolean {
     return this.#copies[this.#zoneOf[index]!]! > 1
   }
 
-  /** ... and one more may go to this node. */
+  /** True if this node may get a copy of that bucket: its zone has none, or every zone has one. */
   mayTake(index: number): boolean {
     return this.#copies[this.#zoneOf[index]!] === 0 || this.#used === this.#nodes.length
   }
 
   /**
-   * Who shares how many copies. Evenly over all nodes, but a zone has no more than one of each bucket (`served`) while
-   * there are zones enough for all copies, and no fewer if there are not: those that would be beyond that have just so
-   * many, and the others share the rest.
+   * Divides the copies among pools of nodes, as evenly as the zones allow. With enough zones for all copies, a zone has
+   * at most one copy of each of the `served` buckets. With fewer zones, it has at least one. A zone that would cross
+   * that bound becomes its own pool with exactly `served` copies, and the other nodes share the rest.
    */
   pools(copies: number, served: number, wanted: number): Pool[] {
     const isCapped = this.#nodes.length >= wanted
