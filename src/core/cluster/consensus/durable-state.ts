@@ -5,10 +5,10 @@
 import {assert} from '../../../base/assert.ts'
 import type {RaftState, RaftWrite} from './types.ts'
 
-/** A node that joins: it waits to be told of the cluster. */
+/** The state of a joining node, which waits for a leader to send it the log. */
 export const EMPTY_STATE: RaftState = {term: 0, vote: null, snapshot: null, entries: []}
 
-/** A cluster of the one voter `id`. The host makes it durable before it starts Raft with it. */
+/** The state of a new cluster whose only voter is `id`. The host must make it durable before it starts Raft. */
 export function bootstrapState(id: string): RaftState {
   const data = JSON.stringify({voters: [id], learners: []})
   return {term: 1, vote: null, snapshot: null, entries: [{index: 1, term: 1, kind: 'config', data}]}

@@ -11,7 +11,7 @@ import {crc16} from '../../../base/crc16.ts'
 import {Prng} from '../../../base/prng.ts'
 import type {RaftOptions} from './types.ts'
 
-/** Long enough for a pre-vote to reach the next voter. */
+/** The length of one voter's turn to campaign. It is long enough for a pre-vote to reach the next voter. */
 const TURN_MS = 50
 
 interface Turns {
@@ -35,12 +35,13 @@ export class ElectionTimer {
     this.#prng = new Prng(seed ^ crc16(bytes, 0, bytes.length))
     this.#timeoutMs = electionTimeoutMs
     this.#ago = ago
-    // The process before this one may have answered a leader a moment ago, and what it promised then still binds.
+    // Start as if a leader was just heard. The previous process may have answered one a moment ago, and its promise not
+    // to vote for others still holds.
     this.#heardAt = now
     this.restart(now)
   }
 
-  /** Draws the next timeout. */
+  /** Restarts the timer with a new random timeout. */
   restart(now: number): void {
     this.#waitsSince = now
     this.#waitMs = this.#timeoutMs + this.#prng.below(Math.ceil(this.#timeoutMs))
@@ -56,17 +57,19 @@ export class ElectionTimer {
     this.endTurns()
   }
 
-  /** Within the least timeout of a leader's word no other is elected (4.2.3). */
+  /**
+   * True if a leader was heard within the minimum election timeout. This node then votes for no other (Ongaro, 4.2.3).
+   */
   isLoyal(now: number): boolean {
     return this.#heardAt > this.#ago(this.#timeoutMs, now)
   }
 
-  /** This node is number `place`, from 0, of `count` voters. The turns last for one timeout. */
+  /** Starts campaigning in turns for one timeout. `place` is this node's position, from 0, among `count` voters. */
   beginTurns(place: number, count: number, now: number): void {
     this.#turns = {since: now, place, count}
   }
 
-  /** An election is under way, and another candidate would split its votes. */
+  /** Stops campaigning in turns, because a leader is known or another candidate would split an election's votes. */
   endTurns(): void {
     this.#turns = null
   }

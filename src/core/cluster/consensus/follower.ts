@@ -6,7 +6,7 @@ import type {RaftLog} from './log.ts'
 import type {Output} from './output.ts'
 import type {AppendMessage, RaftMessage, SnapshotMessage} from './types.ts'
 
-/** Takes over entries that fit our log; `term` is ours and the leader's. */
+/** Appends the leader's entries if they match our log, and replies. The message's term must equal ours. */
 export function answerAppend(log: RaftLog, output: Output, from: string, message: AppendMessage): void {
   const {term, round, prevIndex, prevTerm, commit, entries} = message
   const reply = {type: 'appendReply', term, round, hintIndex: 0, hintTerm: 0} as const
@@ -25,12 +25,12 @@ export function answerAppend(log: RaftLog, output: Output, from: string, message
   if (truncatedFrom !== null) output.forgetFrom(truncatedFrom)
   // Beyond the match our log may hold entries that this leader will replace.
   log.commitTo(Math.min(commit, match))
-  // A heartbeat does not wait for a slow disk: it is answered with what is durable by now.
+  // Answer a heartbeat at once with the index that is durable so far, so that a slow disk does not delay it.
   if (hasChanged) output.send(from, {...reply, ok: true, index: match}, 'step')
   else output.send(from, {...reply, ok: true, index: Math.min(match, output.durableIndex)}, 'term')
 }
 
-/** Replaces the log by the leader's snapshot, unless our log holds all that it stands for. */
+/** Replaces the log with the leader's snapshot, unless our log already has every entry that the snapshot covers. */
 export function answerSnapshot(log: RaftLog, output: Output, from: string, message: SnapshotMessage): void {
   const {term, round, snapshot} = message
   const {index} = snapshot
@@ -44,9 +44,9 @@ export function answerSnapshot(log: RaftLog, output: Output, from: string, messa
 }
 
 /**
- * Who speaks in an older term learns ours: a leader steps down, a candidate catches up. Without this a node that was
- * cut off with a higher term could never come back, for it obeys no leader and nobody heeds its pre-votes. Answers of
- * the past mean nothing.
+ * Answers a request from an older term with our term, so that a leader steps down and a candidate catches up. Otherwise
+ * a node that was cut off with a higher term could never rejoin: it follows no leader, and its pre-votes are ignored.
+ * Replies from older terms are dropped.
  */
 export function answerStale(term: number, output: Output, from: string, message: RaftMessage): void {
   if (message.type === 'append' || message.type === 'snapshot') {

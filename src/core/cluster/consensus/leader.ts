@@ -21,7 +21,7 @@ import type {
 
 /** A leader sends entries again when this many heartbeats passed without their answer. */
 export const RAFT_RESEND_HEARTBEATS = 3
-/** The same for a snapshot, which takes longer to send and to write. */
+/** A leader resends a snapshot after this many heartbeats. It takes longer than entries to send and to write. */
 export const RAFT_SNAPSHOT_RESEND_HEARTBEATS = 20
 
 type Timing = Pick<RaftOptions, 'id' | 'electionTimeoutMs' | 'heartbeatMs' | 'ago'>
@@ -37,7 +37,7 @@ export class Leader {
   #heartbeatAt: number
   #transfer: {readonly to: string; readonly until: number} | null = null
 
-  /** Takes office at `now`, with the no-op at the end of the log. */
+  /** Starts leading at `now`. The term's no-op entry must already be at the end of the log. */
   constructor(options: Timing, term: number, log: RaftLog, output: Post, now: number) {
     this.#options = options
     this.#term = term
@@ -55,12 +55,12 @@ export class Leader {
     return this.#transfer !== null
   }
 
-  /** When a peer was last heard of, or the start of our knowing it; undefined for who is no peer. */
+  /** When the peer last answered, or when it was added if it never has. Undefined if the node is not a peer. */
   heardAt(peer: string): number | undefined {
     return this.#peers.get(peer)?.heardAt
   }
 
-  /** A leader alone needs no answers: each look at the clock is a round of its own. */
+  /** If this node is the only voter, completes a round at `now`, since it needs no answers. */
   touch(now: number): void {
     const {voters} = this.#log.config
     if (voters.length !== 1 || voters[0] !== this.#options.id) return
@@ -69,7 +69,8 @@ export class Leader {
   }
 
   /**
-   * Heartbeats and the end of a transfer that did not come about. False if no majority was heard within the timeout.
+   * Sends heartbeats and cancels an overdue leadership transfer. Returns false if no majority was heard within the
+   * election timeout.
    */
   tick(now: number): boolean {
     if (this.#transfer !== null && now >= this.#transfer.until) this.#transfer = null
@@ -83,7 +84,7 @@ export class Leader {
     return true
   }
 
-  /** A round to every peer, whether there is news or not. */
+  /** Starts a round and sends it to every peer, even those for which there is nothing new. */
   broadcast(now: number): void {
     this.#heartbeatAt = now
     this.#rounds.begin(now)
@@ -92,14 +93,14 @@ export class Leader {
     this.#urgeTransfer()
   }
 
-  /** New entries or a new commit index to every peer that can take them. */
+  /** Starts a round, and sends new entries or a new commit index to every peer that can take them. */
   replicate(now: number): void {
     this.#rounds.begin(now)
     this.#countRounds()
     for (const [to, peer] of this.#peers) this.#replicate(to, peer, now, false)
   }
 
-  /** A voter or learner answered, in our term. */
+  /** Handles a reply from a voter or learner in the current term. */
   onReply(from: string, reply: AppendReplyMessage | SnapshotReplyMessage | ReceivedMessage, now: number): void {
     const peer = this.#peers.get(from)
     if (peer === undefined) return
@@ -120,14 +121,14 @@ export class Leader {
     if (this.#transfer?.to === from) this.#urgeTransfer()
   }
 
-  /** The last index that a majority of voters has durably. `own`: the end of our own durable log. */
+  /** The last index that is durable on a majority of voters. `own` is this node's last durable index. */
   matchOfMajority(own: number): number {
     return this.#reached(own, (peer) => peer.match)
   }
 
   /**
-   * After the configuration changed or was committed: peers come and go. Who is to go is served until it knows of the
-   * commit, so that it knows that it may stop; or until it is silent.
+   * Adds and removes peers after a configuration is appended or committed. A removed peer keeps getting messages until
+   * it has seen the commit, and so knows that it may stop, or until it falls silent.
    */
   updatePeers(now: number): void {
     const {config, committedConfig, commitIndex, lastIndex} = this.#log
@@ -135,12 +136,14 @@ export class Leader {
     wanted.delete(this.#options.id)
     for (const [id, peer] of this.#peers) peer.leavesAt = wanted.has(id) ? null : (peer.leavesAt ?? commitIndex)
     for (const id of wanted) {
-      // To begin with the newest entry means that there is something to send at once.
+      // Start a new peer at the newest entry, so that there is something to send at once.
       if (!this.#peers.has(id)) this.#peers.set(id, new Progress(lastIndex, now))
     }
   }
 
-  /** Begins to hand over to a voter (Ongaro, 3.10): proposals stop, it catches up, then it campaigns at once. */
+  /**
+   * Starts a leadership transfer (Ongaro, 3.10): proposals stop, the voter catches up, and then it campaigns at once.
+   */
   transfer(to: string, now: number): boolean {
     const isVoter = this.#log.config.voters.includes(to) && to !== this.#options.id
     if (!isVoter || this.#transfer !== null) return false
@@ -151,7 +154,7 @@ export class Leader {
   }
 
   /**
-   * Before a leader that is no longer a voter steps down: the voter with the longest log need not wait for a timeout.
+   * Makes the voter with the longest log campaign at once. Called before a leader that is no longer a voter steps down.
    */
   bequeath(): void {
     const successors = this.#log.config.voters.filter((id) => this.#peers.has(id))
@@ -160,7 +163,9 @@ export class Leader {
     if (successor !== undefined) this.#send(successor, {type: 'timeoutNow', term: this.#term})
   }
 
-  /** What a majority of voters has reached, `own` being our part of it if we are one. */
+  /**
+   * The highest value that a majority of voters has reached. `own` is this node's value, which counts if it is a voter.
+   */
   #reached(own: number, of: (peer: Progress) => number): number {
     const {voters} = this.#log.config
     return reachedByMajority(voters.map((id) => (id === this.#options.id ? own : of(this.#peers.get(id)!))))
@@ -176,7 +181,10 @@ export class Leader {
     this.#send(to, {type: 'timeoutNow', term: this.#term})
   }
 
-  /** What one peer needs next. Without news nothing is sent, unless it `isDue` a heartbeat. */
+  /**
+   * Sends one peer the entries or snapshot that it needs next. If nothing is new, it sends only when a heartbeat
+   * `isDue`.
+   */
   #replicate(to: string, peer: Progress, now: number, isDue: boolean): void {
     const log = this.#log
     const isWaiting = peer.isWaiting(now)
@@ -187,18 +195,18 @@ export class Leader {
     const entries = isWaiting ? [] : log.slice(peer.next, RAFT_APPEND_BYTES_MAX)
     const hasNews = Math.min(log.commitIndex, peer.match) > peer.commitTold
     if (entries.length === 0 && !isDue && !hasNews) return
-    // Beside a batch in flight we ask only about what is known to match: a refusal then never concerns a heartbeat.
+    // While a batch is in flight, base the heartbeat on the index known to match, so that it causes no refusal.
     this.#sendAppend(to, peer, isWaiting ? peer.match : peer.next - 1, entries)
     peer.sent(entries, now, this.#options.heartbeatMs * RAFT_RESEND_HEARTBEATS)
   }
 
-  /** A leader's own term was durable before it was elected, so its messages never wait. */
+  /** Sends without waiting for the disk, because a leader's term was durable before it was elected. */
   #send(to: string, message: RaftMessage): void {
     this.#output.send(to, message, 'nothing')
   }
 
   #sendAppend(to: string, peer: Progress, after: number, entries: readonly RaftEntry[]): void {
-    // Where our own memory does not reach back, we ask about the beginning, where all logs are equal.
+    // If that entry was compacted away, use index 0, at which all logs match.
     const prevTerm = this.#log.termAt(after)
     const prevIndex = prevTerm === null ? 0 : after
     const commit = this.#log.commitIndex

@@ -12,14 +12,14 @@ import {assert} from '../../../base/assert.ts'
 import {ConfigHistory, NO_CONFIG} from './membership.ts'
 import type {RaftConfig, RaftEntry, RaftSnapshot, RaftState, RaftWrite} from './types.ts'
 
-/** What an entry weighs in a message beside its data, about. */
+/** The approximate size of an entry in a message, without its data. */
 const RAFT_ENTRY_OVERHEAD_BYTES = 64
 
-/** What `accept` did: `match` is the last index that is now known to equal the leader's. */
+/** The result of `accept`. `match` is the last index that is now known to equal the leader's. */
 export interface Accepted {
   readonly match: number
   readonly hasChanged: boolean
-  /** Entries from here on contradicted the leader and were dropped. */
+  /** The first index that was dropped because it conflicted with the leader, or null if none was. */
   readonly truncatedFrom: number | null
 }
 
@@ -37,7 +37,7 @@ export class RaftLog {
   #truncateFrom: number | null = null
   #isSnapshotUnwritten = false
 
-  /** From durable state; entries that the snapshot covers are passed over. */
+  /** Builds the log from its durable state, and skips entries that the snapshot covers. */
   constructor(state: RaftState) {
     const {snapshot} = state
     this.#snapshot = snapshot
@@ -54,7 +54,7 @@ export class RaftLog {
     return this.#snapshot
   }
 
-  /** Of the oldest index whose term is known. */
+  /** The oldest index whose term is known. */
   get baseIndex(): number {
     return this.#base.index
   }
@@ -71,7 +71,7 @@ export class RaftLog {
     return this.#commitIndex
   }
 
-  /** The latest configuration appended: the one in force. */
+  /** The configuration in force, which is the latest one appended, committed or not. */
   get config(): RaftConfig {
     return this.#configs.latest
   }
@@ -84,12 +84,12 @@ export class RaftLog {
     return this.#configs.latestIndex <= this.#commitIndex
   }
 
-  /** Whether a configuration that may be the committed one has this voter. */
+  /** True if `id` is a voter in the committed configuration, or in a later one that may be committed by now. */
   mayBeVoter(id: string): boolean {
     return this.#configs.since(this.#commitIndex).some(({voters}) => voters.includes(id))
   }
 
-  /** Null where nothing is, or nothing is known any more. */
+  /** Returns the entry's term, or null if the index is beyond the log or was compacted away. */
   termAt(index: number): number | null {
     if (index === this.#base.index) return this.#base.term
     return this.#entries[index - this.#base.index - 1]?.term ?? null
@@ -101,7 +101,7 @@ export class RaftLog {
     return entry
   }
 
-  /** Entries from an index on, as many as fit; at least one if there is one. */
+  /** Returns the entries from index `from` that fit into `bytesMax`, but at least one if any exists. */
   slice(from: number, bytesMax: number): readonly RaftEntry[] {
     assert(from > this.#base.index, 'entries before the base are forgotten')
     const start = from - this.#base.index - 1
@@ -113,7 +113,10 @@ export class RaftLog {
     return this.#entries.slice(start, end)
   }
 
-  /** Whether a log that ends like this has all that ours has: the election restriction (Ongaro, 3.6.1). */
+  /**
+   * True if a log with this last index and term is at least as up to date as ours (the election restriction, Ongaro,
+   * 3.6.1).
+   */
   isCoveredBy(lastIndex: number, lastTerm: number): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex)
   }
@@ -128,7 +131,7 @@ export class RaftLog {
     return candidate
   }
 
-  /** The leader's own new entry. */
+  /** Appends a new entry as the leader. */
   append(term: number, kind: RaftEntry['kind'], data: string): RaftEntry {
     assert(term >= this.lastTerm, 'terms never fall along the log')
     const entry: RaftEntry = {index: this.lastIndex + 1, term, kind, data}
@@ -136,9 +139,12 @@ export class RaftLog {
     return entry
   }
 
-  /** A leader's entries after (`prevIndex`, `prevTerm`); null if our log does not match there (Ongaro, figure 3.1). */
+  /**
+   * Appends a leader's entries after (`prevIndex`, `prevTerm`). Returns null if our log does not match there (Ongaro,
+   * figure 3.1).
+   */
   accept(prevIndex: number, prevTerm: number, entries: readonly RaftEntry[]): Accepted | null {
-    // What is committed equals every later leader's log, also where its terms are forgotten.
+    // Committed entries match every later leader's log, so they need no check, even if their terms were compacted away.
     if (prevIndex > this.#commitIndex && this.termAt(prevIndex) !== prevTerm) return null
     const match = prevIndex + entries.length
     for (const {index, term} of entries) {
@@ -146,7 +152,7 @@ export class RaftLog {
       assert(ours === null || ours === term, 'a leader has all that is committed')
     }
     const fresh = entries.findIndex(({index, term}) => index > this.#commitIndex && this.termAt(index) !== term)
-    // A reordered older message may end before our log does: then nothing contradicts it and nothing is dropped.
+    // A reordered older message may end before our log does. It conflicts with nothing, so no entry is dropped.
     if (fresh === -1) return {match, hasChanged: false, truncatedFrom: null}
     const from = entries[fresh]!.index
     const truncatedFrom = from <= this.lastIndex ? from : null
@@ -155,7 +161,7 @@ export class RaftLog {
     return {match, hasChanged: true, truncatedFrom}
   }
 
-  /** Commits up to an index that the log has; an older one changes nothing. */
+  /** Raises the commit index to an index in the log. Returns false if that index was already committed. */
   commitTo(index: number): boolean {
     if (index <= this.#commitIndex) return false
     assert(index <= this.lastIndex, 'what is committed is in the log')
@@ -163,7 +169,7 @@ export class RaftLog {
     return true
   }
 
-  /** Our own snapshot at a committed index; `keep` entries before it stay in memory. */
+  /** Stores a local snapshot at a committed index. The last `keep` entries that it covers stay in memory. */
   compact(index: number, data: string, keep: number): void {
     assert(index > (this.#snapshot?.index ?? 0) && index <= this.#commitIndex, 'snapshots hold what is committed')
     const term = this.termAt(index)
@@ -177,7 +183,9 @@ export class RaftLog {
     this.#base = {index: base, term: baseTerm}
   }
 
-  /** A leader's snapshot that is ahead of our commit index, and that our log does not contain: it replaces the log. */
+  /**
+   * Replaces the log with a leader's snapshot, which must be ahead of our commit index and not contained in our log.
+   */
   install(snapshot: RaftSnapshot): void {
     assert(snapshot.index > this.#commitIndex, 'a snapshot never takes back what is committed')
     if (this.#unwrittenFrom > snapshot.index + 1) this.#truncateFrom = snapshot.index + 1
@@ -190,7 +198,7 @@ export class RaftLog {
     this.#unwrittenFrom = snapshot.index + 1
   }
 
-  /** What has changed since the last call, or null. */
+  /** Returns the changes since the last call, for one durable write, or null if there are none. */
   takeUnwritten(): Unwritten | null {
     const snapshot = this.#isSnapshotUnwritten ? this.#snapshot : null
     const from = Math.max(this.#unwrittenFrom, snapshot === null ? 0 : snapshot.index + 1)
@@ -216,7 +224,7 @@ export class RaftLog {
     assert(from > this.#commitIndex, 'what is committed is never truncated')
     this.#entries.length = from - this.#base.index - 1
     this.#configs.truncate(from)
-    // Entries that were never handed over need not be taken back from the disk.
+    // Entries that were never handed to the disk need no truncation there.
     if (from >= this.#unwrittenFrom) return
     this.#truncateFrom = Math.min(this.#truncateFrom ?? from, from)
     this.#unwrittenFrom = from

@@ -6,10 +6,10 @@
 import {assert} from '../../../base/assert.ts'
 import type {RaftConfig} from './types.ts'
 
-/** The configuration of a node that was never told of any: it neither votes for itself nor leads. */
+/** The configuration of a node that has not received one yet. Such a node neither campaigns nor leads. */
 export const NO_CONFIG: RaftConfig = {voters: [], learners: []}
 
-/** Whether this is a configuration that can lead: at least one voter, every id non-empty and named once. */
+/** True if the value is a valid configuration: it has at least one voter, and its ids are non-empty and unique. */
 export function isConfig(value: unknown): value is RaftConfig {
   if (typeof value !== 'object' || value === null) return false
   const {voters, learners} = value as Record<string, unknown>
@@ -18,7 +18,7 @@ export function isConfig(value: unknown): value is RaftConfig {
   return ids.every((id) => typeof id === 'string' && id !== '') && new Set(ids).size === ids.length
 }
 
-/** The configuration in the data of a `config` entry, or null if there is none. */
+/** Parses the data of a `config` entry. Returns null if it is not a valid configuration. */
 export function parseConfig(data: string): RaftConfig | null {
   let value: unknown
   try {
@@ -29,7 +29,10 @@ export function parseConfig(data: string): RaftConfig | null {
   return isConfig(value) ? {voters: [...value.voters], learners: [...value.learners]} : null
 }
 
-/** Any majority of one then shares a voter with any majority of the other (4.1). Learners may change at will. */
+/**
+ * True if the configurations differ by at most one voter, so that their majorities overlap (4.1). Learners may change
+ * freely.
+ */
 export function isSingleStep(from: RaftConfig, to: RaftConfig): boolean {
   const added = to.voters.filter((id) => !from.voters.includes(id))
   const removed = from.voters.filter((id) => !to.voters.includes(id))
@@ -40,7 +43,7 @@ export function isSingleStep(from: RaftConfig, to: RaftConfig): boolean {
 export class ConfigHistory {
   #items: {readonly index: number; readonly config: RaftConfig}[]
 
-  /** `config` is in force at `index`: of a snapshot, or `NO_CONFIG` at 0. */
+  /** `config` is the configuration in force at `index`: a snapshot's, or `NO_CONFIG` at index 0. */
   constructor(index: number, config: RaftConfig) {
     this.#items = [{index, config}]
   }
@@ -60,13 +63,16 @@ export class ConfigHistory {
     return item.config
   }
 
-  /** Configurations that may be the committed one, when everything up to `commitIndex` is known to be. */
+  /**
+   * Returns the configuration in force at `commitIndex` and all later ones. Any of them may be the committed one by
+   * now.
+   */
   since(commitIndex: number): readonly RaftConfig[] {
     const inForce = this.at(commitIndex)
     return [inForce, ...this.#items.filter(({index}) => index > commitIndex).map(({config}) => config)]
   }
 
-  /** The data of an entry that was appended; it was checked where it came in. */
+  /** Adds the configuration of an appended entry. The data must have been validated when it arrived. */
   add(index: number, data: string): void {
     const config = parseConfig(data)
     assert(config !== null, 'a config entry holds a configuration')
@@ -74,13 +80,13 @@ export class ConfigHistory {
     this.#items.push({index, config})
   }
 
-  /** Entries from here on were truncated. */
+  /** Drops the configurations of truncated entries, from index `from` on. */
   truncate(from: number): void {
     this.#items = this.#items.filter(({index}) => index < from)
     assert(this.#items.length > 0, 'what a snapshot holds is never truncated')
   }
 
-  /** Nobody will ask for a configuration before this index again. */
+  /** Drops the configurations that were replaced before this index, which the caller will not ask for again. */
   forgetBefore(index: number): void {
     const config = this.at(index)
     this.#items = [{index, config}, ...this.#items.filter((item) => item.index > index)]

@@ -10,8 +10,8 @@ import type {RaftEntry, RaftMessage, RaftSnapshot} from './types.ts'
 type Fields = Readonly<Record<string, unknown>>
 
 /**
- * The bytes of a message. A snapshot beyond `RAFT_MESSAGE_BYTES_MAX` breaks an assertion: the state machine is too
- * large.
+ * Encodes a message. An assertion fails if it exceeds `RAFT_MESSAGE_BYTES_MAX`, which means that the state machine's
+ * snapshot is too large.
  */
 export function encodeMessage(message: RaftMessage): Buffer {
   const bytes = Buffer.from(JSON.stringify(message))
@@ -20,8 +20,8 @@ export function encodeMessage(message: RaftMessage): Buffer {
 }
 
 /**
- * The message in these bytes, all of them; null on anything that `encodeMessage` does not write. Unknown fields are
- * dropped.
+ * Decodes a buffer that holds exactly one message. Returns null for anything that `encodeMessage` would not write,
+ * except that unknown fields are dropped.
  */
 export function decodeMessage(bytes: Buffer): RaftMessage | null {
   if (bytes.length > RAFT_MESSAGE_BYTES_MAX) return null
@@ -38,7 +38,7 @@ function isObject(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** Indexes, terms and rounds: exact integers from 0. */
+/** True for a valid index, term or round: a non-negative safe integer. */
 function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0
 }
@@ -83,7 +83,7 @@ function readAppend({round, prevIndex, prevTerm, commit, entries}: Fields, term:
   for (const value of entries as unknown[]) {
     const entry = readEntry(value)
     if (entry?.index !== prevIndex + read.length + 1) return null
-    // Along a log terms never fall, and none is beyond its leader's.
+    // Terms never decrease along a log, and none exceeds the leader's term.
     if (entry.term < (read.at(-1)?.term ?? prevTerm) || entry.term > term) return null
     read.push(entry)
   }

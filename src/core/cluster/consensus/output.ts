@@ -9,10 +9,10 @@ import type {HeldMessage} from './write-queue.ts'
 import type {RaftLog} from './log.ts'
 import type {RaftHost, RaftMessage, RaftOptions, RaftRole, RaftState} from './types.ts'
 
-/** What must be durable before a message leaves: nothing, our term, or everything of this step. */
+/** The state that must be durable before a message is sent: nothing, our term, or all writes of this step. */
 export type Durability = 'nothing' | 'term' | 'step'
 
-/** What is Raft's own beside the log. */
+/** Raft's state apart from the log. */
 export interface Standing {
   readonly term: number
   readonly vote: string | null
@@ -27,11 +27,11 @@ export class Output {
   readonly #writes: WriteQueue
   readonly #outbox: {readonly to: string; readonly message: RaftMessage; readonly needs: Durability}[] = []
   #written: {readonly term: number; readonly vote: string | null}
-  /** The write that made our term durable. */
+  /** The id of the write that stores the current term. */
   #termWriteId = 0
   #reported: Omit<Standing, 'vote'>
   #appliedIndex = 0
-  /** The last write that had been issued when the heartbeat of this round came. */
+  /** For `isStuck`: a heartbeat round, and the last write that had been issued when it arrived. */
   #watched = {id: 0, round: 0}
 
   /** Restores the state machine from the snapshot, if there is one. */
@@ -45,18 +45,18 @@ export class Output {
     this.#applyCommitted()
   }
 
-  /** Our log is durable up to here. */
+  /** The last index of our log that is durable. */
   get durableIndex(): number {
     return this.#writes.durableIndex
   }
 
-  /** Call this for each heartbeat. True if a write has been under way since an earlier one. */
+  /** Called for each heartbeat. Returns true if a disk write has been pending since an earlier heartbeat round. */
   isStuck(round: number): boolean {
     if (this.#writes.isDurable(this.#watched.id)) this.#watched = {id: this.#writes.lastId, round}
     return round !== this.#watched.round
   }
 
-  /** Entries from here on are being replaced. */
+  /** Stops counting the entries from this index on as durable, because they are being replaced. */
   forgetFrom(index: number): void {
     this.#writes.forgetFrom(index)
   }
@@ -65,7 +65,10 @@ export class Output {
     this.#outbox.push({to, message, needs})
   }
 
-  /** Writes up to `id` are durable: sends what waited for them, and returns those messages that are to ourselves. */
+  /**
+   * Sends the messages that waited for the writes up to `id`, which are now durable. Returns those addressed to this
+   * node.
+   */
   complete(id: number): readonly HeldMessage[] {
     const released = this.#writes.complete(id)
     for (const {to, message} of released) if (to !== this.#options.id) this.#host.send(to, message)
@@ -125,7 +128,8 @@ export class Output {
   }
 
   /**
-   * Takes a snapshot when the log has grown enough since the last. As many entries stay in memory for slow followers.
+   * Takes a snapshot if `compactAfterEntries` entries were applied since the last one, and then returns true. The same
+   * number of entries stays in memory for slow followers.
    */
   #compact(): boolean {
     const {compactAfterEntries} = this.#options

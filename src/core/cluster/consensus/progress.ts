@@ -9,7 +9,7 @@
  */
 import type {RaftEntry} from './types.ts'
 
-/** What was sent and is not answered: entries or a snapshot up to this index. */
+/** The unanswered batch of entries or snapshot, which reaches up to index `upTo`. */
 interface Flight {
   readonly upTo: number
   readonly sentAt: number
@@ -24,18 +24,21 @@ export class Progress {
   /** The newest round that had begun when `match` last rose. */
   #matchRound = 0
   #flight: Flight | null = null
-  /** The commit index that the peer was last told, as far as it could use it. */
+  /** The commit index that was last sent to the peer, capped at `match`. */
   commitTold = 0
-  /** The commit index at which the peer ceased to belong; it is let go when it knows that. */
+  /**
+   * The commit index at which the peer was removed from the configuration, or null. It is dropped once it has been sent
+   * that index.
+   */
   leavesAt: number | null = null
 
-  /** `next`: where to begin looking. A peer counts as heard at the start, so that it has time to answer. */
+  /** `next` is the first index to try. A new peer counts as just heard, so that it has time to answer. */
   constructor(next: number, now: number) {
     this.#next = next
     this.#heardAt = now
   }
 
-  /** The peer's log is durable and equal to ours up to here. */
+  /** The last index up to which the peer's log is durable and equal to ours. */
   get match(): number {
     return this.#match
   }
@@ -53,7 +56,7 @@ export class Progress {
     return this.#round
   }
 
-  /** The peer answered this round, in our term. */
+  /** Records that the peer answered this round in the current term. */
   heard(round: number, now: number): void {
     this.#heardAt = now
     this.#round = Math.max(this.#round, round)
@@ -69,14 +72,16 @@ export class Progress {
   }
 
   /**
-   * Whether the next batch has to wait. To a peer that has not been heard since the last one, nothing large is sent
-   * again.
+   * True if the next batch must wait for the one in flight. A batch is resent only after its timeout, and only if the
+   * peer has been heard since it was sent.
    */
   isWaiting(now: number): boolean {
     return this.#flight !== null && (now < this.#flight.resendAt || this.#heardAt <= this.#flight.sentAt)
   }
 
-  /** Equal and durable up to here. `latestRound`: the newest round that has begun. */
+  /**
+   * Records that the peer's log is durable and equal to ours up to `index`. `latestRound` is the newest round begun.
+   */
   accepted(index: number, latestRound = 0): void {
     if (index > this.#match) this.#matchRound = latestRound
     this.#match = Math.max(this.#match, index)
@@ -84,16 +89,17 @@ export class Progress {
     if (this.#flight !== null && this.#flight.upTo <= this.#match) this.#flight = null
   }
 
-  /** Equal up to here, but only in the peer's memory. */
+  /** Records that the peer has our entries up to `index` in memory only, so the next batch can go but `match` stays. */
   received(index: number): void {
     this.#next = Math.max(this.#match, index) + 1
     this.#flight = null
   }
 
   /**
-   * No match at `index`; `candidate` is the last that may. False if this is old news, for answers may be reordered. A
-   * refusal of a `round` that began after the match was known is not old: the peer has lost entries, because it runs on
-   * an older copy of its data dir. The search then starts again.
+   * Handles a refusal: the logs differ at `index`, and `candidate` is the last index that may match. Returns false for
+   * an outdated refusal, since answers may be reordered. A refusal from a `round` that began after `match` was known is
+   * not outdated: the peer has lost entries because it runs on an older copy of its data dir, so the search starts
+   * again.
    */
   rejected(index: number, candidate: number, round = 0): boolean {
     if (index <= this.#match && round > this.#matchRound) [this.#match, this.#next] = [0, index + 1]
@@ -105,8 +111,8 @@ export class Progress {
 }
 
 /**
- * Numbers for heartbeat rounds, and the start of the newest one that a majority answered. Whatever the leader knew
- * then, no other leader had been elected before it: one of the voters would have had to vote before it answered.
+ * Numbers the heartbeat rounds, and tracks the start of the newest one that a majority answered. No other leader was
+ * elected before that moment, because one of those voters would have had to vote for it before answering.
  */
 export class Rounds {
   #latest = 0
@@ -117,7 +123,10 @@ export class Rounds {
     return this.#latest
   }
 
-  /** Start of the newest answered round, monotonic ms; -Infinity before the first. Never falls. */
+  /**
+   * The start of the newest round that a majority answered, in monotonic ms, or -Infinity before the first. Never
+   * falls.
+   */
   get quorumAt(): number {
     return this.#quorumAt
   }
@@ -127,7 +136,7 @@ export class Rounds {
     this.#open.push({round: this.#latest, startedAt: now})
   }
 
-  /** A majority has answered this round, or a later one. */
+  /** Records that a majority has answered this round or a later one. */
   answered(round: number): void {
     while (this.#open.length > 0 && this.#open[0]!.round <= round) this.#quorumAt = this.#open.shift()!.startedAt
   }

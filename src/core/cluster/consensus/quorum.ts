@@ -10,13 +10,13 @@ export function majorityOf(count: number): number {
   return Math.floor(count / 2) + 1
 }
 
-/** The largest value that a majority has reached, of one value for each voter. */
+/** Given one value for each voter, returns the largest value that a majority has reached. */
 export function reachedByMajority(values: readonly number[]): number {
   const descending = [...values].sort((a, b) => b - a)
   return descending[majorityOf(values.length) - 1]!
 }
 
-/** Who has answered how. */
+/** The ids of the nodes that granted or refused their vote. */
 export interface Ballot {
   readonly granted: Set<string>
   readonly refused: Set<string>
@@ -24,9 +24,7 @@ export interface Ballot {
 
 export type Outcome = 'won' | 'lost' | 'open'
 
-/**
- * How a ballot stands. Answers of others than the voters do not count; `lost` when no majority can be reached any more.
- */
+/** Evaluates a ballot, and ignores answers from non-voters. It is `lost` once no majority is possible any more. */
 export function outcomeOf(voters: readonly string[], {granted, refused}: Ballot): Outcome {
   const needed = majorityOf(voters.length)
   if (voters.filter((id) => granted.has(id)).length >= needed) return 'won'

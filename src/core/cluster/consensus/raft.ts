@@ -53,7 +53,7 @@ export class Raft {
   #ballot: (Ballot & {readonly kind: 'preVote' | 'vote'}) | null = null
   #isBusy = false
 
-  /** A cluster of one voter. The host makes this state durable before it starts Raft with it. */
+  /** The state of a new cluster with one voter. The host must make it durable before it starts Raft. */
   static bootstrap(id: string): RaftState {
     return bootstrapState(id)
   }
@@ -92,8 +92,8 @@ export class Raft {
   }
 
   /**
-   * True once an entry of the present term is committed: what the leader has applied is then all that was ever agreed
-   * (3.6.2).
+   * True once an entry of the current term is committed. The leader has then applied every entry that was ever
+   * committed (3.6.2).
    */
   get hasCommittedInTerm(): boolean {
     return this.#log.termAt(this.#log.commitIndex) === this.#term
@@ -103,12 +103,12 @@ export class Raft {
     return this.#log.lastIndex
   }
 
-  /** The term of the last entry, and the entries that are not known to be agreed on. */
+  /** The term of the last entry, and the entries that are not known to be committed. */
   get tail(): {readonly term: number; readonly open: readonly RaftEntry[]} {
     return {term: this.#log.lastTerm, open: this.#log.slice(this.#log.commitIndex + 1, Infinity)}
   }
 
-  /** The latest configuration appended: the one in force. */
+  /** The configuration in force, which is the latest one appended, committed or not. */
   get config(): RaftConfig {
     return this.#log.config
   }
@@ -122,32 +122,36 @@ export class Raft {
   }
 
   /**
-   * Start of the latest round that a majority of voters answered, on our clock: the base for leases. No other leader
-   * was elected before that moment. -Infinity if we do not lead. The only voter answers itself at each call.
+   * The start of the latest round that a majority of voters answered, on our clock, or -Infinity if we do not lead.
+   * Leases count from it, because no other leader was elected before that moment. A sole voter completes a round at
+   * each call into Raft.
    */
   get quorumAt(): number {
     return this.#leading?.quorumAt ?? -Infinity
   }
 
   /**
-   * Ms since a peer was last heard of; of one that never answered, since we began to lead, or it to belong. Infinity:
-   * we do not lead, or it is no peer.
+   * The ms since the peer last answered. If it never has, they count from when we became leader or it became a peer.
+   * Infinity if we do not lead, or the node is not a peer.
    */
   lastHeardAt(peer: string): number {
     return this.#now - (this.#leading?.heardAt(peer) ?? -Infinity)
   }
 
-  /** A message from the peer `from`, whom the link has identified. */
+  /** Handles a message from the peer `from`, whose identity the link has checked. */
   step(from: string, message: RaftMessage, now: number): void {
     this.#run(now, () => this.#receive(from, message))
   }
 
-  /** To be called every 10 to 50 ms. `now` is monotonic ms, here and everywhere; an older one counts as the latest. */
+  /**
+   * Call this every 10 to 50 ms. In all methods `now` is in monotonic ms, and a value in the past is treated as the
+   * latest one seen.
+   */
   tick(now: number): void {
     this.#run(now, () => this.#onTick())
   }
 
-  /** The process of this peer seems to have ended. If it is the leader, the election begins at once. */
+  /** Called when a peer's process seems to have ended. If that peer is the leader, the election begins at once. */
   suspect(peer: string, now: number): void {
     if (peer !== this.#leader || this.#leading !== null) return
     this.#run(now, () => {
@@ -158,7 +162,7 @@ export class Raft {
     })
   }
 
-  /** All writes up to `id` are durable. */
+  /** Called when all writes up to `id` are durable. */
   persisted(id: number, now: number): void {
     this.#run(now, () => {
       for (const {message} of this.#output.complete(id)) {
@@ -168,7 +172,10 @@ export class Raft {
     })
   }
 
-  /** Where the entry will stand if it is agreed on; null if we do not lead, or are handing over. */
+  /**
+   * Appends an entry and returns its index and term. Returns null if we do not lead, or are transferring the
+   * leadership.
+   */
   propose(data: string, now: number): {index: number; term: number} | null {
     assert(Buffer.byteLength(data) <= RAFT_ENTRY_BYTES_MAX, 'an entry keeps its limit')
     return this.#run(now, () => {
@@ -180,14 +187,15 @@ export class Raft {
   }
 
   /**
-   * Proposes a configuration, in force at once (4.1). False: we do not lead, are handing over, another change is under
-   * way, no entry of our term is committed yet, more than one voter differs, or it has no voter or names an id twice.
+   * Proposes a configuration, which takes effect at once (4.1). Returns false if we do not lead, a transfer or another
+   * change is in progress, no entry of our term is committed yet, more than one voter differs, or the configuration is
+   * invalid.
    */
   changeConfig(config: RaftConfig, now: number): boolean {
     return this.#run(now, () => {
       if (this.#leading === null || this.#leading.isTransferring || !this.#log.isConfigCommitted) return false
-      // Without this two leaders in turn could each use a configuration that the other never saw (Ongaro, raft-dev,
-      // 2015).
+      // Require a committed entry of our term. Otherwise two successive leaders could each use a configuration that the
+      // other never saw (Ongaro, raft-dev, 2015).
       if (this.#log.termAt(this.#log.commitIndex) !== this.#term) return false
       if (!isConfig(config) || !isSingleStep(this.config, config)) return false
       const {voters, learners} = config
@@ -199,7 +207,8 @@ export class Raft {
   }
 
   /**
-   * Begins to hand over to another voter; given up after an election timeout. False: we do not lead, or already are.
+   * Starts a leadership transfer, which is cancelled after an election timeout. Returns false if we do not lead, a
+   * transfer is in progress, or `to` is not another voter.
    */
   transfer(to: string, now: number): boolean {
     return this.#run(now, () => this.#leading?.transfer(to, this.#now) ?? false)
@@ -227,17 +236,18 @@ export class Raft {
     const isAlone = voters.length === 1 && this.isVoter
     if (isAlone && this.#role === 'follower' && this.#leader === null) return this.#campaign(false)
     if (!this.#timer.isDue(this.#now)) return
-    // Who was removed campaigns until it knows that this is committed: its log may be the only one with the entry, and
-    // then nobody else can be elected (4.2.2).
+    // A removed voter keeps campaigning until it knows that its removal is committed. Its log may be the only one with
+    // that entry, and then no other node can be elected (4.2.2).
     if (!this.#log.mayBeVoter(this.id)) return this.#becomeFollower(this.#term, null)
-    // Our own vote is not on disk, so nobody was asked yet; asking in yet another term would only queue more writes.
+    // Our own vote is not on disk yet, so no voter was asked. Campaigning in another term would only queue more writes.
     if (this.#ballot?.kind === 'vote' && this.isVoter && !this.#ballot.granted.has(this.id)) return
     this.#preCampaign()
   }
 
   #becomeFollower(term: number, leader: string | null): void {
     assert(term >= this.#term, 'terms never go back')
-    // We answered our own rounds too, and are as loyal to our past self as the others are.
+    // A former leader counted itself in its rounds, so like the other voters it must not vote for a timeout after the
+    // last one.
     if (this.#leading !== null) this.#timer.heardLeader(this.#leading.quorumAt)
     if (term > this.#term) this.#vote = null
     this.#term = term
@@ -248,7 +258,7 @@ export class Raft {
     this.#timer.restart(this.#now)
   }
 
-  /** Asks whether a campaign would be won before the term is raised: who is cut off disturbs nobody (9.6). */
+  /** Starts a pre-vote, which does not raise the term. So a node that is cut off cannot disrupt the cluster (9.6). */
   #preCampaign(): void {
     this.#beginBallot('preVote')
     this.#ballot!.granted.add(this.id)
@@ -257,15 +267,15 @@ export class Raft {
     this.#countBallot()
   }
 
-  /** `force`: the leader asked for it. */
+  /** Starts an election. `force` is true if the leader asked for it, to transfer the leadership. */
   #campaign(force: boolean): void {
     this.#term++
     this.#vote = this.id
     this.#timer.forgetLeader()
     this.#beginBallot('vote')
     const {lastIndex, lastTerm} = this.#log
-    // Our own vote comes back to us like any other, once it is durable. Until then nobody is asked either: without our
-    // vote on disk we could campaign in this term again after a crash, and lead it twice with different entries.
+    // Our own vote arrives like any other, once it is durable. The requests wait for that too. Otherwise we could
+    // campaign in this term again after a crash, and lead it twice with different entries.
     this.#output.send(this.id, {type: 'voteReply', term: this.#term, granted: true}, 'step')
     this.#sendToVoters({type: 'vote', term: this.#term, lastIndex, lastTerm, force}, 'step')
   }
@@ -305,9 +315,9 @@ export class Raft {
   #receive(from: string, message: RaftMessage): void {
     if (from === this.id) return
     if (message.term < this.#term) return answerStale(this.#term, this.#output, from, message)
-    // Not only against higher terms: a mere answer may have raised ours a moment ago, while our leader still leads.
+    // Ignore vote requests of our own term too: a reply may have just raised our term while our leader still leads.
     if (message.type === 'vote' && !message.force && this.#isLoyal()) return
-    // A term that is only asked about binds nobody.
+    // A pre-vote only proposes a term, so it does not raise ours.
     const isProspect = message.type === 'preVote' || (message.type === 'preVoteReply' && message.granted)
     if (message.term > this.#term && !isProspect) this.#becomeFollower(message.term, null)
     this.#dispatch(from, message)
@@ -354,14 +364,14 @@ export class Raft {
   }
 
   #onPreVote(from: string, {term, lastIndex, lastTerm}: PreVoteMessage): void {
-    // No answer is needed: the leader is well, and the asker will hear from it.
+    // Send no answer: the leader is alive, and the asking node will hear from it.
     if (this.#isLoyal()) return
     const granted = term > this.#term && this.#log.isCoveredBy(lastIndex, lastTerm)
     if (granted) this.#timer.endTurns()
     this.#output.send(from, {type: 'preVoteReply', term: granted ? term : this.#term, granted}, 'nothing')
   }
 
-  /** An answer in our term, or to our question about the next one. */
+  /** Counts a reply to our vote request in this term, or to our pre-vote for the next term. */
   #onBallotReply(
     kind: 'preVote' | 'vote',
     from: string,
@@ -373,7 +383,7 @@ export class Raft {
     this.#countBallot()
   }
 
-  /** The leader of our term spoke. */
+  /** Follows the leader of the current term, from which a message has just arrived. */
   #follow(leader: string): void {
     assert(this.#leader === null || this.#leader === leader, 'a term has one leader')
     if (this.#role !== 'follower' || this.#leader !== leader) this.#becomeFollower(this.#term, leader)
@@ -384,7 +394,8 @@ export class Raft {
   // Commitment
 
   /**
-   * A leader commits what a majority has durably, if it is of its own term: older entries may yet be replaced (3.6.2).
+   * Commits the last entry that is durable on a majority, if it is from the leader's own term. An older entry could
+   * still be replaced (3.6.2).
    */
   #commit(): void {
     if (this.#leading === null) return
@@ -397,7 +408,10 @@ export class Raft {
     if (wasChanging && log.isConfigCommitted) this.#onConfigCommitted(this.#leading)
   }
 
-  /** A leader that was removed leads until here, and steps down (4.2.2). */
+  /**
+   * Updates the peers once a configuration is committed. A leader that is no longer a voter steps down only now
+   * (4.2.2).
+   */
   #onConfigCommitted(leading: Leader): void {
     if (this.isVoter) {
       leading.updatePeers(this.#now)

@@ -3,13 +3,16 @@
  * that a scenario can be read, sent, stored and compared directly.
  */
 
-/** Who takes part. Voters elect and commit; learners get the log and count for nothing. Node ids, each once. */
+/**
+ * The participants, as unique node ids. Voters elect and commit. Learners only receive the log, and count for no
+ * majority.
+ */
 export interface RaftConfig {
   readonly voters: readonly string[]
   readonly learners: readonly string[]
 }
 
-/** One place of the log. Indexes begin with 1. The data of a `config` entry is the JSON of a `RaftConfig`. */
+/** One entry of the log. Indexes begin at 1. The data of a `config` entry is the JSON of a `RaftConfig`. */
 export interface RaftEntry {
   readonly index: number
   readonly term: number
@@ -25,7 +28,7 @@ export interface RaftSnapshot {
   readonly data: string
 }
 
-/** What was durable when the process started. Entries follow the snapshot without a gap. */
+/** Raft's durable state when the process starts. The entries follow the snapshot without a gap. */
 export interface RaftState {
   readonly term: number
   readonly vote: string | null
@@ -36,10 +39,10 @@ export interface RaftState {
 /**
  * One durable step, in this order: the snapshot, if any, replaces everything up to its index; everything from
  * `truncateFrom` on, if it is set, is dropped; entries are appended (the first of them follows what is left, without a
- * gap); term and vote are replaced. `applyWrite` of durable-state.ts is this sentence as code.
+ * gap); term and vote are replaced. `applyWrite` in durable-state.ts implements this.
  */
 export interface RaftWrite {
-  /** Rises by 1; `persisted(n)` says that all writes up to n are durable. */
+  /** Rises by 1 with each write. `persisted(n)` reports that all writes up to n are durable. */
   readonly id: number
   readonly term: number
   readonly vote: string | null
@@ -50,17 +53,20 @@ export interface RaftWrite {
 
 export type RaftRole = 'follower' | 'candidate' | 'leader'
 
-/** What Raft asks of the outside. No method may call back into Raft, except for its getters. */
+/** The interface that Raft's host implements. No method may call back into Raft, except for its getters. */
 export interface RaftHost {
-  /** May be lost, reordered, duplicated. */
+  /** Sends a message, which may be lost, reordered or duplicated. */
   send(to: string, message: RaftMessage): void
-  /** The driver makes it durable, in order of ids, and later calls `raft.persisted(write.id)`. */
+  /** Makes the write durable, in the order of the ids, and later calls `raft.persisted(write.id)`. */
   persist(write: RaftWrite): void
-  /** Committed, in order, each once in the life of this object; no-ops and configurations too. */
+  /**
+   * Applies a committed entry, including no-ops and configurations. Each Raft instance delivers entries once and in
+   * order.
+   */
   apply(entry: RaftEntry): void
   /** Replaces the state machine. Also called by the constructor, if the durable state has a snapshot. */
   restore(snapshot: RaftSnapshot): void
-  /** The data of the state machine as of the last applied entry; asked for when the log is to be compacted. */
+  /** Returns the state machine's data as of the last applied entry. Called when the log is compacted. */
   snapshot(): string
   /** `leader` is null while none is known. */
   roleChanged(role: RaftRole, term: number, leader: string | null): void
@@ -70,14 +76,14 @@ export interface RaftOptions {
   readonly id: string
   /** Any 32-bit integer. The id is mixed in, so that nodes with one seed still draw different timeouts. */
   readonly seed: number
-  /** Monotonic ms. */
+  /** The start time, in monotonic ms. */
   readonly now: number
-  /** The least time without a leader before an election; each wait is drawn from once to twice this. */
+  /** The minimum time without a leader before an election. Each wait is random, between this and twice this. */
   readonly electionTimeoutMs: number
   readonly heartbeatMs: number
   /**
-   * The moment since which this node has been running for `ms`. It hears no peer during a stall of its own, so a peer's
-   * silence is measured with this.
+   * Returns the moment `ms` ago, not counting this node's own stalls. A stalled node hears no peer, so a peer's silence
+   * is measured with this.
    */
   readonly ago: (ms: number, now: number) => number
   /** A snapshot is taken when this many entries were applied since the last one. */
@@ -86,11 +92,13 @@ export interface RaftOptions {
   readonly injectedBugs?: ReadonlySet<string>
 }
 
-/** Entries that follow (`prevIndex`, `prevTerm`); without entries a heartbeat or news of the commit index. */
+/**
+ * Carries the entries after (`prevIndex`, `prevTerm`). Without entries it is a heartbeat or updates the commit index.
+ */
 export interface AppendMessage {
   readonly type: 'append'
   readonly term: number
-  /** The leader's round that this belongs to; the answer echoes it. */
+  /** The leader's current round, which the reply echoes. */
   readonly round: number
   readonly prevIndex: number
   readonly prevTerm: number
@@ -99,7 +107,8 @@ export interface AppendMessage {
 }
 
 /**
- * ok: everything up to `index` equals the leader's and is durable. Not ok: there is no match at `index`, try the hint.
+ * If `ok`, the follower's log is durable and equal to the leader's up to `index`. Otherwise the logs differ at `index`,
+ * and the leader should try the hint.
  */
 export interface AppendReplyMessage {
   readonly type: 'appendReply'
@@ -107,7 +116,7 @@ export interface AppendReplyMessage {
   readonly round: number
   readonly ok: boolean
   readonly index: number
-  /** Not ok: the last index that may match, and its term. */
+  /** Only in a refusal: the last index that may match, and its term. */
   readonly hintIndex: number
   readonly hintTerm: number
 }
@@ -127,11 +136,11 @@ export interface VoteMessage {
   readonly term: number
   readonly lastIndex: number
   readonly lastTerm: number
-  /** The leader itself asked for this election (`timeoutNow`): voters need not be loyal to it. */
+  /** True if the leader asked for this election (`timeoutNow`), so voters may vote although they have just heard it. */
   readonly force: boolean
 }
 
-/** Would you vote for me in `term`, the one after mine? */
+/** Asks whether the receiver would vote for the sender in `term`, which is the sender's term plus one. */
 export interface PreVoteMessage {
   readonly type: 'preVote'
   readonly term: number
@@ -145,7 +154,7 @@ export interface VoteReplyMessage {
   readonly granted: boolean
 }
 
-/** Granted: `term` is the one asked for. Refused: it is the voter's own. */
+/** If the pre-vote is granted, `term` is the requested term. If it is refused, `term` is the voter's own. */
 export interface PreVoteReplyMessage {
   readonly type: 'preVoteReply'
   readonly term: number
@@ -159,7 +168,7 @@ export interface SnapshotMessage {
   readonly snapshot: RaftSnapshot
 }
 
-/** Everything up to `index` equals the leader's and is durable. */
+/** Confirms that the follower's state is durable and equal to the leader's up to `index`. */
 export interface SnapshotReplyMessage {
   readonly type: 'snapshotReply'
   readonly term: number
@@ -167,13 +176,13 @@ export interface SnapshotReplyMessage {
   readonly index: number
 }
 
-/** The leader hands over: campaign at once. */
+/** Transfers the leadership: the receiver must campaign at once. */
 export interface TimeoutNowMessage {
   readonly type: 'timeoutNow'
   readonly term: number
 }
 
-/** `term` is the sender's, except for pre-votes: see there. */
+/** `term` is the sender's current term, except in pre-votes and granted pre-vote replies. */
 export type RaftMessage =
   | AppendMessage
   | AppendReplyMessage

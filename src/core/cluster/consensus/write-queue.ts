@@ -2,8 +2,8 @@
  * Pending disk writes, and the messages that must wait for them. A vote or acknowledgement that a crash can undo could
  * elect two leaders.
  *
- * Writes complete in order. So one number says what is durable, and a message only needs the number of the write that
- * it waits for.
+ * Writes complete in order. So one number identifies all durable writes, and a message only needs the number of the
+ * write that it waits for.
  */
 import {assert} from '../../../base/assert.ts'
 import type {RaftMessage} from './types.ts'
@@ -17,7 +17,7 @@ export interface HeldMessage {
 
 interface PendingWrite {
   readonly id: number
-  /** The end of the log with this write, as far as later truncations left it alone. */
+  /** The log's last index after this write, lowered if later truncations replace its entries. */
   lastIndex: number
 }
 
@@ -28,7 +28,7 @@ export class WriteQueue {
   #durableId = 0
   #durableIndex: number
 
-  /** `durableIndex`: the last entry that was durable at the start. */
+  /** `durableIndex` is the last entry that was durable at startup. */
   constructor(durableIndex: number) {
     this.#durableIndex = durableIndex
   }
@@ -38,19 +38,23 @@ export class WriteQueue {
     return this.#lastId
   }
 
-  /** Our log is durable up to here, as it is now. */
+  /** The last index up to which the current log is durable. */
   get durableIndex(): number {
     return this.#durableIndex
   }
 
-  /** Ids for writes rise by one. `lastIndex`: where the log ends with this write. */
+  /**
+   * Registers a write and returns its id, which rises by one each time. `lastIndex` is the log's last index after it.
+   */
   issue(lastIndex: number): number {
     this.#lastId++
     this.#pending.push({id: this.#lastId, lastIndex})
     return this.#lastId
   }
 
-  /** Entries from here on are about to be replaced: that they were written, or are being written, no longer counts. */
+  /**
+   * Stops counting the entries from this index on as written or being written, because they are about to be replaced.
+   */
   forgetFrom(index: number): void {
     this.#durableIndex = Math.min(this.#durableIndex, index - 1)
     for (const write of this.#pending) write.lastIndex = Math.min(write.lastIndex, index - 1)
@@ -65,7 +69,10 @@ export class WriteQueue {
     this.#held.push(message)
   }
 
-  /** All writes up to `id` are durable: returns what may leave now, in the order in which it was held. */
+  /**
+   * Marks the writes up to `id` as durable. Returns the messages that may be sent now, in the order in which they were
+   * held.
+   */
   complete(id: number): readonly HeldMessage[] {
     assert(id <= this.#lastId, 'only what was handed over can be durable')
     if (id <= this.#durableId) return []

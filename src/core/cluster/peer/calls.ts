@@ -23,33 +23,36 @@ import type {Link} from './link.ts'
 
 /** From this feature level on all nodes answer calls. */
 const LEVEL_CALLS = 7
-/** An older process would take an error for the result null. */
+/** The feature level that a caller needs to be sent errors. An older one would read an error as the result null. */
 const LEVEL_ERRORS = 8
 const TOO_LARGE = `is larger than the ${CALL_BYTES_MAX / 2 ** 20} MB that nodes send each other`
 const ERR_LARGE_CALL = `ERR the request ${TOO_LARGE}`
 const ERR_LARGE_RESULT = `ERR the reply ${TOO_LARGE}: ask for less, or ask each node on its cluster port`
 /**
- * About two seconds. Ticks are counted instead of time, so that a stall of the caller does not count against its peers.
+ * The timeout of a call, about two seconds. It counts ticks instead of time, so that a stall of the caller does not
+ * count against its peers.
  */
 const TIMEOUT_TICKS = 20
 const REPEAT_TICKS = 4
 const EARLY_CALLS_MAX = 256
 
-/** Its argument and result must survive JSON. `Caller`: what it is given to work on. */
+/**
+ * A remotely callable procedure. Its argument and result must survive JSON. `Caller` is the context that it runs in.
+ */
 export interface Procedure<Caller, Argument, Result> {
   readonly name: string
-  /** A second run does no harm. The call is then sent again while its result is missing, in case it was lost. */
+  /** True if a second run is harmless. The call is then resent while its result is missing, in case it was lost. */
   readonly isRepeatable?: boolean
-  /** Calls `answer` once, now or later. */
+  /** Runs the procedure, which must call `answer` exactly once, now or later. */
   run(c: Caller, argument: Argument, answer: (result: Result) => void): void
 }
 
 export interface Outcome<Result> {
-  /** Of the peers that answered. */
+  /** The results of the peers that answered. */
   readonly results: readonly Result[]
-  /** Peers that are not down, and did not answer in time. */
+  /** The peers that are not down but did not answer in time. */
   readonly silent: readonly Member[]
-  /** For the client, if the call has failed on some peer. That peer has no result. */
+  /** The error for the client if the call failed on some peer, or null. That peer contributes no result. */
   readonly error: string | null
 }
 
@@ -68,7 +71,7 @@ type Serve = (name: string, argument: unknown, answer: (result: unknown) => void
 
 interface Call {
   readonly body: Buffer
-  /** The peers that owe a result, and those of them that were not connected yet. */
+  /** `owing` has the peers whose result is outstanding, and `unsent` those to which the call must still be sent. */
   readonly owing: Set<Member>
   readonly unsent: Set<Member>
   readonly results: unknown[]
@@ -79,7 +82,10 @@ interface Call {
   error: string | null
 }
 
-/** A call from a process that the cluster map lacks. The map of a node that has just started is behind. */
+/**
+ * A call from a process that is not in the cluster map yet. It is kept because a node that has just started has an
+ * outdated map.
+ */
 interface EarlyCall {
   readonly link: Link
   readonly body: Buffer
@@ -99,7 +105,7 @@ export class PeerCalls {
     this.#serve = serve
   }
 
-  /** False without a cluster, and below the feature level. */
+  /** True if calls are possible: this node is a member of a cluster whose feature level supports them. */
   get isOn(): boolean {
     const {cluster} = this.#node
     return cluster !== null && cluster.isAdmitted && cluster.map.level >= LEVEL_CALLS
@@ -112,13 +118,16 @@ export class PeerCalls {
     return map.members.filter((member): member is Member => !!member && !member.isDown && member.index !== selfIndex)
   }
 
-  /** The member as the cluster map has it now; null if that process was replaced or removed. */
+  /** Returns the member's current state in the cluster map, or null if that incarnation was replaced or removed. */
   current({id, incarnation}: Member): Member | null {
     const member = this.#node.cluster?.map.member(id)
     return member?.incarnation === incarnation ? member : null
   }
 
-  /** `done` is always called later, never from here. A peer for which `isAwaited` turns false counts as down. */
+  /**
+   * Calls a procedure on these peers. `done` is always called asynchronously. A peer for which `isAwaited` turns false
+   * counts as down.
+   */
   call<Argument, Result>(
     peers: readonly Member[],
     {name, isRepeatable = false}: Procedure<never, Argument, Result>,
@@ -155,7 +164,7 @@ export class PeerCalls {
     this.#node.host.requestWork()
   }
 
-  /** A damaged message is ignored, and so is one from a process that does not soon become a member. */
+  /** Handles CALL and RESULT. Ignores a damaged message, and one from a process that does not soon become a member. */
   receive(link: Link, type: number, body: Buffer): void {
     if (this.#isMember(link)) {
       this.#takeEarly()
@@ -224,7 +233,7 @@ export class PeerCalls {
   }
 }
 
-/** Null: it is too large. The count ends early, so that no huge string is built. */
+/** Encodes a message as JSON, or returns null if it is too large. It stops at the limit, so no huge string is built. */
 function encode(message: readonly unknown[]): Buffer | null {
   let characters = 0
   const text = JSON.stringify(message, (name, value: unknown) => {

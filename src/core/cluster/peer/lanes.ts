@@ -13,11 +13,11 @@ import {LOG_ENTRY_BYTES_MAX} from '../../../constants.ts'
 import {bytesOf} from '../../../record/frame-rows.ts'
 import {MESSAGE_PART, encodePartHead} from './message.ts'
 
-/** With its heads a part fits one read of a socket. */
+/** The size of a part, chosen so that it fits one socket read together with its headers. */
 const PART_BYTES = 63 * 1024
-/** Parts that may be unacknowledged. Other traffic to the peer waits behind at most this many. */
+/** The most parts that may be unacknowledged. Other traffic to the peer waits behind at most this many. */
 const WINDOW_PARTS = 32
-/** A peer for which more than this waits is too far behind. */
+/** If more than this many bytes are queued for a peer, it is too far behind and its link breaks. */
 const QUEUED_BYTES_MAX = 2 * LOG_ENTRY_BYTES_MAX
 
 export const NO_TICKET = Number.POSITIVE_INFINITY
@@ -26,44 +26,44 @@ export const NO_TICKET = Number.POSITIVE_INFINITY
 export interface BucketMessage {
   readonly bucket: number
   readonly type: number
-  /** The body. It must not change afterwards. */
+  /** The message body, in several buffers. They are not copied, so they must not change afterwards. */
   readonly rows: readonly Buffer[]
-  /** As for `Link.append`. */
+  /** `ticket` and `records` have the same meaning as in `Link.append`. */
   readonly ticket?: number
   readonly records?: number
-  /** Set for a message that travels in parts: the epoch of its records. */
+  /** The epoch of the records, set only for a large message that travels in parts. */
   readonly largeEpoch?: number | null
 }
 
-/** Sends one message as a packet of its own, and returns the link's position behind it. */
+/** Sends one message as a packet of its own, and returns the link's position after it. */
 export type SendPacket = (type: number, pieces: readonly Buffer[]) => number
 
 interface Entry {
   readonly message: BucketMessage
-  /** Counts the entries of all lanes, from 1. */
+  /** The entry's serial number across all lanes, starting at 1. */
   readonly number: number
   readonly bytes: number
-  /** What was sent: bytes in all, and the place in `rows`. */
+  /** The total bytes sent so far. `row` and `rowOffset` are the corresponding position in `message.rows`. */
   sentBytes: number
   row: number
   rowOffset: number
-  /** The link's position behind its last part; Infinity until that is sent. */
+  /** The link's position after the entry's last part, or Infinity until that is sent. */
   position: number
 }
 
 interface Lane {
-  /** Entries that are not acknowledged. The first `sentCount` were sent completely. */
+  /** The unacknowledged entries. The first `sentCount` of them were sent completely. */
   readonly entries: Entry[]
   sentCount: number
 }
 
 export class Lanes {
-  /** Tests lower it. */
+  /** The size of one part. Tests lower it. */
   partBytes = PART_BYTES
   /** Bytes and records that were not sent yet. */
   queuedBytes = 0
   queuedRecords = 0
-  /** Number of the last entry. */
+  /** The number of the last entry that was added to any lane. */
   mark = 0
   readonly #lanes = new Map<number, Lane>()
   /** Buckets whose lanes have something to send, in the order of their turns. */
@@ -72,7 +72,8 @@ export class Lanes {
   #hasOversized = false
 
   /**
-   * The link must break: the peer is too far behind, or a message is too large for its log. It gets snapshots instead.
+   * True if the link must break, because the peer is too far behind or a message is too large for its log. The peer
+   * then gets snapshots instead.
    */
   get isOverfull(): boolean {
     return this.#hasOversized || this.queuedBytes > QUEUED_BYTES_MAX
@@ -89,7 +90,9 @@ export class Lanes {
     this.#hasOversized ||= bytes > LOG_ENTRY_BYTES_MAX
   }
 
-  /** Fills the window. Returns the bytes of the large messages that it has completed. */
+  /**
+   * Sends queued data until the window is full. Returns the total size of the large messages that this call completed.
+   */
   feed(send: SendPacket): number {
     let room = WINDOW_PARTS * this.partBytes
     for (const {bytes} of this.#unacked) room -= bytes
@@ -137,7 +140,7 @@ export class Lanes {
     return pieces
   }
 
-  /** The peer has executed the link's packets up to this position. */
+  /** Removes the entries that the peer has acknowledged up to this position of the link. */
   acked(position: number): void {
     if (this.#lanes.size === 0) return
     this.#unacked = this.#unacked.filter((sent) => sent.position > position)
@@ -148,7 +151,10 @@ export class Lanes {
     }
   }
 
-  /** The highest ticket up to which the peer has executed what went through this bucket's lane. On the request path. */
+  /**
+   * The highest ticket up to which the peer has executed the records of this bucket's lane. This is on the request
+   * path.
+   */
   cleanTicket(bucket: number): number {
     if (this.#lanes.size === 0) return NO_TICKET
     for (const {message} of this.#lanes.get(bucket)?.entries ?? [])
@@ -156,7 +162,9 @@ export class Lanes {
     return NO_TICKET
   }
 
-  /** True if the peer has executed what was in this bucket's lane when `mark` had this value. */
+  /**
+   * True if the peer has executed every entry that was in this bucket's lane when `Lanes.mark` had the value `mark`.
+   */
   isAcked(bucket: number, mark: number): boolean {
     return (this.#lanes.get(bucket)?.entries[0]!.number ?? Infinity) > mark
   }

@@ -1,19 +1,25 @@
-/** What a link (link.ts) needs from its node. */
+/** The interface through which a link (link.ts) uses its node. */
 
 export interface LinkHost {
-  /** Hands a packet to the connection with the peer; false if there is none or it is full. */
+  /** Hands a packet to the connection with the peer. Returns false if there is no connection or its buffer is full. */
   sendPacket(packet: Buffer): boolean
-  /** The connection may look at a packet even after the peer has acknowledged it. */
+  /**
+   * True if the connection may still read a packet after the peer has acknowledged it, so its buffer must not be
+   * reused.
+   */
   readonly keepsPackets: boolean
-  /** False: packets of the stream are dropped for now, and come again. */
+  /** While this returns false, stream packets are dropped. The peer resends them later. */
   canExecute(): boolean
-  /** A message of the stream, in order, each once. The bytes may be kept. */
+  /** Delivers a message of the stream, in order and exactly once. The callee may keep `body`. */
   message(type: number, body: Buffer): void
   loose(type: number, body: Buffer): void
-  /** Too much was unacknowledged: all of it is forgotten, except refusals. */
+  /** Called when the stream breaks because too much was unacknowledged. All of that is discarded, except refusals. */
   broken(): void
-  /** What must be durable before the last message may be acknowledged, for `release`; 0: nothing. */
+  /**
+   * Returns the log entry that must be durable (`Link.release`) before the last message may be acknowledged, or 0 for
+   * none.
+   */
   mark(): number
-  /** True if the peer understands PART. Absent: it does not. */
+  /** True if the peer understands PART messages. If the method is absent, it does not. */
   takesParts?(): boolean
 }

@@ -28,15 +28,15 @@ import {LINK_HEAD_BYTES, MESSAGE_HEAD_BYTES, PacketWriter, type Packet} from './
 import {Refusals} from './refusals.ts'
 import type {LinkHost} from './link-host.ts'
 
-/** What waits for more on a lazy link leaves when it is as much as this. */
+/** A link with `lazyMs` stops batching and sends once this many bytes are pending. */
 export const LINK_LAZY_BYTES = 64 * 1024
-/** What is not acknowledged is sent again after this. */
+/** Unacknowledged packets are resent after this time. */
 export const LINK_RESEND_MS = 250
-/** A packet is not sent again before it could have arrived at this speed, because each resend copies all of it. */
+/** Packets are not resent before they could have arrived at this speed, because each resend copies all of them. */
 const LINK_RESEND_BYTES_PER_MS = 16 * 1024
 /**
- * A peer may have to sync a large message to its disk before it acknowledges anything more. It is not late at this
- * speed.
+ * The assumed speed of a peer's disk. A peer may have to sync a large message before it acknowledges anything more, and
+ * does not count as late during that time.
  */
 const LINK_DISK_BYTES_PER_MS = 50 * 1024
 /** The lanes of a peer that acknowledges nothing are kept this long. */
@@ -49,11 +49,11 @@ interface Sent {
   readonly seq: number
   readonly packet: Packet
   readonly ticket: number
-  /** Records in it; in the last part of several. */
+  /** The number of records in the packet. If a turn needs several packets, the last one counts them all. */
   readonly records: number
 }
 
-/** A short name of an incarnation, to refuse packets of and for another. */
+/** A 32-bit tag of an incarnation. Packets carry it, so that those from or for another incarnation are dropped. */
 export function incarnationTag(incarnation: string): number {
   return Number.parseInt(incarnation.slice(0, 8), 16) >>> 0
 }
@@ -70,7 +70,7 @@ export class Link {
   #outSeq = 0
   #ackedSeq = 0
   #inSeq = 0
-  /** Up to here it may be acknowledged; less than `#inSeq` while something is not durable yet. */
+  /** The last received packet that may be acknowledged. It is below `#inSeq` while some data is not durable yet. */
   #settledSeq = 0
   #releasedMark = 0
   readonly #unsettled: {readonly seq: number; readonly mark: number}[] = []
@@ -81,15 +81,15 @@ export class Link {
   #pendingRecords = 0
   #parts: Buffer[] = []
   #owesAck = false
-  /** Since when the first unacknowledged packet has had its chance: new packets behind it do not give it another. */
+  /** When the resend timer of the oldest unacknowledged packet started. Sending new packets does not restart it. */
   #triedAt = 0
   #progressAt = 0
   #patientUntil = Number.NEGATIVE_INFINITY
   unackedBytes = 0
   unackedRecords = 0
-  /** Ms without an acknowledgement after which all is sent again. */
+  /** The time without an acknowledgement after which all unacknowledged packets are resent. */
   resendMs = LINK_RESEND_MS
-  /** What is appended may wait so long for more, ms; 0: it leaves with the turn. */
+  /** How long appended messages may wait to be batched. With 0 they are sent at the end of the turn. */
   lazyMs = 0
   #waitingSince: number | null = null
   /** When the peer's last packet came, in monotonic ms. */
@@ -97,7 +97,10 @@ export class Link {
   isConnected = false
   isBroken = false
   isClosed = false
-  /** What the peer says in the stream is not understood here: it is not listened to, nor acknowledged. */
+  /**
+   * True once the peer has sent something that this version cannot read. Its stream is then neither executed nor
+   * acknowledged.
+   */
   isDeaf = false
 
   constructor(peerId: string, incarnation: string, ownIncarnation: string, host: LinkHost) {
@@ -110,8 +113,8 @@ export class Link {
   }
 
   /**
-   * Appends a message to the turn's packet; the bytes are copied. `ticket`: of the records in it, see gate.ts;
-   * `records`: how many.
+   * Copies a message into the turn's packet. If it carries records, `ticket` is their ticket (gate.ts) and `records` is
+   * their number.
    */
   append(type: number, body: Buffer, ticket = NO_TICKET, records = 0): void {
     if (this.isBroken || this.isClosed) return
@@ -120,19 +123,19 @@ export class Link {
     this.#pendingRecords += records
   }
 
-  /** Appends a REFUSED message, which outlasts a break of the stream. The bytes are kept. */
+  /** Appends a REFUSED message, which is sent again if the stream breaks. `body` is kept, so it must not change. */
   refuse(body: Buffer): void {
     this.#refusals.add(body)
     this.append(MESSAGE_REFUSED, body)
   }
 
-  /** As `append`, but behind what waits in the bucket's lane. The bytes are copied. */
+  /** Like `append`, but the message stays behind any that are queued in the bucket's lane. The body is copied. */
   appendFor(bucket: number, type: number, body: Buffer, ticket?: number): void {
     if (!this.lanes.sending.has(bucket)) return this.append(type, body, ticket)
     this.lanes.add({bucket, type, rows: [Buffer.from(body)], ...(ticket !== undefined && {ticket})})
   }
 
-  /** As `appendFor`, of a message that may be large. Its bytes are kept. */
+  /** Like `appendFor`, for a message that may be large. Its buffers are kept, so they must not change. */
   give(message: BucketMessage): void {
     if (this.isBroken || this.isClosed) return
     const {bucket, type, rows, ticket, records, largeEpoch = null} = message
@@ -156,14 +159,14 @@ export class Link {
       this.#patientUntil = Math.max(this.#patientUntil, now + completedBytes / LINK_DISK_BYTES_PER_MS)
   }
 
-  /** The turn is over: what was appended leaves, unless it may wait for more. `now`: monotonic ms. */
+  /** Sends the appended messages at the end of a turn, unless `lazyMs` lets them wait. `now` is in monotonic ms. */
   endTurn(now: number): void {
     if (this.lanes.sending.size > 0) this.#feed(now)
     if (this.#writer.pendingBytes > 0 && this.#mayWait(now)) return
     this.flush(now)
   }
 
-  /** Sends what was appended, or at least the acknowledgement that is owed. `now`: monotonic ms. */
+  /** Sends the appended messages, or a bare acknowledgement if only that is owed. `now` is in monotonic ms. */
   flush(now: number): void {
     if (this.#writer.pendingBytes > 0) this.#seal(now)
     else if (this.#owesAck && this.isConnected) {
@@ -174,14 +177,17 @@ export class Link {
     }
   }
 
-  /** True if a lazy link is to gather more first. */
+  /** True if a link with `lazyMs` should collect more messages before it sends. */
   #mayWait(now: number): boolean {
     if (this.lazyMs === 0 || this.#writer.pendingBytes >= LINK_LAZY_BYTES) return false
     this.#waitingSince ??= now
     return now - this.#waitingSince < this.lazyMs
   }
 
-  /** Sends a message that may be lost. One that fits no packet always is, so senders bound theirs. */
+  /**
+   * Sends a message that may be lost. A message too large for a packet is always dropped, so callers must limit the
+   * size.
+   */
   sendLoose(type: number, body: Buffer): void {
     if (!this.isConnected || this.isClosed || LINK_HEAD_BYTES + body.length >= PEER_PACKET_BYTES_MAX) return
     const packet = Buffer.alloc(LINK_HEAD_BYTES + 1 + body.length)
@@ -191,25 +197,28 @@ export class Link {
     this.#host.sendPacket(packet)
   }
 
-  /** The highest ticket up to which the peer has executed every record; Infinity if nothing is on its way. */
+  /**
+   * The highest ticket up to which the peer has executed every record. Infinity if none is in flight, and -1 if the
+   * link is broken.
+   */
   get cleanTicket(): number {
     if (this.isBroken) return -1
-    // On the request path: no closure. Tickets ascend, so the first packet with records decides.
+    // This is on the request path, so it avoids closures. Tickets ascend, so the first packet with records decides.
     for (const {ticket} of this.#sent) if (ticket !== NO_TICKET) return Math.min(ticket, this.#pendingTicket) - 1
     return this.#pendingTicket - 1
   }
 
-  /** Records that were appended and not sealed. */
+  /** The number of records that were appended but are not in a sealed packet yet. */
   get pendingRecords(): number {
     return this.#pendingRecords
   }
 
-  /** Bytes that were appended and not sealed. */
+  /** The number of bytes that were appended but are not in a sealed packet yet. */
   get pendingBytes(): number {
     return this.#writer.pendingBytes
   }
 
-  /** Seq of the last packet sealed; `isAcked` tells when it was executed. */
+  /** The seq of the last sealed packet. Pass it to `isAcked` to learn whether the peer has executed that packet. */
   get position(): number {
     return this.#outSeq
   }
@@ -218,7 +227,7 @@ export class Link {
     return !this.isBroken && this.#ackedSeq >= position
   }
 
-  /** How long the peer has owed an acknowledgement, ms; 0 if it owes none. */
+  /** How long the peer has owed an acknowledgement, in ms, or 0 if it owes none. */
   lateness(now: number): number {
     return this.#sent.length === 0 ? 0 : Math.max(0, now - Math.max(this.#progressAt, this.#patientUntil))
   }
@@ -237,7 +246,7 @@ export class Link {
     if (this.isConnected && this.#sent.length > 0 && now - this.#triedAt >= waitMs) this.#resend(now)
   }
 
-  /** After a break: a new session begins; nobody may count on anything sent before. */
+  /** Begins a new session after a break. The caller must no longer rely on anything that was sent before. */
   restart(): void {
     assert(this.isBroken, 'only a broken stream is begun again')
     this.isBroken = false
@@ -247,7 +256,7 @@ export class Link {
     for (const body of this.#refusals.takeAll()) this.refuse(body)
   }
 
-  /** The peer is gone for good, or a new incarnation of it has come. */
+  /** Closes the link permanently, because the peer has left or a new incarnation has replaced it. */
   close(): void {
     this.isClosed = true
     this.isConnected = false
@@ -256,7 +265,9 @@ export class Link {
     this.lanes.clear()
   }
 
-  /** A packet of this peer came. Foreign, old and damaged ones are dropped. */
+  /**
+   * Handles a packet from the peer. Drops it if it is damaged, from an old session, or from or for another incarnation.
+   */
   receive(packet: Buffer, now: number): void {
     if (this.isClosed || packet.length < LINK_HEAD_BYTES) return
     if (packet.readUInt32LE(12) !== this.#peerTag || packet.readUInt32LE(16) !== this.#ownTag) return
@@ -308,7 +319,7 @@ export class Link {
     this.release(this.#releasedMark)
   }
 
-  /** What has this mark, and all before it, is durable. */
+  /** Allows the acknowledgement of received packets whose log entries, up to number `mark`, are now durable. */
   release(mark: number): void {
     this.#releasedMark = mark
     let count = 0
@@ -338,7 +349,7 @@ export class Link {
     this.#sent.splice(0, count)
   }
 
-  /** Makes packets of the pending messages, sends and keeps them. */
+  /** Turns the pending messages into packets, sends them, and keeps them for resending. */
   #seal(now: number): void {
     const ticket = this.#pendingTicket
     const records = this.#pendingRecords
@@ -352,8 +363,8 @@ export class Link {
       this.#triedAt = now
     }
     const first = this.#outSeq + 1
-    // All of them: what any of these packets acknowledges counts only when the last of them, which may hold a refusal,
-    // was executed.
+    // Advance `#outSeq` past all parts before stamping any. The acknowledgement in each part then takes effect only
+    // after the peer has executed the last part, which may hold a refusal.
     this.#outSeq += parts.length
     this.#refusals.sealed(this.#outSeq)
     for (const [i, packet] of parts.entries()) {
@@ -386,7 +397,7 @@ export class Link {
   #resend(now: number): void {
     this.#triedAt = now
     for (const {seq, packet} of this.#sent) {
-      // A copy: the connection may still be writing the first one.
+      // Resend a copy, because the connection may still be writing the original buffer.
       const copy = Buffer.from(packet.bytes)
       this.#stamp(copy, KIND_STREAM, copy[1]!, seq)
       if (!this.#host.sendPacket(copy)) return

@@ -14,16 +14,16 @@ export interface LinkState {
 
 export class Links {
   readonly #make: (id: string, incarnation: string) => Link
-  /** By node id, then incarnation. */
+  /** The links by node id and then by incarnation. */
   readonly #byId = new Map<string, Map<string, Link>>()
   readonly #byIndex: (Link | null)[] = []
-  /** All of them; null when one came or went. */
+  /** A cached list of all links. It is reset to null when a link is added or removed. */
   #all: readonly Link[] | null = null
-  /** What has this mark, and all before it, may be acknowledged. */
+  /** The last durable log entry. Received packets that depend on no later entry may be acknowledged. */
   released = 0
-  /** Of all packets that came, from whomever. */
+  /** The total size of the packets received from all peers. */
   receivedBytes = 0
-  /** As `peers` gave them last. */
+  /** The last result of `peers`. */
   #peers: readonly PeerAddress[] = []
 
   constructor(make: (id: string, incarnation: string) => Link) {
@@ -34,12 +34,12 @@ export class Links {
     return (this.#all ??= [...this.#byId.values()].flatMap((links) => [...links.values()]))
   }
 
-  /** The link with the incarnation that the map has for this member. */
+  /** Returns the link to the member's incarnation in the cluster map, or null. */
   ofMember(index: number): Link | null {
     return this.#byIndex[index] ?? null
   }
 
-  /** The link with whichever incarnation is connected. */
+  /** Returns the link to whichever incarnation of the node is connected, or null. */
   connectedTo(id: string): Link | null {
     for (const link of this.#byId.get(id)?.values() ?? []) if (link.isConnected) return link
     return null
@@ -71,13 +71,13 @@ export class Links {
     for (const link of this.all) link.release(mark)
   }
 
-  /** A packet of this process came. `now`: monotonic ms. */
+  /** Passes a packet to the link of the incarnation that sent it. `now` is in monotonic ms. */
   receive(id: string, incarnation: string, packet: Buffer, now: number): void {
     this.receivedBytes += packet.length
     this.of(id, incarnation).receive(packet, now)
   }
 
-  /** A connection with this incarnation is there; one with another is not any more. */
+  /** Marks the link to this incarnation as connected, and those to the node's other incarnations as disconnected. */
   connected(id: string, incarnation: string, now: number): void {
     for (const [other, link] of this.#byId.get(id) ?? []) if (other !== incarnation) link.disconnected()
     this.of(id, incarnation).connected(now)
@@ -88,7 +88,8 @@ export class Links {
   }
 
   /**
-   * Members came, went, or were restarted: links of incarnations that are neither in the map nor connected are closed.
+   * Updates the links after a change of the members. Closes those whose incarnation is neither in the map nor
+   * connected.
    */
   follow(map: ClusterMap, selfId: string): void {
     this.#byIndex.length = 0
@@ -107,9 +108,9 @@ export class Links {
   }
 
   /**
-   * The nodes to be connected with: the members, and who was one and is on the line still. That one may not know yet
-   * that it is out, nor that it holds nothing any more, and would wait for ever to be told so; when it knows it hangs
-   * up.
+   * Returns the nodes to stay connected to: the members, and former members that are still connected. A former member
+   * may not know yet that it was removed and holds no buckets, and would wait forever without the connection. It
+   * disconnects once it knows.
    */
   peers(map: ClusterMap, selfId: string): readonly PeerAddress[] {
     const members = map.members.filter((member) => member !== null && member.id !== selfId)
@@ -121,7 +122,7 @@ export class Links {
     return this.#peers
   }
 
-  /** True if it was a member, and has been kept on the line since. */
+  /** True if the node is a former member whose connection has been kept. */
   isFormer(id: string, map: ClusterMap): boolean {
     return map.member(id) === null && this.#peers.some((peer) => peer.id === id)
   }

@@ -1,40 +1,51 @@
 /**
  * The messages between nodes, little-endian. Stream messages (link.ts) arrive in order and exactly once. Loose messages
- * may be lost. A decoder returns null for a body that it cannot read, and the caller treats that as corruption.
+ * may be lost. A decoder returns null for a body that it cannot read.
  *
- *   RECORDS      frames (record/batch.ts) of whole groups
- *   SNAPSHOT        frames of a bucket that is being copied
- *   SYNC_BEGIN   bucket u16, epoch u32, index f64, positionEpoch u32, seq f64      a copy of the bucket begins; discard
- *                                                                                  what you have
- *   SYNC_END     bucket u16, epoch u32                                             you have everything
- *   AGREE        lines of bucket u16, epoch u32, positionEpoch u32, seq f64         a new master asks: are you at my position?
+ * Replication:
+ *
+ *   RECORDS      frames (record/batch.ts) of complete groups
+ *   SNAPSHOT     frames of a bucket that is being copied
+ *   SYNC_BEGIN   bucket u16, epoch u32, positionEpoch u32, seq f64, index f64
+ *                A copy of the bucket begins, and the receiver discards its own data.
+ *   SYNC_END     lines of bucket u16, epoch u32
+ *                The copy is complete.
+ *   AGREE        lines of bucket u16, epoch u32, positionEpoch u32, seq f64
+ *                A new master asks whether the receiver is at its position.
  *   AGREED       lines of bucket u16, epoch u32, isSame u8
- *   REFUSED      lines of bucket u16, epoch u32, reason u8                          your records were not applied
- *   SERVING      lines of bucket u16, epoch u32                                     I answer clients now
- *   LOG_AT       lines as AGREE's                                                  the data log is at this other
- *                                                                                  position: can you resume from it?
- *   LOG_RENEW    lines of bucket u16, epoch u32                                     the data log is complete, but wants a new snapshot
- *   HELD         lines as AGREE's, loose                                           to the leader: the positions of the
- *                                                                                  copies that I loaded from disk
- *   WHERE        lines of bucket u16, epoch u32                                     you will get a copy: do you have part of it already?
- *   PLACES       lines as AGREE's                                                  my positions; positionEpoch 0:
- *                                                                                  nothing to resume from
- *   SYNC_RESUME  index f64, lines as AGREE's                                       copies resume from these positions:
- *                                                                                  the missing records follow, then
- *                                                                                  SYNC_END
- *   PAST         lines as AGREE's, the last first                                  for a new copy: where the bucket's
- *                                                                                  earlier epochs ended
- *   PART         bucket u16, epoch u32, type u8, totalBytes u32, offset u32, bytes  a piece of a large RECORDS or SNAPSHOT of one bucket (lanes.ts)
- *   EVICT, EVICTED   a full node asks a master to evict, and the answer: core/cluster/reclaim/eviction-messages.ts
+ *                The answer to AGREE.
+ *   REFUSED      lines of bucket u16, epoch u32, reason u8
+ *                The sender did not apply the receiver's records.
+ *   SERVING      lines of bucket u16, epoch u32
+ *                A new master now answers clients.
+ *   LOG_AT       lines as in AGREE
+ *                A data log is at this other position, and asks the master to resume from there.
+ *   LOG_RENEW    lines of bucket u16, epoch u32
+ *                A data log is complete, but wants a new snapshot.
+ *   HELD         lines as in AGREE; loose
+ *                A restarted node reports the positions of the copies on its disk to the leader.
+ *   WHERE        lines of bucket u16, epoch u32
+ *                A master asks whether the receiver of a new copy has part of it already.
+ *   PLACES       lines as in AGREE
+ *                The answer to WHERE. A positionEpoch of 0 means that there is nothing to resume from.
+ *   SYNC_RESUME  index f64, lines as in AGREE
+ *                Copies resume from these positions. The missing records follow, and then SYNC_END.
+ *   PAST         lines as in AGREE, newest first
+ *                Where the earlier epochs of a newly copied bucket ended.
+ *   PART         bucket u16, epoch u32, type u8, totalBytes u32, offset u32, bytes
+ *                A piece of a large RECORDS or SNAPSHOT message of one bucket (lanes.ts).
+ *
+ * Other messages:
+ *
+ *   AWAITED             index f64; loose. Asks for APPLIED once the Raft log is applied up to this index
+ *   APPLIED             index f64; loose. The sender has applied the Raft log up to this index
+ *   EVICT, EVICTED      a full node asks a master to evict, and the answer: core/cluster/reclaim/eviction-messages.ts
  *   PUBLISH, NUMBERED   published messages, loose: core/execution/pubsub/relay.ts
- *   SUBSCRIBERS  how many each channel has, loose: core/execution/pubsub/roster.ts
- *   AWAITED      index f64, loose                                                  tell me when you have applied the
- *                                                                                  Raft log up to this index
- *   APPLIED      index f64, loose                                                  I have applied it up to this index
- *   FSYNC, FSYNCED   is your log on the disk? Loose: core/cluster/replication/disk-syncs.ts
- *   MEMORY       a node's limit, use and bucket sizes, loose: core/cluster/memory/report-codec.ts
- *   CALL, RESULT a remote procedure call, loose: core/cluster/peer/calls.ts
- *   the others   JSON or Raft's own bytes
+ *   SUBSCRIBERS         the subscriber count of each channel, loose: core/execution/pubsub/roster.ts
+ *   FSYNC, FSYNCED      a request to sync the log, and the answer, loose: core/cluster/replication/disk-syncs.ts
+ *   MEMORY              a node's limit, use and bucket sizes, loose: core/cluster/memory/report-codec.ts
+ *   CALL, RESULT        a remote procedure call, loose: core/cluster/peer/calls.ts
+ *   the rest            JSON or Raft's own bytes
  */
 import {BUCKET_COUNT, LOG_ENTRY_BYTES_MAX} from '../../../constants.ts'
 
@@ -56,7 +67,7 @@ export const MESSAGE_LOG_AT = 15
 export const MESSAGE_PUBLISH = 16
 export const MESSAGE_LOG_RENEW = 17
 export const MESSAGE_HELD = 18
-/** Since feature level 3, as those that follow. */
+/** This message and the next three exist since feature level 3. */
 export const MESSAGE_WHERE = 19
 export const MESSAGE_PLACES = 20
 export const MESSAGE_SYNC_RESUME = 21
@@ -79,15 +90,15 @@ export const LEVEL_SHARED_EVICTION = 7
 /** Since feature level 7. */
 export const MESSAGE_CALL = 48
 export const MESSAGE_RESULT = 49
-/** Sent to processes that reach LEVEL_NOTICES, whatever the cluster's level. */
+/** Sent to any process that supports LEVEL_NOTICES, whatever the cluster's feature level. */
 export const MESSAGE_NUMBERED = 27
-/** Sent to processes that reach LEVEL_MEMORY, whatever the cluster's level. */
+/** Sent to any process that supports LEVEL_MEMORY, whatever the cluster's feature level. */
 export const MESSAGE_MEMORY = 56
 export const LEVEL_MEMORY = 8
 
-/** A newer epoch is known here. */
+/** The refusing node knows a newer epoch of the bucket. */
 export const REFUSED_STALE = 1
-/** The copy here does not reach up to the record. */
+/** The refusing node's copy lacks records that precede the refused one. */
 export const REFUSED_GAP = 2
 
 export interface BucketEpoch {
@@ -95,14 +106,14 @@ export interface BucketEpoch {
   readonly epoch: number
 }
 
-/** How far a copy is: the epoch of its last record and its seq. */
+/** The position of a copy: `positionEpoch` and `seq` identify its last record. */
 export interface Position extends BucketEpoch {
   readonly positionEpoch: number
   readonly seq: number
 }
 
 export interface Verdict extends BucketEpoch {
-  /** AGREED: 1 = the same position. REFUSED: the reason. */
+  /** In AGREED, 1 if the position is the same and 0 if not. In REFUSED, one of REFUSED_*. */
   readonly code: number
 }
 
@@ -153,7 +164,7 @@ export function decodePositions(body: Buffer): Position[] | null {
 }
 
 export interface SyncBegin extends Position {
-  /** The master had applied the agreed log up to here: older entries must not undo what begins now. */
+  /** The last Raft index that the master had applied. Older entries must not make the receiver drop the new copy. */
   readonly index: number
 }
 
@@ -173,7 +184,7 @@ export function decodeSyncBegin(body: Buffer): SyncBegin | null {
 }
 
 export interface Resume {
-  /** As `SyncBegin.index`. */
+  /** The last Raft index that the master had applied, as in `SyncBegin.index`. */
   readonly index: number
   readonly places: readonly Position[]
 }
@@ -190,17 +201,17 @@ export function decodeResume(body: Buffer): Resume | null {
 }
 
 export interface Part extends BucketEpoch {
-  /** Type and length of the whole message. */
+  /** The type and length of the complete message that this part belongs to. */
   readonly type: number
   readonly totalBytes: number
-  /** Where in its body the bytes belong. */
+  /** The offset of `bytes` in the complete message's body. */
   readonly offset: number
   readonly bytes: Buffer
 }
 
 const PART_HEAD_BYTES = 15
 
-/** The bytes follow it. */
+/** Encodes the header of a PART message. The part's bytes must follow it. */
 export function encodePartHead({bucket, epoch, type, totalBytes, offset}: Omit<Part, 'bytes'>): Buffer {
   const head = Buffer.allocUnsafe(PART_HEAD_BYTES)
   writeEpoch(head, 0, bucket, epoch)

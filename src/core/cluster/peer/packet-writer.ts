@@ -13,9 +13,9 @@ import {assert} from '../../../base/assert.ts'
 import {LINK_PACKET_BYTES_MAX} from '../../../constants.ts'
 import {bytesOf} from '../../../record/frame-rows.ts'
 
-/** Memory that the packets for one peer share until they are acknowledged; a larger packet has its own. */
+/** The size of a slab, which the unacknowledged packets for one peer share. A larger packet gets its own buffer. */
 export const LINK_SLAB_BYTES = 256 * 1024
-/** Such memory that is kept for a peer while it is not in use, pieces. */
+/** The most unused slabs that are kept for one peer. */
 const LINK_SLABS_FREE_MAX = 16
 
 /** Room in front of each packet, for the link's head. */
@@ -26,12 +26,12 @@ interface Slab {
   readonly bytes: Buffer
   /** Where the next packet begins. */
   end: number
-  /** Packets in it that are kept. */
+  /** The number of packets in the slab that have not been given back. */
   packets: number
 }
 
 export interface Packet {
-  /** The head, not filled in yet, and the content. */
+  /** Space for the link's header, which the link fills in, followed by the content. */
   readonly bytes: Buffer
   readonly slab: Slab
 }
@@ -40,27 +40,27 @@ export class PacketWriter {
   readonly #isReusing: boolean
   readonly #free: Slab[] = []
   #slab: Slab | null = null
-  /** The open packet is `start..end` of the slab; nothing is open while both are 0. */
+  /** The open packet occupies `#start..#end` of the slab. Both are 0 while no packet is open. */
   #start = 0
   #end = 0
-  /** Parts of this turn's packet that are full. */
+  /** The packets of this turn that are already full. */
   #parts: Packet[] = []
   readonly #head = Buffer.alloc(MESSAGE_HEAD_BYTES)
-  /** Bytes of messages that were not taken yet. */
+  /** The size of the messages that were appended since the last `take`. */
   pendingBytes = 0
 
-  /** `isReusing`: nobody looks at the bytes of a packet any more when it is given back. */
+  /** With `isReusing`, slabs are reused, so nothing may read a packet's bytes after it is given back. */
   constructor(isReusing: boolean) {
     this.#isReusing = isReusing
   }
 
-  /** The bytes are copied. */
+  /** Copies a message into the open packet. */
   append(type: number, body: Buffer): void {
     this.#begin(type, body.length)
     this.#write(body)
   }
 
-  /** As `append`, of a body in several pieces. */
+  /** Like `append`, for a body that consists of several buffers. */
   appendPieces(type: number, pieces: readonly Buffer[]): void {
     this.#begin(type, bytesOf(pieces))
     for (const piece of pieces) this.#write(piece)
@@ -74,7 +74,7 @@ export class PacketWriter {
     this.pendingBytes += MESSAGE_HEAD_BYTES + bytes
   }
 
-  /** What was appended since the last call: one packet, or the parts of one. */
+  /** Returns the messages appended since the last call, as one packet, or as several if they exceed the size limit. */
   take(): readonly Packet[] {
     if (this.#end > 0) this.#close()
     const parts = this.#parts
@@ -91,7 +91,7 @@ export class PacketWriter {
     else if (this.#end === 0) slab.end = 0
   }
 
-  /** Forgets all packets. Those that were taken may be on their way still: their memory is not used again. */
+  /** Forgets all packets. Their memory is not reused, because taken packets may still be in flight. */
   forget(): void {
     this.#slab = null
     this.#start = this.#end = 0
@@ -118,7 +118,7 @@ export class PacketWriter {
     return this.#end - this.#start
   }
 
-  /** Room for so many bytes at the end of the open packet, which is begun if there is none. */
+  /** Makes room for `count` bytes at the end of the open packet, and opens a packet if there is none. */
   #reserve(count: number): void {
     const isOpen = this.#end > 0
     const size = isOpen ? this.#size : LINK_HEAD_BYTES
@@ -137,7 +137,10 @@ export class PacketWriter {
     if (slab?.packets === 0 && this.#isReusing) this.#retire(slab)
   }
 
-  /** An empty slab with room for so many bytes, and for a packet that grows on. */
+  /**
+   * Returns an empty slab with room for `bytes`. An oversized slab gets extra room, because its packet may keep
+   * growing.
+   */
   #next(bytes: number): Slab {
     if (bytes <= LINK_SLAB_BYTES) {
       const free = this.#free.pop()

@@ -5,7 +5,7 @@
 
 interface Refusal {
   readonly body: Buffer
-  /** Of the packet that ends it; Infinity until that is sealed. */
+  /** The seq of the packet that completes this refusal, or Infinity until that packet is sealed. */
   seq: number
 }
 
@@ -16,12 +16,12 @@ export class Refusals {
     return this.#open.length === 0
   }
 
-  /** The bytes are kept. */
+  /** Adds a refusal. `body` is not copied, so it must not change. */
   add(body: Buffer): void {
     this.#open.push({body, seq: Number.POSITIVE_INFINITY})
   }
 
-  /** All of them are in the packets up to this one. */
+  /** Notes that all refusals added so far are in sealed packets up to this seq. */
   sealed(seq: number): void {
     for (let i = this.#open.length - 1; i >= 0 && this.#open[i]!.seq > seq; i--) this.#open[i]!.seq = seq
   }

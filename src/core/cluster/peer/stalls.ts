@@ -18,19 +18,20 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 
 /** From this feature level on, all nodes accept a watchdog's connection. */
 export const LEVEL_BUSY = 7
-/** A notice is a packet without content. */
+/** A watchdog's busy notice is an empty packet. */
 export const BUSY_NOTICE = Buffer.alloc(0)
 /**
- * A peer counts as busy for so long after a notice. Less than the failure timeout: a peer that is declared down for
- * silence is not busy.
+ * A peer counts as busy for this long after a notice. It is shorter than the failure timeout, so a peer that is
+ * declared down for silence is not busy.
  */
 const NOTICE_MS = 5 * HEARTBEAT_MS
 
 /**
- * The part of a gap between two ticks that exceeds this is a stall. So a node whose every turn is slow still times out.
+ * Only the part of a gap between two ticks that exceeds this counts as a stall. So timeouts still expire on a node
+ * whose every turn is slow.
  */
 const TICK_GAP_MS_MAX = HEARTBEAT_MS
-/** Longer than every timeout that discounts stalls. */
+/** How long stalls, notices and refusals are remembered. It must exceed every timeout that discounts stalls. */
 const REMEMBERED_MS = 60_000
 
 interface Stall {
@@ -40,14 +41,14 @@ interface Stall {
 
 /** All times are monotonic ms. */
 export class Stalls {
-  /** Newest first. */
+  /** This node's recent stalls, newest first. */
   readonly #own: Stall[] = []
   #tickedAt: number
-  /** When the last notice of a process came, by its incarnation. */
+  /** By incarnation, when the peer's last busy notice arrived. */
   readonly #noticeAt = new Map<string, number>()
-  /** When the first notice of its latest stall came. */
+  /** By incarnation, when the first notice of the peer's latest stall arrived. */
   readonly #busySince = new Map<string, number>()
-  /** When the port of a process refused, by its incarnation, unless the process has given a sign of life since. */
+  /** By incarnation, when the peer's port refused a connection. Any later sign of life removes the entry. */
   readonly #refusedAt = new Map<string, number>()
 
   constructor(now: number) {
@@ -64,7 +65,10 @@ export class Stalls {
       for (const [incarnation, at] of times) if (now - at > REMEMBERED_MS) times.delete(incarnation)
   }
 
-  /** The moment since which this node has been running for `ms`. A wait that began before it has timed out. */
+  /**
+   * Returns the moment `ms` ago, not counting this node's own stalls. A wait of `ms` that began before it has timed
+   * out.
+   */
   ago(ms: number, now: number): number {
     let then = now - ms - this.#sinceLastTick(now)
     for (const stall of this.#own) {
@@ -74,7 +78,9 @@ export class Stalls {
     return then
   }
 
-  /** A notice came. True if it is the first of a stall. Only members that are up are waited for. */
+  /**
+   * Records a busy notice, and returns true if it is the first of a stall. Only notices of members that are up count.
+   */
   noticed(map: ClusterMap, id: string, incarnation: string, now: number): boolean {
     const member = map.member(id)
     if (member?.incarnation !== incarnation || member.isDown) return false
@@ -93,7 +99,7 @@ export class Stalls {
     this.#refusedAt.delete(incarnation)
   }
 
-  /** Null: there is no reason to think that the process has ended. */
+  /** When the process's port refused a connection, or null if there is no such hint that it has ended. */
   refusedAt(incarnation: string): number | null {
     return this.#refusedAt.get(incarnation) ?? null
   }
@@ -103,29 +109,31 @@ export class Stalls {
     return at !== undefined && at >= this.ago(NOTICE_MS, now) && !this.#refusedAt.has(incarnation)
   }
 
-  /** True if the process has sent notices, and nothing else, for so long. */
+  /** True if the process has sent only busy notices for longer than `ms`. */
   isBusyFor({incarnation, heardAt}: {incarnation: string; heardAt: number}, ms: number, now: number): boolean {
     const since = Math.max(heardAt, this.#busySince.get(incarnation) ?? now)
     return this.isBusy(incarnation, now) && since < this.ago(ms, now)
   }
 
   /**
-   * When a process that last answered at `heardAt` was last known to be alive. Notices count for `busyMsMax` from then.
+   * Returns when a process that last answered at `heardAt` was last known to be alive. Busy notices extend that by at
+   * most `busyMsMax`.
    */
   aliveAt(incarnation: string, heardAt: number, busyMsMax = BUSY_MS_MAX): number {
     return Math.max(heardAt, Math.min(this.#noticeAt.get(incarnation) ?? heardAt, heardAt + busyMsMax))
   }
 
-  /** True if clients of databases that have waited for a master or a lease since then get an error now. */
+  /** True if a database client that has waited for a master or a lease since `since` should get an error now. */
   hasWaitedTooLong(since: number, now: number): boolean {
     return since < this.ago(DATABASE_PATIENCE_MS, now) && since < this.ago(this.patienceMs(now), now)
   }
 
   /**
-   * Clients wait longer while any peer is busy: it may be their master, or a voter without which there are no leases.
+   * How long database clients wait. It is longer while any peer is busy, because that may be their master, or a voter
+   * that leases depend on.
    */
   patienceMs(now: number): number {
-    // When the peer is back, an election and a new lease may still be needed.
+    // Count recently busy peers too, because an election and a new lease may still be needed after a peer resumes.
     const recently = this.ago(DATABASE_PATIENCE_MS / 2, now)
     const wasAnyBusy = [...this.#noticeAt.values()].some((at) => at >= recently)
     return DATABASE_PATIENCE_MS + (wasAnyBusy ? BUSY_MS_MAX : 0)
