@@ -1,15 +1,15 @@
-/** What the parts of the engine need of faults.ts. */
+/** The interface through which parts of the engine use the fault boundary (execution/faults/). */
 
 export interface Fault {
   /** The error for a client whose request may still take effect. */
   readonly cause: string
-  /** The same, with the assurance that no key has changed. */
+  /** The same error, for a client that can be assured that no key has changed. */
   readonly reply: string
-  /** The work had begun to change buckets. */
+  /** True if the work had begun to change buckets when it threw. */
   readonly isHalfDone: boolean
 }
 
 export interface Boundary {
-  /** Does the work. Null: it has not thrown. `place` names it for people. */
+  /** Runs `work`. Returns the fault if it throws, and null otherwise. `place` names the work in messages. */
   guard(place: string, work: () => void): Fault | null
 }

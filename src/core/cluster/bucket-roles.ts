@@ -1,12 +1,14 @@
 /**
- * Applies each bucket's line of the cluster map to this node: which node serves the bucket (roles.ts), when this node
+ * Applies each bucket's state in the cluster map to this node: which node serves the bucket (roles.ts), when this node
  * starts or stops being its master, and when this node drops its copy.
  *
- *   line: master = us, recovering -> DOWN: the leader has not chosen the bucket's master yet (returning-members.ts)
- *         master = us -> Master.lead        another, alive -> FOREIGN        another that is down, or none -> DOWN
- *         handed over by us -> HANDING until the new master serves
- *         neither in sync nor being synced here -> the copy is dropped, or kept as a stale copy (stale-copies.ts)
- *   a peer knows a newer epoch than our map -> WAITING, until the map names the master of that epoch
+ *   this node is master but recovering     DOWN until the leader has chosen the master (returning-members.ts)
+ *   this node is master                    Master.lead
+ *   another live node is master            FOREIGN
+ *   the master is down, or there is none   DOWN
+ *   this node has handed the bucket over   HANDING until the new master serves
+ *   neither in sync nor syncing here       the copy is dropped, or kept as a stale copy (stale-copies.ts)
+ *   a peer knows a newer epoch             WAITING until the map names the master of that epoch
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {ROLE_DOWN, ROLE_FOREIGN, ROLE_HANDING, ROLE_SERVING, ROLE_WAITING} from './replication/roles.ts'
@@ -30,7 +32,7 @@ export interface BucketRolesContext extends StaleCopiesContext {
 export class BucketRoles {
   readonly #c: BucketRolesContext
   readonly stale: StaleCopies
-  /** This process has the content of the buckets of the cluster that it founded. */
+  /** True if this process created the cluster, and so has the initial content of its buckets. */
   isFounder = false
   /** Injected bug `keep-seat`. */
   keepsSeat = false
@@ -41,14 +43,18 @@ export class BucketRoles {
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) context.roles.set(bucket, ROLE_DOWN, context.now())
   }
 
-  /** The map's lines of these buckets changed, or all (null). `kind`: of the entry that did it. */
+  /**
+   * Called when these buckets changed in the cluster map. Null means all buckets, and `kind` is the Raft entry's type.
+   */
   changed(buckets: readonly number[] | null, kind: MapEntry['type'] | 'snapshot'): void {
     if (buckets !== null) for (const bucket of buckets) this.#refresh(bucket, kind)
     else for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#refresh(bucket, kind)
     this.stale.mapChanged()
   }
 
-  /** Members went down or came back without a change of the lines of their buckets. */
+  /**
+   * Updates the roles of other nodes' buckets after members went down or came back without a change of those buckets.
+   */
   membersChanged(): void {
     const {roles} = this.#c
     const map = this.#c.map()
@@ -62,7 +68,7 @@ export class BucketRoles {
     }
   }
 
-  /** A newer epoch of the bucket is known than the one in which this node thought to be something. */
+  /** Stops serving the bucket, because a newer epoch has become known. */
   fenced(bucket: number): void {
     const {master, roles} = this.#c
     if (master.servesAfterHandoff) return
@@ -71,7 +77,7 @@ export class BucketRoles {
     if (role === ROLE_SERVING || role === ROLE_HANDING) this.#set(bucket, ROLE_WAITING)
   }
 
-  /** This node is not a member any more: others answer. */
+  /** Gives up all buckets because this node is no longer a member. Clients are redirected to the masters in the map. */
   abandon(): void {
     const map = this.#c.map()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
@@ -80,7 +86,7 @@ export class BucketRoles {
     }
   }
 
-  /** Requests that have waited for too long are answered: CLUSTERDOWN. */
+  /** Marks buckets that have been parked for too long as DOWN, so that their requests get CLUSTERDOWN. */
   tick(now: number): void {
     const {roles, stalls} = this.#c
     for (const bucket of roles.parkedSince(stalls.ago(PARK_MS, now))) this.#set(bucket, ROLE_DOWN)
@@ -95,7 +101,7 @@ export class BucketRoles {
       master.resign(bucket, false)
       return this.#set(bucket, this.#foreignRole(index))
     }
-    // A peer has told of something newer: the log will, soon.
+    // Skip the bucket if a peer has reported a newer epoch. The Raft log will bring that epoch soon.
     if (!replica.learn(bucket, map.epoch[bucket]!, index)) return
     if (map.members[self]!.isRecovering) {
       if (!map.isInSync(bucket, self)) this.stale.drop(bucket)
@@ -103,7 +109,7 @@ export class BucketRoles {
     }
     if (this.keepsSeat && map.isInSync(bucket, self)) replica.begin(bucket)
     if (index === self) {
-      // What was loaded of it is not what was lost.
+      // The bucket restarts empty, so discard any loaded or stale data, which is not the data that was lost.
       if (kind === 'accept-loss') replica.dropLoaded(bucket)
       if (kind === 'genesis' ? this.isFounder : kind === 'accept-loss' || kind === 'restore') {
         replica.begin(bucket)

@@ -1,15 +1,15 @@
 /**
- * What the cluster layer knows of clients and their requests. The execution layer implements it, and documents each
+ * The cluster layer's view of clients and their requests. The execution layer implements it, and documents each
  * member.
  */
 import type {Request} from '../../resp/request.ts'
 
-/** A session. The cluster layer keeps it for a while and gives it back as it is. */
+/** A client session. The cluster layer only holds it for a while and passes it back unchanged. */
 export interface Client {
   readonly database: number
 }
 
-/** Where a command has its keys. */
+/** The positions of a command's keys among its arguments. */
 export interface KeyPositions {
   firstKeyOf(request: Request): number
   lastKeyOf(request: Request): number

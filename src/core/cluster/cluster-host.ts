@@ -17,26 +17,26 @@ export interface PeerAddress {
 
 export interface ClusterHost {
   sendPacket(id: string, packet: Buffer): boolean
-  /** Bytes for this node that were sent and have not left yet. */
+  /** The number of bytes for this peer that are still in the send queue. */
   queuedBytes(id: string): number
-  /** Something was said that `Cluster.flush` sends: it is to be called when this turn ends. */
+  /** Asks the host to call `Cluster.flush` at the end of this turn, because messages are waiting. */
   flushSoon(): void
-  /** It may look at a packet even after the peer has acknowledged it. */
+  /** True if the host may still read a packet after the peer has acknowledged it, so its buffer must not be reused. */
   readonly keepsPackets: boolean
-  /** Makes it durable, in order, and says so by `Cluster.persisted`, not from within this call. */
+  /** Makes the write durable, in order, and then calls `Cluster.persisted`, but never from within this call. */
   persist(write: RaftWrite): void
-  /** The nodes to be connected with. */
+  /** Sets the nodes that the host keeps connections to. */
   setPeers(peers: readonly PeerAddress[]): void
   release(session: Client): void
   abort(session: Client): void
-  /** Something that an operator may want to read. */
+  /** Reports an event that may interest an operator. */
   event(name: ClusterEvent, detail: Readonly<Record<string, unknown>>): void
 }
 
 export type ClusterEvent =
   | 'admitted'
   | 'removed'
-  /** The map says that this process stops with its cluster. */
+  /** The cluster map shows that this process must stop with the whole cluster. */
   | 'cluster-stop'
   | 'join-refused'
   | 'leader'
@@ -45,30 +45,30 @@ export type ClusterEvent =
   /** A peer's watchdog reports a stall. */
   | 'peer-busy'
   | 'entry-refused'
-  /** Somebody runs a newer kv, and uses what this one does not know. */
+  /** This event and the next: another node runs a newer kv and used a feature that this version does not know. */
   | 'entry-unknown'
   | 'peer-too-new'
 
 export interface JournalOptions {
   readonly sink: JournalSink
-  /** Buckets that were loaded from it, with all that it has. */
+  /** The buckets that were loaded completely from the journal. */
   readonly whole: readonly number[]
-  /** Lives of this node that have written there. */
+  /** The incarnations of this node that have written to the journal. */
   readonly incarnations: readonly string[]
 }
 
 export interface ClusterOptions {
   readonly self: MemberInfo
-  /** 32 bits. */
+  /** A 32-bit seed for Raft's random election timeouts. */
   readonly seed: number
-  /** Monotonic ms. */
+  /** The start time, in monotonic ms. */
   readonly now: number
-  /** What was durable at start; null: nothing. */
+  /** The Raft state that was on disk at startup, or null if there was none. */
   readonly state: RaftState | null
-  /** A data-log node: where what it hears is written, and what is there already. */
+  /** Only for a data-log node: the sink for received records, and the positions that the log already has. */
   readonly log?: {readonly sink: LogSink; readonly positions: LogPositions}
-  /** This node's own disk, for what it holds; absent: it has none, or keeps a data log. */
+  /** The log of this node's own buckets. Absent if the node has no disk or is a data-log node. */
   readonly journal?: JournalOptions
-  /** What KV_PLANT names: faults on purpose. */
+  /** The injected bugs that KV_PLANT names. */
   readonly injectedBugs: ReadonlySet<string>
 }

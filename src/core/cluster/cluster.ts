@@ -3,7 +3,7 @@
  * each change of the map to the local buckets. Like the engine it is deterministic: time, packets and completed disk
  * writes come in, and packets, writes and messages to sessions go out through `ClusterHost`.
  *
- *   packet -> link -> of the stream: inbox -> replica / master          loose: Raft, membership, proposals
+ *   packet -> link -> stream messages: inbox -> replica / master        loose messages: Raft, membership, proposals
  *   Raft commits an entry -> the map applies it -> `#changed`: members, links, roles of the buckets it changed
  *   tick -> membership (lease, join, leave), leader's duties, lagging peers
  *   flush (end of each turn) -> the turn's records and answers leave, one packet for each peer
@@ -57,9 +57,9 @@ export class Cluster {
   readonly gate: Gate
   readonly roles: Roles
   readonly replica: Replica
-  /** A data-log node's, in place of a replica's; null: this is none. */
+  /** On a data-log node, the recorder that takes the replica's place. Null on other nodes. */
   readonly recorder: Recorder | null
-  /** Where it keeps what it holds; null: nowhere. */
+  /** The disk on which this node logs its buckets, or null if it has none. */
   readonly disk: OwnDisk | null
   readonly syncs: DiskSyncs = new DiskSyncs(this)
   readonly master: Master
@@ -79,7 +79,8 @@ export class Cluster {
   #wasAdmitted = false
   #appliedIndex = 0
   /**
-   * A starting node replays its Raft log. It acts only on the last map: the earlier ones would make it drop its peers.
+   * True while a starting node replays its Raft log. It acts only on the final map, because earlier ones would make it
+   * drop its peers.
    */
   #isReplaying = false
   readonly #notices: MoveListener
@@ -88,7 +89,7 @@ export class Cluster {
   readonly catalogDuty: CatalogDuty
   readonly eviction: SharedEviction
   readonly memory: ClusterMemory
-  /** What `found` proposes, until it is proposed. */
+  /** The `genesis` entry from `found`, kept until this node is leader and can propose it. */
   #genesis: MapEntry | null = null
   isGone = false
   /** Injected bug `log-ack-before-fsync`. */
@@ -153,7 +154,7 @@ export class Cluster {
     })
     this.logDuty = this.recorder && new LogDuty({...shared, self, recorder: this.recorder})
     this.catalogDuty = new CatalogDuty({...shared, recorder: this.recorder, journal: this.journal})
-    // It begins with what is on the disk: the snapshot's map, if there is one, is told of at once.
+    // Raft starts from the state on disk. If that has a snapshot, its constructor calls `#restore` at once.
     this.raft = this.#makeRaft(options)
     this.#injectBugs(injectedBugs)
   }
@@ -190,7 +191,7 @@ export class Cluster {
     return this.#now
   }
 
-  /** The agreed map has this incarnation in it. */
+  /** True if this incarnation is in the cluster map. */
   get isAdmitted(): boolean {
     return this.#selfIndex !== NO_NODE
   }
@@ -200,16 +201,16 @@ export class Cluster {
   }
 
   /**
-   * The leader has renewed the lease within the failure timeout. For reports only: a short lease runs out during an
-   * election, which is no outage.
+   * True if the leader has renewed the lease within the failure timeout. For reports only: a short lease runs out
+   * during an election, which is not an outage.
    */
   get isInTouch(): boolean {
     return this.#now < this.gate.leaseUntil + FAILURE_TIMEOUT_MS - this.map.lease.grantMs
   }
 
   /**
-   * Begins a cluster of one; all buckets (or only `buckets`) are here, as they are. Only with `Raft.bootstrap` as the
-   * state.
+   * Creates a one-node cluster that holds all buckets, or only `founding.buckets`, with their current content. The Raft
+   * state must come from `Raft.bootstrap`.
    */
   found(clusterId: string, replicas: number, founding: Founding = {}): void {
     this.#genesis = genesisOf(clusterId, replicas, this.self, founding)
@@ -217,36 +218,38 @@ export class Cluster {
     this.tick(this.#now)
   }
 
-  /** Asks to be let in, by whoever is connected, until it is. */
+  /** Starts asking the connected peers to admit this node, and repeats that until it is admitted. */
   join(): void {
     this.membership.join()
   }
 
-  /** Asks to be relieved of everything and taken out of the map; `isGone` tells when that is done. */
+  /** Asks to hand over all buckets and be removed from the cluster map. `isGone` becomes true when that is done. */
   leave(): void {
     this.membership.isLeaving = true
     this.tick(this.#now)
   }
 
-  /** The stop was called off. */
+  /** Cancels a departure or a planned stop. */
   stay(): void {
     this.membership.isLeaving = false
     this.stop.cancel()
   }
 
-  /** This node has nothing to do with its cluster any more: the host begins again, or the map says so. */
+  /** Stops all participation in the cluster. Called when the host starts over, or when this node was removed. */
   abandon(): void {
     this.isGone = true
     this.gate.leaseUntil = Number.NEGATIVE_INFINITY
     this.bucketRoles.abandon()
   }
 
-  /** Why the cluster does not let this node in, or ''. */
+  /** The reason why the cluster refuses to admit this node, or ''. */
   get joinProblem(): string {
     return this.membership.problem
   }
 
-  /** Proposes an entry to the agreed log, here or at the leader; it may be lost. `by`: the client that asks for it. */
+  /**
+   * Proposes a Raft entry, directly or through the leader. The proposal may be lost. `by` names the requesting client.
+   */
   propose(wanted: MapEntry, by?: string): void {
     const entry = this.#engine.events.signed(wanted, by)
     if (this.raft.role === 'leader') {
@@ -258,14 +261,14 @@ export class Cluster {
     if (leader !== null) this.links.connectedTo(leader)?.sendLoose(MESSAGE_PROPOSE, Buffer.from(JSON.stringify(entry)))
   }
 
-  /** A connection with this incarnation of a node is there. */
+  /** Called when a connection to this incarnation of a peer is established. */
   connected(id: string, incarnation: string, now: number): void {
     this.#advance(now)
     this.stalls.connected(incarnation)
     this.links.connected(id, incarnation, this.#now)
   }
 
-  /** The connection with this incarnation broke without a goodbye, and its port has refused a new one. */
+  /** Called when the connection to this incarnation broke abruptly and its port has refused a new one. */
   refused(id: string, incarnation: string, now: number): void {
     this.#advance(now)
     if (this.isGone || this.map.level < LEVEL_SHORT_LEASE || this.links.connectedTo(id) !== null) return
@@ -278,27 +281,27 @@ export class Cluster {
     if (this.links.isFormer(id, this.map)) this.#host.setPeers(this.links.peers(this.map, this.self.id))
   }
 
-  /** A packet came, or a notice of the peer's watchdog. The bytes are ours. */
+  /** Handles a packet from a peer, or a busy notice from its watchdog. The core takes ownership of the buffer. */
   receive(id: string, incarnation: string, packet: Buffer, now: number): void {
     this.#advance(now)
     if (packet.length > BUSY_NOTICE.length) this.links.receive(id, incarnation, packet, this.#now)
     else if (this.stalls.noticed(this.map, id, incarnation, this.#now)) this.#host.event('peer-busy', {peer: id})
   }
 
-  /** Writes up to this one are durable. */
+  /** Called when the Raft writes up to this id are durable. */
   persisted(id: number, now: number): void {
     this.#advance(now)
     this.raft.persisted(id, this.#now)
   }
 
-  /** Entries of the data log up to this one are durable: their senders are told with the next flush. */
+  /** Called when the journal or data log is durable up to entry `mark`. The next flush sends the acknowledgements. */
   logged(mark: number, now: number): void {
     this.#advance(now)
     this.journal?.logged(mark)
     this.links.release(this.journal?.released ?? mark)
   }
 
-  /** Several times a heartbeat. `now`: monotonic ms. */
+  /** Runs all periodic work. The host calls it several times per heartbeat. `now` is in monotonic ms. */
   tick(now: number): void {
     this.#advance(now)
     this.stalls.tick(this.#now)
@@ -323,8 +326,8 @@ export class Cluster {
   }
 
   /**
-   * Hands on what the turn has changed, so that the host can write it down before it answers. With `now`, group commit
-   * may keep what no reply depends on yet.
+   * Passes the turn's changes to the links and the journal, so that the host can write them before it replies. If `now`
+   * is given, group commit may hold back records that no reply depends on yet.
    */
   record(now?: number): void {
     const bytes = now !== undefined && this.#engine.hasGroupCommit ? this.sets.delayableBytes : 0
@@ -332,7 +335,7 @@ export class Cluster {
     this.journal?.flush()
   }
 
-  /** Sends what the turn has brought. Called at the end of each turn of the loop. */
+  /** Sends the turn's records and messages, and releases replies. Called at the end of each turn of the event loop. */
   flush(now: number): void {
     this.#advance(now)
     this.master.pump(this.#now)
@@ -349,7 +352,7 @@ export class Cluster {
     this.#notices.flush()
   }
 
-  /** Copies buckets to peers. True if there is more to do at once. */
+  /** Does a slice of background work: copies, queued records and journal snapshots. Returns true if more is ready. */
   work(budget: number): boolean {
     if (!this.isAdmitted) return false
     const isCopying = this.master.copier.work(budget)
@@ -379,7 +382,7 @@ export class Cluster {
       memory: this.memory.reports,
     }
     const context = {raft, stalls, selfId: self.id, incarnation: self.incarnation, ...applied, propose: this.#append}
-    // Of a cluster that is being founded nobody ever had a lease.
+    // A new cluster has no earlier leases, so backdate the election to skip the wait for them.
     this.leader = new Leader(context, this.#genesis ? this.#now - 2 * FAILURE_TIMEOUT_MS : this.#now)
   }
 
@@ -394,7 +397,7 @@ export class Cluster {
         this.#changed(result.buckets, change.type, result.membersChanged)
       } else if (result?.error) this.#host.event('entry-refused', {error: result.error})
       else if (!change) this.#host.event('entry-unknown', {index: entry.index, entry: entry.data.slice(0, 200)})
-      // The catalog has changed: a client may wait for that.
+      // The entry left the revision unchanged, but a client may be waiting for its change of the catalog.
       else this.#engine.host.requestWork()
     }
     if (this.#isReplaying && entry.index === this.raft.commitIndex) this.#changed(null, 'snapshot', true)
@@ -411,7 +414,7 @@ export class Cluster {
     this.membership.applied()
   }
 
-  /** The map changed: these buckets, or all (null). */
+  /** Applies a change of the cluster map to this node. `buckets` lists the changed buckets, and null means all. */
   #changed(buckets: readonly number[] | null, kind: MapEntry['type'] | 'snapshot', membersChanged: boolean): void {
     const [wasAdmitted, wasReplaying] = [this.isAdmitted, this.#isReplaying]
     if (membersChanged) this.#membersChanged()
@@ -441,7 +444,7 @@ export class Cluster {
     this.master.membersChanged()
   }
 
-  /** The clock goes on, never back. */
+  /** Advances the clock, and never moves it back. */
   #advance(now: number): void {
     if (now > this.#now) this.#now = now
   }

@@ -1,4 +1,4 @@
-/** What the cluster layer needs of the layers above it. The engine implements it. */
+/** The interfaces through which the cluster layer uses the layers above it. The engine implements them. */
 import type {Effects} from '../storage/changes/effects.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
 import type {Member, MemberInfo} from './map/member.ts'
@@ -21,18 +21,18 @@ export interface RelayContext {
   map(): ClusterMap
 }
 
-/** Carries published messages, and who subscribes to what, between nodes. */
+/** Carries published messages and subscription lists between nodes. */
 export interface MessageRelay {
   receive(link: Link, type: number, body: Buffer): void
   flush(): void
-  /** `now`: monotonic ms. */
+  /** `now` is in monotonic ms. */
   tick(now: number): void
   readonly roster: {receive(link: Link, body: Buffer): void; isListening(link: Link): boolean}
 }
 
 /** Tells clients which buckets have a new master. */
 export interface MoveListener {
-  /** The map changed in these buckets; null: in all. */
+  /** Notes that these buckets changed in the cluster map. Null means all buckets. */
   note(map: ClusterMap, buckets: readonly number[] | null): void
   flush(): void
 }
@@ -58,9 +58,9 @@ export interface ClusterEngine {
   readonly maxAwayMs: number
   readonly leaseMs: number
   readonly hasGroupCommit: boolean
-  /** The cluster sets it. From then on replies wait until the copies have what they speak of. */
+  /** The cluster sets this field. From then on, replies wait until the replicas have the data that they depend on. */
   gate: Gate | null
-  /** The map has changed: its databases, users and settings take effect. */
+  /** Puts the databases, users and settings of a changed cluster map into effect. */
   followMap(map: ClusterMap, self: MemberInfo): void
   openRelay(context: RelayContext): MessageRelay
   openMoveNotices(): MoveListener

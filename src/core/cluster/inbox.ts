@@ -122,7 +122,7 @@ export class Inbox {
       if (place) elsewhere.push(place)
     }
     refuse(link, stale)
-    // Before the answer: it says what may be done about it.
+    // LOG_AT must precede AGREED, so that the master can resume from the backlog instead of starting a snapshot.
     if (elsewhere.length > 0) link.append(MESSAGE_LOG_AT, encodePositions(elsewhere))
     if (verdicts.length > 0) link.append(MESSAGE_AGREED, encodeVerdicts(verdicts))
   }

@@ -1,6 +1,6 @@
 /**
  * Injected bugs that the checkers must find (`KV_PLANT=<name>`, refused unless KV_ALLOW_PLANTS=1). A checker that never
- * fails proves nothing. This file says what each one breaks.
+ * fails proves nothing. This file lists what each one breaks.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
 import {PartsReader, type Change} from '../../record/codec.ts'
@@ -152,18 +152,18 @@ function applyFirstPartOnly(types: Types): void {
   }
 }
 
-/** `lost-is-empty`: what nobody has begins empty here. */
+/** Injected bug `lost-is-empty`: restarts every lost bucket, empty, on this node. */
 export function fillLost(cluster: BuggyCluster): void {
   const lost: number[] = []
   const {epoch, master} = cluster.map
-  // Those that had a master once: the simulator begins with most buckets lost.
+  // Take only buckets that once had a master, because the simulator starts with most buckets lost.
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
     if (master[bucket] === NO_NODE && epoch[bucket]! > 1) lost.push(bucket)
   }
   if (lost.length > 0) cluster.propose({type: 'accept-loss', node: cluster.self.id, buckets: formatBuckets(lost)})
 }
 
-/** The changes that each of these bugs keeps from the copies. */
+/** For each of these bugs, a test for the changes that it withholds from the replicas. */
 const UNRECORDED: Readonly<Record<string, (change: Change) => boolean>> = {
   'pop-unrecorded': ({op, type}) => op === OP_PART_DELETE && type === PART_OF_LIST,
   'entry-unrecorded': ({op, type, part, partOff}) =>
@@ -177,7 +177,9 @@ function isOfGroup({op, type, part, partOff}: Change, wanted: number, kind: numb
   return op === wanted && type === PART_OF_STREAM && part[partOff] === GROUPS && part[partOff + KIND_AT] === kind
 }
 
-/** A group's value begins with how many entries it has read: the change that makes the group is recorded. */
+/**
+ * True if the consumer group has read entries. Its value begins with that count, so its creation is still replicated.
+ */
 function hasRead({value, valueOff}: Change): boolean {
   return value.readBigInt64BE(valueOff) > 0n
 }
@@ -211,14 +213,14 @@ function injectQueueBugs(names: ReadonlySet<string>, {effects, blocking}: Cluste
   const write = open.write.bind(effects)
   open.write = (writer, change) => {
     const {op} = change
-    // The key has no expiry that this could take away.
+    // Replace the change with PERSIST, which does nothing because the key has no expiry.
     if (unrecorded.some((isIt) => isIt(change))) change.op = OP_PERSIST
     write(writer, change)
     change.op = op
   }
 }
 
-/** `split-transaction`: no groups, and what was changed before is sent first. */
+/** Injected bug `split-transaction`: disables groups, and sends earlier changes before each new one. */
 export function splitTransactions(effects: Effects, flush: () => void): void {
   effects.beginGroup = () => undefined
   effects.endGroup = () => undefined

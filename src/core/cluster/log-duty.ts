@@ -17,7 +17,7 @@ import type {LogLag} from './replication/log-feeds.ts'
 import type {Recorder} from './replication/recorder.ts'
 import type {LogMode, MemberInfo} from './map/member.ts'
 
-/** A synchronous data-log node that was late is counted on again when it was in step for this long. */
+/** Masters wait for a synchronous data-log node again once it has been in sync for this long. */
 const LOG_STEADY_MS = 2_000
 
 export interface LogDutyContext {
@@ -30,7 +30,7 @@ export interface LogDutyContext {
 
 export class LogDuty {
   readonly #c: LogDutyContext
-  /** Since when it is in step; monotonic ms. */
+  /** Since when this log has been in sync, in monotonic ms. Infinity while it is not. */
   #steadyAt = Number.POSITIVE_INFINITY
   #proposedAt = Number.NEGATIVE_INFINITY
   #isEnding = false
@@ -39,15 +39,16 @@ export class LogDuty {
     this.#c = context
   }
 
-  /** The process is about to stop: nobody shall wait for it. True when that is so. */
+  /**
+   * Called before the process stops, to make masters stop waiting for this log. Returns true once they have stopped.
+   */
   end(): boolean {
     this.#isEnding = true
     return !this.#c.map().member(this.#c.self.id)?.isLogOn
   }
 
   /**
-   * Asks the masters of these buckets for new images. What is lost on the way is wanted again when the next segment is
-   * sealed.
+   * Asks the masters of these buckets for new snapshots. A lost request is repeated when the next segment is sealed.
    */
   renew(buckets: Iterable<number>): void {
     const {master, epoch} = this.#c.map()
@@ -83,7 +84,7 @@ export class LogDuty {
     this.#c.propose(entry)
   }
 
-  /** Every bucket that has a master is whole here. */
+  /** True if the log is complete for every bucket that has a master. */
   #isInStep(): boolean {
     const {master} = this.#c.map()
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
@@ -93,16 +94,16 @@ export class LogDuty {
   }
 }
 
-/** How far a data-log node is behind a master, for people. */
+/** How far a data-log node is behind a master, for display. */
 export interface MemberLag {
   readonly id: string
   readonly mode: LogMode
   readonly isOn: boolean
-  /** Sent, and not known to be on its disk. */
+  /** The number of records that were sent but are not known to be on the log node's disk. */
   readonly records: number
   readonly bytes: number
   readonly seconds: number
-  /** Buckets of the master that it does not follow yet. */
+  /** The number of the master's buckets that the log node does not follow yet. */
   readonly buckets: number
 }
 

@@ -17,9 +17,9 @@ import type {Replica} from './replication/replica.ts'
 import type {ClusterMap} from './map/cluster-map.ts'
 import type {Absence} from './map/member.ts'
 
-/** The tools of older versions would take a stale copy in a log for the current one. */
+/** Stale copies need this feature level, because older tools would mistake one in a log for the current copy. */
 const LEVEL_STALE = 8
-/** A node that has loaded too much gives up this many needed copies at a time. */
+/** A node that has loaded more than its memory limit discards this many needed stale copies at a time. */
 const GIVEN_UP_MAX = 32
 
 export interface StaleCopiesContext {
@@ -27,7 +27,7 @@ export interface StaleCopiesContext {
   readonly memory: {readonly usedBytes: number}
   readonly eviction: {readonly maxBytes: number}
   map(): ClusterMap
-  /** NO_NODE: this node is not in the map. */
+  /** This node's member index, or NO_NODE if it is not in the cluster map. */
   selfIndex(): number
   appliedIndex(): number
 }
@@ -36,16 +36,16 @@ export class StaleCopies {
   readonly #c: StaleCopiesContext
   #absence: Absence | undefined
   #awaited: ReadonlySet<number> = new Set()
-  /** False: `makeRoom` has found nothing since the map last changed. */
+  /** False if `makeRoom` has found nothing to discard since the map last changed. */
   #maySpare = false
-  /** The memory in use before the map first applied. */
+  /** The memory that was in use when the cluster map was first applied, which is the size of the loaded data. */
   #loadedBytes: number | undefined
 
   constructor(context: StaleCopiesContext) {
     this.#c = context
   }
 
-  /** The map says that this node has no copy of the bucket. */
+  /** Drops the local copy, or keeps it as stale, because the cluster map no longer lists this node for the bucket. */
   drop(bucket: number): void {
     const {replica} = this.#c
     const {master, members, isBalancing, syncMode} = this.#c.map()
@@ -57,7 +57,9 @@ export class StaleCopies {
     replica.drop(bucket, this.#c.appliedIndex(), isNeeded || mayReturn)
   }
 
-  /** Called after the buckets' lines have been applied. */
+  /**
+   * Discards stale copies that are no longer needed. Called after a change of the map has been applied to the buckets.
+   */
   mapChanged(): void {
     const {replica} = this.#c
     const {level, isBalancing} = this.#c.map()
@@ -69,7 +71,7 @@ export class StaleCopies {
     if (!isBalancing) this.#forgetUnneeded()
   }
 
-  /** Memory is full. False if no stale copy could be discarded. */
+  /** Discards stale copies when memory is full. Returns false if none could be discarded. */
   makeRoom(): boolean {
     if (!this.#maySpare) return false
     this.#maySpare = this.#forgetUnneeded() || this.#giveUpSome()

@@ -3,7 +3,8 @@
  * the remaining members continue alone. Raft cannot agree on that, so the command tells the survivor with the most
  * advanced log, and that whole log counts as committed:
  *
- *   its log ........ | config: it votes alone, the other survivors learn | `given-up` |     --> it elects itself; the others follow, rejoin, get a vote
+ *   its log ... | config: it is the only voter, and the other survivors are learners | `given-up` |
+ *   Then it elects itself. The others follow it, rejoin and become voters.
  *
  * It receives the two entries in one message, as if from a leader of a much later term. So Raft's own rules hold, both
  * are written atomically, and no lost voter can have voted or led in that term. Every other survivor's log is a prefix
@@ -15,12 +16,12 @@ import {parseEntry} from './map/entry.ts'
 import type {Cluster} from './cluster.ts'
 import type {MapEntry} from './map/entry.ts'
 
-/** So far Raft's term leaps when members are given up for good: at ten elections a second that is a year. */
+/** Raft's term jumps by this much in a forced recovery. At ten elections a second, that is about a year of terms. */
 const RAFT_TERM_LEAP = 2 ** 28
-/** The leader of that message; no node id. */
+/** The pretended sender of the recovery's Raft message. It is not a node id. */
 const OPERATOR = 'operator'
 
-/** The map with all that the log of this node has, agreed on or not. */
+/** Returns a copy of the cluster map with this node's whole Raft log applied, including uncommitted entries. */
 export function furthestMap({map, raft, self}: Cluster): ClusterMap {
   const copy = ClusterMap.fromSnapshot(map.toSnapshot())
   for (const {kind, data} of raft.tail.open) {
@@ -31,7 +32,8 @@ export function furthestMap({map, raft, self}: Cluster): ClusterMap {
 }
 
 /**
- * This node and the others that are left go on without the given-up ones. Returns why not, or null: it is under way.
+ * Starts a forced recovery, in which the survivors continue without the entry's nodes. Returns the reason if that is
+ * refused, and null if it has started.
  */
 export function goOnWithout(cluster: Cluster, entry: Extract<MapEntry, {type: 'given-up'}>): string | null {
   const {raft, links, self, now} = cluster

@@ -16,7 +16,7 @@ import type {Link} from '../peer/link.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 
 const INDEX_BYTES = 8
-/** Below it the map does not know whether clients need a password. */
+/** Below this feature level, the cluster map does not record whether clients need a password. */
 const PASSWORD_LEVEL = levelNeeded('password')
 
 interface CatalogOwner {
@@ -32,9 +32,9 @@ interface CatalogOwner {
 
 export class CatalogDuty {
   readonly #c: CatalogOwner
-  /** Of each peer the last index that it is known to have applied. */
+  /** For each peer, the last Raft index that it is known to have applied. */
   readonly #applied = new WeakMap<Link, number>()
-  /** Of each peer that waits for this node, the index that it waits for. */
+  /** For each peer that waits for this node, the Raft index that this node must apply before it answers. */
   readonly #awaited = new Map<Link, number>()
   #asked = {index: 0, at: 0}
   #logged: RecordedCatalog | null = null
@@ -44,8 +44,8 @@ export class CatalogDuty {
   }
 
   /**
-   * True if all members that are not down have applied the entries up to this index; asks those of which that is not
-   * known.
+   * True if every member that is up has applied the Raft log up to this index. Asks the members that have not confirmed
+   * it.
    */
   isEverywhere(index: number): boolean {
     const c = this.#c
@@ -71,7 +71,7 @@ export class CatalogDuty {
     }
   }
 
-  /** At the end of each turn. */
+  /** Logs a changed catalog, and answers the peers whose awaited index is applied. Called at the end of each turn. */
   flush(): void {
     this.#writeToLog()
     if (this.#awaited.size === 0) return

@@ -36,7 +36,7 @@ export function applyWithEvents(
   return {result, events: [...(members?.list() ?? []), ...(change ? [{...change, ...(by && {by})}] : [])]}
 }
 
-/** `maxmemory to 100`, for the text of an event. */
+/** Formats an assignment for the text of an event, such as `maxmemory to 100`. */
 export function assignmentText(name: string, value: string): string {
   return `${name} to ${value === '' ? '""' : value}`
 }
@@ -94,7 +94,7 @@ function setting(changes: readonly string[], verb: 'Set' | 'Unset' = 'Set'): Eve
   return {kind: 'setting', text: `${verb} ${changes.join(', ')} for the cluster`}
 }
 
-/** An entry either sets values or only removes some. */
+/** Returns the event of a `settings` entry. Such an entry either sets values or only removes some. */
 function settingsChange(
   {added, removed}: Extract<MapEntry, {type: 'settings'}>,
   before: CatalogBefore,
@@ -106,7 +106,7 @@ function settingsChange(
   return changed.length === 0 ? null : setting(changed.map(({name, value}) => assignmentText(name, value)))
 }
 
-/** It names the users, and never their rules or passwords. */
+/** Returns the event of a `users` entry. The text names the users, but never their rules or passwords. */
 function usersChange({added, removed}: Extract<MapEntry, {type: 'users'}>, before: CatalogBefore): EventFacts | null {
   const old = new Map(before.users.map((user) => [user.name, JSON.stringify(user)]))
   const names = new Set(added.map(({name}) => name))

@@ -21,7 +21,7 @@ import type {ApplyResult, ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {MemberInfo} from '../map/member.ts'
 
-/** What events need of `Cluster`. */
+/** The parts of `Cluster` that `Events` uses. */
 interface EventsCluster {
   readonly self: MemberInfo
   readonly map: ClusterMap
@@ -36,30 +36,36 @@ interface EventsCluster {
 
 interface EventsEngine {
   readonly cluster: EventsCluster | null
-  /** `time`: Unix ms. */
+  /** `time` is in Unix ms. */
   readonly effects: {readonly time: number}
   readonly diskProblem: string
 }
 
 export class Events {
-  /** What this process has announced. */
+  /** The number of events of each kind that this process has announced. */
   readonly counts = new Map<EventKind, number>()
-  /** Writes the log line. */
+  /** Called for each announced event, to write its log line. */
   onEvent: (event: TimedEvent) => void = () => undefined
   readonly #engine: EventsEngine
-  /** Unix ms. A starting node replays its Raft log, and must not announce the past again. */
+  /**
+   * When this process started, in Unix ms. A starting node replays its Raft log, and must not announce older events
+   * again.
+   */
   readonly #startedAt: number
   #clusterId = ''
   #announcedId = 0
-  /** At the last look at the history. From then on every event is new, whatever the leader's clock says. */
+  /**
+   * True if this node was a member at the last check of the history. Every later event is then new, whatever its
+   * timestamp.
+   */
   #wasAdmitted = false
   #queue = new ReportQueue()
   #moves = new MoveTally()
-  /** When each process last sent a message of Raft, by its incarnation; monotonic ms. */
+  /** By incarnation, when each process last sent a Raft message, in monotonic ms. */
   readonly #heardAt = new Map<string, number>()
   /**
-   * The same of any other leader. Followers hear only the leader, which would have declared down a node that fell
-   * silent much earlier.
+   * When this node last heard from another leader. A follower hears only the leader, so this stands in for the other
+   * nodes: that leader would have declared down any that fell silent much earlier.
    */
   #leaderHeardAt = Number.NEGATIVE_INFINITY
   #ledTerm = 0
@@ -71,8 +77,8 @@ export class Events {
   }
 
   /**
-   * Adds an event that only this node knows of. It is about this node, unless it says otherwise. May be called at any
-   * time. `level`: the feature level that brought its kind.
+   * Reports an event that only this node knows of. The event is about this node, unless `facts` names another. May be
+   * called at any time. `level` is the feature level that introduced the event's kind.
    */
   report(facts: EventFacts, level = LEVEL_EVENTS): void {
     const {cluster, effects} = this.#engine
@@ -87,13 +93,16 @@ export class Events {
     if (cluster) this.report({kind: 'disk', text: `${formatAddress(cluster.self)} ${what}`, cause})
   }
 
-  /** The entry with the client that asked for it. */
+  /** Returns the entry stamped with the client that requested it, if the feature level has stamps. */
   signed(entry: MapEntry, by: string | undefined): MapEntry {
     const isKept = (this.#engine.cluster?.map.level ?? 0) >= LEVEL_EVENTS
     return isKept && by !== undefined ? Object.assign({}, entry, {stamp: {by}}) : entry
   }
 
-  /** The entry as the leader writes it into the Raft log. */
+  /**
+   * Adds the leader's stamp to an entry: the time, and what is known about the nodes that the entry declares down or
+   * replaces.
+   */
   stamped<Entry extends MapEntry>(entry: Entry, map = this.#engine.cluster?.map): Entry {
     const {cluster, effects} = this.#engine
     const level = entry.type === 'genesis' ? entry.level : map?.level
@@ -103,7 +112,7 @@ export class Events {
     return {...entry, stamp}
   }
 
-  /** A message of Raft came from this process. */
+  /** Notes that a Raft message arrived from this process. */
   heard(id: string, incarnation: string): void {
     const {cluster} = this.#engine
     if (cluster?.map.member(id)?.incarnation !== incarnation) return
@@ -120,7 +129,7 @@ export class Events {
     for (const facts of events) {
       if (stamp.time !== undefined) map.history.add(timed(facts, stamp.time))
       else if (isLive && map.level < LEVEL_EVENTS) this.#announce(timed(facts, effects.time))
-      // The entry that raises the feature level has no stamp yet.
+      // The entry that raises the feature level has no stamp yet, so the leader reports its events instead.
       else if (isLive && cluster.raft.role === 'leader') this.report(facts)
     }
     this.#announceNew(map)
@@ -132,7 +141,7 @@ export class Events {
   tick(): void {
     const {cluster} = this.#engine
     if (!cluster) return
-    // A snapshot may have brought events.
+    // A Raft snapshot may have added events without a call of `apply`.
     this.#announceNew(cluster.map)
     if (!cluster.isAdmitted) return
     this.#watchElection(cluster)
@@ -142,7 +151,7 @@ export class Events {
     this.propose()
   }
 
-  /** Proposes the waiting reports, if it is time. Not to be called from within Raft. */
+  /** Proposes the queued reports if a proposal is due. Must not be called from within Raft. */
   propose(): void {
     const {cluster} = this.#engine
     if (!cluster?.isAdmitted || cluster.raft.leader === null) return
@@ -152,7 +161,7 @@ export class Events {
   }
 
   #announceNew({clusterId, history}: ClusterMap): void {
-    // A node that joins another cluster keeps its process.
+    // A node can join another cluster without restarting, so reset the state of the old one.
     if (clusterId !== this.#clusterId && this.#clusterId !== '') {
       this.#announcedId = this.#ledTerm = 0
       this.#wasAdmitted = false
@@ -189,7 +198,7 @@ export class Events {
   #watchElection({raft: {role, term}, map, self}: EventsCluster): void {
     if (role !== 'leader' || term === this.#ledTerm) return
     this.#ledTerm = term
-    // The founder of a cluster, or its only node, leads without an election.
+    // The node that creates a cluster, or is its only member, leads without a real election.
     if (term === 1 || map.members.filter((member) => member !== null).length === 1) return
     this.report({kind: 'election', text: `${formatAddress(self)} was elected leader in term ${term}`})
   }

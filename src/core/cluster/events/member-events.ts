@@ -21,11 +21,11 @@ export class MemberEvents {
   readonly #map: MapState
   readonly #entry: MapEntry
   readonly #stamp: Stamp
-  /** As they were before the entry. */
+  /** Copies of the members and of the buckets' masters from before the entry. */
   readonly #members: readonly Member[]
   readonly #master: Uint8Array
 
-  /** Made before the map applies the entry. */
+  /** Must be constructed before the map applies the entry. */
   constructor(map: MapState, entry: MapEntry, stamp: Stamp) {
     this.#map = map
     this.#entry = entry
@@ -34,7 +34,7 @@ export class MemberEvents {
     this.#master = map.master.slice()
   }
 
-  /** Called after the map has applied it. */
+  /** Returns the entry's events. Must be called after the map has applied the entry. */
   list(): EventFacts[] {
     const isNew = (member: Member | null): member is Member =>
       member !== null && !this.#members.some(({id}) => id === member.id)
@@ -60,7 +60,7 @@ export class MemberEvents {
     ]
   }
 
-  /** The end of a process that has announced its stop is no failure. */
+  /** Returns the events of a process that ended after announcing its stop, which does not count as a failure. */
   #ofStopped(before: Member, now: Member): EventFacts[] {
     const hasGone = before.stop === 'restart' && !before.isDown
     const buckets = this.#ofBuckets(before, {cause: 'stopped'})
@@ -103,7 +103,10 @@ export class MemberEvents {
     return {...(cause && {cause}), ...(silence?.ms !== undefined && {durationMs: silence.ms})}
   }
 
-  /** Of a member that was down before this entry, as far as the history still has it. */
+  /**
+   * Returns the cause and duration of the outage of a member that was already down, as far as the history still has
+   * them.
+   */
   #oldFailure({id}: Member): Failure {
     const isEnd = (kind: string): boolean => kind === 'node-down' || kind === 'node-stopped'
     const died = this.#map.history.findLast(({kind, nodeId}) => isEnd(kind) && nodeId === id)
@@ -129,14 +132,17 @@ export class MemberEvents {
     }
   }
 
-  /** Below LEVEL_SHORT_LEASE, older nodes derive the same event, and must get the same text. */
+  /**
+   * Returns the cause in words. Below LEVEL_SHORT_LEASE the text must not change, because older nodes derive the same
+   * event.
+   */
   #causeText({cause, durationMs = Infinity}: Failure): string {
     const stillAnswers = cause === 'silent' && durationMs < FAILURE_TIMEOUT_MS / 2
     if (stillAnswers && this.#map.level >= LEVEL_SHORT_LEASE) return 'it was too slow to renew its lease'
     return CAUSES[cause as keyof typeof CAUSES]
   }
 
-  /** What became of the buckets of a master that has failed. */
+  /** Returns the `failover` and `buckets-lost` events for the buckets that this member was master of. */
   #ofBuckets(member: Member, failure: Failure): EventFacts[] {
     const {master, members} = this.#map
     const taken = bucketsWhere((bucket) => this.#master[bucket] === member.index && master[bucket] !== member.index)

@@ -14,12 +14,12 @@ import type {MapState} from '../map/map-state.ts'
 
 const QUIET_MS = 1_000
 const MOVE_ENTRIES: ReadonlySet<MapEntry['type']> = new Set(['assign', 'target', 'in-sync', 'move'])
-/** What happened to a bucket, as bits. */
+/** Bit flags for what happened to a bucket: it got a new master, or a new replica. */
 const MOVED = 1
 const COPIED = 2
 
 interface Move {
-  /** Monotonic ms of its first and its last entry. */
+  /** The times of the move's first and last entry, in monotonic ms. */
   readonly beganAt: number
   lastAt: number
   readonly buckets: Uint8Array
@@ -32,7 +32,7 @@ interface Move {
 export class MoveTally {
   #move: Move | null = null
 
-  /** The map has applied this entry, which changed these buckets. `by`: the client that asked for it. */
+  /** Counts an applied entry and the buckets that it changed. `by` is the client that requested the entry. */
   note(map: MapState, entry: MapEntry, buckets: readonly number[], by: string | undefined, now: number): void {
     const isAskedFor = entry.type === 'rebalance' && by !== undefined
     if (!MOVE_ENTRIES.has(entry.type) && !isAskedFor) return

@@ -12,12 +12,12 @@ const RETRY_MS_MAX = 10_000
 
 export class ReportQueue {
   #reports: TimedEvent[] = []
-  /** The number of the first of them. */
+  /** The serial number of the first report in `#reports`. */
   #first = 1
   #proposedAt = Number.NEGATIVE_INFINITY
   #pauseMs = PROPOSAL_RETRY_MS
 
-  /** False: too many of its kind are waiting. */
+  /** Queues a report. Returns false if too many reports of its kind are already queued. */
   add(report: TimedEvent): boolean {
     if (this.#reports.filter(({kind}) => kind === report.kind).length >= WAITING_PER_KIND_MAX) return false
     this.#reports.push(report)
@@ -25,7 +25,10 @@ export class ReportQueue {
     return true
   }
 
-  /** What to propose now, or null. `agreed`: how many reports of this process the history has. `now`: monotonic ms. */
+  /**
+   * Returns the reports to propose now, or null. `agreed` is the number of this process's reports that the history has,
+   * and `now` is in monotonic ms.
+   */
   due(agreed: number, now: number): Pick<ReportsEntry, 'first' | 'reports'> | null {
     if (agreed >= this.#first) {
       this.#reports = this.#reports.slice(agreed - this.#first + 1)

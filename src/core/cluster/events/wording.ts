@@ -12,13 +12,13 @@ export function aboutNode(member: MemberInfo): {readonly node: string; readonly 
   return {node: formatAddress(member), nodeId: member.id}
 }
 
-/** `buckets`: ascending. */
+/** `buckets` must be in ascending order. */
 export function aboutBuckets(buckets: readonly number[]): Pick<EventFacts, 'bucketCount' | 'buckets'> {
   const ranges = formatBuckets(buckets)
   return {bucketCount: buckets.length, ...(ranges.length <= RANGES_CHARS_MAX && {buckets: ranges})}
 }
 
-/** `1 bucket`, `5,461 buckets`. */
+/** Formats a count with its noun, such as `1 bucket` or `5,461 buckets`. */
 export function countText(count: number, noun: string): string {
   return `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')} ${noun}${count === 1 ? '' : 's'}`
 }
@@ -29,19 +29,19 @@ export function durationText(ms: number): string {
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`
 }
 
-/** `a, b and c`, or `a, b, c, d and 7 more`. */
+/** Joins names as `a, b and c`, or as `a, b, c, d and 7 more`. */
 export function listText(names: readonly string[]): string {
   const shown =
     names.length > NAMES_MAX + 1 ? [...names.slice(0, NAMES_MAX), `${names.length - NAMES_MAX} more`] : names
   return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)!}`
 }
 
-/** The engine keeps names with one character for each byte. */
+/** Decodes a name as UTF-8. The engine stores names with one character for each byte. */
 export function nameText(name: string): string {
   return Buffer.from(name, 'latin1').toString()
 }
 
-/** An event's `by`. */
+/** Formats a client as `user@address`, for an event's `by` field. */
 export function clientText({
   user,
   address,

@@ -1,7 +1,7 @@
 /**
  * A node's part in keeping copies within the memory limits. It sends and collects the reports (memory-reports.ts),
  * guards its own limit (snapshot-guard.ts), and knows which copies are missing for lack of room. For that it runs the
- * planner, so that every node says what the leader does.
+ * planner, so that every node's report matches what the leader does.
  */
 import {levelOf} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT, PLAN_BUCKETS_MAX} from '../../../constants.ts'
@@ -25,12 +25,12 @@ import type {MemoryBudget} from '../planner/memory-budget.ts'
 import type {Shortage} from '../planner/shortage.ts'
 import type {ClusterEngine} from '../engine-port.ts'
 
-/** What an empty node uses. */
+/** The memory that a node without keys uses. */
 const EMPTY_BYTES = BUCKET_COUNT * DESCRIPTOR_BYTES
-/** How often the leader looks whether a shortage has begun. */
+/** How often the leader checks whether a memory shortage has begun. */
 const WATCH_MS = 500
 
-/** The parts of `Cluster` that this needs. */
+/** The parts of `Cluster` that `ClusterMemory` uses. */
 interface MemoryCluster {
   readonly self: MemberInfo
   readonly map: ClusterMap
@@ -44,7 +44,10 @@ interface MemoryCluster {
   propose(entry: MapEntry): void
 }
 
-/** What follows from one map and one set of reports, as far as somebody has asked for it. The budget is only read. */
+/**
+ * Results that are computed on demand and cached for one map revision and one set of reports. The budget must not be
+ * changed.
+ */
 interface Known {
   readonly stamp: string
   budget?: MemoryBudget | null
@@ -58,7 +61,7 @@ export class ClusterMemory {
   readonly guard: SnapshotGuard
   readonly #cluster: MemoryCluster
   readonly #engine: ClusterEngine
-  /** Monotonic ms: since when some bucket has had fewer copies than the members could hold. Null: none has. */
+  /** Since when some bucket has had fewer copies than the members could hold, in monotonic ms. Null if none has. */
   #lackSince: number | null = null
   #lackRevision = -1
   #known: Known = {stamp: ''}
@@ -101,30 +104,30 @@ export class ClusterMemory {
     if (this.#cluster.raft.role === 'leader' && now - this.#watchedAt >= WATCH_MS) this.#announce(now)
   }
 
-  /** Null: no copy is missing, or some can still be made. */
+  /** The copies that are missing for lack of memory. Null if none is missing, or some can still be made. */
   get shortage(): Shortage | null {
     if (this.#lackSince === null && !this.#cluster.map.members.some((member) => member?.isLeaving)) return null
     const known = this.#look()
     if (known.shortage !== undefined) return known.shortage
     const {map} = this.#cluster
-    // A leaving node asks all the time, and would do little else than plan. The planner knows of a shortage only when
-    // the cluster is at rest.
+    // Skip the planner while buckets move, because it detects a shortage only at rest. A leaving node calls this
+    // constantly, and would otherwise spend its time planning.
     const memory = hasMoves(map) ? null : this.reports.budget()
     return (known.shortage = memory?.isCurrent ? shortageOf(map, {moving: PLAN_BUCKETS_MAX, memory}) : null)
   }
 
-  /** This node is leaving, and no other node has room for its last copies. */
+  /** True if this node is leaving and no other node has room for its last copies. */
   get isStranded(): boolean {
     return this.shortage?.stranded.includes(this.#cluster.selfIndex) ?? false
   }
 
-  /** Missing replicas will be made when the wait is over, by evicting. */
+  /** True if this node is a cache that will evict keys to make room for missing replicas once the wait is over. */
   get willEvict(): boolean {
     const {isCache, isOverdue} = this.#head()
     return isCache && !isOverdue
   }
 
-  /** A simulated node of an older version runs this code too. */
+  /** True if memory planning is off. The level is checked because the simulator runs older versions with this code. */
   get #isOff(): boolean {
     return this.isIgnored || levelOf(this.#cluster.self.incarnation) < LEVEL_MEMORY
   }
@@ -143,7 +146,7 @@ export class ClusterMemory {
 
   #mayOverflow(bucket: number): boolean {
     const {map, selfIndex} = this.#cluster
-    // An older leader cannot keep a last copy where it is.
+    // Accept a bucket's last copy under an older leader, which cannot keep that copy on its leaving node.
     if (this.#isOff || (this.#isLeaderOld && !map.copies(bucket).some((index) => map.isUsable(index)))) return true
     const budget = (this.#look().budget ??= this.reports.budget())
     return budget?.mayOverflow(selfIndex, bucket, map.wantedCopies()) ?? false
@@ -163,7 +166,10 @@ export class ClusterMemory {
     }
   }
 
-  /** A bucket that was not weighed here counts with the mean size of this node's keys. */
+  /**
+   * Estimates a local bucket's size, or returns null without a copy. A bucket that was not weighed is estimated from
+   * this node's mean key size.
+   */
   #bytesOf(bucket: number): number | null {
     const {replica, master, map} = this.#cluster
     const {keyspace} = this.#engine.effects
@@ -174,7 +180,10 @@ export class ClusterMemory {
     return master.weigher.bytesOf(bucket) ?? map.weights.get(bucket)?.bytes ?? guess
   }
 
-  /** Members that are down count, so that the wait runs from the moment at which one fails or stops. */
+  /**
+   * Updates `#lackSince`. Members that are down count as possible holders, so the wait starts as soon as one fails or
+   * stops.
+   */
   #watchLack(now: number): void {
     const {map} = this.#cluster
     if (map.revision === this.#lackRevision) return
@@ -185,7 +194,7 @@ export class ClusterMemory {
     if (!isLacking && !map.isBalancing) this.#isAnnounced = false
   }
 
-  /** Reports a shortage once. It is over when no copy is missing any more. */
+  /** Reports a shortage as an event, once. Another is reported only after no copy has been missing in between. */
   #announce(now: number): void {
     this.#watchedAt = now
     const shortage = this.#isAnnounced ? null : this.shortage

@@ -18,7 +18,8 @@ export interface BudgetSource {
 }
 
 /**
- * Why the member at `index` cannot get copies of these buckets without passing `share` of its limit; null if it can.
+ * Returns the reason why the member at `index` cannot take these buckets within `share` of its memory limit, or null if
+ * it can.
  */
 export function moveProblem(
   {map, memory}: BudgetSource,
@@ -41,7 +42,9 @@ export function moveProblem(
     : `${name} has no room: it reached its memory limit while it copied bucket ${refused}`
 }
 
-/** One for each node whose copies would not all fit the other nodes. */
+/**
+ * Returns a forecast for each node, or each supervisor's group of cores, whose copies would not all fit on the others.
+ */
 export function forecastLosses({map, memory}: BudgetSource): LossForecast[] {
   const usable = map.members.flatMap((member) => (member && map.isUsable(member.index) ? [member] : []))
   return [...Map.groupBy(usable, ({id, core}) => core?.of ?? id).values()].flatMap((group) => {
@@ -52,7 +55,10 @@ export function forecastLosses({map, memory}: BudgetSource): LossForecast[] {
   })
 }
 
-/** Places last copies first and large buckets before small ones, each on the node with the most room. Null: all fit. */
+/**
+ * Simulates moving the copies of `gone` to `others`, and returns what does not fit, or null if all fits. Last copies go
+ * first and large buckets before small ones, each to the node with the most room.
+ */
 function placeElsewhere(
   map: ClusterMap,
   reports: Pick<MemoryReports, 'budget'>,

@@ -15,18 +15,18 @@ import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MemberInfo} from '../map/member.ts'
 import type {NodeMemory} from '../planner/memory-budget.ts'
 
-/** The least time between two reports: longer in a large cluster, where each goes to many nodes. */
+/** The minimum time between two reports. It grows with the cluster, because each report goes to every node. */
 const PAUSE_MS_MIN = 100
 const PAUSE_MS_PER_MEMBER = 20
 /**
- * Without news a report is repeated after so many pauses: it may have been lost, and sizes drift. Sooner while the
- * planner may be waiting for it.
+ * An unchanged report is repeated after this many pauses, because it may have been lost and sizes drift. During
+ * balancing it is repeated sooner, because the planner may be waiting for it.
  */
 const REPEAT_PAUSES = 50
 const REPEAT_PAUSES_BALANCING = 10
-/** A change of use by this share of the limit is news. */
+/** A change in memory use by this share of the limit triggers a new report. */
 const USE_STEP = 0.005
-/** The report of a process that is not a member is forgotten after this. */
+/** The report of a process that is not a member is discarded after this time. */
 const STRANGER_MS = 30_000
 
 /** The fields of a report that cost nothing to read. */
@@ -37,18 +37,18 @@ export interface ReportsContext {
   map(): ClusterMap
   links(): readonly Link[]
   head(): MemoryHead
-  /** Estimated bytes of this node's complete or older copy; null: it has none. */
+  /** The estimated size of this node's complete or stale copy of the bucket, or null if it has none. */
   bytesOf(bucket: number): number | null
   refused(): ReadonlySet<number>
 }
 
 export class MemoryReports {
-  /** This process has had a limit, or has heard of one. */
+  /** True once this process has had a memory limit, or has received a report with one. */
   isActive = false
   /** Rises with each report, of this node or another. */
   version = 0
   readonly #c: ReportsContext
-  /** By incarnation, this node's included. `at`: monotonic ms. */
+  /** The latest report of each incarnation, including this node's. `at` is in monotonic ms. */
   readonly #reports = new Map<string, {readonly report: MemoryReport; readonly at: number}>()
   #body: Buffer | null = null
   /** The peers that were sent `#body`. */
@@ -65,7 +65,7 @@ export class MemoryReports {
     this.#keep(incarnation, report, now)
   }
 
-  /** `now`: monotonic ms. `isUrgent`: report even if the last report was a moment ago. */
+  /** Sends a report if one is due. With `isUrgent` it ignores the minimum pause. `now` is in monotonic ms. */
   tick(now: number, isUrgent = false): void {
     const head = this.#c.head()
     this.isActive ||= head.limitBytes > 0
@@ -80,7 +80,7 @@ export class MemoryReports {
     }
   }
 
-  /** A new budget for this map, which the caller may spend. Null: no node has a limit. */
+  /** Returns a new budget for this map, which the caller may change, or null if no node has a memory limit. */
   budget(map = this.#c.map()): MemoryBudget | null {
     if (!this.isActive) return null
     const nodes = map.members.map((member) => {

@@ -39,7 +39,7 @@ export function encodeReport(report: MemoryReport): Buffer {
   return body
 }
 
-/** Null: it is not a report. */
+/** Returns null if the body is not a valid report. */
 export function decodeReport(body: Buffer): MemoryReport | null {
   if (body.length < HEAD_BYTES) return null
   const heldEnd = HEAD_BYTES + 4 * body.readUInt16LE(29)

@@ -19,7 +19,10 @@ import type {Replica} from '../replication/replica.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {MapEntry} from '../map/entry.ts'
 
-/** Above what the planner aims for, and below the mark at which a node begins to evict (reclaim/shared-eviction.ts). */
+/**
+ * The share of the memory limit at which snapshots are abandoned. It is above the planner's target, and below the mark
+ * at which eviction begins (reclaim/shared-eviction.ts).
+ */
 const CEILING_SHARE = 0.98
 /** A bucket is refused for this long, and for twice as long each time that it does not fit again. */
 export const REFUSE_MS_MIN = 5_000
@@ -35,24 +38,26 @@ export interface GuardContext {
   selfIndex(): number
   /** Monotonic ms. */
   now(): number
-  /** The leader plans without regard to memory. */
+  /** True if the leader runs an older version, which plans without regard to memory. */
   isLeaderOld(): boolean
   mayOverflow(bucket: number): boolean
-  /** Tells the other nodes at once what is refused now. */
+  /** Sends a memory report at once, so that the other nodes learn which buckets are refused. */
   report(): void
   propose(entry: MapEntry): void
 }
 
 export class SnapshotGuard {
-  /** Snapshots that this process has abandoned. */
+  /** The number of snapshots that this process has abandoned. */
   abandonedCount = 0
   readonly #c: GuardContext
   /** Buckets whose snapshots have begun. */
   readonly #begun = new Set<number>()
   readonly #refusals = new Map<number, {readonly until: number; readonly ms: number}>()
-  /** The memory limit to which the refusals belong. */
+  /** The memory limit under which the refusals were made. They are cleared if the limit changes. */
   #limitBytes = 0
-  /** A snapshot that replaces an older copy may bring the node back to the use that it had with that copy. */
+  /**
+   * The memory in use before a snapshot replaced an older copy. The snapshot may fill the node up to this level again.
+   */
   #formerBytes = 0
   #proposedAt = Number.NEGATIVE_INFINITY
 
@@ -64,12 +69,15 @@ export class SnapshotGuard {
     return new Set([...this.#refusals.keys()].filter((bucket) => this.#isRefused(bucket)))
   }
 
-  /** True while only a part of the bucket is here. */
+  /** True while the bucket's snapshot has arrived only in part. */
   isReceiving(bucket: number): boolean {
     return this.#c.replica.copy[bucket] === COPY_SYNCING && this.#begun.has(bucket)
   }
 
-  /** A master wants to begin a snapshot. False: it is refused, and what is here of the bucket stays. */
+  /**
+   * Called when a master starts a snapshot. Returns false if the bucket is refused, and the local data then stays
+   * unchanged.
+   */
   mayBegin(bucket: number): boolean {
     const {replica, keyspace} = this.#c
     if (replica.copy[bucket] === COPY_NONE) {
@@ -80,8 +88,8 @@ export class SnapshotGuard {
   }
 
   /**
-   * A piece of a snapshot has come from `index`, and `moreBytes` are announced. Returns the buckets that were
-   * abandoned, of which the sender must be told.
+   * Checks the memory when a piece of a snapshot arrives from member `index`, with `moreBytes` still to come. Returns
+   * the buckets that it abandons, which the caller must report to the sender.
    */
   check(index: number, moreBytes: number): readonly number[] {
     const {replica} = this.#c
@@ -119,7 +127,7 @@ export class SnapshotGuard {
     )
   }
 
-  /** Frees what nobody needs, as far as it takes. */
+  /** True if `moreBytes` fit below the ceiling. Frees garbage and spare copies as far as that is needed. */
   #hasRoom(moreBytes: number): boolean {
     const {keyspace, eviction} = this.#c
     const share = this.#c.isLeaderOld() ? MEMORY_NEEDED_SHARE : CEILING_SHARE
@@ -139,7 +147,7 @@ export class SnapshotGuard {
     const buckets = ordered.filter((bucket) => this.#isRefused(bucket)).sort((a, b) => a - b)
     if (buckets.length === 0) return
     this.#c.propose({type: 'unassign', node: this.#c.selfId, buckets: formatBuckets(buckets)})
-    // Such a leader would keep a leaving node waiting for ever.
+    // An older leader would keep a leaving node waiting forever, so propose to release its replicas here.
     if (this.#c.isLeaderOld())
       for (const entry of releaseLeaving(
         map,

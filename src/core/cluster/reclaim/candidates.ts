@@ -16,32 +16,32 @@ import type {Roles} from '../replication/roles.ts'
 
 /** A victim is the coldest of this many keys. */
 export const SAMPLES = 8
-/** Random keys that are tried for each key of a sample. */
+/** The number of random keys that are tried for each key of a sample. */
 const TRIES_PER_KEY = 8
 const WHEEL_VISITS_MAX = 256
-/** Slots that one scan looks at. The next scan goes on behind them. */
+/** The most hash-table slots that one scan visits. The next scan continues after them. */
 const SCAN_SLOTS_MAX = 16_384
 /** The buckets are counted again after this many draws, or this long. Counting takes as long as about 500 draws. */
 const RECOUNT_DRAWS = 8192
 const RECOUNT_MS = 100
 
 export class Candidates {
-  /** Some were left out at the last count, because a long request has their bucket. */
+  /** True if the last count skipped a bucket with candidates because it was parked or held by a long request. */
   isHindered = false
   readonly #effects: Effects
   readonly #roles: Roles
   readonly #random: Prng
   readonly #includes: (bucket: number) => boolean
-  /** The buckets that had candidates when they were counted, and the running total of those. */
+  /** The buckets that had candidates at the last count. `#totals` has the cumulative number of candidates. */
   readonly #buckets: number[] = []
   readonly #totals: number[] = []
   #countedAt = Number.NEGATIVE_INFINITY
   #drawsLeft = 0
   #isVolatile = false
-  /** Of `Dict.scan`, by bucket. */
+  /** The `Dict.scan` cursor of each bucket. */
   readonly #cursors = new Map<number, number>()
 
-  /** `includes` chooses among the buckets that this node serves. */
+  /** `includes` selects which of the buckets that this node serves are sampled. */
   constructor(effects: Effects, roles: Roles, random: Prng, includes: (bucket: number) => boolean) {
     this.#effects = effects
     this.#roles = roles
@@ -49,12 +49,12 @@ export class Candidates {
     this.#includes = includes
   }
 
-  /** About how many there were at the last sample. */
+  /** The approximate number of evictable keys, as of the last count. */
   get count(): number {
     return this.#totals.at(-1) ?? 0
   }
 
-  /** The coldest key of a sample; 0 if no key may be evicted. */
+  /** Returns the coldest key of a sample, or 0 if no key may be evicted. */
   victim(policy: Policy): number {
     const {keyspace} = this.#effects
     const nodes = this.sample(policy, SAMPLES)
@@ -70,7 +70,7 @@ export class Candidates {
     return victim
   }
 
-  /** Up to `size` keys. One key may come more than once. */
+  /** Returns up to `size` random evictable keys, possibly with duplicates. */
   sample({isVolatile}: Policy, size: number): number[] {
     const {time} = this.#effects
     const isCurrent = this.#drawsLeft > 0 && Math.abs(time - this.#countedAt) < RECOUNT_MS
@@ -136,7 +136,7 @@ export class Candidates {
     return fenced ? count - (this.#isVolatile ? fenced.expiring : fenced.keys) : 0
   }
 
-  /** A visitor for the wheel that fills `nodes` up to this size. */
+  /** Returns a visitor for the expiry wheel that adds evictable keys to `nodes` until it has `size` of them. */
   #collector(nodes: number[], size: number): (node: number) => boolean {
     const {keyspace} = this.#effects
     let visits = 0
@@ -161,7 +161,7 @@ export class Candidates {
     const {keyspace, time} = this.#effects
     const at = expireAt(keyspace.memory, node)
     if (at === NO_EXPIRY && this.#isVolatile) return false
-    // Without its receipt a write that is sent again would run twice.
+    // Never evict a fresh receipt key, because a retried write would then run twice.
     if (at !== NO_EXPIRY && keyspace.tags.isReceipt(node) && isFresh(at, time)) return false
     return this.#includes(bucket) && this.#roles.mayChange(bucket, node)
   }

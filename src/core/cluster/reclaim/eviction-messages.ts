@@ -1,27 +1,29 @@
 /**
  * The two messages of shared-eviction.ts. All fields are float64, little-endian.
  *
- *   EVICT     serial, samples, bytes, rank                     evict this much from the buckets that I replicate; no
- *                                                              samples: only describe them
- *   EVICTED   serial, freedBytes, order, keyCount, ranks...    done, and this is what is left
+ *   EVICT     serial, samples, bytes, rank
+ *             Asks a master to evict from the buckets that the sender replicates. With 0 samples it only asks for an
+ *             offer.
+ *   EVICTED   serial, freedBytes, order, keyCount, ranks...
+ *             The answer, with an offer that describes the remaining keys.
  */
 
-/** Limits one node's part in a round. */
+/** Limits how much one node evicts in a round. */
 export interface Quota {
-  /** It takes at most this many samples, and evicts the coldest key of each. */
+  /** The most samples that the node takes. It evicts the coldest key of each. */
   readonly samples: number
-  /** It stops when it has freed this much. */
+  /** The node stops evicting once it has freed this many bytes. */
   readonly bytes: number
-  /** It keeps keys of a lower rank. */
+  /** The node keeps keys whose rank is below this. */
   readonly rank: number
 }
 
 /** Describes the keys that a node could evict. */
 export interface Offer {
-  /** What the ranks mean: BY_* of policy.ts. */
+  /** The meaning of the ranks: one of BY_* in policy.ts. */
   readonly order: number
   readonly keyCount: number
-  /** Of a random sample. Empty: it can evict nothing. */
+  /** The ranks of a random sample of keys. Empty if the node can evict nothing. */
   readonly ranks: readonly number[]
 }
 
@@ -30,7 +32,7 @@ export interface Evict extends Quota {
 }
 
 export interface Evicted extends Offer {
-  /** Of the request that it answers. */
+  /** The serial of the EVICT request that this answers. */
   readonly serial: number
   readonly freedBytes: number
 }

@@ -14,7 +14,10 @@ import type {Offer, Quota} from './eviction-messages.ts'
 import type {Roles} from '../replication/roles.ts'
 import type {Client, WritePause} from '../clients.ts'
 
-/** Nodes that one call may free; an eviction counts as a few, for its samples. */
+/**
+ * The number of keyspace nodes that one call may free. An eviction counts as EVICTION_COST nodes, because of its
+ * samples.
+ */
 const ROOM_BUDGET = 2048
 const EVICTION_COST = 8
 /**
@@ -22,36 +25,38 @@ const EVICTION_COST = 8
  * one slow answer would cost this node all its hot keys, to make room for a replica of cold ones.
  */
 const LATE_BUDGET = 2 * EVICTION_COST
-/** Freed per round when a large hash waits to be freed: it counts as used until then. */
+/** The amount of garbage that is freed in one step. A deleted large hash counts as used memory until it is freed. */
 const COLLECT_STEP = 512
-/** Keys whose ranks are in an offer. */
+/** The number of sampled keys whose ranks an offer contains. */
 const OFFER_KEYS = 32
-/** Elements from which the size of a large value is estimated. */
+/** The number of elements from which the size of a large value is estimated. */
 const SIZE_SAMPLES = 5
 
 /** The masters of this node's replicas. */
 export interface Helpers {
-  /** Some of them have keys to evict, or have not been asked yet. */
+  /** True if some helper has keys to evict, or has not been asked recently. */
   readonly canHelp: boolean
-  /** Some of them have said that they have keys to evict. */
+  /** True if some helper has reported that it has keys to evict. */
   readonly hasKeys: boolean
-  /** One that had keys has not answered lately. */
+  /** True if a helper that had keys to evict has stopped answering. */
   readonly isLate: boolean
-  /** True if the session's write is parked until they have answered. */
+  /** Parks the session's write until the helpers have answered, if it must wait. Returns true if it did. */
   parks(session: Client): boolean
   work(): void
 }
 
 export class Eviction {
-  /** Bytes of blocks in use that may not be passed; 0 = no limit. */
+  /** The limit on the bytes of blocks in use, or 0 for no limit. */
   maxBytes = 0
-  /** What holds that have not ended have added. */
+  /**
+   * The bytes that unfinished holds (long scripts and transactions) have added. They do not count against the limit.
+   */
   uncountedBytes = 0
-  /** Drops data that no node relies on; false if there is none. */
+  /** Drops data that no node relies on. Returns false if there is none. */
   readonly spare: () => boolean
-  /** Null without a cluster. */
+  /** The masters that evict keys to make room on this node. Null without a cluster. */
   helpers: Helpers | null = null
-  /** All keys that this node is master of. */
+  /** The eviction candidates among all keys that this node is master of. */
   readonly own: Candidates
   readonly random: Prng
   #policy: MaxMemoryPolicy = 'noeviction'
@@ -77,30 +82,31 @@ export class Eviction {
     this.#effects.keyspace.usage.isCounting = POLICIES[policy]?.order === BY_FREQUENCY
   }
 
-  /** Null: the policy is `noeviction`. */
+  /** The current policy's rule, or null under `noeviction`. */
   get #rule(): Policy | null {
     return POLICIES[this.#policy]
   }
 
-  /** Writes are paused, so nothing may be evicted. */
+  /** True while writes are paused, so nothing may be evicted. */
   get isPaused(): boolean {
     return this.#pause.isOn
   }
 
   /**
-   * True above the limit, and where there is none: when no more memory can be addressed. False while writes are paused.
+   * True if memory use is above the limit, or if the addressable memory is nearly full. Always false while writes are
+   * paused.
    */
   get isOver(): boolean {
     if (this.#pause.isOn) return false
     return (this.maxBytes > 0 && this.excessBytes > 0) || this.#effects.keyspace.memory.isNearlyFull
   }
 
-  /** Negative below the limit. There must be a limit. */
+  /** The bytes in use above the limit, which is negative below it. Meaningful only if there is a limit. */
   get excessBytes(): number {
     return this.#effects.keyspace.memory.usedBytes - this.uncountedBytes - this.maxBytes
   }
 
-  /** Other nodes take part in making room here, so this one does not evict by itself. */
+  /** True if other nodes help to make room here (shared-eviction.ts), so this node does not evict on its own. */
   get isShared(): boolean {
     return (this.helpers?.canHelp ?? false) && !this.#effects.keyspace.memory.isNearlyFull
   }
@@ -111,14 +117,14 @@ export class Eviction {
     return this.#rule === null || (this.own.victim(this.#rule) === 0 && !this.own.isHindered)
   }
 
-  /** Makes room, if need be; false if memory is over its limit and nothing can be evicted. */
+  /** Makes room if necessary. Returns false if memory is over its limit and nothing can be evicted. */
   makeRoom(): boolean {
     return this.#free(this.helpers?.isLate ? LATE_BUDGET : ROOM_BUDGET) >= 0 || this.isShared
   }
 
   /**
-   * Frees and evicts about `budget` nodes' worth until memory is below the limit; returns what is left, -1 if it cannot
-   * go on.
+   * Frees and evicts about `budget` keyspace nodes, until memory is below the limit. Returns the unused budget, or -1
+   * if it cannot continue.
    */
   work(budget: number): number {
     this.helpers?.work()
@@ -144,12 +150,12 @@ export class Eviction {
     return Math.max(left, 0)
   }
 
-  /** The keys of these buckets, as far as this node is their master. */
+  /** Returns the eviction candidates in those selected buckets that this node is master of. */
   candidatesIn(includes: (bucket: number) => boolean): Candidates {
     return new Candidates(this.#effects, this.#roles, this.random, includes)
   }
 
-  /** Describes the keys that the policy allows to evict. */
+  /** Returns an offer: the count and sampled ranks of the keys that the policy allows to be evicted. */
   offer(candidates: Candidates): Offer {
     const rule = this.#rule
     const nodes = rule === null ? [] : candidates.sample(rule, OFFER_KEYS)

@@ -15,7 +15,7 @@ export class Expiry {
   readonly #effects: Effects
   readonly #roles: Roles
   readonly #pause: WritePause
-  /** DEBUG SET-ACTIVE-EXPIRE. */
+  /** DEBUG SET-ACTIVE-EXPIRE switches active expiry on and off with this flag. */
   isActive = true
 
   constructor(effects: Effects, roles: Roles, pause: WritePause) {
@@ -28,13 +28,16 @@ export class Expiry {
     return !this.isActive || this.#pause.isOn
   }
 
-  /** Deletes what is due at `now` (Unix ms), looking at about `budget` nodes at most; returns what is left of it. */
+  /**
+   * Deletes the keys and parts that have expired at `now` (Unix ms), visiting about `budget` nodes. Returns the unused
+   * budget.
+   */
   work(now: number, budget: number): number {
     if (this.#isResting || budget <= 0) return budget
     return this.#effects.keyspace.wheel.advance(now, budget, this.#due)
   }
 
-  /** The last step ran out of budget: more is due now. */
+  /** True if the last step ran out of budget, so more keys are already due. */
   get isBehind(): boolean {
     return !this.#isResting && this.#effects.keyspace.wheel.isBehind
   }
@@ -49,7 +52,7 @@ export class Expiry {
     const {keyspace} = this.#effects
     const bucket = keyspace.bucketOf(node)
     if (!this.#roles.mayChange(bucket, node)) return keyspace.wheel.postpone(node)
-    // A key of a bucket that was cleared waits to be freed and is passed over.
+    // Skip a key of a cleared bucket, which only waits to be freed.
     if (keyspace.isReachable(bucket, node)) this.#effects.expire(bucket, node)
   }
 
@@ -57,7 +60,7 @@ export class Expiry {
     const {keyspace} = this.#effects
     const {memory} = keyspace
     const node = keyspace.dict.owner(ownerOf(memory, part))
-    // A part of a value that waits to be freed: it goes with it.
+    // Skip a part whose value waits to be freed, because it is freed with that value.
     if (node === 0 || !isLarge(memory, node)) return
     const bucket = keyspace.bucketOf(node)
     if (!this.#roles.mayChange(bucket, node)) return keyspace.wheel.postpone(part)

@@ -9,11 +9,11 @@ import type {Link} from '../peer/link.ts'
 
 /** A master that does not answer in this time counts as having nothing to evict, until it answers. */
 const PATIENCE_MS = 500
-/** One that had keys is still expected to answer for this long. */
+/** A silent master that last reported keys to evict counts as late for this long after that report. */
 const LATE_MS = 5000
-/** Near the limit an offer is renewed this often. */
+/** While this node is near its memory limit, it requests a new offer at this interval. */
 const RENEW_MS = 100
-/** An older offer is not used. */
+/** After this time an offer is outdated, and the master's state counts as unknown. */
 const OFFER_MS = 1000
 const NOTHING: Offer = {order: 0, keyCount: 0, ranks: []}
 
@@ -21,10 +21,10 @@ export class Helper {
   offer = NOTHING
   readonly #link: Link
   #offeredAt = Number.NEGATIVE_INFINITY
-  /** When it last said that it has keys, unless it has said otherwise since. */
+  /** When the master last reported keys to evict. -Infinity if its latest answer had none. */
   #hadKeysAt = Number.NEGATIVE_INFINITY
   #serial = 0
-  /** How long the last request has been without an answer; null: it has one. */
+  /** How long the last request has been unanswered, or null if it was answered. */
   #waitedMs: number | null = null
   #isNeeded = false
 
@@ -32,7 +32,7 @@ export class Helper {
     this.#link = link
   }
 
-  /** The round cannot end, nor the next one begin, without its answer. */
+  /** True if this master's answer is needed before the round can end or the next can begin. */
   get isAwaited(): boolean {
     return this.#waitedMs !== null && this.#isNeeded && this.#link.isConnected
   }
@@ -41,12 +41,12 @@ export class Helper {
     return this.offer.ranks.length > 0 && this.#link.isConnected
   }
 
-  /** It has keys to evict, or may have. `now`: monotonic ms. */
+  /** True if the master has keys to evict, or may have because its offer is outdated. `now` is in monotonic ms. */
   canHelp(now: number): boolean {
     return this.hasKeys || (this.#isUnknown(now) && this.#link.isConnected)
   }
 
-  /** It had keys, and has been silent since. */
+  /** True if the master recently had keys to evict and has stopped answering. */
   isLate(now: number): boolean {
     return !this.hasKeys && now - this.#hadKeysAt < LATE_MS
   }

@@ -3,14 +3,14 @@ import {expireAt} from '../../storage/keyspace/node.ts'
 import type {SettingValues} from '../../../settings/table.ts'
 import type {Keyspace} from '../../storage/keyspace/keyspace.ts'
 
-/** What makes a key cold. Nodes send these numbers to each other. */
+/** The criteria by which keys are ranked for eviction. Nodes send these numbers to each other. */
 export const BY_CHANCE = 0
 export const BY_IDLE_TIME = 1
 export const BY_FREQUENCY = 2
 export const BY_EXPIRY = 3
 
 export interface Policy {
-  /** Only keys with an expiry may be evicted. */
+  /** True if only keys with an expiry may be evicted. */
   readonly isVolatile: boolean
   /** One of BY_*. */
   readonly order: number

@@ -9,15 +9,15 @@ import type {Offer, Quota} from './eviction-messages.ts'
 
 const DRAWS_MAX = 64
 const RANKS_PER_DRAW = 16
-/** What a node may do for each draw that it wins. A whole round thus takes a few ms at most. */
+/** The samples that a node may take for each draw that it wins. This limits a whole round to a few ms. */
 const SAMPLES_PER_WIN = 16
 
 export const NO_QUOTA: Quota = {samples: 0, bytes: 0, rank: 0}
 
-/** A quota for each offer; none of these may be empty. `bytes` are to be freed, by evicting about `keys` keys. */
+/** Returns a quota for each offer, so that about `keys` keys are evicted to free `bytes`. No offer may be empty. */
 export function divide(offers: readonly Offer[], bytes: number, keys: number, random: Prng): Quota[] {
   const draws = Math.min(Math.ceil(keys), DRAWS_MAX)
-  // While the nodes have different policies, only the number of keys counts.
+  // Ranks of different policies cannot be compared, so then only the number of keys counts.
   const isRanked = offers.every(({order}) => order === offers[0]!.order)
   const keyCount = offers.reduce((sum, offer) => sum + offer.keyCount, 0)
   const wins = offers.map((): number[] => [])
@@ -41,7 +41,7 @@ export function divide(offers: readonly Offer[], bytes: number, keys: number, ra
   )
 }
 
-/** The offer that has this key, counting through all of them. */
+/** Returns the index of the offer that contains key number `key`, counting through all offers in order. */
 function offerAt(offers: readonly Offer[], key: number): number {
   let index = 0
   for (let left = key; index < offers.length - 1 && left >= offers[index]!.keyCount; index++)

@@ -25,10 +25,10 @@ import type {Candidates} from './candidates.ts'
 import type {Eviction, Helpers} from './eviction.ts'
 import type {Client, ParkedWork} from '../clients.ts'
 
-/** Rounds begin this far below the limit. */
+/** Rounds begin this share of the limit below it, but at most MARGIN_BYTES_MAX below. */
 const MARGIN_SHARE = 0.01
 const MARGIN_BYTES_MAX = 4 * 1024 * 1024
-/** A round frees up to this much more than it must, so that not every write begins one. */
+/** A round frees up to this much more than necessary, so that not every write starts a new round. */
 const EXTRA_BYTES_MAX = 32 * 1024
 /** A longer gap between two turns was a stall of this node, and does not count against a helper. */
 const TURN_GAP_MS_MAX = 50
@@ -54,18 +54,22 @@ export class SharedEviction implements Helpers {
   readonly #host: SharedEvictionHost
   #helpersByLink = new Map<Link, Helper>()
   #helperList: readonly Helper[] = []
-  /** Of the cluster map from which the helpers were taken. */
+  /** The revision of the cluster map from which the list of helpers was built. */
   #revision = -1
   #flushedAt = 0
   #isRoundDue = false
   #isInRound = false
   #hasParked = false
   #freedBytes = 0
-  /** What writes may still add above the limit without waiting, and the memory in use at the last of them. */
+  /**
+   * `#creditBytes` is how much writes may still add above the limit without waiting. `#usedBytes` is the memory in use
+   * at the last write.
+   */
   #creditBytes = 0
   #usedBytes = 0
   /**
-   * As a helper: what each peer's replicas hold, the requests that are to be done, and the answers that are to be sent.
+   * This node's state as a helper, by peer: the candidates in the buckets that the peer replicates, its pending
+   * request, and the unsent answer.
    */
   readonly #candidates = new WeakMap<Link, Candidates>()
   readonly #requests = new Map<Link, Evict & {readonly index: number}>()
@@ -76,7 +80,7 @@ export class SharedEviction implements Helpers {
     this.#engine = engine
     this.#host = host
     engine.eviction.helpers = this
-    // A node that joins again gets a new cluster core. Writes may still wait for a round of the old one.
+    // A node that rejoins gets a new cluster core, so wake the writes that still wait for a round of the old one.
     engine.parking.wakePaused()
   }
 
@@ -95,8 +99,8 @@ export class SharedEviction implements Helpers {
   }
 
   /**
-   * After a round, writes may use half of what it freed. So they go on while a lowered limit is being reached, and
-   * memory still falls.
+   * Parks a write until the round ends, unless credit is left. After a round, writes may use half of what it freed. So
+   * they continue while a lowered limit is being reached, and memory use still falls.
    */
   parks(session: Client): boolean {
     const {usedBytes} = this.#engine.effects.keyspace.memory
@@ -109,7 +113,7 @@ export class SharedEviction implements Helpers {
     return true
   }
 
-  /** Takes an EVICT or EVICTED of the member at `index`. */
+  /** Handles an EVICT or EVICTED message from the member at `index`. */
   receive(link: Link, index: number, type: number, body: Buffer): void {
     if (type === MESSAGE_EVICT) {
       const request = decodeEvict(body)
@@ -123,8 +127,8 @@ export class SharedEviction implements Helpers {
   }
 
   /**
-   * Called at the end of each turn, when the links have the turn's records. It evicts nothing, because a client may be
-   * half served.
+   * Called at the end of each turn, after the links have the turn's records. It evicts nothing, because a client's
+   * requests may be only partly executed.
    */
   flush(now: number): void {
     const gapMs = Math.min(now - this.#flushedAt, TURN_GAP_MS_MAX)
@@ -151,7 +155,7 @@ export class SharedEviction implements Helpers {
 
   // ---- as a full node
 
-  /** Above the mark at which rounds begin; 0 if this node does not evict now. */
+  /** The bytes in use above the mark at which rounds begin. 0 if eviction is off or paused. */
   get #excessBytes(): number {
     const {eviction} = this.#engine
     if (eviction.maxBytes === 0 || eviction.policy === 'noeviction' || eviction.isPaused) return 0
@@ -220,8 +224,8 @@ export class SharedEviction implements Helpers {
       this.#candidates.set(link, candidates)
       const freedBytes = link.isClosed || link.isBroken ? 0 : eviction.evict(candidates, request)
       const offer = eviction.offer(candidates)
-      // An empty offer would make the peer evict its own hot keys, although the cold ones here are free again in a
-      // moment.
+      // Retry instead of sending an empty offer. The peer would evict its own hot keys, although the cold keys here are
+      // blocked only for a moment.
       if (freedBytes === 0 && offer.ranks.length === 0 && candidates.isHindered) {
         this.#retryAt = this.#host.now() + RETRY_MS
         continue
@@ -232,8 +236,8 @@ export class SharedEviction implements Helpers {
   }
 
   /**
-   * An answer must not overtake its deletes, or the peer would ask for the same bytes again. They may wait behind a
-   * large group in a lane.
+   * Sends the answers behind any lane that is sending, where the deletes may wait behind a large group. If an answer
+   * overtook its deletes, the peer would ask for the same bytes again.
    */
   #sendAnswers(): void {
     for (const [link, answer] of this.#answers) {
@@ -244,7 +248,7 @@ export class SharedEviction implements Helpers {
   }
 }
 
-/** The member at `index` has a copy of the bucket, or is getting one. */
+/** True if the member at `index` has a copy of the bucket, or is getting one. */
 function holds(map: ClusterMap, index: number, bucket: number): boolean {
   return map.isInSync(bucket, index) || map.syncing[bucket] === index
 }

@@ -2,11 +2,14 @@
  * Manages this node's own log (replication/journal.ts) for the cluster: when it is written, what was loaded from it,
  * and what happens to the node's buckets while the disk fails.
  *
- *   fails   the log writes nothing --> shortly after, the node proposes `disk`: the planner moves its buckets away, as
- *           for a leaving node with `always`, writes wait for that; if no node takes over, writes that would reach no
- *           disk are refused with `everysec`, a bucket that loses its last other disk makes writes wait for one more
- *           try of this disk
- *   works   the log catches up --> everything is on disk: the node reports that in the map, and buckets come back
+ * When the disk fails, the log writes nothing. Shortly after, the node proposes the entry `disk`, and the planner moves
+ * its buckets away, as for a leaving node.
+ *
+ * - With `always`, writes wait for that move. If no node takes over, writes that would reach no disk are refused.
+ * - With `everysec`, a bucket that loses its last other disk makes writes wait for one more try of this disk.
+ *
+ * When the disk works again, the log catches up. Once everything is on disk, the node reports that in the map, and its
+ * buckets come back.
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {Journal} from '../replication/journal.ts'
@@ -27,19 +30,22 @@ import type {MemberInfo} from '../map/member.ts'
 import type {ClusterEngine} from '../engine-port.ts'
 
 /**
- * A node's own disk that fails for longer costs it its buckets; and with `everysec` changes that are on no other disk
- * are refused then.
+ * If a node's disk fails for longer than this, its buckets are moved away. With `everysec`, writes that would reach no
+ * other disk are refused from then on.
  */
 export const DISK_GRACE_MS = 1_000
-/** With `always`, writes wait while other nodes take the buckets. They are refused if none has left for so long. */
+/**
+ * With `always`, writes wait while other nodes take over the buckets. They are refused if no bucket has moved for this
+ * long.
+ */
 const RELIEF_MS = 5_000
-/** Writes wait at most this long for the result of a try, since a disk may hang. */
+/** Writes wait at most this long for the result of retrying the disk, because a disk may hang. */
 const RETRY_WAIT_MS = 2_000
 
 export class OwnDisk {
   readonly journal: Journal
   readonly kept: Kept
-  /** Why it takes nothing, in the system's words; '' while it works. */
+  /** The operating system's error message while the disk fails, and '' while it works. */
   problem = ''
   readonly #replica: Replica
   readonly #sets: ReplicaSets
@@ -47,11 +53,11 @@ export class OwnDisk {
   readonly #sink: JournalSink
   #isWindowFull = false
   #retry: 'none' | 'awaited' | 'overdue' = 'none'
-  /** Another node could take this node's buckets. */
+  /** True if another node could take over this node's buckets. */
   #hasRelief = false
   #awaitsRelief = false
   #servingCount = 0
-  /** Monotonic ms. */
+  /** The following times are in monotonic ms. */
   #failedAt = 0
   #relievedAt = 0
   #retriedAt = 0
@@ -65,7 +71,7 @@ export class OwnDisk {
       this.#pauseWrites()
     }
     this.journal = new Journal(engine.effects, sink, whole, {flushChanges: () => sets.flush(), onFull})
-    // The disk of an earlier cluster may have held writes.
+    // Clear any pause of writes that is left from this node's previous cluster.
     onFull(false)
     this.kept = {lives: incarnations, whole: formatBuckets(whole)}
     this.#replica = replica
@@ -74,7 +80,10 @@ export class OwnDisk {
     replica.keep(whole)
   }
 
-  /** The map changed, and this process is in it: before that it writes nothing, since what it hears is old. */
+  /**
+   * Applies the cluster's fsync mode to the journal. Called only once this incarnation is in the map, because earlier
+   * maps are outdated.
+   */
   follow({syncMode}: ClusterMap, master: Master): void {
     if (this.journal.mode === syncMode) return
     this.journal.follow(syncMode, this.#replica.copy)
@@ -82,8 +91,8 @@ export class OwnDisk {
   }
 
   /**
-   * Tries the disk again if the map's change of `buckets` (null: all) would make this node refuse writes. The last try
-   * may be a second old, and the change itself often comes because the disk has room again for Raft.
+   * Retries the disk if a change of the cluster map would make this node refuse writes to `buckets` (null means all).
+   * The last try may be a second old, and the change often arrives because the disk has room for Raft again.
    */
   retryBeforeRefusing(buckets: readonly number[] | null, map: ClusterMap, selfIndex: number, now: number): void {
     if (this.problem === '' || this.journal.mode !== 'everysec' || this.#retry !== 'none' || !this.#sink.retry) return
@@ -101,12 +110,15 @@ export class OwnDisk {
     this.#pauseWrites()
   }
 
-  /** The log still writes snapshots of buckets that are in memory. A stop must wait, or it loses them. */
+  /**
+   * True while the log is still writing snapshots of buckets that are only in memory. A stop must wait, or it loses
+   * them.
+   */
   get isBehind(): boolean {
     return this.journal.isOn && !this.journal.isBroken && !this.journal.isComplete
   }
 
-  /** What a start from this log would lack, in words; '' if nothing, or if no log is written. */
+  /** Describes what a restart from this log would lack. Empty if nothing is missing, or if no log is written. */
   get lack(): string {
     const {isOn, isBroken, unsavedCount} = this.journal
     if (!isOn) return ''
@@ -114,13 +126,18 @@ export class OwnDisk {
     return unsavedCount === 0 ? '' : `the journal lacks ${unsavedCount} buckets`
   }
 
-  /** How far the copies are that came with the disk, of buckets that the map says are here. */
+  /**
+   * Returns the positions of the complete copies loaded from disk, for buckets in which the map lists this node as in
+   * sync.
+   */
   held(map: ClusterMap, index: number): Position[] {
     const held = bucketsWhere((bucket) => map.isInSync(bucket, index) && this.#replica.isComplete(bucket))
     return held.map((bucket) => this.#replica.position(bucket, map.epoch[bucket]!))
   }
 
-  /** A write or a later try failed. `problem`: the system's words; `now`: monotonic ms. */
+  /**
+   * Called when a disk write or a retry fails. `problem` is the system's error message, and `now` is in monotonic ms.
+   */
   fail(problem: string, now: number): void {
     if (this.problem === '') this.#failedAt = this.#relievedAt = now
     this.problem = problem
@@ -152,9 +169,9 @@ export class OwnDisk {
     blocking.lookAgain()
   }
 
-  /** It takes writes again, and has the log up to `positions`. */
+  /** Called when the disk accepts writes again. `positions` is how far its files reach in each bucket. */
   resume(positions: LogPositions): void {
-    // What was changed until now belongs to what is compared.
+    // Flush pending changes first, because `resume` compares the log with positions that already include them.
     this.#sets.flush()
     this.problem = ''
     this.journal.resume(positions, this.#replica.copy)
@@ -162,9 +179,10 @@ export class OwnDisk {
   }
 
   /**
-   * Proposes what the map is to say of this disk until it does. Not of a node that nobody could relieve: it would have
-   * to be written to the same disk. `isMute`: the agreed log is not written either, and each step of a move reaches
-   * this node late. With `everysec` it stays then, since others have its changes on their disks.
+   * Proposes the entry `disk` until the map shows this disk's state. A node that no other could relieve proposes no
+   * failure, because the entry would have to be written to the same disk. `isMute` is true if the Raft log cannot be
+   * written either, so each step of a move would reach this node late. With `everysec` the node then keeps its buckets,
+   * since other nodes have its changes on their disks.
    */
   tick(
     map: ClusterMap,
@@ -186,7 +204,10 @@ export class OwnDisk {
     propose({type: 'disk', node, incarnation, isBad})
   }
 
-  /** True if a change of this bucket would be on no disk in the time that the mode of the cluster promises. */
+  /**
+   * True if writes to this bucket must be refused, because they would reach no disk in the time that the fsync mode
+   * promises.
+   */
   refuses(bucket: number, map: ClusterMap, selfIndex: number, now: number): boolean {
     if (this.problem === '' || !this.journal.isOn) return false
     if (this.journal.mode === 'always') return true

@@ -1,8 +1,8 @@
 /**
  * The leader's choice of each bucket's master, after processes have restarted with data on disk (returning-members.ts).
  *
- *   each recovering node reports its positions (HELD) ... all copies of all buckets are back, or the wait is over -->
- *   `recovered`
+ * Each recovering node reports its positions (HELD). The leader proposes `recovered` when all copies of all buckets are
+ * back, or when the wait is over.
  *
  * The most advanced copy wins. With `always`, any in-sync copy has every acknowledged change, and the leader waits for
  * the others only to avoid copying them again. With `everysec`, a missing node may have up to a second more, so the
@@ -20,25 +20,28 @@ import type {MapEntry} from '../map/entry.ts'
 import type {Position} from '../peer/message.ts'
 
 /**
- * After all copies of a bucket died, one that is back with everything waits so long for the others: they are spared a
- * new copy.
+ * With `always`, how long the leader waits for the other copies after the first has returned. That copy has every
+ * acknowledged change, so waiting only saves copying the bucket again.
  */
 export const RETURN_ALWAYS_MS = 1_000
 /**
- * One that may lack the last second waits RETURN_EVERYSEC_MS, and longer for one that is still reading its log, if it
- * has come further within this.
+ * With `everysec`, the wait continues beyond RETURN_EVERYSEC_MS for a node that has made progress reading its log
+ * within this time.
  */
 const RETURN_READING_MS = 5_000
 
-/** What a process that asks to be let in has on its disk. */
+/** Describes the data on the disk of a process that asks to join. */
 export interface Kept {
-  /** Lives of this node that have written there. */
+  /** The incarnations of this node that have written to the disk. */
   readonly lives: readonly string[]
-  /** Buckets of which everything is there. */
+  /** The ranges of buckets that are complete on the disk. */
   readonly whole: string
 }
 
-/** The entry that lets a process in. */
+/**
+ * Returns the entry that admits a process: `returned` if its disk has the previous incarnation's data, otherwise
+ * `joined`.
+ */
 export function entryOf(map: ClusterMap, member: MemberInfo, kept: Kept | null): MapEntry {
   const previous = map.member(member.id)?.incarnation
   const isOurs = previous !== undefined && kept !== null && kept.lives.includes(previous)
@@ -47,27 +50,30 @@ export function entryOf(map: ClusterMap, member: MemberInfo, kept: Kept | null):
 }
 
 export class Recovery {
-  /** By incarnation, then bucket. */
+  /** The reported positions, by incarnation and then by bucket. */
   readonly #held = new Map<string, ReadonlyMap<number, Position>>()
-  /** Monotonic ms; null: nobody is recovering. */
+  /** When the current wait began, in monotonic ms. Null if no member is recovering. */
   #since: number | null = null
-  /** Who may have more and is not back. */
+  /** The members that are not back yet and may have newer data. */
   awaited: readonly Member[] = []
-  /** When each of them was last known to have read more of its log, monotonic ms. */
+  /** By node id, when an awaited member last made progress reading its log, in monotonic ms. */
   readonly #readingAt = new Map<string, number>()
 
-  /** A process says how far its copies are. */
+  /** Records the positions of a recovering process's copies. Only its first report counts. */
   note(incarnation: string, positions: readonly Position[]): void {
     if (this.#held.has(incarnation)) return
     this.#held.set(incarnation, new Map(positions.map((position) => [position.bucket, position])))
   }
 
-  /** A member that is not back has come further with its log. */
+  /** Notes that a member that is not back yet has made progress reading its log. */
   noteReading(id: string, now: number): void {
     this.#readingAt.set(id, now)
   }
 
-  /** Somebody is back, and it is not decided yet. One that died meanwhile is not waited for. */
+  /**
+   * True while a recovering member waits for the leader's decision. A member that has fallen silent again does not
+   * count.
+   */
   isOpen(map: ClusterMap, isHeard: (member: Member) => boolean): boolean {
     const isOpen = map.members.some((member) => member?.isRecovering && isHeard(member))
     if (!isOpen) {
@@ -78,7 +84,7 @@ export class Recovery {
     return isOpen
   }
 
-  /** Null: some may still come. */
+  /** Returns the `recovered` entry that names the new masters, or null while it is worth waiting for more members. */
   decide(map: ClusterMap, isHeard: (member: Member) => boolean, now: number): MapEntry | null {
     this.#since ??= now
     const isBack = (member: Member | null): member is Member =>
@@ -117,7 +123,9 @@ export class Recovery {
     return isFurther(this.#placeOf(map, bucket, master), this.#placeOf(map, bucket, index))
   }
 
-  /** Of equals the first: the master that was. */
+  /**
+   * Returns the member with the most advanced copy. On a tie the first wins, which is the former master if it is back.
+   */
   #furthest(map: ClusterMap, bucket: number, indexes: readonly number[]): number {
     const place = (index: number): Position | undefined => this.#placeOf(map, bucket, index)
     const isBetter = (a: number, b: number): boolean =>
@@ -127,8 +135,8 @@ export class Recovery {
 }
 
 /**
- * The members that share a bucket with one that is back, and are not back themselves. It runs with every tick of the
- * wait, so it allocates little.
+ * Returns the members that are not back but share a bucket with one that is. This runs on every tick of the wait, so it
+ * allocates little.
  */
 function missingCopies({inSync, members}: ClusterMap, back: readonly Member[]): Member[] {
   if (back.length === 0) return []
@@ -145,8 +153,8 @@ function missingCopies({inSync, members}: ClusterMap, back: readonly Member[]): 
 }
 
 /**
- * An empty node runs at its address, so its disk is lost. One that has copies may only have got the address, as pods
- * do.
+ * True if an empty node runs at the missing member's address, which means that its disk is lost. A node with copies
+ * does not count, because it may only have inherited the address, as pods do.
  */
 function isReplaced({members, inSync}: ClusterMap, missing: Member, isHeard: (member: Member) => boolean): boolean {
   return members.some(
