@@ -1,11 +1,12 @@
 /**
  * Runs a transaction on a dedicated connection, because WATCH belongs to a connection.
  *
- *   WATCH keys -> body (reads at once, writes gathered) -> MULTI, writes, EXEC in one write -> replies: done
- *     ^                                                                               |-> null: a watched key changed
- *     |                                                                               |-> MOVED, CLUSTERDOWN ...: nothing was applied
- *     |                                                                               |-> another error: fail (none)
- *     |                                                                               '-> no answer: in doubt
+ *   WATCH keys -> body (reads at once, writes gathered) -> MULTI, writes, EXEC in one write
+ *     ^                                                     |-> replies: done
+ *     |                                                     |-> null: a watched key changed
+ *     |                                                     |-> MOVED, CLUSTERDOWN ...: nothing was applied
+ *     |                                                     |-> another error: fail (none)
+ *     |                                                     '-> no answer: in doubt
  *     '---- pause, and the body once more <--- connection lost before EXEC: nothing was applied
  *
  * EXEC is a batch of its own (routing/attempts.ts). While it is in doubt, each try sends the same writes again from

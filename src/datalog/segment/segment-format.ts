@@ -10,14 +10,20 @@
  * A segment is a sequence of blocks: HEAD, then one for each entry (its kind is LOG_* of record/log-entry.ts), with
  * MARKs between them, and finally FOOT. All numbers are little-endian; u48 is 6 bytes.
  *
- *   block                                                                  off  size
- *     0    4   'KVLB'                                                       20    4   previous  crc of the block before; of HEAD: of the last one of the
- *     4    1   kind      LOG_*; 128 HEAD, 129 MARK, 130 FOOT                               segment before, 0 if there is none
- *     5    1   zero                                                         24    6   offset    of this block in its segment
- *     6    6   time      unix ms; never falls within a log                  30    6   synced    all before this offset was durable when this was written
- *    12    4   length    bytes of the body                                  36    4   headCrc   CRC32 of bytes 0..35
- *    16    4   segment   its number                                         40    4   crc       CRC32 of the body, seeded with headCrc
- *                                                                           44        body
+ *   block
+ *   off  size
+ *     0    4   'KVLB'
+ *     4    1   kind      LOG_*; 128 HEAD, 129 MARK, 130 FOOT
+ *     5    1   zero
+ *     6    6   time      unix ms; never falls within a log
+ *    12    4   length    bytes of the body
+ *    16    4   segment   the segment's number
+ *    20    4   previous  crc of the block before; in HEAD, of the previous segment's last block, or 0 if there is none
+ *    24    6   offset    of this block in its segment
+ *    30    6   synced    all before this offset was durable when this block was written
+ *    36    4   headCrc   CRC32 of bytes 0..35
+ *    40    4   crc       CRC32 of the body, seeded with headCrc
+ *    44        body
  *
  * A block records its own position, so that a reader can find it again after damage. A head with a correct CRC, at the
  * offset and in the segment that it names, cannot be a client's value that happens to look like one. The chain
@@ -28,28 +34,34 @@
  * body that calls everything durable, so any flipped bit before it is damage. Cutting a tail loses only data that was
  * never acknowledged, or a last group that left no other trace.
  *
- *   HEAD body, and the beginning of a FOOT's       FOOT, continued
- *     0    2   format   1 to 4                       80    6   created    time of HEAD
- *     2    2   zero                                  86    6   from       time of the first entry; of HEAD if there is
- *                                                                         none
- *     4   20   cluster id                            92    6   to         time of the last one
- *    24   20   node id                               98    2   renewed    renewed snapshots' share of entry bytes (0.7:
- *                                                                         all snapshots'), of 65535; before format 3
- *                                                                         zero
- *    44   32   kv version, ASCII, zero-padded       100   40   blocks, records (of RECORDS), snapshot records,
- *                                                              snapshots begun, gaps: f64 each
- *    76    4   rows                                 140        rows of 36 bytes
- *    80        rows of 24 bytes                      -16   16   trailer: offset of this FOOT u48, its bytes with its
- *                                                               head u32, 'KVLEND'
+ *   HEAD body, and the beginning of a FOOT's
+ *     0    2   format    1 to 4
+ *     2    2   zero
+ *     4   20   cluster id
+ *    24   20   node id
+ *    44   32   kv version, ASCII, zero-padded
+ *    76    4   rows
+ *    80        rows of 24 bytes (HEAD only)
+ *
+ *   FOOT, continued
+ *    80    6   created   time of HEAD
+ *    86    6   from      time of the first entry; of HEAD if there is none
+ *    92    6   to        time of the last entry
+ *    98    2   renewed   renewed snapshots' share of entry bytes (0.7: all snapshots'), of 65535; zero before format 3
+ *   100   40   blocks, records (of RECORDS), snapshot records, snapshots begun, gaps: f64 each
+ *   140        rows of 36 bytes
+ *   -16   16   trailer: offset of this FOOT u48, its bytes with its head u32, 'KVLEND'
  *
  *   row, ascending by bucket: the log's state at this point (segment-table.ts)
- *     0    2   bucket                                16    4   image   segment in which its last complete snapshot
- *                                                                      begins; 0 = none
- *     2    1   state    LOG_NONE.. of LogPositions   20    4   begun   segment of the last SNAPSHOT_BEGIN; 0 = none
- *     3    1   zero                                [ 24    6   first   offset of the first block of this segment that
- *                                                                      concerns it; 0 = none
- *     4    4   epoch                                 30    6   last    ... of the last one ]
+ *     0    2   bucket
+ *     2    1   state     LOG_NONE.. of LogPositions
+ *     3    1   zero
+ *     4    4   epoch
  *     8    8   seq f64
+ *    16    4   snapshot  segment in which the bucket's last complete snapshot begins; 0 = none
+ *    20    4   begun     segment of the last SNAPSHOT_BEGIN; 0 = none
+ *    24    6   first     FOOT only: offset of this segment's first block that concerns the bucket; 0 = none
+ *    30    6   last      FOOT only: offset of the last such block
  *
  * The table in HEAD lets a restart read only one segment. The ranges in FOOT let a reader skip what it does not need.
  *

@@ -2,20 +2,22 @@
  * The kinds of operations, what each does, and how many keys and how much of the work it gets. Every kind has its own
  * keys and its own rule of the checker (checker/history.ts):
  *
- *   register   SET, GET of unique values                                        register
- *   field      HSET, HGET, HGETALL: each field is a register                    register
- *   cell       SET, SET PX, DEL, GET                                            cell
- *   counter    INCR, GET                                                        counter
- *   pair       MULTI, DECRBY a, INCRBY b, EXEC: the sum of both is always 0     pair
- *   ledger     SET once, GET for the whole run                                  ledger
- *   swap       GET, and SET if that is still there (WATCH, MULTI, EXEC, or IFEQ)   register
- *   queue      lists, sets, sorted sets: LPUSH, LPOP, LMOVE, BLPOP, BLMOVE, SADD, SPOP, ZADD, BZPOPMIN and their like   queue
- *   score      ZADD, ZREM, ZSCORE, ZRANGE: each member is a cell; ZINCRBY of one     cell, counter
- *   stream     XADD, XTRIM, XRANGE, XREAD; XREADGROUP, XACK, XPENDING, XCLAIM, XAUTOCLAIM   stream
- *   cas        as swap, by a script                                             register
- *   transfer   as pair, by a script                                             pair
- *   json       JSON.SET, MERGE, DEL, GET: each member is a cell; NUMINCRBY of one   cell, counter
- *   search     HSET, HDEL, DEL; FT.SEARCH reads a group of such keys            cell
+ *   kind       operations                                                                        rule
+ *   register   SET, GET of unique values                                                         register
+ *   field      HSET, HGET, HGETALL: each field is a register                                     register
+ *   cell       SET, SET PX, DEL, GET                                                             cell
+ *   counter    INCR, GET                                                                         counter
+ *   pair       MULTI, DECRBY a, INCRBY b, EXEC: the sum of both is always 0                      pair
+ *   ledger     SET once, GET for the whole run                                                   ledger
+ *   swap       GET, and SET if that is still there (WATCH, MULTI, EXEC, or IFEQ)                 register
+ *   queue      lists, sets, sorted sets: LPUSH, LPOP, LMOVE, BLPOP, BLMOVE, SADD, SPOP, ZADD,    queue
+ *              BZPOPMIN and related commands
+ *   score      ZADD, ZREM, ZSCORE, ZRANGE: each member is a cell; ZINCRBY of one                 cell, counter
+ *   stream     XADD, XTRIM, XRANGE, XREAD; XREADGROUP, XACK, XPENDING, XCLAIM, XAUTOCLAIM        stream
+ *   cas        as swap, by a script                                                              register
+ *   transfer   as pair, by a script                                                              pair
+ *   json       JSON.SET, MERGE, DEL, GET: each member is a cell; NUMINCRBY of one                cell, counter
+ *   search     HSET, HDEL, DEL; FT.SEARCH reads a group of such keys                             cell
  */
 
 /** In the order in which the simulator's seeds draw them; new ones stand behind. */

@@ -3,9 +3,12 @@
  *
  *   byte 0-3   "HYLL"
  *   byte 4     0 = dense, 1 = sparse
- *   byte 8-15  the last estimate, little-endian; its highest bit says that it is stale
+ *   byte 8-15  the last estimate, little-endian; its highest bit marks it as stale
  *   dense      six bits for each register, the lowest first
- *   sparse     runs of equal registers:  00llllll  zeros    01llllll llllllll  zeros    1vvvvvll  the value v + 1;  each is l + 1 long
+ *   sparse     runs of equal registers, each l + 1 long:
+ *                00llllll            zeros
+ *                01llllll llllllll   zeros
+ *                1vvvvvll            the value v + 1
  *
  * Clients can write any bytes there, so readers trust none.
  */

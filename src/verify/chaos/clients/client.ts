@@ -3,9 +3,9 @@
  * requests silently, and a repeated INCR would look like a bug of the cluster, or hide one.
  *
  *   route (learned per bucket from MOVED or a reply; else any node) -> connect -> send -> ok
- *      refused, connect timed out, or MOVED: nothing ran, so try another node, a few times                 -> failed
- *      an error that servers give before they apply anything                                               -> failed
- *      no reply in time, the connection ends, an error that says nothing                                   -> unknown, and the connection is cut
+ *      refused, connect timed out, or MOVED: nothing ran, so try another node, a few times  -> failed
+ *      an error that servers give before they apply anything                                -> failed
+ *      no reply in time, the connection ends, or an error that leaves the outcome open      -> unknown; disconnect
  *
  * It gives up after 2 s, which is longer than a failover. One client in four keeps asking a node that did not answer,
  * so that reads are in flight when a paused master resumes.
