@@ -3,12 +3,16 @@
  * It accepts the standalone port's connections and hands them to the cores (node:cluster), so no request passes through
  * it.
  *
- *   start   the cores that are members, all at once, since they need each other's votes; if there are none, the first
- *           --> the others join them --> those beyond --cores leave
- *   stop    another node could take the buckets: all leave, or go away for a restart; in a cluster stop, each follows
- *           the cluster none could: all stay members and stop in place, and the next start resumes from their disks
- *           none could, and they keep no data on disk (--fsync no): all but one leave, and that one ends the cluster,
- *           or its buckets would count as lost
+ * At a start, the cores that are members start together, because they need each other's votes. If none is a member, the
+ * first core starts alone. Then the others join, and those beyond --cores leave.
+ *
+ * A stop has three cases:
+ *
+ * - Another node can take the buckets. All cores leave, or go away for a restart. In a cluster stop, each follows the
+ *   cluster.
+ * - No other node can. All cores stay members and stop in place, and the next start resumes from their disks.
+ * - No other node can, and the cores keep no data on disk (--fsync no). All but one leave, and that one ends the
+ *   cluster. Otherwise its buckets would count as lost.
  */
 import {rm} from 'node:fs/promises'
 import {setTimeout as sleep} from 'node:timers/promises'
