@@ -226,7 +226,7 @@ export class Catalog {
   /** Returns undefined if the catalog was never used. */
   toSnapshot(): CatalogSnapshot | undefined {
     const {content, flushes, version, tokens, databaseEvents, pins, settings, migration, restore} = this
-    return content || flushes + version + pins.size > 0
+    return content || flushes + version + pins.size + settings.length > 0
       ? {
           scripts: [],
           libraries: [],

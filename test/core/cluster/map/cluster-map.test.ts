@@ -39,6 +39,13 @@ describe('genesis', () => {
     checkMap(map)
   })
 
+  test('keeps its settings in a snapshot, though the catalog has nothing else', () => {
+    const map = new ClusterMap()
+    const settings = [{name: 'timeout', value: '30', token: 'a'}]
+    mustApply(map, {type: 'genesis', clusterId: CLUSTER_ID, replicas: 1, member: makeMember(0), settings})
+    expect(ClusterMap.fromSnapshot(map.toSnapshot()).catalog.settings).toEqual(settings)
+  })
+
   test('happens once, and before anything else', () => {
     const genesis: MapEntry = {type: 'genesis', clusterId: CLUSTER_ID, replicas: 1, member: makeMember(3)}
     expectRefused(makeMap(), genesis, /exists already/)
