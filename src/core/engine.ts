@@ -1,6 +1,6 @@
 /**
- * The engine executes requests, and does a little background work when it is told to. It is the only file that knows
- * all parts. It is deterministic: time and randomness come in, and effects go out through `Host`.
+ * The engine executes requests, and does a little background work when the driver calls for it. It is the only file
+ * that knows all parts. It is deterministic: time and randomness come in, and effects go out through `Host`.
  *
  *   execute(session, request, out)   find the command -> admission.ts -> run -> reply bytes in `out`
  *   tick(now, unixMs)                expiry, eviction, timers
@@ -90,13 +90,16 @@ import type {MemberInfo} from './cluster/map/member.ts'
 import {Search} from './execution/search/search.ts'
 
 const FIRST_STEP_BUDGET = 1000
-/** Old receipt keys are looked for about every five seconds. */
+/** Ticks between two scans for old receipt keys: about five seconds. */
 const TRIM_TICKS = 50
-/** Errors begin with it. */
+/** The byte '-', with which every error reply begins. */
 const MINUS = 45
-/** Of the budget that is left, what one kind of background work may take. */
+/** The fraction of the remaining budget that one kind of background work may use. */
 const SHARE = 0.75
-/** Of the budget for what is copied to peers, beside the rest: clients wait for no longer than that. */
+/**
+ * The extra budget for copying buckets to peers, as a fraction of the budget. It is small because clients wait
+ * meanwhile.
+ */
 const COPY_SHARE = 0.2
 
 export interface EngineOptions {
@@ -106,7 +109,9 @@ export interface EngineOptions {
   readonly seed: number
   /** Unix ms. */
   readonly now: number
-  /** It never deletes what has expired: it replays another server's commands, which say when. */
+  /**
+   * The engine never deletes expired keys by itself: it replays another server's commands, which include the deletions.
+   */
   readonly keepsExpired?: boolean
 }
 
@@ -122,15 +127,15 @@ export class Engine {
   readonly defrag: Defrag
   readonly search: Search
   readonly parking: Parking
-  /** Requests that wait for keys. */
+  /** Requests that are blocked on keys, such as BLPOP. */
   readonly blocking: Blocking
-  /** Requests that are answered later, and wait for no key. */
+  /** Requests that are answered later, and wait for something other than a key. */
   readonly waits: Waits
-  /** What this node answers for each bucket: without a cluster, it is master of all. */
+  /** This node's role for each bucket. Without a cluster it is master of all buckets. */
   readonly roles: Roles
-  /** Holds replies back until they may be told; null without a cluster. */
+  /** Delays a reply until its data is replicated and the lease is valid. Null without a cluster. */
   gate: Gate | null = null
-  /** Null without a cluster. */
+  /** Relays published messages to the other nodes. Null without a cluster. */
   relay: PeerRelay | null = null
   cluster: Cluster | null = null
   readonly databases = new Databases()
@@ -151,28 +156,31 @@ export class Engine {
   readonly users: Users = new Users(this.table, (changes) => revoke(this, changes))
   readonly handedLogins: HandedLogins = new HandedLogins(this)
   readonly restrictions = new Restrictions(this.table)
-  /** The node still reads its data from disk. */
+  /** True while the node loads its data from disk. */
   isReading = false
   bootstrap: BootstrapWait | null = null
-  /** Null: the node has a cluster map of its own, or knows no other node. */
+  /** Another node's cluster map, used during startup. Null if this node has its own map, or knows no other node. */
   borrowedMap: BorrowedMap | null = null
   readonly backups: Backups = new Backups(this)
-  /** A write to a bucket with fewer in-sync copies beside the master's is refused; 0 = none is. */
+  /** Writes to a bucket with fewer in-sync replicas than this are refused. 0 turns the check off. */
   minReplicas = 0
   /** How long the cluster waits for this node when it restarts. */
   maxAwayMs = AWAY_MS
   /** While this node is the Raft leader, it moves the cluster to leases of this length. */
   leaseMs = LEASE_MS_DEFAULT
-  /** See cluster/peer/group-commit.ts. */
+  /** Whether group commit is on (cluster/peer/group-commit.ts). */
   hasGroupCommit = false
-  /** Why this node cannot write what its cluster agrees on, and what to do; '' = it can. It has no vote meanwhile. */
+  /**
+   * Why this node cannot write its Raft state to disk, and how to fix that; empty if it can. While this is set, the
+   * node does not vote.
+   */
   diskProblem = ''
-  /** Nodes of work that a job does before its session must wait for the rest. */
+  /** The budget of a job's first step, in keyspace nodes. The rest runs in the background while the session waits. */
   firstStepBudget = FIRST_STEP_BUDGET
 
   readonly lookAhead: LookAhead
 
-  /** Of the request that runs now; during a step of a hold, the hold's. */
+  /** The context of the running request. During a step of a hold, this is the hold's context. */
   #context: Context
   readonly #locality = new Locality(this.databases)
   #scripting: Scripting<Context> | null = null
@@ -216,7 +224,7 @@ export class Engine {
     return isOfSentinelPort ? (this.#sentinelTable ??= new CommandTable(SENTINEL_PORT_COMMANDS)) : this.table
   }
 
-  /** The data is not all in memory, or not all in the log: only commands that need none are answered. */
+  /** True until all data is in memory and in the log. Meanwhile only commands that need no data are answered. */
   get isLoading(): boolean {
     return this.isReading || (this.cluster !== null && this.cluster.replica.isLoading)
   }
@@ -233,12 +241,12 @@ export class Engine {
     followMap(this, map, self)
   }
 
-  /** The command that was executed last; there must have been one. */
+  /** The command that was executed last. Use this only after a command has run. */
   get lastCommand(): Command {
     return this.#context.command
   }
 
-  /** The other end of the session's tunnel counts the last command. */
+  /** Removes the last command from this node's statistics, because the other end of the session's tunnel counts it. */
   uncountLast(): void {
     if (this.lastCommand.calls === 0) return
     this.lastCommand.calls--
@@ -258,9 +266,12 @@ export class Engine {
   }
 
   /**
-   * Executes one request and writes its reply to `out`. DONE: answered. PARKED: not touched, give it again after
-   * `Host.wake`. WAITING: taken, answered later by `Host.complete`; nothing else of this session until then. ELSEWHERE:
-   * see context.ts.
+   * Executes one request, writes its reply to `out`, and returns a verdict:
+   *
+   *   DONE        the request is answered
+   *   PARKED      it has not run. The driver passes it again after `Host.wake`
+   *   WAITING     `Host.complete` answers it later. The session's next request must wait until then
+   *   ELSEWHERE   it has not run. The driver forwards it to the master of its database
    */
   execute(session: Session, request: Request, out: ReplyWriter): number {
     if (request.argc === 0) return DONE
@@ -272,7 +283,7 @@ export class Engine {
     try {
       this.#dispatch(context, session, request, out)
     } catch (error) {
-      // An error would say that nothing has changed.
+      // Rethrow if data has changed, because an error reply would imply that nothing has.
       if (error instanceof ReplyTooLargeError && (footprint.hasGrown(mark) || !isOutOfMemory(error))) throw error
       failRequest(context, error, start, mark)
     } finally {
@@ -293,7 +304,9 @@ export class Engine {
     return context.verdict
   }
 
-  /** What blocked clients change must not join the group of the session's batch. */
+  /**
+   * Serves blocked clients. Closes the session's batch first, so that their changes do not join its group of records.
+   */
   #serveBlocked({batch}: Session): void {
     batch?.close()
     this.blocking.serve()
@@ -321,8 +334,8 @@ export class Engine {
   }
 
   /**
-   * The session has sent its last request: nobody counts on it any more, though its connection may last a moment
-   * longer.
+   * Drops the subscriptions and tracking of a session that has sent its last request. Its connection may stay open a
+   * moment longer.
    */
   leave(session: Session): void {
     session.isGone = true
@@ -331,7 +344,7 @@ export class Engine {
     this.tracking.leave(session)
   }
 
-  /** The session's connection is gone. */
+  /** Releases all state of a session whose connection has closed. */
   disconnect(session: Session): void {
     this.effects.watches.unwatch(session)
     this.gate?.forget(session)
@@ -363,7 +376,7 @@ export class Engine {
     }
   }
 
-  /** Does a step of a hold, whose commands have this context and its clock. */
+  /** Runs one step of a hold. The step's commands use the given context, and therefore its frozen clock. */
   within<T>(context: Context, work: () => T): T {
     const outer = this.#context
     const {current} = this.tracking
@@ -380,13 +393,13 @@ export class Engine {
     }
   }
 
-  /** Runs a command of a script, which has made its checks, in that one's context. */
+  /** Runs a script's command in the script's context. The caller has already made the admission checks. */
   runInScript(context: Context, command: Command): void {
     this.#perform(context, command)
     if (this.monitors.size > 0) this.feedMonitors(context, 'lua')
   }
 
-  /** Periodic: what the clock makes due. The driver calls it about ten times a second. */
+  /** Runs timers and periodic upkeep. The driver calls this about ten times a second. */
   tick(unixMs: number): void {
     this.setTime(unixMs)
     this.stats.usedBytesPeak = Math.max(this.stats.usedBytesPeak, this.keyspace.memory.usedBytes)
@@ -429,8 +442,8 @@ export class Engine {
   }
 
   /**
-   * Writes are paused. One that runs all the same, in a transaction with CLIENT PAUSE, needs what has expired out of
-   * its way.
+   * True if keys must not expire, because writes are paused. A write that still runs, as in a transaction that contains
+   * CLIENT PAUSE, may delete expired keys.
    */
   get #isStill(): boolean {
     return this.pause.isOn && (this.#context.command.bits & IS_WRITE) === 0 && !this.effects.isTentative
@@ -451,9 +464,9 @@ export class Engine {
     )
   }
 
-  /** Does at most about `budget` nodes' worth of background work; true if there is more to do now. */
+  /** Does background work on at most about `budget` keyspace nodes. Returns true if more work is ready now. */
   work(budget: number): boolean {
-    // Each leaves something to those behind it: how much there is for it to do is up to the clients.
+    // Each kind of work leaves some budget for the next ones, because clients can create any amount of each.
     let left = budget
     left -= left * SHARE - this.parking.work(left * SHARE)
     if (this.blocking.isReady) this.blocking.serve()
@@ -469,7 +482,7 @@ export class Engine {
     if (room >= 0) left = room
     const {cluster} = this
     const isCopying = cluster?.work(budget * COPY_SHARE) ?? false
-    // Buckets that are on their way out leave whole pages behind: moving their keys about first would be for nothing.
+    // Do not defragment while buckets are copied away: they will free whole pages, so moving their keys is wasted.
     if (!cluster?.master.copier.isBusy) this.defrag.work(left)
     if (this.tracking.isOver) this.tracking.makeRoom()
     if (this.tracking.owesKeys) this.tracking.tellOwed()
@@ -477,8 +490,8 @@ export class Engine {
   }
 
   /**
-   * Runs a job: its first step at once, which for most is the only one, the others in the background while the session
-   * waits for its reply. A transaction or a long script steps it by itself, and a short script runs it to its end.
+   * Runs a job's first step at once; most jobs end there. Further steps run in the background while the session waits
+   * for its reply. A transaction or long script runs the steps itself, and a short script runs the job to its end.
    */
   startJob(context: Context, plainJob: Job): void {
     const {session} = context
@@ -506,15 +519,15 @@ export class Engine {
     return keyBucket(request.buf, request.off[i]!, request.len[i]!)
   }
 
-  /** CLIENT UNPAUSE: what waits runs, unless a stop holds it. */
+  /** CLIENT UNPAUSE: lets the paused requests run, unless a shutdown also pauses them. */
   unpause(): void {
     this.pause.end()
     this.parking.wakePaused()
   }
 
   /**
-   * Writes are not held any more: the node goes on (`isStopping` false), or they are refused, since it is about to be
-   * gone.
+   * Ends the write pause of a shutdown. If `isStopping`, the paused writes are refused because the node is about to
+   * exit. Otherwise they run.
    */
   release(isStopping: boolean): void {
     if (isStopping) this.pause.refuse()
@@ -532,7 +545,7 @@ export class Engine {
     if (this.monitors.size > 0 && (command.bits & (IS_SKIP_MONITOR | IS_ADMIN)) === 0) this.feedMonitors(context)
   }
 
-  /** False: it waits for a parked bucket, and comes again. */
+  /** Calls the command's handler and counts the call. Returns false if the request was parked, and will be retried. */
   #perform(context: Context, command: Command): boolean {
     context.command = command
     context.hasFailed = false
@@ -540,7 +553,7 @@ export class Engine {
     run(context)
     if (context.session.tracking?.remembers && context.bucket >= 0) this.#remember(context, command)
     if (context.session.database === NO_DATABASE) noteWrite(context.session, command, context.bucket)
-    // A hold tells the gate when it answers: until then other sessions' replies are sealed.
+    // A hold reports its buckets to the gate only when it replies, because other sessions' replies leave meanwhile.
     if (this.gate !== null && this.effects.uncommitted === null) this.#touch(this.gate, context, command)
     if (context.verdict === PARKED) return false
     command.calls++
@@ -557,14 +570,17 @@ export class Engine {
     this.stats.buckets.count(bucket, request, session.replyMode === REPLY_ON ? out.pos - replyStart : 0)
   }
 
-  /** The client may keep what it was just told; of what is not told yet (PARKED) that is decided later. */
+  /** Records the keys that a tracking client has just read and may cache. A PARKED request is recorded when it runs. */
   #remember({session, request, bucket, verdict}: Context, command: Command): void {
     if ((command.bits & (IS_READ_ONLY | RUNS_SCRIPT)) !== IS_READ_ONLY || command.firstKey === 0 || verdict === PARKED)
       return
     this.tracking.remember(session, command, request, bucket)
   }
 
-  /** CLIENT CACHING holds for the next command, or transaction; one that is PARKED is still the next. */
+  /**
+   * Ends the effect of CLIENT CACHING, which covers the next command or transaction. A PARKED command does not use it
+   * up.
+   */
   #endTracked({session, verdict}: Context, command: Command | null): void {
     this.tracking.current = null
     if (session.inTransaction || verdict === PARKED || command?.spec.name === 'client') return
@@ -572,9 +588,9 @@ export class Engine {
     session.tracking!.isExcepted = false
   }
 
-  /** The reply speaks of the command's keys, or of all buckets. */
+  /** Reports to the gate which data the reply depends on: the command's keys, its bucket, or all buckets. */
   #touch(gate: Gate, context: Context, command: Command): void {
-    // The commands of a script have touched their own buckets, and so has a search.
+    // A script's commands and a search report their buckets themselves.
     if ((command.bits & (RUNS_SCRIPT | IS_SEARCH)) !== 0) return
     const isWrite = (command.bits & IS_WRITE) !== 0
     if (command.firstKey !== 0 && context.bucket >= 0) gate.touch(context.bucket, isWrite, command, context.request)

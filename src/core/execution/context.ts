@@ -1,5 +1,5 @@
 /**
- * What a running command works with: its arguments in place, the keyspace to read, `effects` to write, and `out` to
+ * The context of a running command: its arguments in place, the keyspace to read, `effects` to write, and `out` to
  * reply. One object serves all commands in turn, so nothing in it outlives the call.
  *
  * The error texts that many commands share are also defined here.
@@ -37,32 +37,38 @@ export const ERR_TOO_LONG = 'ERR string exceeds maximum allowed size (proto-max-
 export const ERR_OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'."
 export const ERR_INDEX = 'ERR index out of range'
 
-/** No key, name or option is longer. */
+/** The most bytes of an argument that are converted to a string. No key, name or option is longer. */
 const TEXT_BYTES_MAX = KEY_BYTES_MAX
 
-/** What `execute` says of a request. */
+/** The verdicts of `Engine.execute`. DONE means that the request is answered. */
 export const DONE = 0
-/** Not executed: its bucket or a key is parked; the driver keeps the request and gives it again when it is woken. */
+/**
+ * Not executed, because its bucket or a key is parked. The driver keeps the request, and retries it when the session is
+ * woken.
+ */
 export const PARKED = 1
-/** Taken, and answered later through `Host.complete`; the session's next request must wait for that. */
+/** Accepted, and answered later through `Host.complete`. The session's next request must wait until then. */
 export const WAITING = 2
 /**
- * Not executed: its database is not served here, and the driver passes it on. Of EXEC the whole transaction, which is
- * still open.
+ * Not executed, because this node does not serve its database. The driver forwards the request. For EXEC it forwards
+ * the whole transaction, which is still open.
  */
 export const ELSEWHERE = 3
 
-/** How a master runs a request of an older entry node once. routing/older/receipt-keys.ts implements it. */
+/** Lets a master run a request from an older entry node only once. routing/older/receipt-keys.ts implements it. */
 export interface ReceiptKeys {
-  /** False: the request was answered from its receipt, or must wait or go elsewhere. */
+  /**
+   * Returns false if the request must not run now: it was answered from its receipt, must wait, or must go to another
+   * node.
+   */
   admit(c: Context, attempt: Attempt): boolean
   /** Runs the request, and writes its receipt. */
   run(c: Context, attempt: Attempt, run: () => void): void
-  /** Writes the receipt of a hold. A `reply` of null is too large to be sent. */
+  /** Writes the receipt of a hold. `reply` is null if the reply is too large to be sent. */
   write(c: Context, attempt: Attempt, reply: readonly Buffer[] | null): void
 }
 
-/** All that a command may ask of the engine; ports.ts has the narrower views. */
+/** The engine's full interface for commands. ports.ts has the narrower ones. */
 export interface CommandPort extends DataPort, ClusterPort, ServerPort {
   minReplicas: number
   readonly firstStepBudget: number
@@ -93,27 +99,30 @@ export class Context {
   command!: Command
   /** Bucket of the command's keys; -1 without keys. */
   bucket = -1
-  /** Room for a short value that a command forms: a number. */
+  /** Scratch space for a short value that a command formats, such as a number. */
   readonly scratch: Buffer = Buffer.alloc(64)
   /** Hash of the key that `lookup` looked up last. */
   hash = 0
-  /** Of a command that changes its key again and again: the key's node now, 0 = there is none (any more). */
+  /** For a command that changes its key several times: the key's current node, or 0 if the key does not exist. */
   node = 0
   /** Unix ms. */
   now = 0
-  /** What the engine answers to the driver. */
+  /** The verdict that `Engine.execute` returns to the driver. */
   verdict = DONE
-  /** The command wrote an error: for statistics. */
+  /** True if the command replied with an error. Used for statistics. */
   hasFailed = false
-  /** What the command wrote are pushes, which CLIENT REPLY does not hold back. */
+  /** True if the command's output consists of pushes, which CLIENT REPLY does not suppress. */
   isConfirmed = false
-  /** Of a script's commands: counts steps against its budget, and throws when that is spent. */
+  /**
+   * If set, a job runs to its end at once. A short script sets it to charge the steps to its budget, and it throws when
+   * that is used up.
+   */
   spend: ((steps: number) => void) | null = null
-  /** It serves the commands of a script. */
+  /** True if this context runs the commands of a script. */
   isOfScript = false
-  /** A script's command was refused because it reaches beyond the script's bucket. */
+  /** True if a script's command was refused for using a key outside the script's bucket. */
   hasStrayed = false
-  /** In a transaction or a long script: the job that the last command has left. It writes that command's reply. */
+  /** In a transaction or long script: the unfinished job of the last command. The job writes that command's reply. */
   pending: Job | null = null
 
   constructor(engine: CommandPort, effects: Effects) {
@@ -137,13 +146,13 @@ export class Context {
     return this.session.isOfOtherServer ? Number.NEGATIVE_INFINITY : this.now
   }
 
-  /** The one that the session has selected; null on the cluster port. */
+  /** The database that the session has selected. Null on the cluster port. */
   get database(): Database | null {
     const index = this.session.database
     return index === NO_DATABASE ? null : this.engine.databases.of(index)
   }
 
-  /** Bytes at the beginning of each key that the client does not know of. */
+  /** The length of the database's prefix, which begins each key and is hidden from the client. */
   get tagBytes(): number {
     return this.database?.prefix.length ?? 0
   }
@@ -154,7 +163,7 @@ export class Context {
     this.out.bulk(request.buf, request.off[i]! + tagBytes, request.len[i]! - tagBytes)
   }
 
-  /** The live node of the key that is argument `i`, or 0; a key whose time has come is deleted first. */
+  /** Returns the node of the key in argument `i`, or 0 if the key does not exist. An expired key is deleted first. */
   lookup(i: number, hash = this.#hashOf(i)): number {
     const node = this.peek(i, hash)
     if (node !== 0 && !this.session.isNoTouch) this.keyspace.usage.touch(node)
@@ -218,7 +227,9 @@ export class Context {
     if (this.engine.roles.isServing(this.bucket)) this.notify(EVENT_MISS, 'keymiss', i)
   }
 
-  /** Tells who wants to know (changes/events.ts) that this happened to the key that is argument `i`. */
+  /**
+   * Emits a keyspace notification (changes/events.ts) for the key in argument `i`, if this kind of event is enabled.
+   */
   notify(kind: number, event: string, i = 1): void {
     const {events} = this.effects
     if ((events.mask & kind) === 0) return
@@ -227,8 +238,8 @@ export class Context {
   }
 
   /**
-   * A change of the key that is argument `i`, which was looked up last; `node`: what it has now, or 0. The command adds
-   * the rest and applies it, and looks nothing up meanwhile.
+   * Begins a change of the key in argument `i`, which must be the key looked up last. `node` is its current node, or 0.
+   * The command fills in the rest and applies the change, with no other lookup in between.
    */
   changeOf(i: number, node: number, op: number): Change {
     const {request} = this
@@ -241,17 +252,21 @@ export class Context {
     return change
   }
 
-  /** Argument `i` as text, the beginning of it if it is huge; keys and values that are shown to nobody stay bytes. */
+  /**
+   * Argument `i` as UTF-8 text, truncated if it is huge. Keys and values should stay bytes unless they are displayed.
+   */
   text(i: number): string {
     return this.#string('utf8', i)
   }
 
-  /** Argument `i`, byte for byte as Latin-1, the beginning of it if it is huge: for use as a JavaScript map's key. */
+  /**
+   * Argument `i` as Latin-1, one character for each byte, truncated if it is huge. Suits the key of a JavaScript Map.
+   */
   latin1(i: number): string {
     return this.#string('latin1', i)
   }
 
-  /** JavaScript has no strings as long as an argument may be. */
+  /** Truncates the argument, because it may be longer than the longest JavaScript string. */
   #string(encoding: BufferEncoding, i: number): string {
     const request = this.request
     const from = request.off[i]!
@@ -277,31 +292,31 @@ export class Context {
     return true
   }
 
-  /** Argument `i` as an integer of at most 2^53 in size; NaN if it is none or larger. */
+  /** Argument `i` as an integer. NaN if it is not an integer, or its magnitude exceeds 2^53. */
   integer(i: number): number {
     const request = this.request
     return parseSafeInteger(request.buf, request.off[i]!, request.len[i]!)
   }
 
-  /** Argument `i` as a signed 64-bit integer; null if it is none. */
+  /** Argument `i` as a signed 64-bit integer, or null if it is not one. */
   int64(i: number): bigint | null {
     const request = this.request
     return parseInt64(request.buf, request.off[i]!, request.len[i]!)
   }
 
-  /** As `int64`, for an index or a count: not exact beyond 2^53, NaN if it is none. */
+  /** Argument `i` as a 64-bit index or count, which is rounded beyond 2^53. NaN if it is not an integer. */
   index(i: number): number {
     const value = this.integer(i)
     return Number.isNaN(value) ? Number(this.int64(i) ?? Number.NaN) : value
   }
 
-  /** The command writes no reply now. The function that it gets answers later, once (waiting/waits.ts). */
+  /** Defers the command's reply. Call the returned function later, once, to send it (waiting/waits.ts). */
   defer(): LateReply {
     this.verdict = WAITING
     return this.engine.waits.defer(this.session)
   }
 
-  /** As `defer`, for work that may refuse to begin: `begin` then returns the error. */
+  /** Like `defer`, for work that may fail to start. `begin` then returns an error, which is sent at once. */
   deferOrFail(begin: (reply: LateReply) => string | null): void {
     const error = begin(this.defer())
     if (error === null) return
@@ -309,7 +324,7 @@ export class Context {
     this.fail(error)
   }
 
-  /** The command writes no reply now. It is answered when the wait is over. */
+  /** Defers the command's reply until `wait` returns an answer. */
   answerWhen(wait: Wait, pace?: Pace): void {
     this.verdict = WAITING
     this.engine.waits.add(this.session, wait, pace)

@@ -5,7 +5,7 @@ import type {Context} from './context.ts'
 
 export type Handler = (context: Context) => void
 
-/** A family's specs with the functions that execute them; each spec must have one, and each function a spec. */
+/** Attaches the handlers to the specs of a command family. Each spec must have a handler, and each handler a spec. */
 export function withHandlers(
   specs: readonly CommandSpec[],
   handlers: Readonly<Record<string, Handler>>,

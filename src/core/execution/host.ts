@@ -12,20 +12,20 @@ import type {Session} from './session/session.ts'
 
 export interface OwnLogFacts {
   readonly bytes: number
-  /** As it was when the node began to write, or when old files went last. */
+  /** The log's size when the node began to write it, or when old files were last deleted. */
   readonly baseBytes: number
-  /** Appended and not durable. */
+  /** Bytes that are appended but not yet durable. */
   readonly pendingBytes: number
-  /** False: old files could not be removed. */
+  /** False if old files could not be deleted. */
   readonly isUpkeepOk: boolean
   /**
-   * By BGREWRITEAOF: those that succeeded; whole seconds that the last one took and the running one has taken, -1:
-   * there is none.
+   * Runs of BGREWRITEAOF: how many succeeded, and the whole seconds that the last and the current one have taken. A
+   * time is -1 if there is no such run.
    */
   readonly rewrites: {readonly count: number; readonly lastS: number; readonly currentS: number}
 }
 
-/** Reading a log into memory, from unix ms on. */
+/** The progress of loading a log into memory. `startedAt` is in Unix ms. */
 export interface LoadingFacts {
   readonly startedAt: number
   readonly totalBytes: number
@@ -35,7 +35,7 @@ export interface LoadingFacts {
 /** Facts of the running process that INFO reports and the engine cannot know. Bytes, ms, counts. */
 export interface HostFacts {
   readonly processId: number
-  /** 40 hex digits, others at each start. */
+  /** 40 hex digits, which change at each start. */
   readonly runId: string
   readonly host: string
   readonly port: number
@@ -43,37 +43,40 @@ export interface HostFacts {
   readonly sentinelPort?: number | undefined
   readonly replicaPort?: number | undefined
   readonly peerPort: number
-  /** Other machines reach it. */
+  /** True if other machines can connect to this node. */
   readonly isReachable: boolean
-  /** Peers must know the cluster's secret. */
+  /** True if peers must authenticate with the cluster secret. */
   readonly hasSecret: boolean
-  /** Absent: it has no certificate. `expiresAt`: unix ms. */
+  /** Absent if the node has no certificate. `expiresAt` is in Unix ms. */
   readonly tls?: {readonly isOnly: boolean; readonly expiresAt: number}
-  /** Where others of its cluster are or were, as it was told or has written down; absent: nobody is known. */
+  /**
+   * Addresses of other cluster members: the ones that do not answer, or else all that this node knows. Absent if it
+   * knows none.
+   */
   readonly othersAt?: readonly {readonly host: string; readonly port: number}[]
   /** The node's last process handed all its buckets over, and left the cluster. */
   readonly hasLeft?: boolean
   readonly startedAt: number
   /** Name, release and machine of the operating system. */
   readonly system: string
-  /** These two cost system calls, so they are read only on demand. `systemBytes` is the memory of the machine. */
+  /** `memory` and `cpu` cost system calls, so they are read only on demand. `systemBytes` is the machine's memory. */
   memory(): {readonly systemBytes: number; readonly residentBytes: number; readonly heapBytes: number}
-  /** In microseconds: of the process, and the part of it that the engine's thread took. */
+  /** CPU time in microseconds, of the whole process and of the engine's thread. */
   cpu(): Readonly<Record<'process' | 'thread', {readonly user: number; readonly system: number}>>
   readonly connectionsReceived: number
   readonly connectionsRejected: number
-  /** Clients that were cut off because they did not read. */
+  /** Clients that were disconnected because they did not read their replies. */
   readonly connectionsTooSlow: number
   /** Clients that were disconnected at `maxmemory-clients`. */
   readonly connectionsEvicted: number
   readonly maxClients: number
   readonly bytesIn: number
   readonly bytesOut: number
-  /** From and to clients, over the last second. */
+  /** Client traffic during the last second. */
   readonly bytesInPerSecond: number
   readonly bytesOutPerSecond: number
   readonly operationsPerSecond: number
-  /** Turns of the event loop, and the time that it was busy; both over the last second, too. */
+  /** Turns of the event loop and its busy time: first the totals, then the values for the last second. */
   readonly loopCycles: number
   readonly loopBusyUs: number
   readonly loopCyclesPerSecond: number
@@ -81,32 +84,38 @@ export interface HostFacts {
   readonly executable: string
   readonly saveFile: string
   readonly dataDir: string
-  /** The files in which this node keeps what it holds; absent: there are none. */
+  /** The node's own log on disk. Absent if it keeps none. */
   readonly ownLog?: OwnLogFacts
-  /** Absent: it does not read them now. */
+  /** Absent unless the node is loading its log now. */
   readonly loading?: LoadingFacts
-  /** Of the savefile: a save is running; Unix seconds of the last good one; did the last one succeed. */
+  /**
+   * The savefile's state: whether a save is running, the Unix seconds of the last successful save, and whether the last
+   * save succeeded.
+   */
   readonly isSaving: boolean
   readonly lastSaveAt: number
   readonly lastSaveOk: boolean
   readonly changesSinceSave: number
-  /** Saves that succeeded; whole seconds that the last one took and the running one has taken, -1: there is none. */
+  /**
+   * The number of successful saves, and the whole seconds that the last and the current save have taken. A time is -1
+   * if there is no such save.
+   */
   readonly saves: number
   readonly lastSaveTookS: number
   readonly thisSaveTakesS: number
 }
 
 export interface ShutdownOptions {
-  /** `save`: write the savefile; `nosave`: do not; `default`: if one was given at start. */
+  /** `save` writes the savefile and `nosave` does not. `default` writes it if one was configured at startup. */
   readonly mode: 'default' | 'save' | 'nosave'
   readonly isNow: boolean
   readonly isForced: boolean
   /**
-   * `restart`: the node stays a member, and will return. `cluster`: all nodes stop in place. Absent: it leaves its
-   * cluster.
+   * With `restart` the node stays a member and will return. With `cluster` all nodes stop and keep their buckets. If
+   * absent, the node leaves its cluster.
    */
   readonly kind?: 'restart' | 'cluster'
-  /** The client gets a reply at the end, which says what has become of the node's buckets. */
+  /** The client gets a final reply that reports what happened to the node's buckets. */
   readonly wantsReport?: boolean
   /** The exit code asks the process's supervisor to start it again. */
   readonly wantsRespawn?: boolean
@@ -116,9 +125,9 @@ export type ShutdownResult = {readonly error: string} | {readonly report: string
 
 export interface ProcessSetting {
   readonly get: () => string
-  /** Returns what is wrong with the value, in Redis' words, or null. */
+  /** Applies the value. Returns Redis' error text if the value is invalid, or else null. */
   readonly set: (value: string) => string | null
-  /** It keeps the value of the start. */
+  /** A `fixed` setting keeps the value that it had at startup. */
   readonly scope?: 'fixed'
 }
 
@@ -126,18 +135,18 @@ export interface ProcessSetting {
 export interface ServerCall {
   readonly host: string
   readonly port: number
-  /** A connection is used again only by calls with the same identity: it stays logged in. */
+  /** A connection stays logged in, so only calls with the same identity reuse it. */
   readonly identity: string
-  /** The longest silence. */
+  /** The call fails when the server is silent for this long. */
   readonly timeoutMs: number
   readonly bytes: readonly Buffer[]
   readonly replies: number
 }
 
 export interface ServerReplies {
-  /** With their signs. */
+  /** The reply lines, each with its leading `+` or `-`. */
   readonly lines: readonly string[]
-  /** Why some are missing, in Redis' words; null if none is. */
+  /** Why some replies are missing, in Redis' wording. Null if all arrived. */
   readonly failure: 'connecting to the client' | 'reading to target instance' | null
 }
 
@@ -156,70 +165,73 @@ interface LogPlace {
 /** The connections of clients. */
 export interface ConnectionHost {
   /**
-   * Answers a request for which `execute` said WAITING; the session then goes on with its next one. Handlers use
-   * `Context.defer`.
+   * Answers a request for which `execute` returned WAITING. The session then continues with its next request. Handlers
+   * use `Context.defer` instead.
    */
   complete(session: Session, write: (out: ReplyWriter) => void): void
   /**
-   * As `complete`, for a reply too large to be copied at once: these bytes, one after the other, which are the host's
-   * now.
+   * Like `complete`, for a reply that is too large to copy at once. The host sends the pieces in order, and takes
+   * ownership of them.
    */
   completeWith(session: Session, pieces: readonly Buffer[]): void
   /** Answers a SYNC that is WAITING, and then calls `done`. */
   sendRdb(session: Session, wish: RdbWish, done: () => void): void
-  /** A session whose request was PARKED may try it again. */
+  /** Lets a session retry its PARKED request. */
   wake(session: Session): void
   /** Sends an out-of-band message to a session. */
   push(session: Session, write: (out: ReplyWriter) => void): void
   sessions(): Iterable<Session>
   /** Absent in a host without sockets. */
   readonly clientLimits?: ClientLimits
-  /** Makes a tunnel of the session's connection, from its next input on. False: it has no socket of its own. */
+  /**
+   * Turns the session's connection into a tunnel, from its next input on. Returns false if the session has no socket of
+   * its own.
+   */
   openTunnel?(session: Session): boolean
   /** Closes the connection, after its replies are sent. */
   close(session: Session): void
-  /** For MIGRATE. `done` is called later, once. */
+  /** Sends requests to another server, for MIGRATE. `done` is called later, once. */
   callServer(call: ServerCall, done: (replies: ServerReplies) => void): void
 }
 
 /** The node's files. Each function returns an error text if it cannot begin; otherwise it calls `done` later, once. */
 export interface StorageHost {
-  /** Null: none was named. */
+  /** Null if no users file is configured. */
   readonly usersFile: UsersFile | null
-  /** Reads the data log from a place on. `done` gets the page or an error text. */
+  /** Reads the data log from position `from` on. `done` gets the page or an error text. */
   readLog(from: LogPlace, bytes: number, done: (page: LogPage | string) => void): string | null
   save(done: (error: string | null) => void): string | null
-  /** Begins to replace the files of the node's own log by new images. */
+  /** Starts to replace the files of the node's own log with new snapshots. */
   rewriteLog(): string | null
 }
 
 /** The process that the engine runs in. */
 export interface ProcessHost {
-  /** In which long scripts run. */
+  /** The threads in which long scripts run. */
   readonly scriptThreads: ScriptThreads
   /** The settings that only the process knows, by their names in CONFIG. */
   readonly settings: ReadonlyMap<string, ProcessSetting>
-  /** Bytes that nobody can guess, unlike the engine's own chance. */
+  /** Returns unpredictable random bytes. The engine's own generator is seeded, and unfit for secrets. */
   secretBytes(count: number): Buffer
-  /** There is work for `Engine.work` beyond what ticks do. */
+  /** Asks the driver to call `Engine.work` soon. */
   requestWork(): void
   /**
-   * Begins the orderly stop, or returns an error text. `done` gets the error if the node goes on; otherwise the
-   * session's connection ends after it.
+   * Starts a graceful shutdown, or returns an error text. If the shutdown fails and the node keeps running, `done` gets
+   * the error. Otherwise the session's connection closes after `done`.
    */
   shutdown(session: Session, options: ShutdownOptions, done: (result: ShutdownResult) => void): string | null
-  /** This node, alone and empty, joins the cluster of the node at this address. */
+  /** Joins this node, which must be alone and empty, to the cluster of the node at this address. */
   meet(host: string, port: number, done: (error: string | null) => void): void
   facts(): HostFacts
-  /** Processor time that the engine's thread has taken, ms; a made-up process takes none. */
+  /** CPU time that the engine's thread has used, in ms. A simulated process uses none. */
   cpuMs(): number
   /** Unix ms at this moment, for a script. Everything else uses the time of the input. */
   unixMs(): number
-  /** A request, job or call has thrown (faults/faults.ts). `place` names it. */
+  /** Reports that a request, job or call has thrown (faults/faults.ts). `place` names that work. */
   fault(error: unknown, place: string): void
   /** Ends the process at once, as a crash would. */
   exit(reason: string): void
-  /** Writes a line to the node's log. Without a topic it is a script's. */
+  /** Writes a line to the node's log. A line without a topic comes from a script. */
   log(level: 'debug' | 'info' | 'warn', text: string, topic?: string): void
 }
 

@@ -1,5 +1,6 @@
 /**
- * What the engine's lower parts tell the parts above them. The order of the calls matters, so there is no event bus.
+ * The callbacks by which the engine's lower parts notify the parts above them. The order of the calls matters, so there
+ * is no event bus.
  */
 import {NO_DATABASE} from './command/database-indexes.ts'
 import {movedError} from './admission/redirects.ts'

@@ -15,16 +15,16 @@ import type {Database} from './database/databases.ts'
 import type {Keyspace} from '../storage/keyspace/keyspace.ts'
 import type {Request} from '../../resp/request.ts'
 
-/** Requests read before the first of them is executed. */
+/** How many requests are decoded before the first of them is executed. */
 export const LOOK_AHEAD_REQUESTS = PREFETCH_MAX
-/** It is not worth hashing a longer argument on a guess. */
+/** At most this many bytes of an argument are hashed, because it is only a guess that the argument names a part. */
 const PART_BYTES_MAX = 256
 
 export class LookAhead {
   readonly #keyspace: Keyspace
   readonly #stats: BucketStats
   readonly #prefetch: Prefetch
-  /** For each request, which of them is its key. */
+  /** For each request, the index of its key among the prefetched keys. */
   readonly #places = new Int32Array(LOOK_AHEAD_REQUESTS)
   readonly #covered = new Uint8Array(8)
 
@@ -45,7 +45,10 @@ export class LookAhead {
     if ((this.#prefetch.run(keys) & FLAG_LARGE) !== 0) this.#prefetch.run(this.#aimAtParts(requests, count))
   }
 
-  /** Returns how many keys there are to look for: a run of requests for one key, as to a queue, counts once. */
+  /**
+   * Prepares the prefetch of the requests' keys, and returns their number. Consecutive requests for one key, such as a
+   * queue, count once.
+   */
   #aimAtKeys(requests: readonly Request[], count: number): number {
     const keyspace = this.#keyspace
     let keys = 0
@@ -72,8 +75,8 @@ export class LookAhead {
   }
 
   /**
-   * The same in a database. Its prefix stands before a key only while that is hashed: the bytes may be read as a
-   * request once more.
+   * Like `#aimAtKeys`, for keys in a database. The prefix is written before a key only while the key is hashed, because
+   * the buffer may be parsed again.
    */
   #aimAtNames(requests: readonly Request[], count: number, {prefix, bucket, tag}: Database): number {
     const table = this.#keyspace.table(bucket)
@@ -84,7 +87,7 @@ export class LookAhead {
       const {buf, off, len} = request
       const from = off[1]! - length
       if (request.argc < 2) continue
-      // An inline request may have no room.
+      // An inline request may have no room for the prefix.
       if (from < 0) return 0
       for (let j = 0; j < length; j++) {
         this.#covered[j] = buf[from + j]!
@@ -103,7 +106,10 @@ export class LookAhead {
     return keys
   }
 
-  /** The same for the parts that the requests may name, where the keys that were found have tables of their own. */
+  /**
+   * Prepares the prefetch of the parts, such as hash fields, that the requests probably name. Only large values have a
+   * table of parts. Returns the number of parts.
+   */
   #aimAtParts(requests: readonly Request[], count: number): number {
     const keyspace = this.#keyspace
     let parts = 0

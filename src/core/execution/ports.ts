@@ -32,7 +32,7 @@ import type {Backups} from './backup/backups.ts'
 import type {PeerRelay} from './pubsub/relay.ts'
 import type {Search} from './search/search.ts'
 
-/** Data, for jobs and whoever else goes over them. */
+/** Access to the data, for jobs and other code that walks the keyspace. */
 export interface DataPort {
   readonly keyspace: Keyspace
   readonly effects: Effects
@@ -43,7 +43,7 @@ export interface DataPort {
   chance(): number
 }
 
-/** This node in its cluster. */
+/** The parts of the engine that concern this node's place in its cluster. */
 export interface ClusterPort {
   readonly nodeId: string
   readonly host: Host
@@ -64,16 +64,22 @@ export interface ClusterPort {
   readonly diskProblem: string
 }
 
-/** While a node waits with --bootstrap-expect: what it tells other nodes, and what it tells people. */
+/**
+ * The state of a node that waits with --bootstrap-expect. `waiter` is sent to other nodes, and `reason` is shown to
+ * people.
+ */
 export interface BootstrapWait {
-  /** Absent: it remembers a cluster, so no other may be created with it. */
+  /** Absent if the node remembers a cluster, so that it must not take part in creating another. */
   readonly waiter?: object
   readonly reason: string
 }
 
 /** The cluster map of another node, for a node that starts and has no current one. */
 export interface BorrowedMap {
-  /** Null: no other node is known to serve the bucket. `later`: the session is woken when the answer is there. */
+  /**
+   * Returns null if no other node is known to serve the bucket. After `later`, the session is woken when the answer has
+   * arrived.
+   */
   masterOf(bucket: number, session: Session): MemberInfo | 'later' | null
 }
 
@@ -82,9 +88,12 @@ export type Assignment = readonly [name: string, value: string]
 
 export interface SettingsChange {
   readonly session: Session
-  /** This node has tried them. */
+  /** The new values, which this node has already validated. */
   readonly assignments: readonly Assignment[]
-  /** Of a transaction, which has applied them here and has its reply: the values from before. Null: it is in none. */
+  /**
+   * The previous values, if the change is part of a transaction, which has already applied it here and replied.
+   * Otherwise null.
+   */
   readonly undo: readonly Assignment[] | null
   /** Null in a transaction. */
   readonly reply: LateReply | null
@@ -102,7 +111,7 @@ export interface SharedSettings {
   change(change: SettingsChange): void
 }
 
-/** What INFO, CONFIG, CLIENT and their kin show and set. */
+/** The parts of the engine that INFO, CONFIG, CLIENT and related commands show and set. */
 export interface ServerPort {
   readonly table: CommandTable
   readonly stats: EngineStats

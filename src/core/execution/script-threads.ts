@@ -9,18 +9,18 @@ export interface Message {
 
 /** The engine's end of a thread. */
 export interface ScriptThread {
-  /** The thread computes. The host asks for background work when it has a message. */
+  /** True while the thread computes. When it has a message, the host schedules background work. */
   readonly isWorking: boolean
-  /** The pieces must stay as they are until the answer has come. */
+  /** The caller must not change the pieces until the answer has arrived. */
   send(kind: number, pieces: readonly Buffer[]): void
-  /** Null: there is no whole message yet. */
+  /** Returns null if no complete message has arrived yet. */
   receive(): Message | null
-  /** Gives the thread back. A script that it still runs is ended. */
+  /** Returns the thread to the host, and kills the script if it is still running. */
   end(): void
 }
 
 export interface ScriptThreads {
   readonly hasFree: boolean
-  /** Null: the system allows no further thread. */
+  /** Returns null if the system allows no further thread. */
   take(): ScriptThread | null
 }

@@ -3,7 +3,7 @@
  * its existing entry.
  */
 
-/** Entries of ACL LOG, unless acllog-max-len says otherwise. */
+/** The default of acllog-max-len: how many entries ACL LOG keeps. */
 const ACL_LOG_LENGTH_DEFAULT = 128
 
 export const REASONS = ['auth', 'command', 'key', 'channel', 'database'] as const
@@ -15,7 +15,7 @@ export interface Denial {
   /** The command, key, channel or database. */
   readonly object: string
   readonly user: string
-  /** As CLIENT INFO says it. */
+  /** The client, in the format of CLIENT INFO. */
   readonly client: string
   /** Unix ms. */
   readonly at: number
@@ -28,14 +28,14 @@ export interface LoggedDenial extends Denial {
 }
 
 const GROUP_MS = 60_000
-/** So many of the newest entries are looked at for one that is alike. */
+/** A new denial is compared with this many of the newest entries, to find one that it repeats. */
 const GROUP_ENTRIES = 10
 
 export class DenialLog {
   /** The newest first. */
   entries: LoggedDenial[] = []
   readonly counts = new Map<Reason, number>()
-  /** A smaller one holds from the next denial on. */
+  /** The most entries to keep. A lower limit takes effect at the next denial. */
   lengthMax = ACL_LOG_LENGTH_DEFAULT
   #nextId = 0
 

@@ -3,11 +3,11 @@
  * in memory only.
  */
 
-/** A password whose end was never told, as after a crash, lasts so long. */
+/** A password that is never revoked, for example after a crash, expires after this time. */
 const LIFETIME_MS = 6 * 3_600_000
 
 export class ExportPasswords {
-  /** Unix ms. */
+  /** The expiry time of each password hash, in Unix ms. */
   readonly #endsAt = new Map<string, number>()
 
   set(hash: string, isValid: boolean, now: number): void {

@@ -1,6 +1,6 @@
 /**
- * What a node refuses to every client, whatever its user may do. A configuration file or a migration brings these from
- * Redis.
+ * Limits that a node applies to every client, whatever its user's permissions. A configuration file or a migration
+ * brings them from Redis.
  */
 import {BULK_BYTES_MAX, REQUEST_BYTES_MAX} from '../../../constants.ts'
 import type {RequestLimits} from '../../../resp/request-decoder.ts'
@@ -20,7 +20,7 @@ export function disabledError({fullName}: Command): string {
 export class Restrictions implements RequestLimits {
   /** While `default` needs no password, only this machine may connect. */
   isProtectedMode = false
-  /** Of one argument, and of a string that a command builds. */
+  /** The longest argument, and the longest string that a command may build. */
   bulkBytesMax = BULK_BYTES_MAX
   requestBytesMax = REQUEST_BYTES_MAX
   readonly #table: CommandTable
@@ -41,7 +41,7 @@ export class Restrictions implements RequestLimits {
     this.#mark()
   }
 
-  /** No client can enable these again. */
+  /** Disables these commands permanently: no client can enable them again. */
   disableForGood(names: readonly string[]): void {
     this.#ofFile = names
     this.#mark()

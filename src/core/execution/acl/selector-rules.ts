@@ -13,7 +13,7 @@ export const WRITE = 2
 
 export const SYNTAX = 'Syntax error'
 const UNKNOWN = 'Unknown command or category name in ACL'
-/** What would end a word of ACL LIST, or a line of a file. */
+/** Characters that would end a word in ACL LIST, or a line in a file. */
 export const BLANK = /[ \t\n\v\f\r\0]/
 
 const ALIASES: ReadonlyMap<string, string> = new Map(
@@ -25,7 +25,7 @@ function afterAll(what: 'keys' | 'channels'): string {
   return `Adding a pattern after the * pattern (or the 'all${what}' flag) is not valid and does not have any effect. Try 'reset${what}' to start with an empty list of ${list}`
 }
 
-/** `get`, `config|get`. */
+/** Finds a command or subcommand by a name such as `get` or `config|get`. */
 export function commandNamed({byName}: CommandTable, name: string): Command | undefined {
   const [first, second, ...more] = name.split('|')
   const command = more.length > 0 ? undefined : byName.get(first!)
@@ -33,16 +33,19 @@ export function commandNamed({byName}: CommandTable, name: string): Command | un
 }
 
 export class SelectorRules {
-  /** By what they name, in their order. */
+  /** The command rules in their order, keyed by the command or category that each names. */
   readonly #commands = new Map([['@all', '-@all']])
-  /** Of a command, the names of its subcommands and first arguments among those. */
+  /** For each command, the keys of `#commands` that name one of its subcommands or first arguments. */
   readonly #parts = new Map<string, string[]>()
-  /** Patterns with READ and WRITE. Null, here and below: all. */
+  /** Key patterns with their READ and WRITE bits. For keys, channels and databases, null allows all. */
   keys: Map<string, number> | null = new Map()
   channels: Set<string> | null = new Set()
   databases: readonly number[] | null = null
 
-  /** Returns what is wrong with the rule, in Redis' words, or null. Without a table any name of a command is taken. */
+  /**
+   * Applies one rule. Returns Redis' error text if it is invalid, or else null. Without a table, any command name is
+   * accepted.
+   */
   apply(rule: string, table: CommandTable | null): string | null {
     if (BLANK.test(rule)) return SYNTAX
     const word = ALIASES.get(rule.toLowerCase()) ?? rule.toLowerCase()
@@ -91,7 +94,7 @@ export class SelectorRules {
     return null
   }
 
-  /** Lower case, and a later one goes before an earlier one; the first is `+@all` or `-@all`. */
+  /** The command rules, in lower case. A later rule overrides an earlier one. The first is `+@all` or `-@all`. */
   get commands(): readonly string[] {
     return [...this.#commands.values()]
   }
@@ -107,15 +110,15 @@ export class SelectorRules {
     return [...(this.channels ?? '*')].map((pattern) => `&${pattern}`)
   }
 
-  /** None if it has all: a line without one can be given to any Redis. */
+  /** Empty if all databases are allowed, so that any Redis accepts the resulting line. */
   get databaseWords(): readonly string[] {
     if (this.databases === null) return []
     return [this.databases.length === 0 ? 'resetdbs' : `db=${this.databases.join(',')}`]
   }
 
-  /** The rules that make it again. */
+  /** The rules that recreate this selector. */
   get words(): readonly string[] {
-    // `%RW~*` is one pattern among others; `~*` would take the place of all.
+    // Write `%RW~*`, which is one pattern among others. When read back, `~*` would replace all patterns.
     const keys = this.keys === null ? this.keyWords : this.keyWords.map((word) => (word === '~*' ? '%RW~*' : word))
     const channels = [...(this.channels === null ? [] : ['resetchannels']), ...this.channelWords]
     return [...keys, ...channels, ...this.databaseWords, ...this.commands]

@@ -15,8 +15,8 @@ import type {CommandTable} from '../command/command-table.ts'
 import type {Request} from '../../../resp/request.ts'
 
 /**
- * A verdict is one of these plus the index of the argument that is the reason. Of several denials the greatest is told,
- * as in Redis.
+ * A verdict is one of these constants plus the index of the denied argument. Among several denials the greatest is
+ * reported, as in Redis.
  */
 export const ALLOWED = 0
 const NO_DATABASE_ACCESS = 1 << 26
@@ -25,21 +25,24 @@ export const NO_KEY = 3 << 26
 export const NO_CHANNEL = 4 << 26
 export const ARGUMENT_MASK = NO_DATABASE_ACCESS - 1
 
-/** What is to be looked at in a request, beside READ and WRITE: the most that one of its keys can need. */
+/**
+ * Bits for the checks that a command needs. They combine with READ and WRITE, the most access that any of its keys can
+ * need.
+ */
 const KEYS = 4
 const CHANNELS = 8
 const DATABASES = 16
 const FORBIDDEN = 32
 
 const NAMES_CHANNELS = /^([ps]?subscribe|s?publish)$/
-/** They see the keys of whole buckets. */
+/** These commands reveal the keys of whole buckets. */
 const READS_BUCKETS = /^(listbuckets|dumpbucket|datalog|kvbackup|cluster\|(getkeysinslot|countkeysinslot))$/
 
-/** Most patterns are some bytes and a star. */
+/** A glob pattern, with a fast path for the common form `prefix*`. */
 class Pattern {
   readonly access: number
   readonly #bytes: Buffer
-  /** -1: it is more than that. */
+  /** The length of the prefix if the pattern is `prefix*`, or else -1. */
   readonly #prefixLength: number
 
   constructor(text: string, access = 0) {
@@ -48,7 +51,7 @@ class Pattern {
     this.#prefixLength = /^[^*?[\\]*\*$/.test(text) ? text.length - 1 : -1
   }
 
-  /** A pattern that matches the prefix and ends with a star matches whatever follows. */
+  /** True if the pattern matches all names with this prefix: it matches the prefix itself, and ends with a star. */
   covers(prefix: string): boolean {
     const endsOpen = /^(?:[^\\[]|\\[^]|\[[^\]\\]+\])*\*$/.test(this.#bytes.toString('latin1'))
     return endsOpen && this.matches(Buffer.from(prefix, 'latin1'), 0, prefix.length)
@@ -64,9 +67,9 @@ class Pattern {
   }
 }
 
-/** What is the same for all selectors. */
+/** Facts about a command table that all selectors share. */
 interface Traits {
-  /** By the id of a command. */
+  /** The checks that each command needs, as bits, indexed by command id. */
   readonly looks: Uint8Array
   readonly byCategory: ReadonlyMap<string, readonly Command[]>
 }
@@ -115,9 +118,9 @@ export function allowsCommand({commands}: SelectorRules, command: Command, table
 
 export class Selector {
   readonly rules: SelectorRules
-  /** By the id of a command; 0: any request is allowed. */
+  /** The checks that this selector makes for each command, indexed by command id. With 0, every request is allowed. */
   readonly #looks: Uint8Array
-  /** Of forbidden commands the first arguments with which they are allowed, in lower case. */
+  /** For each forbidden command, the first arguments with which it is still allowed, in lower case. */
   readonly #firstArguments = new Map<Command, Set<string>>()
   readonly #keys: readonly Pattern[]
   readonly #channels: readonly Pattern[]
@@ -155,7 +158,10 @@ export class Selector {
     return (this.#looks[id]! & FORBIDDEN) === 0
   }
 
-  /** True for all keys that begin with the prefix. NO_DATABASE is the cluster port, which reaches all databases. */
+  /**
+   * True if this use is allowed for all keys with the prefix. NO_DATABASE stands for the cluster port, which reaches
+   * all databases.
+   */
   hasAllKeysOf(database: number, use: 'read' | 'write', prefix = ''): boolean {
     const {keys, databases} = this.rules
     const covers = (pattern: Pattern): boolean =>
@@ -164,9 +170,12 @@ export class Selector {
     return isAllowed && (databases === null || databases.includes(database))
   }
 
-  /** The keys of the request have no tag. `database`: the selected one; `count`: how many there are. */
+  /**
+   * Returns a verdict. The request's keys must have no tag. `database` is the selected database, and `count` the number
+   * of databases.
+   */
   check(command: Command, request: Request, database: number, count: number): number {
-    // SENTINEL is in no table, and open to all.
+    // SENTINEL is in no command table, so its id is negative. Every user may run it.
     const looks = command.id < 0 ? 0 : this.#looks[command.id]!
     if ((looks & FORBIDDEN) !== 0 && !this.#hasFirstArgument(command, request)) return NO_COMMAND
     if ((looks & DATABASES) !== 0 && !this.#hasDatabases(command, request, database, count)) return NO_DATABASE_ACCESS
@@ -179,7 +188,10 @@ export class Selector {
     return allowed?.has(buf.toString('latin1', off[1], off[1]! + len[1]!).toLowerCase()) ?? false
   }
 
-  /** The cluster port reaches the keys of every database, by their tags: it is for those who may use all. */
+  /**
+   * Checks access to databases. The cluster port reaches every database's keys by their tags, so it requires access to
+   * all databases.
+   */
   #hasDatabases(command: Command, request: Request, selected: number, count: number): boolean {
     const allowed = this.rules.databases!
     if (command.fullName === 'select') {
@@ -221,7 +233,7 @@ export class Selector {
     return ALLOWED
   }
 
-  /** A pattern must stand in the rules as it is. */
+  /** True if the channel is allowed. A pattern is allowed only if the rules contain exactly that pattern. */
   hasChannel(name: Buffer, isPattern: boolean): boolean {
     const {channels} = this.rules
     if (channels === null) return true

@@ -8,7 +8,7 @@ import {SelectorRules, SYNTAX} from './selector-rules.ts'
 import type {StoredUser} from '../../../record/catalog.ts'
 import type {CommandTable} from '../command/command-table.ts'
 
-/** While nobody has changed it. */
+/** The definition of `default` until it is changed. */
 export const STORED_DEFAULT: StoredUser = {
   name: DEFAULT_USER,
   rules: ['on', '~*', '&*', '+@all'],
@@ -20,17 +20,20 @@ const NO_SUCH_PASSWORD = 'The password you are trying to remove from the user do
 
 export class UserRules {
   isOn = false
-  /** Hashes; null: any password will do. */
+  /** The hashes of the user's passwords. Null means that any password is accepted. */
   passwords: Set<string> | null = new Set()
-  /** Of `default`, until a rule speaks of passwords: it has on each node the one that the node was given. */
+  /**
+   * True for `default` until a rule changes its passwords. On each node it then has the password configured for that
+   * node.
+   */
   hasNodePassword = false
-  /** For whoever asks: a payload of RESTORE is always checked. */
+  /** This flag is only reported back. The payload of RESTORE is always checked. */
   isSanitized = true
-  /** The first is the user's own; one of them must allow all of a request. */
+  /** The first is the root selector. A request is allowed if a single selector allows all of it. */
   selectors: SelectorRules[]
   #grantsChannels: boolean
 
-  /** `grantsChannels`: the user, and selectors that are added, begin with all channels. */
+  /** With `grantsChannels`, the user and any added selectors start with access to all channels. */
   constructor(grantsChannels = false) {
     this.#grantsChannels = grantsChannels
     this.selectors = [this.#newSelector()]
@@ -43,19 +46,22 @@ export class UserRules {
   }
 
   /**
-   * Names of commands are not looked at: another version may have written them. `nodePassword`: empty if there is none.
+   * Parses a stored user. Command names are not validated, because another version may have written them.
+   * `nodePassword` is empty if the node has none.
    */
   static of({rules, hasNodePassword}: StoredUser, nodePassword: string, grantsChannels = false): UserRules {
     const user = new UserRules()
     for (const rule of rules) user.#apply(rule, null)
     if (hasNodePassword) user.passwords = nodePassword === '' ? null : new Set([passwordHash(nodePassword)])
     user.hasNodePassword = hasNodePassword === true
-    // Only for rules that follow: the stored ones say everything themselves.
+    // Set this last, so that it affects only later rules: the stored rules already list all channels.
     user.#grantsChannels = grantsChannels
     return user
   }
 
-  /** Returns what is wrong, in Redis' words, or null. A selector may be spread over several words. */
+  /**
+   * Applies the rules of ACL SETUSER. Returns Redis' error text, or null on success. A selector may span several words.
+   */
   applyAll(words: readonly string[], table: CommandTable): string | null {
     const rules: string[] = []
     for (let i = 0; i < words.length; i++) {
@@ -111,14 +117,14 @@ export class UserRules {
     return [this.isOn ? 'on' : 'off', ...(this.passwords === null ? ['nopass'] : []), sanitizing]
   }
 
-  /** The rules that make it again; a selector is one of them. */
+  /** The rules that recreate this user. Each further selector is one rule, in parentheses. */
   get words(): readonly string[] {
     const [own, ...others] = this.selectors.map(({words}) => words)
     const hashes = [...(this.passwords ?? [])].map((hash) => `#${hash}`)
     return [...this.flags, ...hashes, ...own!, ...others.map((words) => `(${words.join(' ')})`)]
   }
 
-  /** All that decides who gets in as this user. */
+  /** The on/off flag and the passwords as one string, to compare whether the conditions for logging in have changed. */
   get login(): string {
     return [this.isOn, ...(this.passwords ?? ['nopass'])].join()
   }
@@ -134,7 +140,7 @@ function indexOfEnd(words: readonly string[], from: number): number {
   return -1
 }
 
-/** Errors end up in the logs of applications: a password is not repeated in them, as it is by Redis. */
+/** Redacts passwords in a rule, because errors end up in the logs of applications. Redis does not redact them. */
 function shown(rule: string): string {
   return rule.replace(/(^\(?| )([<>#!]).*/s, '$1$2(redacted)')
 }

@@ -12,7 +12,7 @@ import type {Request} from '../../../resp/request.ts'
 export class User {
   readonly name: string
   rules!: UserRules
-  /** Its requests need no look. */
+  /** True if the user has all permissions, so that its requests need no check. */
   mayDoAll = false
   readonly #table: CommandTable
   #selectors: readonly Selector[] | null = null
@@ -30,19 +30,19 @@ export class User {
     this.mayDoAll = commands.join() === '+@all' && keys === null && channels === null && databases === null
   }
 
-  /** Made when they are first needed: a node may have thousands of users and meet few. */
+  /** Compiled on first use, because a node may have thousands of users of which few connect. */
   get selectors(): readonly Selector[] {
     return (this.#selectors ??= this.rules.selectors.map((rules) => new Selector(rules, this.#table)))
   }
 
-  /** What is compared are hashes, so the time that it takes says nothing of a password. */
+  /** Compares hashes, so that the timing reveals nothing about the password. */
   accepts(password: Buffer): boolean {
     const {isOn, passwords} = this.rules
     const hash = passwordHash(password)
     return isOn && (passwords?.has(hash) ?? true)
   }
 
-  /** A verdict of selector.ts. */
+  /** Returns ALLOWED if any selector allows the request, or else the greatest denial (the verdicts of selector.ts). */
   check(command: Command, request: Request, database: number, databaseCount: number): number {
     const {selectors} = this
     let worst = ALLOWED

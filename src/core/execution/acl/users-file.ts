@@ -12,7 +12,9 @@ import type {Users} from './users.ts'
 /** The file that ACL LOAD reads and ACL SAVE writes. Its text has one character for each byte. */
 export interface UsersFile {
   readonly path: string
-  /** The text is the `user` directives of the configuration file as they were at the start, and cannot be written. */
+  /**
+   * True if the text consists of the configuration file's `user` directives, as read at startup. It is then read-only.
+   */
   readonly isDirectives?: boolean
   read(): string | Error
   /** `done` is called later, when the file is durable or has failed. Writes happen in order. */
@@ -34,9 +36,9 @@ export function nameProblem(name: string): string | null {
 }
 
 interface UserFacts {
-  /** Of its stored form, as JSON. */
+  /** The size of the user's stored form, as JSON. */
   readonly bytes: number
-  /** It can log in and change users. */
+  /** True if the user can log in and change users. */
   readonly isAdmin: boolean
 }
 
@@ -55,8 +57,8 @@ function factsOf(stored: StoredUser, table: CommandTable): UserFacts {
 }
 
 /**
- * Why a client must not leave the cluster with just these, or null. Redis lets that be, and forgets it at its next
- * start; here it would last.
+ * Returns why a client may not set exactly these users, or null: they are too large, or include no administrator. Redis
+ * allows such a lockout, because a restart ends it. In kv it would be permanent.
  */
 export function usersProblem(users: readonly StoredUser[], table: CommandTable): string | null {
   return sizeProblem(users, table) ?? (hasAdmin(users, table) ? null : LOCKED_OUT)
@@ -74,7 +76,7 @@ export function hasAdmin(users: readonly StoredUser[], table: CommandTable): boo
   return all.some((user) => factsOf(user, table).isAdmin)
 }
 
-/** A string says what is wrong, and where. */
+/** Parses the users file. On failure it returns an error text, with the line number if there is one. */
 export function readUsers(
   file: UsersFile,
   table: CommandTable,
@@ -99,7 +101,10 @@ export function readUsers(
   return sizeProblem(all, table) ?? all
 }
 
-/** The users that the file and the cluster define differently. A string says why the file cannot be read. */
+/**
+ * Returns the names of the users that the file and the cluster define differently, or an error text if the file cannot
+ * be read.
+ */
 export function differingUsers(file: UsersFile, users: Users, table: CommandTable): readonly string[] | string {
   const ofFile = readUsers(file, table, users.grantsChannels)
   if (typeof ofFile === 'string') return ofFile

@@ -12,36 +12,41 @@ import {STORED_DEFAULT, UserRules} from './user-rules.ts'
 import type {StoredUser} from '../../../record/catalog.ts'
 import type {CommandTable} from '../command/command-table.ts'
 
-/** What has changed for the sessions of a user. `login`: they got in by rules that were not the cluster's. */
+/**
+ * How a change affects a user's sessions. `login` means that they logged in under rules that differ from the cluster's.
+ */
 export type UserChange = 'rules' | 'login' | 'deleted'
 
-/** What the users should be instead of these; the same array if they are right. */
+/** Returns the corrected list of users, or the same array if no change is needed. */
 export type Amendment = (users: readonly StoredUser[]) => readonly StoredUser[]
 
 export class Users {
-  /** As `follow` was given them last, with the amendment. */
+  /** The users last passed to `follow`, with the amendment applied. */
   stored: readonly StoredUser[] = []
   readonly default: User
-  /** For what nodes ask of each other, and for who is let in as RESCUE_USER. */
+  /** Has all permissions. Used for requests between nodes, and for logins as RESCUE_USER. */
   readonly root: User
-  /** Stands for one that this node does not know. */
+  /** Has no permissions. Stands in for a user that this node does not know. */
   readonly nobody: User
-  /** For NODE_USER with one of the export passwords. */
+  /** The user of a login as NODE_USER with one of the export passwords. */
   readonly exporter: User
   readonly exportPasswords = new ExportPasswords()
   readonly denials = new DenialLog()
   /** acl-pubsub-default is `allchannels`: a new user or selector begins with all channels. */
   grantsChannels = false
-  /** What another node gives as NODE_USER; null: only its certificate counts. */
+  /** The password with which another node logs in as NODE_USER. If null, only a node's certificate is accepted. */
   nodeProof: string | null = null
-  /** Without a cluster secret a node's certificate counts too. */
+  /** Whether a node's certificate is accepted as its login. True if there is no cluster secret. */
   trustsCertificates = true
-  /** Told the names of the users that were added, changed, deleted or saved: the users file has no news of them. */
+  /**
+   * Called with the names of users that were added, changed, deleted or saved. The users file then holds no newer
+   * definition of them.
+   */
   onSettled: ((names: readonly string[]) => void) | null = null
   readonly #table: CommandTable
   readonly #changed: (changes: ReadonlyMap<User, UserChange>) => void
   readonly #byName = new Map<string, User>()
-  /** Of each user the stored form that defines it. */
+  /** The stored definition of each user, by name. */
   readonly #definitions = new Map([[DEFAULT_USER, STORED_DEFAULT]])
   #nodePassword = ''
   #clusterId: string | null = null
@@ -60,7 +65,7 @@ export class Users {
     this.#byName.set(DEFAULT_USER, this.default)
   }
 
-  /** What the node was started with, or CONFIG SET requirepass gave it; empty: none. */
+  /** The password that the node was started with, or that CONFIG SET requirepass has set. Empty if there is none. */
   get nodePassword(): string {
     return this.#nodePassword
   }
@@ -70,18 +75,18 @@ export class Users {
     this.default.define(UserRules.of(this.storedDefault ?? STORED_DEFAULT, password))
   }
 
-  /** Undefined: nobody has changed it. */
+  /** The stored definition of `default`. Undefined if it was never changed. */
   get storedDefault(): StoredUser | undefined {
     return this.stored.find(({name}) => name === DEFAULT_USER)
   }
 
-  /** A new connection is `default` without a word. */
+  /** True if a new connection is logged in as `default` without AUTH. */
   get isOpen(): boolean {
     const {isOn, passwords} = this.default.rules
     return isOn && passwords === null
   }
 
-  /** By name. */
+  /** All users, sorted by name. */
   get all(): readonly User[] {
     return [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
   }
@@ -94,13 +99,16 @@ export class Users {
     this.root.rules.passwords = new Set([passwordHash(password)])
   }
 
-  /** Null: there is no such user, it is off, or it has no such password; each takes as long. */
+  /** Returns null if the user does not exist, is off, or has no such password. All three cases take the same time. */
   authenticate(name: string, password: Buffer): User | null {
     const user = name === RESCUE_USER ? this.root : (this.#byName.get(name) ?? this.nobody)
     return user.accepts(password) ? user : null
   }
 
-  /** `clusterId`: of the cluster that has agreed on them; null: they are what the node remembers. */
+  /**
+   * Puts these users into effect. `clusterId` names the cluster that agreed on them, or is null if they are only the
+   * node's own record.
+   */
   follow(stored: readonly StoredUser[], clusterId: string | null): void {
     const isNews = clusterId !== this.#clusterId
     if (stored === this.#followed && !isNews) return
@@ -109,7 +117,7 @@ export class Users {
     this.#define(isNews)
   }
 
-  /** It applies to whatever `follow` is given. Null ends that. */
+  /** Sets an amendment, which is applied to every list that `follow` gets. Null removes it. */
   amend(amendment: Amendment | null): void {
     this.#amendment = amendment
     this.#define(false)

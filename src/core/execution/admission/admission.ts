@@ -42,10 +42,12 @@ import {fenceError, hasFence, waitsAtFence} from './fences.ts'
 import type {Command} from '../command/command.ts'
 import type {Context} from '../context.ts'
 
-/** What clients of the standalone port ask on their own, whoever their user is. */
+/**
+ * Commands that client libraries send by themselves when they connect. On the standalone port every user may send them.
+ */
 const OF_HANDSHAKE = new Set(['cluster|slots', 'cluster|myid', 'client|capa'])
 
-/** True if it is to be run: the context has its command, or subcommand, and its bucket then. */
+/** Returns true if the request should run now. The context then holds its command or subcommand, and its bucket. */
 export function admit(c: Context, found: Command): boolean {
   const {session, request, engine} = c
   const hasSubcommand = found.subcommands !== null && request.argc > 1
@@ -63,7 +65,7 @@ export function admit(c: Context, found: Command): boolean {
   if (!route(c, command) || (engine.pause.isOn && isPaused(c))) return false
   const isQueued = session.inTransaction && (bits & IS_TRANSACTION_CONTROL) === 0
   if (engine.eviction.isOver && !findsRoom(c, isQueued)) return false
-  // Whether a database takes the writes of a transaction is for its master to say, at EXEC.
+  // For a write that is queued on the standalone port, the database's master makes the write checks at EXEC.
   const isWrite = (bits & IS_WRITE) !== 0 && !(isQueued && session.database !== NO_DATABASE)
   const refusal = levelRefusal(engine, command.level) ?? (isWrite ? writeRefusal(engine, c.bucket) : null)
   if (refusal !== null) return refuse(c, refusal)
@@ -76,11 +78,11 @@ export function admit(c: Context, found: Command): boolean {
   return false
 }
 
-/** Memory is full. False if the request was refused, or waits for other nodes to evict. */
+/** Called when memory is full. Returns false if the request was refused, or waits for other nodes to evict. */
 function findsRoom(c: Context, isQueued: boolean): boolean {
   const {command, session} = c
   const {eviction} = c.engine
-  // A queue takes memory, too.
+  // Queueing a command takes memory too, so any queued command needs room.
   if (((command.bits & IS_DENY_OOM) !== 0 || isQueued) && !eviction.makeRoom()) return refuse(c, ERR_OUT_OF_MEMORY)
   const isAdding =
     command.fullName === 'exec' ? session.queue.some((one) => mayAddData(one.command)) : mayAddData(command)
@@ -89,7 +91,7 @@ function findsRoom(c: Context, isQueued: boolean): boolean {
   return false
 }
 
-/** True if the request was redirected, or waits until the node knows where to. */
+/** Returns true if the request was redirected, or is parked until the node knows its bucket's master. */
 function redirectsWhileStarting(c: Context, command: Command): boolean {
   const {engine, session} = c
   if (engine.cluster?.isAdmitted && !engine.isLoading) engine.borrowedMap = null
@@ -101,7 +103,10 @@ function redirectsWhileStarting(c: Context, command: Command): boolean {
   return master !== null
 }
 
-/** False if the request was answered instead. Nodes that wait to create a cluster ask each other with CLUSTER PEERS. */
+/**
+ * Returns false if the request was refused with LOADING. CLUSTER PEERS passes, because nodes that wait to create a
+ * cluster send it to each other.
+ */
 function passesLoading(c: Context, command: Command): boolean {
   const {bootstrap} = c.engine
   if (answersWhileLoading(command)) return true
@@ -113,13 +118,16 @@ export function mayAddData({bits}: Command): boolean {
   return (bits & IS_DENY_OOM) !== 0 || (bits & (RUNS_SCRIPT | IS_READ_ONLY)) === RUNS_SCRIPT
 }
 
-/** False if the request was answered instead. Those of a tunnel were looked at where their client is. */
+/**
+ * Checks AUTH and ACLs, and returns false if the request was refused. Requests from a tunnel were already checked on
+ * their entry node.
+ */
 function isPermitted(c: Context, command: Command): boolean {
   const {session} = c
   if (session.entryNode !== '' || isNodeTalk(c)) return true
   if (!session.isAuthenticated)
     return (command.bits & IS_NO_AUTH) !== 0 || isOpenSentinelTalk(c) || refuse(c, 'NOAUTH Authentication required.')
-  // By the error that follows CLUSTER, clients learn which kind of port this is.
+  // Skip the ACL check: clients recognize the standalone port by the error that CLUSTER commands get there.
   if (session.database !== NO_DATABASE && OF_HANDSHAKE.has(command.fullName)) return true
   session.lastCommand = command.fullName
   const why = denial(c, command, c.request, session.inTransaction ? 'multi' : 'toplevel', selectedDatabase(session))
@@ -140,17 +148,19 @@ function route(c: Context, command: Command): boolean {
   if (engine.roles.role[bucket] !== ROLE_SERVING && !parking.isParked(bucket) && !readsReplica(c)) {
     return refuse(c, movedError(engine, bucket, c.session))
   }
-  // A command of a transaction is queued; it is EXEC that waits.
+  // Inside MULTI the command is only queued. EXEC does the waiting.
   if (parking.isFree(bucket) || c.session.inTransaction || !parking.mustWait(bucket, command, c.request)) return true
   return !parkOrRefuse(c, bucket)
 }
 
-/** False if the request was refused or parked, or is for the old server of a migration though it names no key. */
+/**
+ * Returns false if the request was refused or parked, or if it has no key but must go to the old server of a migration.
+ */
 function passesFences(c: Context, command: Command): boolean {
   const {session, engine} = c
   const error = fenceError(engine, selectedDatabase(session), c)
   if (error !== null && !waitsAtFence(engine, c)) return refuse(c, error)
-  // A command of a transaction is queued; it is EXEC that waits.
+  // Inside MULTI the command is only queued. EXEC does the waiting.
   if (session.inTransaction) return true
   if (error !== null) return !parkAtFence(c)
   const isSubscriber = session.subscriptions !== null && session.proto === 2
@@ -198,19 +208,22 @@ function routeToDatabase(c: Context, command: Command): boolean {
   if (bucket === NO_BUCKET || parking.isFree(bucket) || !parking.mustWait(bucket, command, c.request))
     return attempt === null || c.engine.receiptKeys.admit(c, attempt)
   if (command.fullName === 'dbtake' && c.is(4, 'MOVE')) return refuse(c, ERR_IN_USE)
-  // BUSY says that nothing was done, so a receipt comes first.
+  // BUSY implies that the request has not run, so first look for the receipt of an earlier attempt.
   if (attempt !== null && parking.holderOf(bucket) && !c.engine.receiptKeys.admit(c, attempt)) return false
   return !parkOrRefuse(c, bucket)
 }
 
-/** A node that is not let in yet may not know its cluster's level. */
+/**
+ * Refuses databases below their feature level. A node that is not admitted yet refuses nothing, because it may not know
+ * the cluster's level.
+ */
 function databaseRefusal({engine}: Context): string | null {
   const refusal = levelRefusal(engine, LEVEL_DATABASES)
   return refusal !== null && engine.cluster!.isAdmitted ? refusal : null
 }
 
 function clusterRefusal({session, engine}: Context, {spec, fullName}: Command): string | null {
-  // It is refused in other words.
+  // A RESP2 subscriber gets another error later, in `admit`.
   if (session.subscriptions !== null && session.proto === 2) return null
   if (spec.group !== 'cluster') return null
   return ERR_NO_CLUSTER + (namesClusterPort(fullName) ? clusterPortText(engine.host.facts()) : '')
@@ -219,14 +232,14 @@ function clusterRefusal({session, engine}: Context, {spec, fullName}: Command): 
 /** True if the command waits for the end of a pause, or was refused instead. */
 function isPaused(c: Context): boolean {
   const {pause, parking} = c.engine
-  // Its time may have come since the last tick.
+  // The pause may have expired since the last tick.
   if (pause.tick(c.now)) parking.wakePaused()
   const verdict = pause.isOn
     ? pause.verdict(c.command, c.session, (queued) => declaresNoWrites(c.engine, queued ?? c))
     : RUN
   if (verdict === RUN) return false
   if (verdict === REFUSE) {
-    // In a transaction only EXEC is refused. Its client takes the transaction for ended.
+    // In a transaction only EXEC gets here. Its client assumes that the transaction is over, so end it.
     if (c.session.inTransaction) endTransaction(c)
     reject(c, 'CLUSTERDOWN The cluster is down')
   } else {
@@ -236,14 +249,14 @@ function isPaused(c: Context): boolean {
   return true
 }
 
-/** The request comes again when something has ended in this bucket. */
+/** Parks the request. It is retried when a job, hold or change of master ends in this bucket. */
 export function park(c: Context, bucket: number): true {
   c.engine.parking.wait(c.session, bucket)
   c.verdict = PARKED
   return true
 }
 
-/** As `park`, but answers BUSY if a script has had the bucket for too long. */
+/** Like `park`, but answers BUSY if a script has held the bucket for too long. */
 export function parkOrRefuse(c: Context, bucket: number): true {
   const refusal = c.engine.parking.holderOf(bucket)?.refusal ?? null
   if (refusal === null) return park(c, bucket)
@@ -290,7 +303,7 @@ export function rejectUnknown(c: Context): void {
   if (isFromBrowser(c)) c.session.closesAfterReply = true
 }
 
-/** Answers with an error before anything was applied; a transaction that was being queued is spoilt. */
+/** Answers with an error before the request has run. Inside MULTI, this makes the later EXEC fail. */
 function reject({session, engine, out}: Context, error: string): false {
   session.isTransactionBad ||= session.inTransaction
   engine.stats.countError(error)
@@ -298,13 +311,13 @@ function reject({session, engine, out}: Context, error: string): false {
   return false
 }
 
-/** As `reject`, counted for the command. */
+/** Like `reject`, and counts the rejection in the command's statistics. */
 function refuse(c: Context, error: string): false {
   c.command.rejectedCalls++
   return reject(c, error)
 }
 
-/** As `refuse`; an EXEC that is refused so ends its transaction. */
+/** Like `refuse`. If the command is EXEC, this also aborts the transaction. */
 function refuseOrAbort(c: Context, error: string): false {
   if (c.command.fullName !== 'exec') return refuse(c, error)
   c.command.rejectedCalls++

@@ -1,4 +1,4 @@
-/** A connection as one line: CLIENT LIST, CLIENT INFO, ACL LOG. */
+/** Describes a connection in one line, for CLIENT LIST, CLIENT INFO and ACL LOG. */
 import type {Context} from '../context.ts'
 import type {Session} from '../session/session.ts'
 
@@ -20,7 +20,7 @@ function flagsOf(session: Session, isBlocked: boolean): string {
   return flags === '' ? 'N' : flags
 }
 
-/** The fields of Redis 7.2 in their order: go-redis refuses a line with any other. */
+/** Lists exactly the fields of Redis 7.2, in their order, because go-redis rejects a line with any other field. */
 export function describeClient({engine, now}: Context, session: Session): string {
   const isBlocked = engine.blocking.has(session) || engine.databases.forwarding?.isBlocked(session) === true
   const seconds = (from: number): number => Math.max(0, Math.floor((now - from) / 1000))
@@ -35,7 +35,9 @@ export function describeClient({engine, now}: Context, session: Session): string
   )
 }
 
-/** The id of the session that invalidations go to; 0: to itself; -1: it does not track. */
+/**
+ * The id of the session that gets this session's invalidations. 0 if it gets them itself, and -1 if tracking is off.
+ */
 export function redirectOf({tracking: state}: Session): number {
   return state === null ? -1 : (state.options.redirect?.id ?? 0)
 }

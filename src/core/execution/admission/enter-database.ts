@@ -1,7 +1,7 @@
 /**
- * Where a request of the standalone port runs: on the master of its database, if it uses one, and else on the node that
- * its client is connected to. A transaction is queued on that node, too, and goes to the master as a whole. Keys have
- * their tag only while their command runs, or waits for them.
+ * Decides where a request of the standalone port runs: on the master of its database if it uses one, and otherwise on
+ * its client's entry node. A transaction is also queued on the entry node, and goes to the master as a whole. Keys have
+ * their tag only while their command runs or is blocked on them.
  */
 import {
   CROSSES_DATABASES,
@@ -32,14 +32,14 @@ const ERR_ABOUT_SERVER =
   'ERR during a migration a transaction with keys runs on the old server: send CONFIG, ACL and other commands about kv by themselves'
 const ERR_WATCHED_OTHER = 'ERR a transaction must watch keys of the database that it uses'
 
-/** Gives the context its bucket and the keys their tag; false if the request is for another node, or was refused. */
+/** Sets the context's bucket and tags the keys. Returns false if the request is for another node, or was refused. */
 export function enterDatabase(c: Context, command: Command): boolean {
   const {session, engine} = c
   const {bits} = command
   c.bucket = NO_BUCKET
   if ((bits & (USES_DATABASE | CROSSES_DATABASES)) !== 0) session.hasUsedDatabase = true
   if ((bits & USES_DATABASE) === 0 || session.inTransaction) return true
-  // It is refused.
+  // A RESP2 subscriber may not run this command, so there is nothing to route.
   if (session.subscriptions !== null && session.proto === 2) return true
   if ((bits & IS_TRANSACTION_CONTROL) !== 0) session.watchedDatabase = both(session.watchedDatabase, session.database)
   const database = engine.databases.of(session.database)
@@ -60,8 +60,8 @@ function sendOn(c: Context): false {
 }
 
 /**
- * For a database that is on its way to being spread. A request that waits is sent again and again, as one without a
- * master.
+ * Returns true if the request may not run, because its database is being converted to the spread one. A request that
+ * waits is forwarded repeatedly, as if the database had no master.
  */
 function isKeptOut(c: Context, isWrite: boolean): boolean {
   const {databases} = c.engine
@@ -74,7 +74,7 @@ function isKeptOut(c: Context, isWrite: boolean): boolean {
   return verdict !== 'runs'
 }
 
-/** The request is PARKED: when it comes again its database may be on another node. */
+/** Untags the keys of a PARKED request, because its database may be on another node when it is retried. */
 export function leaveDatabase({command, request, session, bucket}: Context): void {
   if (bucket !== NO_BUCKET) untagKeys(command, request)
   if (session.transactionBucket === NO_BUCKET) return
@@ -82,7 +82,7 @@ export function leaveDatabase({command, request, session, bucket}: Context): voi
   for (const queued of session.queue.filter(usesDatabase)) untagKeys(queued.command, queued.request)
 }
 
-/** For EXEC: as `enterDatabase`; false also if it was refused. */
+/** Like `enterDatabase`, for EXEC. Returns false if the transaction is for another node, or was refused. */
 export function enterTransaction(c: Context): boolean {
   const {session, engine} = c
   if (session.isTransactionBad || session.isDirty) return true
@@ -100,7 +100,7 @@ export function enterTransaction(c: Context): boolean {
   const isAway = session.isPassingOn || bucket === MANY_BUCKETS || isElsewhere(engine.roles, bucket)
   if (session.watchesElsewhere || (isAway && session.watched.size > 0)) {
     if (session.watchedDatabase !== index) return refuse(c, ERR_WATCHED_OTHER)
-    // The database has moved since.
+    // If the database has moved since WATCH, the watched keys count as changed.
     session.isDirty = !isAway || session.watched.size > 0
     if (session.isDirty) return true
   }
@@ -119,7 +119,10 @@ export function enterTransaction(c: Context): boolean {
   return true
 }
 
-/** As `enterTransaction`, for one that uses several databases: it runs here or nowhere. False also if it is PARKED. */
+/**
+ * Like `enterTransaction`, for a transaction that uses several databases. It runs here or is refused, and is never
+ * forwarded. Also returns false if it is PARKED.
+ */
 function enterSeveral(c: Context): boolean {
   const {session, engine, keyspace} = c
   const {databases, parking} = engine

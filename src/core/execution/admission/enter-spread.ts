@@ -1,6 +1,6 @@
 /**
- * Where a request for the spread database runs: on the master of its keys' bucket. admission/enter-database.ts does the
- * same for the other databases.
+ * Decides where a request for the spread database runs: on the master of its keys' bucket. admission/enter-database.ts
+ * does the same for the other databases.
  */
 import {ERR_CROSSES} from '../../../protocol/spread-rules.ts'
 import {IS_TRANSACTION_CONTROL, type Command} from '../command/command.ts'
@@ -13,16 +13,16 @@ import {requestRefusal, spreadBucketOf, transactionBucketOf, transactionRefusal}
 import {readsAllHere} from './gather.ts'
 
 /**
- * Gives the context its bucket. False if the request was refused, or is for other nodes. Hot path: `npm run bench --
- * spread`.
+ * Sets the context's bucket. Returns false if the request was refused, or is for other nodes. Hot path: `npm run bench
+ * -- spread`.
  */
 export function enterSpread(c: Context, command: Command): boolean {
   const {session, engine, request} = c
-  // A master empties the bucket that the batch's header names.
+  // DBFLUSH has no key: it empties the bucket that the batch's header names.
   const bucket =
     command.fullName === 'dbflush' ? (session.batch?.bucket ?? NO_BUCKET) : spreadBucketOf(command, request)
   const refusal = requestRefusal(engine.databases.spread, command, request, bucket)
-  // Only the master knows whether an earlier attempt has run it.
+  // Pass a cross-bucket request on instead of refusing it: only the master knows whether an earlier attempt ran it.
   if (refusal !== null && !(session.isPassingOn && refusal === ERR_CROSSES)) {
     command.rejectedCalls++
     c.fail(refusal)
@@ -38,11 +38,11 @@ export function enterSpread(c: Context, command: Command): boolean {
   return true
 }
 
-/** For EXEC: the transaction's bucket, or MANY_BUCKETS if it is to be split. NO_BUCKET: it was refused. */
+/** For EXEC: returns the transaction's bucket, MANY_BUCKETS if it must be split, or NO_BUCKET if it was refused. */
 export function spreadTransactionBucket(c: Context): number {
   const {session, engine} = c
   const bucket = transactionBucketOf(session)
-  // Only the client's node splits.
+  // Only the entry node splits a transaction, so a forwarded one with several buckets is refused.
   const isUnsplit = bucket === MANY_BUCKETS && session.entryNode !== ''
   const refusal = transactionRefusal(engine.databases, session) ?? (isUnsplit ? ERR_CROSSES : null)
   if (refusal === null) return bucket

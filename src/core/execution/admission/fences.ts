@@ -25,11 +25,11 @@ import type {Restore} from '../../../protocol/restore.ts'
 import type {CommandPort} from '../context.ts'
 import type {QueuedCommand} from '../session/session.ts'
 
-/** These commands show no key, and tools need them during a restore. */
+/** These commands reveal no key, and tools need them during a restore. */
 const OF_RESTORE = new Set(['kvfill', 'dbsize', 'dbsizes', 'dbcount', 'wait', 'waitaof'])
 const OF_CONVERSION = new Set(['kvspreadkeys', 'kvspreadput'])
 
-/** False: `fenceError` is null for every request. The hot path asks only this. */
+/** A quick test for the hot path. If it returns false, `fenceError` is null for every request. */
 export function hasFence({roles, databases}: CommandPort): boolean {
   return roles.isFollowing || databases.hasOldKeys
 }
@@ -41,7 +41,10 @@ export function fenceError(engine: CommandPort, index: number, call: QueuedComma
   return meetsConversion(engine, index, call) ? ERR_SPREADING : null
 }
 
-/** True if a fenced request should wait instead. An old name must not: after the conversion it is another key. */
+/**
+ * True if a fenced request should wait instead of failing. A request for a key's old, tagged name must not wait,
+ * because after the conversion that name is another key.
+ */
 export function waitsAtFence({databases, now}: CommandPort, call: QueuedCommand): boolean {
   const tag = databases.convertingTag
   return tag !== NO_TAG && conversionVerdict(databases, tag, true, now) === 'waits' && !tagsOfKeys(call).includes(tag)
@@ -81,7 +84,10 @@ function flushesAll({fullName}: Command, index: number): boolean {
   return fullName === 'flushall' || (fullName === 'flushdb' && index === NO_DATABASE)
 }
 
-/** The tags with which the request's keys begin, NO_TAG among them. KVLOAD may write any key of its bucket. */
+/**
+ * The tag at the start of each of the request's keys, or NO_TAG. KVLOAD may write any key, so it gets all tags of its
+ * bucket.
+ */
 function tagsOfKeys({command, request}: QueuedCommand): number[] {
   if (command.fullName === 'kvload') return [NO_TAG, ...tagsIn(bucketOfKeys(command, request))]
   const {argc, buf, off, len} = request

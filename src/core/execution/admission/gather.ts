@@ -12,17 +12,20 @@ import type {Context} from '../context.ts'
 import type {Session} from '../session/session.ts'
 import type {Request} from '../../../resp/request.ts'
 
-/** The requests behind it wait for its reply, so a short one is not worth it. */
+/** A shorter MGET is not gathered: the gain is small, and later requests must wait for a gathered reply. */
 const KEYS_MIN = 12
-/** Of the keys that were prefetched last. */
+/** The buckets of the keys that were prefetched last. */
 const BUCKETS = new Uint16Array(PREFETCH_MAX)
 
-/** Tracking remembers a request's keys under one bucket, and a hand-back would end a WATCH. */
+/**
+ * True if the request is a long MGET to gather. Not with tracking, which records a request's keys under one bucket, nor
+ * with WATCH, which a hand-back would end.
+ */
 export function isGathered({fullName}: Command, {argc}: Request, {tracking, watchesElsewhere}: Session): boolean {
   return fullName === 'mget' && argc > KEYS_MIN && tracking === null && !watchesElsewhere
 }
 
-/** On a master, for a request with keys in several buckets. */
+/** True if the request is a forwarded MGET over several buckets, and this master can read all of them now. */
 export function readsAllHere({session, engine, request}: Context, {fullName}: Command): boolean {
   const {roles, parking} = engine
   const isPlain = session.batch === null && session.attempt === null && session.tracking === null
@@ -36,7 +39,7 @@ export function readsAllHere({session, engine, request}: Context, {fullName}: Co
 }
 
 /**
- * Looks up argument `i` of such a request. It must be called for all keys in order, because it warms the cache for the
+ * Looks up argument `i` of a gathered MGET. It must be called for all keys in order, because it warms the cache for the
  * next ones.
  */
 export function lookupInBucket(c: Context, i: number): number {

@@ -12,10 +12,10 @@ import type {Denial, Reason} from '../acl/denial-log.ts'
 import type {User} from '../acl/user.ts'
 import type {Request} from '../../../resp/request.ts'
 
-/** Of a key or channel in an entry of the log. */
+/** The most bytes of a key, channel or user name that an ACL LOG entry shows. */
 const SHOWN_BYTES_MAX = 1024
 
-/** What a user lacks for a request. */
+/** The permission that a user lacks for a request. */
 export interface Lack {
   readonly reason: Reason
   readonly object: string
@@ -25,7 +25,7 @@ export function userOf({users}: Pick<CommandPort, 'users'>, {user}: Session): Us
   return user ?? users.default
 }
 
-/** Null: nothing. The keys of the request have no tag. */
+/** Returns the missing permission, or null if the request is allowed. The request's keys must have no tag. */
 export function lackOf(user: User, command: Command, request: Request, database: number, count: number): Lack | null {
   const verdict = user.mayDoAll ? ALLOWED : user.check(command, request, database, count)
   return verdict === ALLOWED ? null : describe(verdict, command, request, database)
@@ -41,14 +41,19 @@ function describe(verdict: number, {fullName}: Command, {buf, off, len}: Request
   return {reason: 'database', object: database === NO_DATABASE ? 'all (the cluster port)' : fullName}
 }
 
-/** `isVerbose` false: a key or channel is not named, for the logs of applications. */
+/**
+ * The text of a denial. Unless `isVerbose`, it names no key or channel, because it ends up in the logs of applications.
+ */
 export function lackText({name}: User, {reason, object}: Lack, isVerbose: boolean): string {
   if (reason === 'command') return `User ${name} has no permissions to run the '${object}' command`
   if (!isVerbose) return `No permissions to access ${reason === 'database' ? '' : 'a '}${reason}`
   return `User ${name} has no permissions to access ${reason === 'database' ? `database ${object}` : `the '${object}' ${reason}`}`
 }
 
-/** Null if the session may; else why not, which is written down. */
+/**
+ * Returns null if the session's user may make the request. Otherwise it adds the denial to ACL LOG and returns its
+ * text.
+ */
 export function denial(
   c: Context,
   command: Command,
@@ -90,7 +95,10 @@ export function requireAllKeys(c: Context, use: 'read' | 'write' = 'read'): bool
   return false
 }
 
-/** For a request that is forwarded without the engine. False also if the engine has more to say of it. */
+/**
+ * Checks permissions for a request that is forwarded without the engine. Also returns false if the engine must look at
+ * the request, as for a subcommand or a wrong arity.
+ */
 export function isSurelyPermitted(
   engine: Pick<CommandPort, 'users' | 'databases'>,
   session: Session,

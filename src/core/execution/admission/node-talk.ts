@@ -6,7 +6,7 @@
 import {passwordHash} from '../../../base/password-hash.ts'
 import type {Context} from '../context.ts'
 
-/** True if the session is that of a node from now on. */
+/** Checks a login as NODE_USER. Returns true if the session now counts as another node's. */
 export function authenticateNode({engine: {users}, session}: Context, proof: Buffer): boolean {
   const isRight = users.nodeProof !== null && passwordHash(proof) === passwordHash(users.nodeProof)
   session.isNode =

@@ -11,8 +11,8 @@ import type {Session} from '../session/session.ts'
 import type {MemberInfo} from '../../cluster/map/member.ts'
 
 /**
- * True if the session said READONLY, the command only reads, and a whole copy of the bucket is here: it may be a little
- * old.
+ * True if this replica may answer: the session sent READONLY, the command only reads, and this node has a complete copy
+ * of the bucket. The data may be slightly stale.
  */
 export function readsReplica(c: Context): boolean {
   const {engine, bucket, session, command} = c
@@ -22,7 +22,7 @@ export function readsReplica(c: Context): boolean {
   return cluster.replica.copy[bucket] === COPY_WHOLE && !cluster.replica.isApplying(bucket)
 }
 
-/** `MOVED` to the bucket's master as the agreed map has it, or `CLUSTERDOWN`. */
+/** Returns `MOVED` to the bucket's master in the cluster map, or `CLUSTERDOWN`. */
 export function movedError({cluster, roles}: ClusterPort, bucket: number, session: Session): string {
   if (!cluster?.isAdmitted && !cluster?.isGone) return 'CLUSTERDOWN The cluster is down'
   const master = cluster.map.members[cluster.map.master[bucket]!]
@@ -35,8 +35,8 @@ export function movedTo(master: MemberInfo, bucket: number, session: Session): s
 }
 
 /**
- * A client that came by --tls-port may reach no other. A node without one speaks TLS on its usual port, if it has a
- * certificate.
+ * The port to redirect a client to. A client that connected to --tls-port may be unable to reach other ports. A node
+ * without a TLS port accepts TLS on its usual port, if it has a certificate.
  */
 export function portFor({isOfTlsPort}: Pick<Session, 'isOfTlsPort'>, {port, tlsPort = port}: MemberInfo): number {
   return isOfTlsPort ? tlsPort : port
@@ -46,11 +46,12 @@ export const WRITE_REFUSALS = ['memory', 'min-replicas', 'disk'] as const
 type WriteRefusal = (typeof WRITE_REFUSALS)[number]
 
 const ERR_NO_REPLICAS = 'NOREPLICAS Not enough good replicas to write.'
-/** As Redis says it of a server with appendonly: what follows are the system's words. */
+/** The error of a Redis server that cannot write its AOF. The operating system's message follows. */
 const DISK_FAILS = 'MISCONF Errors writing to the AOF file: '
 
 /**
- * Why a write to the bucket, or with -1 to any bucket of ours, is refused though it is served here; null: it is not.
+ * Returns the error for a write to a bucket that this node serves, or null if the write is allowed. Bucket -1 checks
+ * all served buckets.
  */
 export function writeRefusal(engine: ClusterPort, bucket: number): string | null {
   if (engine.minReplicas > 0 && lacksReplicas(engine, bucket)) return ERR_NO_REPLICAS
@@ -70,18 +71,21 @@ export function refusedWrites(engine: ClusterPort): WriteRefusal[] {
   return WRITE_REFUSALS.filter((reason) => refusals[reason])
 }
 
-/** Why nothing may be written that needs this feature level, or null. */
+/** Returns an error if the cluster is below this feature level, or else null. */
 export function levelRefusal({cluster}: ClusterPort, level: number): string | null {
   if (level === LEVEL_FIRST || !cluster || cluster.map.level >= level) return null
   return `ERR this needs feature level ${level}, and the cluster is at ${cluster.map.level}: see kv cluster upgrade`
 }
 
-/** True for the words of `writeRefusal`. */
+/** True if this error text comes from `writeRefusal`. */
 export function isRefusal(problem: string): boolean {
   return problem === ERR_NO_REPLICAS || problem.startsWith(DISK_FAILS)
 }
 
-/** True if this node's disk fails, and a change of the bucket would be on no other in time. */
+/**
+ * True if this node's disk is failing, and no other disk would get a change of the bucket in time. Bucket -1 checks all
+ * served buckets.
+ */
 function lacksDisk({cluster, roles}: ClusterPort, bucket: number): boolean {
   const {disk, map, selfIndex, now} = cluster!
   if (bucket >= 0) return disk!.refuses(bucket, map, selfIndex, now)
@@ -91,10 +95,7 @@ function lacksDisk({cluster, roles}: ClusterPort, bucket: number): boolean {
   return false
 }
 
-/**
- * True if the bucket, or with -1 any bucket of ours, has fewer in-sync copies beside the master's than a write needs
- * here.
- */
+/** True if the bucket has fewer in-sync replicas than `minReplicas`. Bucket -1 checks all served buckets. */
 function lacksReplicas({cluster, minReplicas, roles}: ClusterPort, bucket: number): boolean {
   if (!cluster) return true
   if (bucket >= 0) return cluster.map.copyCount(bucket) <= minReplicas

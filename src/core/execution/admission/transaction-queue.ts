@@ -7,21 +7,18 @@ import {copyRequest} from '../../../resp/request.ts'
 import {indexAt, NO_DATABASE} from '../command/database-indexes.ts'
 import type {Request} from '../../../resp/request.ts'
 
-/** What a queued command takes beside its bytes, and each of its arguments, about. */
+/** The approximate memory overhead of a queued command, and of each of its arguments. */
 const QUEUED_BYTES = 512
 const ARGUMENT_BYTES = 16
 
-/**
- * Queues the request of a session in MULTI; its checks were made. That all keys share a bucket is checked by EXEC, as
- * in Redis.
- */
+/** Queues an admitted request of a session in MULTI. As in Redis, only EXEC checks that all keys share a bucket. */
 export function queueCommand(context: Context, command: Command): void {
   const {session, request} = context
   if (command.fullName === 'select' && session.database !== NO_DATABASE) {
     const index = indexAt(request, 1, context.engine.databases.count)
     if (index >= 0) session.queuedDatabase = index
   }
-  // It will not be executed: not worth the memory.
+  // EXEC will fail anyway, so do not spend memory on the command.
   if (session.isTransactionBad || session.isDirty) return context.out.queued()
   session.queuedBytes += requestBytes(request)
   if (session.queuedBytes > TRANSACTION_BYTES_MAX) {
@@ -37,7 +34,7 @@ export function queueCommand(context: Context, command: Command): void {
   context.out.queued()
 }
 
-/** What a queued request takes, about. */
+/** The approximate memory that a queued request takes. */
 function requestBytes({argc, off, len}: Request): number {
   const last = argc - 1
   return off[last]! + len[last]! - off[0]! + argc * ARGUMENT_BYTES + QUEUED_BYTES
@@ -48,13 +45,15 @@ export function usesAllBuckets({database, queue}: Session, access = IS_WRITE | I
   return database === NO_DATABASE && queue.some(({command}) => command.firstKey === 0 && (command.bits & access) !== 0)
 }
 
-/** Ends the transaction of an EXEC that was refused for itself; `error` is why, with its `ERR`. */
+/**
+ * Ends the transaction when EXEC itself is refused, and replies EXECABORT. `error` is the reason, with its error code.
+ */
 export function abortTransaction(context: Context, error: string): void {
   endTransaction(context)
   context.fail(`EXECABORT Transaction discarded because of: ${error.replace(/^ERR /, '')}`)
 }
 
-/** Ends the session's transaction, its watches too. */
+/** Ends the session's transaction and its watches. */
 export function endTransaction(context: Pick<Context, 'session' | 'effects'>): void {
   const {session} = context
   session.inTransaction = false

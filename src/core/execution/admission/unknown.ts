@@ -20,8 +20,8 @@ export function unknownCommand(context: Context): string {
 }
 
 /**
- * True for a line of an HTTP request. A browser can be made to send one here, with commands in its body; Redis ends
- * such a connection before it comes to them.
+ * True for a line of an HTTP request. A browser can be tricked into sending one with commands in its body. As in Redis,
+ * the connection is closed before they run.
  */
 export function isFromBrowser(context: Context): boolean {
   return context.is(0, 'POST') || context.is(0, 'HOST:')
@@ -34,18 +34,18 @@ export function unknownSubcommand(context: Context, command: Command): string {
   return `ERR unknown subcommand '${shown(context, 1, SHOWN_BYTES_MAX)}'. Try ${name.toUpperCase()} HELP.${more}`
 }
 
-/** For a command that a subscribed session of RESP2 may not send. */
+/** The error for a command that a subscribed RESP2 session may not send. */
 export function onlyForSubscribers(command: Command): string {
   return `ERR Can't execute '${command.fullName}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`
 }
 
-/** For a subcommand whose number of arguments only it can judge. */
+/** The error for a subcommand whose handler finds a wrong number of arguments. */
 export function subcommandSyntax(context: Context): string {
   const parent = context.command.fullName.replace(/\|.*/, '').toUpperCase()
   return `ERR unknown subcommand or wrong number of arguments for '${shown(context, 1, SHOWN_BYTES_MAX)}'. Try ${parent} HELP.`
 }
 
-/** As C prints it: up to the first zero byte. */
+/** Argument `i` as Redis' C code prints it: up to the first zero byte. */
 function shown(context: Context, i: number, bytesMax: number): string {
   const {buf, off, len} = context.request
   const from = off[i]!

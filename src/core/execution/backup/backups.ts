@@ -8,7 +8,7 @@ import type {Session} from '../session/session.ts'
 import type {Parking} from '../waiting/parking.ts'
 import type {Pause} from '../waiting/pause.ts'
 
-/** Each may keep UNREAD_BYTES_MAX of memory. */
+/** The most backups at a time. Each may use up to UNREAD_BYTES_MAX of memory. */
 export const BACKUPS_MAX = 4
 
 interface BackupsEngine extends FeedSource {
@@ -35,7 +35,10 @@ export class Backups {
     this.#engine = engine
   }
 
-  /** Null: there are too many. The node is in a cluster. */
+  /**
+   * Returns the session's feed, which is created on first use, or null if there are too many backups. Requires a
+   * cluster.
+   */
   feedOf(session: Session): Feed | null {
     const known = this.#feeds.get(session)
     if (known || this.#feeds.size === BACKUPS_MAX) return known ?? null
@@ -43,7 +46,7 @@ export class Backups {
     const feed = new Feed(this.#engine, sets)
     this.#feeds.set(session, feed)
     sets.taps.add(feed.tap)
-    // Buckets without replicas and without a log have made no records so far.
+    // Make the master produce records for all buckets: it skips those that have neither a replica nor a log.
     master.peersChanged()
     return feed
   }
@@ -55,7 +58,10 @@ export class Backups {
     pause.forBackup(true)
   }
 
-  /** True if the hold has lasted until now, and the catalog has not changed during it. */
+  /**
+   * Ends the session's write pause. Returns true if the pause had not timed out, and the catalog did not change during
+   * it.
+   */
   release(session: Session): boolean {
     const hold = this.#pauses.get(session)
     if (!hold) return false
@@ -66,7 +72,7 @@ export class Backups {
     return hold.catalogVersion === cluster?.map.catalog.version
   }
 
-  /** Ends the holds whose time is over, also if the clock was set back. */
+  /** Ends the pauses that have timed out, also if the clock was set back. */
   tick(): void {
     for (const [session, {since, ms}] of this.#pauses)
       if (Math.abs(this.#engine.now - since) >= ms) this.release(session)

@@ -20,13 +20,13 @@ const QUEUED = 1
 const COPYING = 2
 const CURRENT = 3
 
-/** Records of snapshots for one read: clients wait about 2 ms for it. */
+/** How many snapshot records one read of the backup may produce. That delays clients by about 2 ms. */
 const READ_BUDGET = 2_000
 const READ_BYTES = 4 * 1024 * 1024
 const PIECE_BYTES = 256 * 1024
 /**
- * A backup that has left so much unread is too slow for the changes. It loses all its buckets, and the node gets its
- * memory back.
+ * A backup with this many unread bytes cannot keep up with the changes. All its buckets are dropped, which frees the
+ * memory.
  */
 const UNREAD_BYTES_MAX = 128 * 1024 * 1024
 
@@ -38,11 +38,11 @@ export interface FeedSource {
 export interface FeedPage {
   /** Whole records, back to back. */
   readonly records: readonly Buffer[]
-  /** None of their records follow. */
+  /** The buckets that were dropped. No further records follow for them. */
   readonly dropped: readonly number[]
-  /** Buckets whose snapshots are not finished. */
+  /** The number of buckets whose snapshots are not finished. */
   readonly left: number
-  /** With this page the backup has its buckets as they are now. */
+  /** True if this page brings all of the backup's buckets up to date. */
   readonly isCurrent: boolean
 }
 
@@ -50,7 +50,7 @@ export class Feed {
   readonly #data: FeedSource
   readonly #sets: ReplicaSets
   readonly #state = new Uint8Array(BUCKET_COUNT)
-  /** Of each bucket that has begun, the position to which the records lead. */
+  /** For each bucket whose snapshot has begun, the epoch and seq that the feed has reached. */
   readonly #epoch = new Uint32Array(BUCKET_COUNT)
   readonly #seq = new Float64Array(BUCKET_COUNT)
   readonly #queue = new Set<number>()
@@ -68,7 +68,7 @@ export class Feed {
     this.#sets = sets
   }
 
-  /** Takes those of the buckets that this node serves, and returns them. */
+  /** Queues the given buckets that this node serves, and returns them. */
   follow(buckets: readonly number[]): number[] {
     const dropped = new Set(this.#dropped)
     const isFree = (bucket: number): boolean => this.#state[bucket] === NONE && !dropped.has(bucket)
@@ -80,7 +80,7 @@ export class Feed {
     return taken
   }
 
-  /** The frames that this node's changes make, as they go to replicas. */
+  /** Receives the frames of this node's changes, the same ones that go to replicas. */
   readonly tap = (frames: Buffer): void => {
     if (this.#unreadBytes > UNREAD_BYTES_MAX) return this.#dropAll()
     walkSealed(frames, this.#cursor, this.#takeChange)
@@ -130,7 +130,7 @@ export class Feed {
     return this.#isCurrent
   }
 
-  /** Of its buckets. */
+  /** The number of keys in the feed's buckets. */
   get keys(): number {
     const {keyspace} = this.#data.effects
     return this.#state.reduce((sum, state, bucket) => sum + (state === NONE ? 0 : keyspace.visibleCount(bucket)), 0)
@@ -144,7 +144,10 @@ export class Feed {
     return this.#left + this.#unreadBytes + this.#dropped.length === 0
   }
 
-  /** Takes this turn's changes, and drops the buckets that cannot go on. */
+  /**
+   * Takes in this turn's changes, and drops the buckets that missed a change, changed their epoch or are no longer
+   * served.
+   */
   #catchUp(): void {
     this.#sets.flush()
     const {effects, roles} = this.#data
@@ -168,7 +171,10 @@ export class Feed {
     if (this.#writer.pendingBytes > 0) walkSealed(this.#writer.frame(), this.#cursor, this.#take)
   }
 
-  /** Null: there is no bucket that can begin now. One in a long change cannot, since that may have no records. */
+  /**
+   * Starts the next snapshot, or returns null if no bucket can start now. A bucket in a long change must wait, because
+   * that change may have no records.
+   */
   #beginNext(): BucketSnapshot | null {
     const {effects} = this.#data
     for (const bucket of this.#queue) {

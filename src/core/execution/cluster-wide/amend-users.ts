@@ -1,6 +1,6 @@
 /**
- * A change of users that no client waits for. It is in force on this node at once, and the node proposes it until its
- * cluster has agreed.
+ * Makes a change of users that no client waits for. The change takes effect on this node at once, and the node proposes
+ * it until the cluster has agreed.
  */
 import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {levelNeeded} from '../../cluster/map/entry.ts'

@@ -6,9 +6,9 @@
 import {askPeers, mayWait, procedure} from './whole-cluster.ts'
 import type {CommandPort, Context} from '../context.ts'
 
-/** Covers the time between two ticks, and a slow network. */
+/** How long before BUSY the warning is sent. This covers the time between two ticks, and a slow network. */
 const EARLY_MS = 500
-/** A warning is repeated with each tick, and counts for this long. */
+/** How long a warning stays valid. The master repeats it at each tick. */
 const WARNED_MS = 1_000
 const LEVEL_BUSY_PING = 8
 
@@ -30,11 +30,13 @@ export function warnOfBusyScripts({scripting, calls, cluster, now}: CommandPort)
   calls.call(peers, WARN, null)
 }
 
-/** For a PING on the standalone port. False: nothing was written, and the reply is PONG. */
+/**
+ * Handles a PING on the standalone port while its database may be busy. If it returns false, the caller replies PONG.
+ */
 export function answersBusy(c: Context): boolean {
   const {engine} = c
   const {bucket, isSpread} = c.database!
-  // A script holds up only one of its buckets.
+  // A script blocks only one bucket of the spread database, so PING is never BUSY there.
   if (isSpread || !mayWait(c)) return false
   const refusal = refusalOf(engine, bucket)
   if (refusal !== null) c.fail(refusal)

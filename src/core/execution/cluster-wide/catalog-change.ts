@@ -15,12 +15,15 @@ import type {Wait, Answer} from '../waiting/waits.ts'
 /** How long SCRIPT LOAD and related commands wait for the cluster. */
 const CATALOG_CHANGE_MS_MAX = 5_000
 
-/** The entry that brings the change about in this catalog; null: it is done. Throws a Refusal. */
+/**
+ * Returns the entry that makes the change in this catalog, or null if the catalog already has the change. May throw a
+ * Refusal.
+ */
 type Plan = (catalog: Catalog) => CatalogEntry | null
 
 const ERR_NOT_AGREED = 'CLUSTERDOWN The cluster has not agreed on it in time, but still may: see kv cluster status'
 
-/** Throws a Refusal. */
+/** Makes the planned change, and replies to the client. May throw a Refusal. */
 export function changeCatalog(c: Context, plan: Plan, answer = OK): void {
   const {cluster, scripting, waits} = c.engine
   const entry = plan(scripting.catalog)
@@ -59,7 +62,7 @@ function hasSpread({session}: Context, cluster: Cluster): boolean {
   return session.inTransaction || cluster.catalogDuty.isEverywhere(cluster.appliedIndex)
 }
 
-/** Names a change among those of all nodes. */
+/** Returns a token that identifies a change uniquely across all nodes. */
 export function newToken({engine}: Context): string {
   return engine.nodeId.slice(0, 8) + (engine.chance() * 2 ** 32).toString(16)
 }
@@ -70,12 +73,12 @@ export class CatalogChange implements Wait {
   readonly #answer: Answer
   readonly #by: string
   readonly #until: number
-  /** When it was proposed last, and after how many changes that would make a proposal void. */
+  /** The time of the last proposal, and the catalog's change count then. A further change invalidates that proposal. */
   #proposed = {at: Number.NEGATIVE_INFINITY, after: -1}
-  /** An index of the agreed log at which it was done; 0: it is not. */
+  /** A Raft index at which the catalog had the change, or 0 while it does not. */
   #index = 0
 
-  /** `by`: the client, for the cluster's history. */
+  /** `by` names the client in the cluster's history. */
   constructor(cluster: Cluster, plan: Plan, answer: Answer, by: string) {
     this.#cluster = cluster
     this.#plan = plan

@@ -14,10 +14,7 @@ import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Catalog, CatalogEntry} from '../../cluster/map/catalog.ts'
 import type {Context, CommandPort} from '../context.ts'
 
-/**
- * The users that there shall be instead of these. It is asked again if another change came first. A string: why that
- * cannot be.
- */
+/** Returns the new list of users, or an error text. It is called again if another change is applied first. */
 type Edit = (users: readonly StoredUser[]) => readonly StoredUser[] | string
 
 export function changeUsers(c: Context, edit: Edit, answer?: (out: ReplyWriter) => void): void {
@@ -53,7 +50,7 @@ export function usersEntry({users, version}: Catalog, wanted: readonly StoredUse
   return {type: 'users', version, token, removed, added: wanted.filter((user) => !before.has(user))}
 }
 
-/** Applies rules to one user, which is made if it is missing. */
+/** Returns an edit that applies rules to one user, and creates the user if it is missing. */
 export function editOf({users, table}: CommandPort, name: string, words: readonly string[]): Edit {
   return (all) => {
     const before = all.find((user) => user.name === name) ?? (name === DEFAULT_USER ? STORED_DEFAULT : undefined)

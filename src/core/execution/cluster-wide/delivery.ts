@@ -28,7 +28,10 @@ function isListening({cluster}: ClusterPort, {index}: Member): boolean {
   return link !== null && cluster!.relay.roster.isListening(link)
 }
 
-/** `publisher`: the index of a member, perhaps of this node. `done` is called later. */
+/**
+ * Calls `done` later, when a node's messages so far are delivered. `publisher` is that node's member index, and may be
+ * this node's.
+ */
 export function awaitDelivery(engine: ClusterPort, publisher: number, done: () => void): void {
   const {cluster, calls} = engine
   if (publisher === cluster?.selfIndex) return deliverOwn(engine, done)

@@ -27,7 +27,7 @@ function mayListen(user: User, {subscriptions}: Session): boolean {
   return subscriptions?.names.every((names, kind) => [...names].every((name) => has(name, kind))) ?? true
 }
 
-/** Who has made the change is answered first. */
+/** Closes the session. If it made the change itself, it gets its reply first. */
 function close(engine: CommandPort, session: Session): void {
   const isAuthor = engine.waits.of(session) instanceof CatalogChange
   session.closesAfterReply = true

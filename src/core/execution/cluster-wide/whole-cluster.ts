@@ -14,7 +14,7 @@ import type {Answer} from '../waiting/waits.ts'
 /** A procedure that other nodes may call. procedures.ts lists them all. */
 export type NodeProcedure<Argument, Result> = Procedure<Context, Argument, Result>
 
-/** One that answers at once. */
+/** Defines a procedure that returns its result synchronously. */
 export function procedure<Argument, Result>(
   name: string,
   run: (c: Context, argument: Argument) => Result,
@@ -22,7 +22,7 @@ export function procedure<Argument, Result>(
   return {name, run: (c, argument, answer) => answer(run(c, argument))}
 }
 
-/** For work that no client of this node has asked for. It has no request and takes no reply. */
+/** Creates a context for work that no client of this node asked for. The context has no request and no reply writer. */
 export function nodeContext(engine: CommandPort): Context {
   const c = new Context(engine, engine.effects)
   c.now = engine.now
@@ -43,7 +43,8 @@ export function mayWait({session}: Context): boolean {
 
 /**
  * Calls these peers, and then answers the client with `reply`. If the command cannot wait, the peers are still called,
- * but `reply` runs at once without their results. It must not use the context, which serves other commands by then.
+ * but `reply` runs at once without their results. `reply` must not use the context, which serves other commands by
+ * then.
  */
 export function askPeers<Argument, Result>(
   c: Context,

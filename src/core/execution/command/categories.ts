@@ -8,14 +8,14 @@ export const CATEGORIES = [
   ...['json', 'bloom', 'search'],
 ]
 
-/** Other groups are named as their category, or have none. */
+/** The groups whose category has another name. Any other group has the category of the same name, or none. */
 const OF_GROUP: Partial<Record<CommandGroup, string>> = {
   'sorted-set': 'sortedset',
   generic: 'keyspace',
   transactions: 'transaction',
 }
 
-/** Instead of that of their group; a name stands for its subcommands, too. */
+/** Commands whose categories replace that of their group. An entry also covers the command's subcommands. */
 const OWN: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries({
     connection: 'asking readonly readwrite wait waitaof command',
@@ -31,7 +31,7 @@ const OWN: ReadonlyMap<string, readonly string[]> = new Map(
 
 export function categoriesOf({spec, fullName}: Command): readonly string[] {
   const {flags, group, subcommands} = spec
-  // A name that only stands before subcommands takes all of them along into its categories.
+  // A container command gets no group category, because that category would then include all its subcommands.
   const ofGroup = subcommands || fullName === 'pubsub|help' ? [] : [OF_GROUP[group] ?? group]
   const all = [
     ...(OWN.get(fullName.replace(/\|.*/, '')) ?? ofGroup),

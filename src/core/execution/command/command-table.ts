@@ -15,8 +15,8 @@ export class CommandTable {
   readonly #names: (Uint8Array | null)[]
   readonly #mask: number
   /**
-   * The command that was found last and its name as it was spelled, if that fits two words: most requests are like the
-   * one before.
+   * Caches the last command found, and its name as spelled if that fits in 8 bytes. Most requests use the same command
+   * as the one before.
    */
   #last: Command | null = null
   #lastLow = 0
@@ -35,7 +35,7 @@ export class CommandTable {
     for (const [id, command] of this.all.entries()) command.id = id
   }
 
-  /** Subcommands included. */
+  /** All commands and subcommands. */
   get all(): readonly Command[] {
     return (this.#all ??= [...this.byName.values()].flatMap(({family}) => family))
   }
@@ -47,7 +47,7 @@ export class CommandTable {
     const length = request.len[0]!
     const view = knownView(bytes)
     if (view === null || length > 8 || from + 8 > bytes.length) return this.#search(bytes, from, length)
-    // A name of fewer than four bytes is taken with what follows it, which on the wire is always the same.
+    // For a name shorter than four bytes this also reads the bytes after it, which are always the same on the wire.
     const low = view.getInt32(from, true)
     const high = length > 4 ? view.getInt32(from + length - 4, true) : 0
     if (low !== this.#lastLow || high !== this.#lastHigh || length !== this.#lastLength) {

@@ -1,7 +1,7 @@
 /**
- * Commands are data. A `CommandSpec` says how a command is called, which arguments are keys, what it does to them, how
- * it is documented, and which function executes it. `COMMAND`, `COMMAND DOCS`, `COMMAND GETKEYS`, routing, arity checks
- * and the REPL's hints all read the same table.
+ * Commands are data. A `CommandSpec` defines how a command is called, which arguments are keys, what it does to them,
+ * how it is documented, and which function executes it. `COMMAND`, `COMMAND DOCS`, `COMMAND GETKEYS`, routing, arity
+ * checks and the REPL's hints all read the same table.
  */
 import {LEVEL_FIRST} from '../../../base/feature-level.ts'
 import {parseSafeInteger} from '../../../base/numbers.ts'
@@ -72,9 +72,9 @@ export interface ArgumentSpec {
 export interface DestinationSpec {
   /** Argument at which the options begin. */
   readonly from: number
-  /** The options that name it. */
+  /** The options that are followed by the destination key. */
   readonly words: readonly string[]
-  /** How many arguments follow other options: those may look like one of the words. */
+  /** The number of operands of each other option. They are skipped, because an operand may look like one of `words`. */
   readonly operands?: ReadonlyMap<string, number>
 }
 
@@ -84,47 +84,54 @@ export interface KeySpec {
   readonly last: number
   readonly step: number
   /**
-   * Argument that says how many keys there are from `first` on; `last` is the first then. If `first` stands before it,
-   * that is one more key.
+   * The index of the argument that holds the number of keys. The keys begin at `first`, and `last` equals `first`. If
+   * `first` comes before the count, it is one extra key, and the counted keys follow the count.
    */
   readonly countAt?: number
   /**
-   * The keys stand behind this word, which is looked for from argument `first` on, and make up half of what follows it.
+   * A keyword that precedes the keys, such as STREAMS in XREAD. The keys are the first half of the arguments after it.
    */
   readonly after?: string
-  /** The word is an option from this argument on, and all behind it are keys. Without it the only key is at `first`. */
+  /**
+   * If set, `after` is an optional keyword from this argument on, and all arguments after it are keys. Without the
+   * keyword, the only key is at `first`.
+   */
   readonly listFrom?: number
-  /** How many arguments follow the options before it: those may look like the word. */
+  /**
+   * The number of operands of each option before `after`. They are skipped, because an operand may look like that
+   * keyword.
+   */
   readonly operands?: ReadonlyMap<string, number>
   readonly destination?: DestinationSpec
   readonly flags: readonly KeyFlag[]
-  /** Where keys differ: the flags of each, or of the first ones. */
+  /** Flags for each key by position, if the keys differ. Keys beyond the end of this list use `flags`. */
   readonly flagsOfEach?: readonly (readonly KeyFlag[])[]
-  /** Flags that depend on the arguments behind the name (upper case), for `variable_flags`. */
+  /** For `variable_flags`: computes the flags from the upper-cased arguments after the command's name. */
   readonly flagsFor?: (words: readonly string[]) => readonly KeyFlag[]
 }
 
 /**
- * Executes a command. Its context is not named here: it knows the session, which knows the commands that it has queued.
+ * Executes a command. The type `Context` is not named here, to avoid an import cycle: it imports the session, which
+ * imports commands for its queue.
  */
 export type Run = (context: never) => void
 
 export interface CommandSpec {
   /** Lower case. */
   readonly name: string
-  /** Arguments with the name; negative: at least so many. */
+  /** The number of arguments, including the name. A negative arity -n means at least n. */
   readonly arity: number
   readonly flags: readonly CommandFlag[]
   readonly keys?: KeySpec
   /** An argument that clients route by as by a key. Only COMMAND INFO uses it: the handler redirects by itself. */
   readonly routedBy?: KeySpec
-  /** It may use keys of its bucket that it does not name: it waits for every job there. */
+  /** The command may use keys of its bucket that it does not name, so it waits for every job in that bucket. */
   readonly formsKeys?: boolean
   readonly group: CommandGroup
   readonly since: string
   /**
-   * Feature level that the cluster must have: below it other nodes know no records of what the command writes. Default:
-   * the first.
+   * The feature level that the cluster must have, because older nodes cannot read the command's records. The default is
+   * the first level.
    */
   readonly level?: number
   readonly summary: string
@@ -132,7 +139,7 @@ export interface CommandSpec {
   readonly tips?: readonly string[]
   readonly args?: readonly ArgumentSpec[]
   readonly subcommands?: readonly CommandSpec[]
-  /** A `Handler`; missing only where there are subcommands and none means nothing. */
+  /** A `Handler`. Missing only for a command that requires a subcommand. */
   readonly run?: Run
 }
 
@@ -145,17 +152,17 @@ export const IS_TRANSACTION_CONTROL = 16
 export const IS_SKIP_MONITOR = 32
 export const IS_READ_ONLY = 64
 export const IS_ADMIN = 128
-/** What a session of RESP2 may say while it is subscribed: its replies cannot be taken for messages. */
+/** Allowed in a subscribed RESP2 session, because its replies cannot be mistaken for messages. */
 export const IS_FOR_SUBSCRIBERS = 256
 export const IS_NO_SCRIPT = 512
-/** EVAL and its kin. */
+/** EVAL and related commands. */
 export const RUNS_SCRIPT = 1024
-/** It changes no key, but reaches other nodes: a message. */
+/** The command changes no key, but sends a message to other nodes: PUBLISH and SPUBLISH. */
 export const MAY_REPLICATE = 2048
-/** On the standalone port it runs on the master of the selected database. */
+/** On the standalone port the command runs on the master of the selected database. */
 export const USES_DATABASE = 4096
 export const IS_BLOCKING = 8192
-/** It may change other databases than the selected one. */
+/** The command may change databases other than the selected one. */
 export const CROSSES_DATABASES = 16_384
 export const IS_SEARCH = 32_768
 
@@ -166,7 +173,7 @@ const FOR_SUBSCRIBERS = new Set([
   ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe'],
   ...['ping', 'quit', 'reset', 'goodbye', 'kvbatch|replay'],
 ])
-/** They use a database, and declare no keys. */
+/** Commands that use a database but declare no keys. */
 const OF_WHOLE_DATABASE = new Set([
   'keys',
   'scan',
@@ -191,39 +198,42 @@ export interface ForwardedCounts {
   usec: number
 }
 
-/** A spec made ready for execution: one shape for all commands, numbers instead of words. */
+/**
+ * A spec compiled for execution. All commands have the same object shape, and their flags are bits instead of strings.
+ */
 export class Command {
   readonly spec: CommandSpec
-  /** `config|set` for a subcommand. */
+  /** The name including the parent command's, such as `config|set` for a subcommand. */
   readonly fullName: string
   readonly arity: number
   readonly bits: number
   readonly firstKey: number
-  /** Negative: it depends on the request. */
+  /** The index of the last key. Negative if it depends on the request. */
   readonly lastKey: number
   readonly keyStep: number
-  /** Argument that says how many keys there are; 0: none does. */
+  /** The index of the argument that holds the number of keys, or 0 if there is none. */
   readonly countAt: number
-  /** The word before the keys; empty: they stand in a fixed place. */
+  /** The keyword that precedes the keys. Empty if the keys have fixed positions. */
   readonly after: string
   readonly destination: DestinationSpec | null
   readonly level: number
   readonly run: Run | null
   readonly subcommands: ReadonlyMap<string, Command> | null
-  /** Its place among all commands and subcommands of its table. */
+  /** The command's index among all commands and subcommands of its table. */
   id = -1
-  /** No client may use it (acl/restrictions.ts). */
+  /** True if no client may use the command (acl/restrictions.ts). */
   isDisabled = false
   /** For INFO commandstats. */
   calls = 0
   rejectedCalls = 0
   failedCalls = 0
   /**
-   * Time of the chunks in which it was the last command, us, and samples of what one call takes; null: there are none.
+   * `usec` is the total time of the input chunks that ended with this command, in microseconds. `latency` has samples
+   * of single calls, and is null before the first.
    */
   usec = 0
   latency: LatencyHistogram | null = null
-  /** The part of these counts that other nodes have forwarded, by their slots in the cluster map. */
+  /** The share of these counts that other nodes have forwarded, keyed by their member index. */
   forwarded: Map<number, ForwardedCounts> | null = null
 
   constructor(spec: CommandSpec, parent?: CommandSpec) {
@@ -244,7 +254,7 @@ export class Command {
       : null
   }
 
-  /** Where the first key stands among the arguments; 0: there is none. */
+  /** The argument index of the first key, or 0 if there is no key. */
   firstKeyOf(request: Request): number {
     if ((this.bits & RUNS_SCRIPT) !== 0 && this.lastKeyOf(request) === 0) return 0
     return this.after === '' ? this.firstKey : this.#behindWord(request)
@@ -261,7 +271,7 @@ export class Command {
     return listFrom === undefined ? 0 : this.firstKey
   }
 
-  /** Where the last key stands; 0: their count cannot be, and the command refuses it. */
+  /** The argument index of the last key. 0 if the request's key count is zero or invalid. */
   lastKeyOf(request: Request): number {
     const {argc, buf, off, len} = request
     if (this.destination !== null) return destinationOf(request, this.destination) || this.firstKey
@@ -277,14 +287,14 @@ export class Command {
     return count > 0 && last < argc ? last : 0
   }
 
-  /** Where the key after that at `i` stands; `last`: what `lastKeyOf` said. */
+  /** The argument index of the key after the one at `i`. `last` is the result of `lastKeyOf`. */
   nextKey(i: number, last: number): number {
     if (this.destination !== null && i < last) return last
     const next = i + this.keyStep
     return next === this.countAt ? next + 1 : next
   }
 
-  /** The command and its subcommands: each has figures of its own. */
+  /** The command and its subcommands, each of which has its own statistics. */
   get family(): readonly Command[] {
     return [this, ...(this.subcommands?.values() ?? [])]
   }
@@ -294,7 +304,7 @@ export class Command {
   }
 }
 
-/** Where the destination stands; 0: there is none. */
+/** The argument index of the destination key, or 0 if there is none. */
 function destinationOf({argc, buf, off, len}: Request, {from, words, operands}: DestinationSpec): number {
   let found = 0
   for (let i = from; i + 1 < argc; i++) {
@@ -311,7 +321,8 @@ export function mayWrite({bits}: Command): boolean {
 }
 
 /**
- * Of its cluster a node knows nothing before its data is read: it must not call itself one of its own to whoever asks.
+ * True if the command is answered while the node loads. CLUSTER commands are not: the node does not know its cluster
+ * yet, and must not present itself as a cluster of one.
  */
 export function answersWhileLoading({spec, fullName}: Command): boolean {
   return spec.flags.includes('loading') && !fullName.startsWith('cluster')
@@ -319,7 +330,8 @@ export function answersWhileLoading({spec, fullName}: Command): boolean {
 
 function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined, fullName: string): number {
   const has = (flag: CommandFlag): boolean => spec.flags.includes(flag)
-  // In a script a command that may block does not; what writes every bucket could not be taken back.
+  // Scripts may call blocking commands, which then do not block.
+  // They may not write to all buckets, because that could not be undone.
   const isNoScript =
     (has('noscript') && !has('blocking')) || has('admin') || has('no_multi') || (has('write') && !spec.keys)
   return (

@@ -1,4 +1,4 @@
-/** What a request does to each of its keys, as the flags of Redis' key specifications. */
+/** Describes how a request uses each of its keys, with the flags of Redis' key specifications. */
 import type {KeyFlag, KeySpec} from './command.ts'
 import type {Request} from '../../../resp/request.ts'
 
@@ -7,7 +7,7 @@ export const DESTINATION_FLAGS: readonly KeyFlag[] = ['OW', 'update']
 /** No option has a longer name. */
 const WORD_BYTES_MAX = 16
 
-/** Of the request's key number `n`. */
+/** The flags of the request's `n`-th key, counted from 0. */
 export function flagsOfKey(spec: KeySpec, {argc, buf, off, len}: Request, n: number): readonly KeyFlag[] {
   if (spec.destination && n > 0) return DESTINATION_FLAGS
   if (!spec.flagsFor) return spec.flagsOfEach?.[n] ?? spec.flags

@@ -1,15 +1,15 @@
 /** The sampled times of one command, for LATENCY HISTOGRAM and INFO latencystats (see stats/latency.ts). */
 
-/** Each doubling of the time has so many steps: a percentile is right to a fifth. */
+/** Each doubling of the time is divided into this many steps, so a percentile is accurate to a fifth. */
 const STEPS = 4
 const STEP_BITS = 2
-/** 2^30 us = 18 minutes; what took longer counts there. */
+/** The range ends at 2^30 us = 18 minutes. Longer times are counted in the last doubling. */
 const DOUBLINGS = 31
-/** Times above 2^24 us = 17 s are not told apart where steps are listed. */
+/** `merge` has no separate rows for times above 2^24 us = 17 s. */
 const MERGED_DOUBLINGS = 24
 const CELLS = DOUBLINGS * STEPS
 
-/** Counts by logarithmic steps; 1 KB. Times in whole microseconds, from 1. */
+/** A histogram of 1 KB with logarithmic steps. Times are whole microseconds, at least 1. */
 export class LatencyHistogram {
   readonly #cells = new Float64Array(CELLS)
   count = 0
@@ -36,8 +36,8 @@ export class LatencyHistogram {
   }
 
   /**
-   * Counts the samples of all these histograms that took no longer than 1, 3, 7 ... us and, at last, at all; every
-   * step, so that the bounds are the same each time.
+   * Merges histograms into cumulative counts for the bounds 1, 3, 7 ... us and infinity. Empty steps are included, so
+   * that the bounds are the same each time.
    */
   static merge(histograms: readonly LatencyHistogram[]): [us: number, count: number][] {
     const rows: [number, number][] = []
@@ -49,7 +49,7 @@ export class LatencyHistogram {
     return [...rows, [Infinity, seen]]
   }
 
-  /** How many took no longer than 1, 3, 7, 15 ... us; only those steps in which there are some. */
+  /** Cumulative counts for the bounds 1, 3, 7, 15 ... us. Steps without samples are left out. */
   cumulative(): [us: number, count: number][] {
     const rows: [number, number][] = []
     let seen = 0

@@ -1,6 +1,6 @@
 /**
- * The commands and features of Redis and Valkey that kv lacks. The error says so, so that users do not look for a
- * mistake of their own.
+ * The commands and features of Redis and Valkey that kv lacks. The error names the missing feature, so that users do
+ * not look for a mistake of their own.
  */
 
 const BY_REASON: readonly (readonly [lacks: string, names: string])[] = [
@@ -27,12 +27,12 @@ const LACKS: ReadonlyMap<string, string> = new Map(
   BY_REASON.flatMap(([lacks, names]) => names.split(' ').map((name) => [name, lacks] as const)),
 )
 
-/** What kv lacks, for a name in lower case; undefined if Redis has no such command either. */
+/** The missing feature behind a lower-case command name. Undefined if Redis has no such command either. */
 export function lackFor(name: string): string | undefined {
   return LACKS.get(name)
 }
 
-/** The same for subcommands: of these commands only a few are here. */
+/** The missing feature behind an unknown subcommand, for a command of which kv has only a few subcommands. */
 export function lackOf(command: string): string | undefined {
   return command === 'module' ? 'loadable modules' : undefined
 }
@@ -41,8 +41,8 @@ const SUBCOMMANDS =
   /^(debug\|[^|]+|module\|(load|loadex|unload)|cluster\|((add|del)slots(range)?|bumpepoch|flushslots|replicate|reset|saveconfig|set-config-epoch|setslot))$/
 
 /**
- * True for `name` or `name|subcommand` that Redis has and kv lacks: rules for users that were written for Redis name
- * them.
+ * True for a `name` or `name|subcommand` that Redis has and kv lacks. ACL rules that were written for Redis may name
+ * these.
  */
 export function isMissing(fullName: string): boolean {
   return LACKS.has(fullName) || SUBCOMMANDS.test(fullName)

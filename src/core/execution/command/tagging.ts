@@ -1,6 +1,6 @@
 /**
- * Puts a database's prefix before the keys of a request, and takes it away again. It is written over the `\r\n$3\r\n`
- * that was read before each key, so nothing is copied. Hot path: `npm run bench -- standalone`.
+ * Puts a database's prefix before the keys of a request, and removes it again. The prefix overwrites the `\r\n$3\r\n`
+ * before each key in the read buffer, so nothing is copied. Hot path: `npm run bench -- standalone`.
  */
 import {prefixLength} from '../../../base/database-tag.ts'
 import {copyRequest} from '../../../resp/request.ts'
@@ -39,14 +39,14 @@ export function untagKeys(command: Command, request: Request): void {
   request.isTagged = false
 }
 
-/** A copy of a request that waits, as its client sent it. */
+/** Returns a copy of a waiting request without the prefixes, as its client sent it. */
 export function untagged({command, request}: {readonly command: Command; readonly request: Request}): Request {
   const copy = copyRequest(request)
   untagKeys(command, copy)
   return copy
 }
 
-/** An inline request has no room before its arguments: it gets other bytes. */
+/** Copies the arguments to a new buffer with `room` bytes before each. An inline request has no such room. */
 function spread(request: Request, room: number): void {
   const {buf, off, len, argc} = request
   let size = 0

@@ -5,10 +5,10 @@
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import type {Databases} from './databases.ts'
 
-/** Shorter than a sender's patience, so that the client learns the reason. */
+/** Shorter than a sender's timeout (DATABASE_PATIENCE_MS), so that the client gets an error with the real reason. */
 const WAIT_MS = DATABASE_PATIENCE_MS - 1_000
 
-/** What becomes of a request for the database with this tag. `now`: Unix ms. */
+/** Decides whether a request for the database with this tag runs, waits or is refused. `now` is in Unix ms. */
 export function conversionVerdict(
   {convertingTag, spread, closedAt}: Databases,
   tag: number,

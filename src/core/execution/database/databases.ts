@@ -9,7 +9,7 @@ import {NO_NODE} from '../../cluster/map/layout.ts'
 import type {OnUnknownOutcome} from '../../../protocol/kvbatch.ts'
 import type {Forwarding} from './forwarding.ts'
 
-/** From this feature level on all nodes take forwarded sessions. */
+/** From this feature level on, all nodes accept forwarded sessions. */
 export const LEVEL_DATABASES = 5
 
 export const ERR_NO_CLUSTER = 'ERR This instance has cluster support disabled'
@@ -19,12 +19,12 @@ export const ERR_NO_SUCH_DATABASE = 'ERR DB index is out of range'
 export class Database {
   readonly tag: number
   readonly prefix: Buffer
-  /** Negative if it is spread. */
+  /** Negative for the spread database, which has no single bucket. */
   readonly bucket: number
   readonly isSpread: boolean
-  /** A client has sent this node a command for it that may wait for a key. */
+  /** True once a client has sent this node a blocking command, such as BLPOP, for this database. */
   hasQueue = false
-  /** Requests that were served here lately, by `Session.entryIndex`. */
+  /** Counts of the requests served here recently, indexed by entry node (`Session.entryIndex`). */
   readonly requests = new Uint32Array(NO_NODE + 1)
 
   constructor(tag: number) {
@@ -36,29 +36,35 @@ export class Database {
 }
 
 export class Databases {
-  /** When another node last said that a script is about to make it answer BUSY (busy-ping.ts), Unix ms. */
+  /** When another node last warned that a script is about to make it answer BUSY (busy-ping.ts), in Unix ms. */
   busyWarnedAt = 0
-  /** As `--databases` has it. */
+  /** The value of `--databases`. */
   configuredCount = DATABASES_DEFAULT
-  /** What a client gets when nobody can tell whether its write has run. */
+  /** Whether a client gets an error or is disconnected when it is unknown whether its write has run. */
   onUnknownOutcome: OnUnknownOutcome = 'error'
-  /** What the spread database does with a transaction over several buckets. */
+  /** Whether the spread database refuses or splits a transaction over several buckets. */
   spreadTransactions: 'refuse' | 'split' = 'refuse'
-  /** Null: there are no other nodes to reach. */
+  /** Null if there are no other nodes to forward to. */
   forwarding: Forwarding | null = null
-  /** As the catalog has them. */
+  /** The tag of each database index, from the catalog. */
   tags: readonly number[] = []
   spread: Spread | null = null
-  /** Of the database that is on its way to being spread, and when it last stopped taking a kind of request, Unix ms. */
+  /**
+   * The tag of the database that is being converted to the spread one. `closedAt` is when it last closed to writes or
+   * to reads, in Unix ms.
+   */
   convertingTag = NO_TAG
   closedAt = 0
   /** A conversion has begun, and has not deleted the keys under their old names yet. */
   hasOldKeys = false
-  /** The tag that the spread database had. */
+  /** The tag that the spread database had before its conversion. */
   #retiredTag = NO_TAG
   readonly #byTag = new Array<Database | null>(DATABASES_MAX + 1).fill(null)
 
-  /** How many this node's clients may select. The tag of a further one may begin a name in the spread database. */
+  /**
+   * The number of databases that this node's clients may select. With a spread database it is capped, because a key
+   * name there may begin with a higher tag.
+   */
   get count(): number {
     return this.spread === null ? this.configuredCount : Math.min(this.configuredCount, this.spread.databases)
   }
@@ -73,7 +79,7 @@ export class Databases {
     this.convertingTag = spread !== null && this.#retiredTag === NO_TAG ? spread.tag : NO_TAG
   }
 
-  /** All that may be selected. */
+  /** The indexes of all databases that clients may select. */
   get indexes(): number[] {
     return Array.from({length: this.count}, (_, index) => index)
   }
@@ -82,7 +88,7 @@ export class Databases {
     return databaseOfTag({databaseTags: this.tags, spread: this.spread}, tag)
   }
 
-  /** The one that `SELECT index` selects now. */
+  /** The database that `SELECT index` selects now. */
   of(index: number): Database {
     const tag = index < this.tags.length ? this.tags[index]! : index
     return this.withTag(tag === this.#retiredTag ? SPREAD_TAG : tag)

@@ -1,6 +1,6 @@
 /**
- * What a node knows of a migration (protocol/migration.ts): the agreed part, which says what it does with its buckets,
- * and what `kv migrate` has told it directly.
+ * A node's state of a migration (protocol/migration.ts): the part in the catalog, which determines how the node treats
+ * its buckets, and the reports that `kv migrate` has sent it directly.
  *
  * A followed bucket serves no client, expires nothing and evicts nothing. If the source is a single server, the
  * standalone port passes its commands on to that (node/passing/). A restore (core/commands/internal/restore/) fences
@@ -23,14 +23,14 @@ import type {Blocking} from '../waiting/blocking.ts'
 
 const ERR_FOLLOWED = 'TRYAGAIN These keys still belong to the old server: see kv migrate status'
 
-/** They name no key, and reach kv through the source's replication stream. */
+/** Commands without keys that also go to the old server. They reach kv through that server's replication stream. */
 const PASSED_WITHOUT_KEYS = /^(s?publish|flushall|ft\.cursor|swapdb|function\|(load|delete|flush|restore))$/
 
 export function isPassedWithoutKeys({fullName}: Command): boolean {
   return PASSED_WITHOUT_KEYS.test(fullName)
 }
 
-/** With the time at which it came, Unix ms. */
+/** A value and the time at which it was received, in Unix ms. */
 export interface Heard<T> {
   readonly value: T
   readonly at: number
@@ -52,17 +52,17 @@ export class Following {
   limit: Heard<ApplyLimit> | null = null
   crossing: Crossing | null = null
   /**
-   * By name, those of the users with limited permissions who have logged in since commands are passed on. Their scripts
-   * run as themselves on the old server.
+   * The passwords, by user name, of restricted users who have logged in while commands go to the old server. With
+   * these, their scripts run there under their own user.
    */
   readonly passwords = new Map<string, Buffer>()
 
-  /** What clients get for a followed bucket. */
+  /** The error that clients get for a followed bucket. */
   get refusal(): string {
     return this.restore ? ERR_RESTORING : ERR_FOLLOWED
   }
 
-  /** The catalog's migration or restore takes effect. */
+  /** Puts the catalog's migration or restore into effect. */
   adopt(node: FollowingNode, {migration, restore, spread}: Catalog): void {
     const {roles, databases, effects} = node
     const before = this.migration

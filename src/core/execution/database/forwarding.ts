@@ -6,24 +6,24 @@ import type {BlockedRequest} from '../waiting/blocking.ts'
 import type {Session} from '../session/session.ts'
 import type {EventLoop} from '../../../tunnel/event-loop.ts'
 
-/** Between nodes only: see jobs-transfer.ts. */
+/** An error that only passes between nodes. See jobs-transfer.ts. */
 export const ERR_IN_USE = 'TRYAGAIN The key is in use'
 
 export interface Forwarding {
   readonly loop: EventLoop
   /** False below feature level 8, and while requests go to the old server of a migration. */
   readonly sendsBatches: boolean
-  /** False below feature level 9, and during a migration too. */
+  /** False below feature level 9, and during a migration. */
   readonly getsNotices: boolean
   /** The index of the spread database, if its requests may take lanes now. */
   readonly laneDatabase: number | null
-  /** This node cannot reach a master that the leader still hears. */
+  /** True if this node cannot reach a master that the Raft leader is still in contact with. */
   readonly missesMaster: boolean
-  /** The session's client is a sender of its own, and may send batches from now on. */
+  /** Lets the session's client, such as the proxy, send its own numbered batches from now on. */
   takeBatches(session: Session): void
-  /** Of the clients whose commands go to the old server of a migration. */
+  /** The state of the clients whose commands go to the old server of a migration. */
   readonly passing: FollowState['passing']
-  /** The cluster has agreed on another phase of a migration, or on another old server. */
+  /** Called when the cluster has agreed on a new phase of a migration, or on another old server. */
   migrationChanged(): void
   /**
    * Holds the requests of standalone clients for a change of master. `announce` is called later, when their replies
@@ -31,8 +31,8 @@ export interface Forwarding {
    */
   pauseClients(announce: () => void): void
   /**
-   * The session's request that was WAITING is not done, and its database is not served here any more. `blocked`: it
-   * waited for a key.
+   * Sends a session's unfinished WAITING request on, because this node no longer serves its database. `blocked` is set
+   * if the request was blocked on a key.
    */
   handBack(session: Session, blocked: BlockedRequest | null): void
   /** True if the session waits for a key on another node. */
@@ -42,22 +42,22 @@ export interface Forwarding {
    * session has no such request.
    */
   unblock(session: Session, isError: boolean): boolean
-  /** A command that was answered later has changed the session: its masters must be told. */
+  /** Updates the session's state on its masters, after a command with a deferred reply has changed the session. */
   changed(session: Session): void
-  /** A forwarded session's client is to forget these keys; null: all. */
+  /** Sends an invalidation of these keys to the client of a forwarded session. Null invalidates all keys. */
   invalidate(session: Session, keys: readonly Buffer[] | null): void
   /**
-   * Has the master of the database, this node too, execute a command as for a client that has selected it. `done` gets
-   * the reply in RESP2, later and while no client is served; it may be `outcome unknown` or CLUSTERDOWN. `bucket`:
-   * whose master that is in the spread database; default: that of the command's key.
+   * Runs a command on the database's master, which may be this node, as if a client of that database had sent it.
+   * `done` gets the RESP2 reply later, while no client is being served. The reply may be `outcome unknown` or
+   * CLUSTERDOWN. In the spread database `bucket` selects the master; the default is the bucket of the command's key.
    */
   ask(database: number, args: readonly (string | Buffer)[], done: (reply: Buffer) => void, bucket?: number): void
   /**
-   * Sends a command that uses no database to the bucket's master, once. Each character is one byte. `done` gets null if
-   * there is no reply, perhaps at once. The result gives the request up.
+   * Sends a command that uses no database to the bucket's master, without retries. Each character is one byte. If there
+   * is no reply, `done` gets null, perhaps at once. Returns a function that cancels the request.
    */
   askMaster(bucket: number, words: readonly string[], done: (reply: Buffer | null) => void): () => void
-  /** As `ask`, for a write that answers OK, and runs once in each of these buckets of the spread database. */
+  /** Like `ask`, for a write that replies OK. The write runs once in each of these buckets of the spread database. */
   writeToEach(
     database: number,
     buckets: readonly number[],

@@ -8,9 +8,9 @@ import {compact} from '../../../json/text/compact.ts'
 import {JsonError} from '../../../json/tokens.ts'
 import type {Request} from '../../../resp/request.ts'
 
-/** The check takes no steps. Past this many bytes of one request, only the masters parse. */
+/** The check does not yield, so it covers at most this many bytes of a request. Only the masters parse the rest. */
 const CHECKED_BYTES_MAX = 4 * 1024 * 1024
-/** A triple costs as much as this many bytes, beside its own. */
+/** The fixed cost of checking one key-path-value triple, counted as bytes. */
 const TRIPLE_BYTES = 200
 
 /** The error for the first bad path or value, or null. */

@@ -30,7 +30,7 @@ export function namesReceipt(command: Command, request: Request, bucket: number)
   return false
 }
 
-/** Of two buckets, each of which may be NO_BUCKET or MANY_BUCKETS. */
+/** Combines two buckets: the same bucket, or MANY_BUCKETS if they differ. NO_BUCKET leaves the other value as it is. */
 export function bothBuckets(one: number, other: number): number {
   return one === NO_BUCKET || one === other ? other : other === NO_BUCKET ? one : MANY_BUCKETS
 }

@@ -11,8 +11,8 @@ import type {Cluster} from '../../cluster/cluster.ts'
 import type {Database, Databases} from './databases.ts'
 
 /**
- * A database goes to the node that has brought this share of its requests, and at least so many, in each of so many
- * rounds.
+ * A database moves to an entry node that has sent at least LOCALITY_SHARE of its requests, and at least
+ * LOCALITY_REQUESTS_MIN, in each of LOCALITY_ROUNDS consecutive rounds.
  */
 const LOCALITY_SHARE = 0.9
 const LOCALITY_REQUESTS_MIN = 100
@@ -24,7 +24,9 @@ type Home = Pick<Cluster, 'map' | 'now' | 'selfIndex' | 'propose'> & BudgetSourc
 export class Locality {
   readonly #databases: Databases
   #roundAt = 0
-  /** For each database the node that it should go to, and in how many rounds in a row that was so. */
+  /**
+   * For each database, the node that it should move to, and for how many consecutive rounds that node has qualified.
+   */
   readonly #pulls = new Map<Database, {readonly index: number; readonly rounds: number}>()
 
   constructor(databases: Databases) {
@@ -50,7 +52,7 @@ export class Locality {
   }
 }
 
-/** NO_NODE: there is none, or it is this node. */
+/** The entry node that sent nearly all of the database's requests. NO_NODE if there is none, or if it is this node. */
 function mainEntry({requests}: Database): number {
   const most = Math.max(...requests)
   const all = requests.reduce((sum, count) => sum + count, 0)

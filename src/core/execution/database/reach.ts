@@ -10,12 +10,15 @@ import type {Database, Databases} from './databases.ts'
 export const NOT_ALL_HERE =
   'must use the keys of one database while other nodes hold its databases: send MOVE, COPY ... DB, SWAPDB and FLUSHALL by themselves'
 
-/** False also while the bucket is parked: its requests wait here. */
+/**
+ * True if requests for the bucket must be forwarded. False while the bucket is parked, because its requests then wait
+ * here.
+ */
 export function isElsewhere({role, isCutOff, isPassing}: Roles, bucket: number): boolean {
   return isCutOff || isPassing || role[bucket] === ROLE_FOREIGN || role[bucket] === ROLE_DOWN
 }
 
-/** Never true of a database that is spread, or on its way there. */
+/** True if this node has the only copy of the database. Never true for a database that is spread or being converted. */
 export function isOnlyHere(
   {roles, cluster, databases}: {readonly roles: Roles; readonly cluster: Cluster | null; readonly databases: Databases},
   {isSpread, tag, bucket}: Database,

@@ -1,6 +1,6 @@
 /**
- * Which bucket of the spread database a request is for, and which requests it refuses. Hot path: `npm run bench --
- * spread`.
+ * Finds the bucket of a request for the spread database, and decides which requests that database refuses. Hot path:
+ * `npm run bench -- spread`.
  */
 import {keyBucket} from '../../../base/crc16.ts'
 import {tagOf} from '../../../base/database-tag.ts'
@@ -17,12 +17,12 @@ import {triplesProblem} from './json-syntax.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Databases} from './databases.ts'
 
-/** Scripts without keys run there, so that they have a receipt like any other. */
+/** Scripts without keys run in this bucket, so that they get a receipt like any other write. */
 const KEYLESS_BUCKET = 0
 
 /**
- * NO_BUCKET: the client's node runs it, and asks the masters. MANY_BUCKETS: it is split or refused. The request has a
- * valid arity.
+ * The bucket of a request, whose arity must be valid. With NO_BUCKET the entry node runs the request and queries the
+ * masters. With MANY_BUCKETS the request is split or refused.
  */
 export function spreadBucketOf(command: Command, request: Request): number {
   const {fullName, bits, firstKey} = command
@@ -31,7 +31,7 @@ export function spreadBucketOf(command: Command, request: Request): number {
     if (fullName === 'dbscan') return cursorBucket(parseSafeInteger(buf, off[1]!, len[1]!))
     return fullName.startsWith('debug|') && argc > 2 ? keyBucket(buf, off[2]!, len[2]!) : NO_BUCKET
   }
-  // The look-ahead may have taken it for a request to the database that was selected before.
+  // The look-ahead may have cached a bucket for the database that was selected before, so discard it.
   if (request.tag !== SPREAD_TAG) request.bucket = -1
   const bucket = bucketOfKeys(command, request)
   if (bucket === NO_BUCKET) return (bits & RUNS_SCRIPT) === 0 ? NO_BUCKET : KEYLESS_BUCKET
@@ -76,15 +76,15 @@ export function transactionBucketOf({queue, watchedBucket}: Pick<Session, 'queue
   return bucket === NO_BUCKET ? KEYLESS_BUCKET : bucket
 }
 
-/** NO_BUCKET: any will do. */
+/** The bucket of a queued command. NO_BUCKET if it can run in any bucket. */
 export function queuedBucket({command, request}: QueuedCommand): number {
   if ((command.bits & USES_DATABASE) === 0) return NO_BUCKET
   return (command.bits & RUNS_SCRIPT) === 0 ? spreadBucketOf(command, request) : bucketOfKeys(command, request)
 }
 
 /**
- * Why the spread database does not run this transaction, or null. One for several buckets that it does not refuse is
- * split.
+ * Returns why the spread database refuses this transaction, or null. A transaction over several buckets that is not
+ * refused is split.
  */
 export function transactionRefusal(
   {spread, spreadTransactions}: Databases,
@@ -103,7 +103,10 @@ export function transactionRefusal(
   return spreadTransactions === 'split' ? null : rules.ERR_TRANSACTION_CROSSES
 }
 
-/** A command without keys runs with one of the pieces, so it must not change the session. */
+/**
+ * True if the command may be part of a split transaction. A command without keys runs with one of the pieces, so it
+ * must not change the session.
+ */
 function mayBeSplit(queued: QueuedCommand): boolean {
   const {command, request} = queued
   const {bits, fullName} = command
@@ -112,7 +115,7 @@ function mayBeSplit(queued: QueuedCommand): boolean {
   return reachOf(command, request, Infinity).length === 0 && (queuedBucket(queued) !== MANY_BUCKETS || isSplit(command))
 }
 
-/** Why a request outside a transaction is refused, or null. `bucket`: as `spreadBucketOf` gives it. */
+/** Returns why a request outside a transaction is refused, or null. `bucket` is the result of `spreadBucketOf`. */
 export function requestRefusal(
   spread: Spread | null,
   command: Command,

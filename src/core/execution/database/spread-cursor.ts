@@ -19,7 +19,9 @@ export function cursorBucket(cursor: number): number {
   return cursor >= MARK ? cursor % BUCKET_COUNT : 0
 }
 
-/** `epoch`: that of the cursor's bucket now. */
+/**
+ * The table position in the cursor, or 0 if the cursor is from another epoch. `epoch` is the bucket's current epoch.
+ */
 export function cursorPosition(cursor: number, epoch: number): number {
   const rest = Math.floor((cursor - MARK) / BUCKET_COUNT)
   return rest >= 0 && rest % EPOCHS === epoch % EPOCHS ? Math.floor(rest / EPOCHS) : 0

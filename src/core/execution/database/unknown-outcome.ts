@@ -1,7 +1,7 @@
 /**
- * With `on-unknown-outcome close` a client gets no `outcome unknown`. Its connection is closed in that reply's place,
- * as a dying Redis closes it. The error may come from this node, from a master or from the old server's connection, so
- * it is looked for in what is relayed.
+ * With `on-unknown-outcome close`, a client never gets the error `outcome unknown`. Its connection is closed instead,
+ * as if a Redis server had died. The error may come from this node, a master or the connection to the old server, so
+ * this file searches the relayed replies for it.
  */
 import {ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
 import {ReplyScanner} from '../../../resp/reply-scanner.ts'
@@ -9,8 +9,8 @@ import {ReplyScanner} from '../../../resp/reply-scanner.ts'
 export const UNKNOWN_REPLY = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)
 
 /**
- * Where the first reply `outcome unknown` begins among these whole replies; -1: there is none. A value may have the
- * same text.
+ * Returns the offset of the first `outcome unknown` error among these complete replies, or -1. It parses the replies,
+ * because a value may contain the same text.
  */
 export function findUnknownOutcome(bytes: Buffer, from: number, to: number): number {
   if (!bytes.subarray(from, to).includes(UNKNOWN_REPLY)) return -1

@@ -17,11 +17,11 @@ import type {Proposals} from '../../cluster/replication/proposals.ts'
 import type {Parking} from '../waiting/parking.ts'
 
 /**
- * The client gets its error and the history its event before the exit. Otherwise another node would send the request
- * again.
+ * Ticks to wait before the exit, so that the client gets its error and the event is recorded. Without that error,
+ * another node would send the request again.
  */
 const EXIT_TICKS = 3
-/** About five seconds. */
+/** Ticks to wait for the cluster to agree on a new master, before the process exits: about five seconds. */
 const AGREE_TICKS = 50
 
 export interface DamagedNode {
@@ -48,7 +48,7 @@ export class DamagedBuckets {
     this.#node = node
   }
 
-  /** True if other nodes can take over all of them. */
+  /** True if other nodes can take over all damaged buckets. */
   get canHandOver(): boolean {
     const {cluster} = this.#node
     if (cluster === null || cluster.map.level < levelNeeded('damaged')) return false
@@ -59,8 +59,8 @@ export class DamagedBuckets {
   }
 
   /**
-   * `seqs`: by bucket, its seq before the change. `finishEarlier` may write the records that the complete changes
-   * before it still owe.
+   * Marks buckets as damaged, and drops the records of the failed change. `seqs` has each bucket's seq before that
+   * change. `finishEarlier` may write records that earlier, complete changes still need.
    */
   add(seqs: ReadonlyMap<number, number>, finishEarlier?: () => void): void {
     const {effects, parking} = this.#node
@@ -76,7 +76,10 @@ export class DamagedBuckets {
     }
   }
 
-  /** The last change was recorded and not applied. True if there was no other, so that the bucket is as it was. */
+  /**
+   * Drops the record of a change that was recorded but not applied. Returns true if that was the only change, so that
+   * the bucket is undamaged.
+   */
   takeBackOnlyRecord(seqs: ReadonlyMap<number, number>): boolean {
     const {effects} = this.#node
     const [bucket, seq] = [...seqs][0] ?? [0, Number.NaN]
@@ -87,7 +90,7 @@ export class DamagedBuckets {
     return true
   }
 
-  /** This node is no longer the bucket's master. */
+  /** Discards a damaged bucket, once this node is no longer its master. */
   resigned(bucket: number): void {
     if (!this.#buckets.delete(bucket)) return
     const {effects, parking, cluster} = this.#node
@@ -106,7 +109,7 @@ export class DamagedBuckets {
     if (!canHandOver) return
     for (const bucket of this.#buckets) {
       if (!cluster!.sets.isClean(bucket, effects.ticketOf[bucket]!)) continue
-      // As in a move, the new master may learn of the entry first, and serves at once (R7).
+      // Stop serving first, as in a move: the new master may apply the entry earlier, and then serves at once (R7).
       if (cluster!.roles.isServing(bucket)) cluster!.roles.set(bucket, ROLE_HANDING, cluster!.now)
       cluster!.master.proposals.want('damaged', bucket, cluster!.selfIndex)
     }

@@ -5,7 +5,7 @@
 import {assert} from '../../../base/assert.ts'
 import {RecordCursor, walkSealed, type RecordWriter} from '../../../record/codec.ts'
 
-/** `lastSeqs`: by bucket, the seq of the last record that stays. No group may be open. */
+/** `lastSeqs` has, for each bucket, the seq of the last record to keep. No group may be open in the writer. */
 export function dropRecords(writer: RecordWriter, lastSeqs: ReadonlyMap<number, number>): void {
   const cursor = new RecordCursor()
   let isInGroup = false

@@ -28,13 +28,13 @@ interface FaultyNode extends DamagedNode {
   readonly tracking: {current: unknown}
 }
 
-/** The repair after a fault has failed. No boundary catches this. */
+/** Thrown when the cleanup after a fault itself fails. No boundary catches it, so the process ends. */
 class RepairError extends Error {
   override readonly name = 'RepairError'
 }
 
 export class Faults implements Boundary {
-  /** Since the node started. */
+  /** The number of faults since the node started. */
   count = 0
   readonly damaged: DamagedBuckets
   readonly #node: FaultyNode
@@ -58,7 +58,7 @@ export class Faults implements Boundary {
   }
 
   /**
-   * Deals with an exception of the work that began at this mark of the footprint. `finishEarlier`: see
+   * Handles an exception from the work that began at this mark of the footprint. For `finishEarlier`, see
    * `DamagedBuckets.add`.
    */
   contain(error: unknown, place: string, mark: number, finishEarlier?: () => void): Fault {
@@ -80,7 +80,7 @@ export class Faults implements Boundary {
     return {isHalfDone, cause, reply: `${cause}. The command has changed no key`}
   }
 
-  /** Writes a reply that comes late. Its request has run, whatever happens here. */
+  /** Writes a deferred reply. If that throws, the client gets an error which states that the request has run. */
   writeReply(out: ReplyWriter, write: (out: ReplyWriter) => void): void {
     const start = out.pos
     try {
@@ -92,7 +92,7 @@ export class Faults implements Boundary {
     }
   }
 
-  /** Counts a fault and makes it an event. Returns the beginning of the client's error. */
+  /** Counts a fault and reports it as an event. Returns the beginning of the client's error. */
   report(error: unknown, place: string, cause: keyof typeof OUTCOMES): string {
     const {host, events, stats} = this.#node
     const isMemory = isOutOfMemory(error)

@@ -10,18 +10,20 @@ import {decodeFrames, type Message} from './message.ts'
 import {PATTERN, type Subscriptions} from '../session/subscriptions.ts'
 import type {Cursor, Place} from '../../../protocol/message-ids.ts'
 
-/** Longer than a proxy looks for another node. */
+/** How long messages are kept. This is longer than a proxy searches for another node. */
 export const HISTORY_MS = 20_000
 export const HISTORY_BYTES_MAX = 32 * 1024 * 1024
-/** Each message counts with so many more bytes. That also bounds the time to build the index. */
+/** Each message counts as this many extra bytes. That also bounds the time to build the index. */
 const MESSAGE_BYTES = 512
 const INDEX_MS = 2_000
-/** A running origin sends a packet every second. */
+/**
+ * An origin (a publishing node) that is silent for this long is forgotten. A running one sends a packet every second.
+ */
 const ORIGIN_MS = 3 * HISTORY_MS
 
 export interface Packet {
   readonly origin: number
-  /** The number of the first message. In an empty packet: that of the origin's next message. */
+  /** The number of the first message. An empty packet has the number of the origin's next message. */
   readonly first: number
   readonly count: number
   readonly frames: Buffer
@@ -41,7 +43,7 @@ interface KeptPacket extends Packet {
 
 interface Origin {
   last: number
-  /** The highest number that the history lacks. */
+  /** The highest message number of this origin that the history lacks. */
   lacking: number
   heardAt: number
 }
@@ -52,7 +54,7 @@ export class History {
   #oldest: KeptPacket | null = null
   #newest: KeptPacket | null = null
   #bytes = 0
-  /** By channel, in Latin-1. Null while no subscriber needs a replay. */
+  /** The messages by channel name, in Latin-1. Null while no subscriber needs a replay. */
   #index: Map<string, KeptMessage[]> | null = null
   #indexedAt = 0
   #indexedBytes = 0
@@ -62,12 +64,12 @@ export class History {
     return new Map(Array.from(this.#origins, ([origin, {last}]) => [origin, last]))
   }
 
-  /** The number of the origin's last message; undefined: no packet of it has come. */
+  /** The number of the origin's last message. Undefined if no packet from it has arrived. */
   lastOf(origin: number): number | undefined {
     return this.#origins.get(origin)?.last
   }
 
-  /** Copies the frames. The packet must begin behind `lastOf`. */
+  /** Stores a copy of the packet. Its first message number must be greater than `lastOf(origin)`. */
   add({origin, first, count, frames}: Packet, now: number): void {
     const known = this.#origins.get(origin)
     const lacking = known?.last === first - 1 ? known.lacking : first - 1
@@ -92,8 +94,8 @@ export class History {
   }
 
   /**
-   * False if the history lacks a message behind the cursor, on whichever channel. An origin that has been silent since
-   * `takenAt`, the time of the cursor, does not count: the subscriber had missed those messages on its last node.
+   * True if the history has all messages after the cursor, on every channel. An origin that has been silent since
+   * `takenAt`, the time of the cursor, is ignored: the subscriber had already missed its messages on its last node.
    */
   reaches(cursor: Cursor, takenAt: number): boolean {
     return [...this.#origins].every(
@@ -102,8 +104,8 @@ export class History {
   }
 
   /**
-   * The messages behind the cursor on these channels and patterns, in the order of their arrival. An origin that the
-   * cursor lacks had either ended or not yet started when the cursor was taken. The time tells which.
+   * The messages after the cursor on these channels and patterns, in order of arrival. An origin that is not in the
+   * cursor had either ended or not yet started, so only its messages since `takenAt` count.
    */
   behind(cursor: Cursor, takenAt: number, {names}: Subscriptions, now: number): KeptMessage[] {
     const index = this.#index ?? this.#buildIndex(now)

@@ -29,11 +29,11 @@ export interface Message {
   readonly channel: Buffer
   readonly payload: Buffer
   readonly audience: number
-  /** See protocol/message-ids.ts. Empty: the message has none. */
+  /** The message's id (protocol/message-ids.ts), or empty if it has none. */
   readonly id: string
   /** An earlier attempt of the request may have published the message too. */
   readonly isRepeat: boolean
-  /** Only a message with an id has one. */
+  /** Null unless the message has an id. */
   readonly publisher: Publisher | null
 }
 
@@ -57,7 +57,7 @@ export function encodeFrame(
   return frame
 }
 
-/** The messages share the bytes of the frames. A damaged rest is left out. */
+/** Decodes frames without copying: the messages point into `frames`. A truncated last frame is skipped. */
 export function decodeFrames(frames: Buffer, format: FrameFormat): Message[] {
   const messages: Message[] = []
   const headBytes = LENGTHS_BYTES + (format === 'older' ? 0 : 1)

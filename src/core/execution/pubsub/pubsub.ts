@@ -31,11 +31,11 @@ const UNSUBSCRIBED = ['unsubscribe', 'punsubscribe', 'sunsubscribe'] as const
 /** Passes messages on to other nodes. */
 export interface Relay {
   readonly cursor: Cursor
-  /** Copies the bytes. Null: no other node gets the message. */
+  /** Queues a copy of the message for the other nodes. Returns its place, or null if no other node gets it. */
   publish(message: Message): Place | null
 }
 
-/** About what a held message takes beside its bytes. */
+/** The approximate memory overhead of a held message. */
 const HELD_BYTES = 200
 
 /** The messages of a script that has not ended. */
@@ -52,18 +52,19 @@ export class PubSub {
   /** Messages that were published on this node, and how many of them were keyspace notifications. */
   publishedCount = 0
   eventCount = 0
-  /** The request that runs now, if its sender may repeat it. */
+  /** The running request, if its sender may repeat it. */
   source: MessageSource | null = null
-  /** Null: there are no other nodes. */
+  /** Null if there are no other nodes. */
   relay: Relay | null = null
   readonly #host: Pick<Host, 'push' | 'sessions'>
   /**
-   * The ids of delivered messages. Repeats are rare and so stay known longer: a frozen node may send the original late.
+   * The ids of delivered messages, to drop duplicates. Repeats are rare, so their own set remembers them longer. That
+   * matters because a frozen node may send the original late.
    */
   readonly #originals = new RecentIds<true>()
   readonly #repeats = new RecentIds<true>()
   readonly #ofShortScripts = new UncommittedMessages()
-  /** Null: messages leave at once. */
+  /** Collects the messages of the running script. If null, messages are sent at once. */
   #held: UncommittedMessages | null = null
 
   constructor(host: Pick<Host, 'push' | 'sessions'>) {
@@ -75,7 +76,7 @@ export class PubSub {
     return kind === CHANNEL ? this.channels : kind === PATTERN ? this.patterns : this.shardChannels
   }
 
-  /** Subscribes the session and says so in `out`. */
+  /** Subscribes the session, and writes the confirmation to `out`. */
   subscribe(session: Session, kind: Kind, name: string, out: ReplyWriter): void {
     this.registry(kind, session).add(session, name)
     confirm(out, SUBSCRIBED[kind], name, subscriptionCount(session, kind))
@@ -86,14 +87,14 @@ export class PubSub {
     confirm(out, UNSUBSCRIBED[kind], name, subscriptionCount(session, kind))
   }
 
-  /** Ends all subscriptions of this kind; who has none is told that, too. */
+  /** Ends all subscriptions of this kind. A session that has none still gets one confirmation. */
   unsubscribeAll(session: Session, kind: Kind, out: ReplyWriter): void {
     const names = [...(session.subscriptions?.names[kind] ?? [])]
     for (const name of names) this.unsubscribe(session, kind, name, out)
     if (names.length === 0) confirm(out, UNSUBSCRIBED[kind], null, subscriptionCount(session, kind))
   }
 
-  /** Ends all subscriptions without a word: the session is gone, or begins again. */
+  /** Ends all subscriptions without confirmations, because the session has closed or was reset. */
   forget(session: Session): void {
     if (session.subscriptions === null) return
     for (const [kind, names] of session.subscriptions.names.entries()) {
@@ -102,8 +103,8 @@ export class PubSub {
   }
 
   /**
-   * Messages wait in `held` from now until `release`: a script that is killed must not have told anybody of its work.
-   * Null: its step is over.
+   * Collects published messages in `held` until `release`, because a script that is killed must not have published
+   * anything. Pass null at the end of a script's step.
    */
   hold(held: UncommittedMessages | null = this.#ofShortScripts): void {
     this.#held = held
@@ -144,7 +145,10 @@ export class PubSub {
     return this.deliver(message, this.#isRelayed(message) ? this.relay!.publish(message) : null)
   }
 
-  /** Gives the message to the subscribers of this node, unless they have it. Returns the matching subscriptions. */
+  /**
+   * Pushes the message to this node's subscribers, unless it is a duplicate. Returns the number of matching
+   * subscriptions.
+   */
   deliver(message: Message, place: Place | null): number {
     if (message.id !== '' && !this.#isNew(message)) return this.#eachReceiver(message)
     let notice: Buffer | null = null
@@ -166,7 +170,7 @@ export class PubSub {
       if (matchesGlob(Buffer.from(pattern, 'latin1'), channel)) push('pmessage', pattern)
   }
 
-  /** Tells a proxy how far this node has delivered messages. */
+  /** A notice for a proxy, with the last message of each origin that this node has delivered. */
   get cursorNotice(): Buffer {
     return noticeOf('at', this.relay === null ? '' : formatCursor(this.relay.cursor))
   }
@@ -185,7 +189,10 @@ export class PubSub {
     return !isKnown
   }
 
-  /** Visits and counts the subscriptions that match. `head`: the words before the channel in the subscriber's push. */
+  /**
+   * Visits and counts the matching subscriptions. `head` has the words that precede the channel in the subscriber's
+   * push.
+   */
   #eachReceiver({channel, audience}: Message, visit?: (session: Session, head: readonly string[]) => void): number {
     const name = channel.toString('latin1')
     if (audience === TO_STANDALONE_SHARD || audience === TO_CLUSTER_SHARD) {
@@ -220,7 +227,7 @@ export class PubSub {
     })
   }
 
-  /** The bucket has another master, or none: its sharded channels end here. */
+  /** Unsubscribes all sessions from a bucket's sharded channels, when this node is no longer its master. */
   bucketLeft(bucket: number): void {
     if (this.shardChannels.size === 0) return
     for (const name of this.shardChannels.namesOf(bucket)) {

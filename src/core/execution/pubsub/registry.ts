@@ -6,14 +6,14 @@ import {NamesByBucket} from '../../storage/changes/names-by-bucket.ts'
 import {SHARD, Subscriptions, hearsWrites, type Kind} from '../session/subscriptions.ts'
 import type {Session} from '../session/session.ts'
 
-/** What the session is subscribed to, counted as `Subscriptions.count` does. */
+/** The session's number of subscriptions, counted as in `Subscriptions.count`. */
 export function subscriptionCount({subscriptions}: Session, kind: Kind): number {
   return subscriptions?.count(kind) ?? 0
 }
 
 /** All subscriptions of one kind. */
 export class Registry {
-  /** The name has more subscribers, or fewer. */
+  /** Called when a name gains or loses a subscriber. */
   onChange: (name: string) => void = () => undefined
   /** How many of the names may get the keyspace notification of a write. */
   eventNames = 0
@@ -24,7 +24,7 @@ export class Registry {
     this.#kind = kind
   }
 
-  /** Names to which somebody is subscribed. */
+  /** The number of names that have a subscriber. */
   get size(): number {
     return this.#sessions.size
   }
@@ -67,10 +67,10 @@ export class Registry {
     }
   }
 
-  /** Somebody is subscribed to the name, and nobody was. */
+  /** Called when a name gets its first subscriber. */
   protected appeared(_name: string): void {}
 
-  /** Nobody is subscribed to the name any more. */
+  /** Called when a name loses its last subscriber. */
   protected vanished(_name: string): void {}
 }
 
@@ -82,7 +82,7 @@ export class ShardRegistry extends Registry {
     super(SHARD)
   }
 
-  /** Names of this bucket to which somebody is subscribed; a copy. */
+  /** A copy of the list of this bucket's channels that have a subscriber. */
   namesOf(bucket: number): readonly string[] {
     return this.#byBucket.of(bucket)
   }

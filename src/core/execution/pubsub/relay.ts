@@ -32,9 +32,9 @@ export const PEER_WAIT_MS = 3_000
 
 export class PeerRelay implements Relay {
   readonly roster: Roster
-  /** Stays empty on a node without a standalone port. */
+  /** The recent messages, for replay. Stays empty on a node without a standalone port. */
   readonly history = new History()
-  /** Times that a peer was passed over. */
+  /** How often a packet was not sent to a peer, because it was disconnected or too far behind. */
   dropped = 0
   readonly #pubsub: PubSub
   readonly #c: RelayContext
@@ -109,7 +109,9 @@ export class PeerRelay implements Relay {
     this.#congestedAt = peers.some((id) => this.#isCatchingUp(id)) ? (this.#congestedAt ?? this.#c.now()) : null
   }
 
-  /** A wait helps only a peer that still reads. */
+  /**
+   * True if the peer's send queue is over half full and the peer is alive. Waiting helps only a peer that still reads.
+   */
   #isCatchingUp(id: string): boolean {
     if (this.#c.host.queuedBytes(id) <= RELAY_QUEUE_BYTES_MAX / 2 || this.#c.map().member(id)?.isDown) return false
     const link = this.#c.links.connectedTo(id)
@@ -151,7 +153,7 @@ export class PeerRelay implements Relay {
     for (const link of this.roster.peers) if (!this.#greeted.has(link)) this.#greet(link)
   }
 
-  /** An empty packet shows the peer that messages reach it, and whether it has missed the last ones. */
+  /** Sends an empty packet. It shows the peer that messages reach it, and whether it has missed the last ones. */
   #greet(link: Link): void {
     this.#greeted.add(link)
     if (!takesNumbers(link)) return
@@ -159,7 +161,7 @@ export class PeerRelay implements Relay {
     link.sendLoose(MESSAGE_NUMBERED, this.#takePacket())
   }
 
-  /** Ids of the other nodes that serve clients; none before this node has joined. */
+  /** The ids of the other nodes that serve clients. Empty before this node has joined. */
   #peers(): string[] {
     const {self, links} = this.#c
     const map = this.#c.map()
@@ -185,7 +187,7 @@ export class PeerRelay implements Relay {
     const messages = decodeFrames(frames, 'current')
     if (this.#keepsHistory) this.history.add({origin, first, count: messages.length, frames}, this.#c.now())
     for (const [i, message] of messages.entries()) this.#pubsub.deliver(message, {origin, number: first + i})
-    // Otherwise a subscriber's next node would replay the missed messages, long after their publisher's later ones.
+    // Move the proxies' cursors past the gap, or their next node would replay the missed messages out of order.
     if (first > expected) this.#pubsub.tellProxies(this.#pubsub.cursorNotice)
   }
 }

@@ -3,8 +3,9 @@
  * each PUBLISH a round trip, and a script cannot wait. So each node reports its changes in the turn that confirms the
  * subscription. A cluster without a standalone port sends no reports.
  *
- *   SUBSCRIBERS   number u32, then any number of: kind u8, count u32, nameLength u32, name        number 0: discard my earlier reports
- *                 an empty body: I have missed a report, start over
+ *   SUBSCRIBERS   number u32, then any number of: kind u8, count u32, nameLength u32, name
+ *                 number 0: the receiver discards the sender's earlier reports
+ *                 an empty body: the sender has missed a report, and asks for a full one
  *
  * The packets are loose. One without names is sent periodically, so that the loss of the last packet is detected too.
  */
@@ -20,7 +21,7 @@ import type {MemberInfo} from '../../cluster/map/member.ts'
 import type {Registry} from './registry.ts'
 import type {RelayContext} from '../../cluster/engine-port.ts'
 
-/** After so long a node notices that it has missed news of another node's subscribers. */
+/** A report is sent at least this often, so that a node notices within this time that it has missed one. */
 const ROSTER_BEAT_MS = 1_000
 
 const SILENCE_MS = 2 * ROSTER_BEAT_MS
@@ -29,25 +30,25 @@ const HEAD_BYTES = 9
 const NOTHING = Buffer.alloc(0)
 
 interface Heard {
-  /** The number of the packet that follows. */
+  /** The number that the peer's next packet should have. */
   next: number
-  /** When the last one came, in monotonic ms. */
+  /** When the peer's last packet arrived, in monotonic ms. */
   at: number
-  /** As `Registry.eventNames`. */
+  /** How many of the peer's names may get the keyspace notification of a write (as `Registry.eventNames`). */
   eventNames: number
-  /** By kind and name. */
+  /** The peer's subscriber counts, by kind and name. */
   readonly counts: readonly Map<string, number>[]
 }
 
 export class Roster {
   readonly #c: RelayContext
-  /** By kind. */
+  /** This node's registries, indexed by kind. */
   readonly #registries: readonly Registry[]
   readonly #changed = [new Set<string>(), new Set<string>(), new Set<string>()]
-  /** Packets that each peer was sent since it was told everything. */
+  /** For each peer, the number of packets sent to it since the start of its last full report. */
   readonly #told = new Map<Link, number>()
   readonly #heard = new Map<Link, Heard>()
-  /** Living nodes that serve clients, as of the last tick. */
+  /** The live nodes that serve clients, as of the last tick. */
   #peers: readonly Link[] = []
   /** Monotonic ms of the last tick. */
   #now = 0
@@ -86,12 +87,14 @@ export class Roster {
     return this.#peers.reduce((sum, link) => sum + (this.#heard.get(link)?.counts[kind]!.get(name) ?? 0), 0)
   }
 
-  /** A name comes once for each node that has it. */
+  /** The subscribed names on the other nodes. A name is listed once for each node that has it. */
   names(kind: Kind): string[] {
     return this.#peers.flatMap((link) => [...(this.#heard.get(link)?.counts[kind]!.keys() ?? [])])
   }
 
-  /** Different names on all nodes, this one included. It does not walk the names of the node that has most. */
+  /**
+   * Counts the distinct names on all nodes, including this one. To save time, it does not iterate over the largest set.
+   */
   countNames(kind: Kind): number {
     const theirs = this.#peers.flatMap((link) => this.#heard.get(link)?.counts[kind] ?? [])
     const [most, ...others] = [this.#registries[kind]!.byName, ...theirs].sort((a, b) => b.size - a.size)
@@ -100,7 +103,7 @@ export class Roster {
     return most!.size + added.size
   }
 
-  /** Subscriptions to patterns that match. */
+  /** Counts the other nodes' subscriptions to patterns that match the channel. */
   countMatching(channel: Buffer): number {
     let sum = 0
     for (const link of this.#peers) {
@@ -148,7 +151,7 @@ export class Roster {
     else this.#told.delete(link)
   }
 
-  /** At least one packet, without its number. */
+  /** Encodes the names' subscriber counts into at least one packet. The caller fills in the packet numbers. */
   #encode(namesByKind: readonly Iterable<string>[]): Buffer[] {
     const packets: Buffer[][] = [[]]
     let bytes = 0

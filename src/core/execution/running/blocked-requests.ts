@@ -17,7 +17,7 @@ import type {CommandPort} from '../context.ts'
 
 export class BlockedRequests implements BlockingPort {
   readonly #engine: CommandPort
-  /** Not the engine's own: a request is executed again while another one ends. */
+  /** A separate context, because a blocked request is retried while another request still uses the engine's. */
   readonly #context: Context
   readonly #out = new ReplyWriter()
 
@@ -63,7 +63,7 @@ export class BlockedRequests implements BlockingPort {
     context.verdict = DONE
     context.hasFailed = false
     if (session.tracking !== null) tracking.current = session
-    // Only commands that return many elements can be slow enough to be worth two system calls.
+    // Measure CPU time only for commands that can return many elements: it costs two system calls.
     const beganMs = command.countAt !== 0 || command.after !== '' ? this.#engine.host.cpuMs() : -1
     const fault = this.#engine.faults.guard(command.fullName, this.#run)
     if (fault !== null) {
@@ -72,7 +72,7 @@ export class BlockedRequests implements BlockingPort {
     }
     if (beganMs >= 0) session.blockedUs += (this.#engine.host.cpuMs() - beganMs) * 1000
     tracking.current = current
-    // The write that woke the request has invalidated its keys.
+    // Track the keys again, because the write that woke the request has invalidated them.
     if (session.tracking?.didRemember && (command.bits & IS_READ_ONLY) !== 0)
       tracking.remember(session, command, request, bucket)
     return Buffer.from(out.buf.subarray(0, out.pos))
@@ -108,7 +108,7 @@ export class BlockedRequests implements BlockingPort {
   }
 }
 
-/** Its user may have lost the right while it waited. */
+/** Checks ACLs again, because the user may have lost the permission while the request was blocked. */
 function deniedNow(c: Context): string | null {
   return denial(c, c.command, c.session.database === NO_DATABASE ? c.request : untagged(c), 'toplevel')
 }

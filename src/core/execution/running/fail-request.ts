@@ -2,12 +2,14 @@
 import {DONE, WAITING, type Context} from '../context.ts'
 import {endTransaction} from '../admission/transaction-queue.ts'
 
-/** Its reply begins at `start`. `mark`: of the footprint, before the request. */
+/**
+ * `start` is the offset of the request's reply in the output. `mark` is the footprint's mark from before the request.
+ */
 export function failRequest(c: Context, error: unknown, start: number, mark: number): void {
   const {session, engine, out, request} = c
   const name = engine.tableOf(session).resolve(request)?.fullName ?? 'a request'
   const {cause, reply} = engine.faults.contain(error, name, mark, () => session.batch?.close())
-  // Something may still answer it, and the client would take that for the reply to its next request.
+  // Close the connection if a deferred reply may still come: the client would match it to its next request.
   const isTaken = c.verdict === WAITING
   session.closesAfterReply ||= isTaken
   if (name === 'exec') endTransaction(c)

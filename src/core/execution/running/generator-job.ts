@@ -18,42 +18,42 @@ import type {JobPace} from '../waiting/job-pace.ts'
 import type {Job} from '../waiting/parking.ts'
 import type {Context} from '../context.ts'
 
-/** Work in steps, with this result. */
+/** A generator that works in steps, yields the cost of each, and returns `Result`. */
 export type Steps<Result = void> = Generator<number, Result, void>
 
 /**
- * Writes the whole reply, or what comes before the part that the job has written to `out`. It must not read the
+ * Writes the whole reply, or the header that precedes what the job has written to `out`. The function must not read the
  * keyspace, because it may be called later.
  */
 export type ReplyHead = (out: ReplyWriter) => void
 
 export interface JobOptions {
   readonly isReadOnly: boolean
-  /** Default: that of the command's keys. */
+  /** The default is the bucket of the command's keys. */
   readonly bucket?: number
   /** The job reads keys of its bucket that the command does not declare. */
   readonly locksBucket?: boolean
   /** As `Job.isSearch`. */
   readonly isSearch?: boolean
-  /** The job rests between its steps. Not for a command that may run in a transaction or script. */
+  /** Makes the job rest between its steps. Do not set it for a command that may run in a transaction or script. */
   readonly pace?: JobPace
   /** As `Job.answersItself`. */
   readonly answersItself?: (isDone: boolean) => boolean
 }
 
-/** What a generator works with, in place of the command's `Context`. */
+/** The context that a generator uses instead of the command's `Context`. */
 export interface JobContext {
-  /** The reply so far. It is made at its first use, so a job that returns its whole reply pays nothing for it. */
+  /** The reply so far. It is created on first use, so a job that returns its whole reply pays nothing for it. */
   readonly long: LongReply
   /** Short for `long.out`. */
   readonly out: ReplyWriter
-  /** What is left of this step's budget. */
+  /** The remaining budget of this step. */
   readonly left: number
-  /** Counts a cost without a yield. */
+  /** Subtracts a cost from the budget without yielding. */
   spend(cost: number): void
   /** Calls `work` with the key's node until it returns false, and yields whenever `work` has spent the budget. */
   repeat(key: {find(): number} | null, work: (node: number) => boolean): Steps
-  /** From now on the job takes no step while the condition is true. It replaces an earlier condition. */
+  /** From now on the job takes no step while the condition is true. This replaces any earlier condition. */
   waitWhile(condition: () => boolean): Steps
 }
 

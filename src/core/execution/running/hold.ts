@@ -22,14 +22,14 @@ import type {RunningBatch} from '../session/running-batch.ts'
 import type {Attempt} from '../session/session.ts'
 import type {Holder, Job} from '../waiting/parking.ts'
 
-/** Smaller pieces of a reply are copied: each keeps a much larger buffer alive. */
+/** Reply pieces up to this size are copied, because a reference to one would keep a much larger buffer alive. */
 const COPIED_BYTES_MAX = 32 * 1024
 
 /** The commands of a transaction that have not run yet. */
 export interface Rest {
   readonly isDone: boolean
   readonly isReadOnly: boolean
-  /** Its replies do not fit into one. */
+  /** True if the transaction's replies together exceed the size limit of a reply. */
   readonly isTooLarge: boolean
   /** Runs commands until the budget is spent or one leaves a job in `c.pending`. Returns what is left of the budget. */
   run(c: Context, budget: number): number
@@ -37,8 +37,8 @@ export interface Rest {
 }
 
 /**
- * The request goes on in a hold of these buckets, with the job in `c.pending` and then with `rest`; null: it is a
- * single script. Its reply so far begins at `start` in `c.out`.
+ * Continues the request in a hold of these buckets: first the job in `c.pending`, then `rest`. `rest` is null for a
+ * script outside a transaction. The reply so far begins at `start` in `c.out`.
  */
 export function beginHold(c: Context, buckets: Iterable<number>, start: number, rest: Rest | null): void {
   const hold = new Hold(c, start, rest)
@@ -64,7 +64,7 @@ class Hold implements Holder {
   readonly #batch: RunningBatch | null
   readonly #attempt: Attempt | null
   readonly #tags: readonly number[]
-  /** By how much it has made the keyspace grow. */
+  /** How many bytes the hold has added to the keyspace. */
   #grownBytes = 0
   #isTooLarge = false
   #isAbandoned = false
@@ -130,7 +130,7 @@ class Hold implements Holder {
     return left
   }
 
-  /** A step has thrown. */
+  /** Cleans up after a step has thrown: drops the hold's records, and ends its job and transaction. */
   #breakOff(): void {
     const c = this.#c
     this.isDone = true
@@ -142,7 +142,10 @@ class Hold implements Holder {
     c.session.attempt = null
   }
 
-  /** Growth counts only when the hold has ended: a script's temporary keys must not evict those of other buckets. */
+  /**
+   * Hides the hold's memory growth from eviction until the hold ends. A script's temporary keys must not evict keys of
+   * other buckets.
+   */
   #setGrowth(bytes: number): void {
     this.#c.engine.eviction.uncountedBytes += Math.max(bytes, 0) - Math.max(this.#grownBytes, 0)
     this.#grownBytes = bytes
@@ -161,7 +164,7 @@ class Hold implements Holder {
     return Math.min(left, budget)
   }
 
-  /** It was abandoned, and nothing of it stays. */
+  /** True if the hold was abandoned and leaves no change, so that its request can be redirected. */
   get #isSentOn(): boolean {
     return this.#isAbandoned && (this.#rest?.isReadOnly ?? true)
   }
@@ -206,7 +209,7 @@ class Hold implements Holder {
     this.#batch?.release()
     this.#rest?.end(c)
     session.attempt = null
-    // The transaction may have subscribed after its client had left.
+    // Clean up again: the transaction may have subscribed after its client disconnected.
     if (session.isGone) engine.leave(session)
     this.isDone = true
   }

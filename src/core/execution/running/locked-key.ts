@@ -13,7 +13,7 @@ export class LockedKey {
   readonly #hashCode: number
   #change: Change | null = null
 
-  /** Argument `i`. */
+  /** Takes the key from argument `i`. */
   constructor(c: Context, i: number) {
     this.effects = c.effects
     this.#bucket = c.bucket
@@ -21,7 +21,10 @@ export class LockedKey {
     this.#hashCode = c.keyspace.hash(this.#key, 0, this.#key.length)
   }
 
-  /** Names the key. It is made at its first use, because a job may have a million keys that it only reads. */
+  /**
+   * A `Change` that is set up for this key. It is created on first use, because a job may have a million keys that it
+   * only reads.
+   */
   get change(): Change {
     if (this.#change !== null) return this.#change
     const change = (this.#change = new Change())
@@ -32,14 +35,14 @@ export class LockedKey {
     return change
   }
 
-  /** The key's node, 0 = there is none; `change.node` is set to it. */
+  /** Returns the key's node, or 0 if the key does not exist, and updates `change.node`. */
   find(): number {
     const node = this.effects.keyspace.find(this.#bucket, this.#hashCode, this.#key, 0, this.#key.length)
     if (this.#change !== null) this.#change.node = node
     return node
   }
 
-  /** As `Context.notify`. */
+  /** Emits a keyspace notification for this key, like `Context.notify`. */
   notify(kind: number, event: string): void {
     const {events} = this.effects
     if ((events.mask & kind) !== 0) events.emit(kind, event, this.#key, 0, this.#key.length)

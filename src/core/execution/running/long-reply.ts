@@ -5,16 +5,17 @@
 import {REPLY_BYTES_MAX} from '../../../constants.ts'
 import {ReplyTooLargeError, ReplyWriter} from '../../../resp/reply-writer.ts'
 
-/** A piece is complete when it has so many bytes; after the first one a writer has 64 KB. */
+/** A piece is complete at this size, just below the 64 KB buffer that the writer has after its first piece. */
 const PIECE_BYTES = 60 * 1024
 /**
- * Some jobs, such as DUMP, often have a short reply. Large buffers would cost them several times as much as their work.
+ * The first buffer is small, because jobs such as DUMP often have a short reply. A large buffer would cost several
+ * times as much as their work.
  */
 const FIRST_BYTES = 256
 const COPIED_BYTES_MAX = 2 * 1024
 
 export class LongReply {
-  /** Where the elements are written. */
+  /** The job writes the reply's elements here. */
   readonly out = new ReplyWriter(FIRST_BYTES)
   #pieces: Buffer[] = []
   #bytes = 0
@@ -35,21 +36,21 @@ export class LongReply {
     this.out.rewind(0)
   }
 
-  /** Called between elements: sets a full piece aside. */
+  /** Stores the current piece if it is full. Call this between elements. */
   flush(): void {
     if (this.out.pos >= PIECE_BYTES) this.#cut()
   }
 
-  /** Adds bytes that are the reply's from now on. */
+  /** Appends the bytes without copying. The reply takes ownership of them. */
   add(bytes: Buffer): void {
     this.#cut()
     this.#keep(bytes)
   }
 
-  /** Adds all of another reply, which has no head, and leaves that one empty. */
+  /** Moves the contents of another reply, which must have no head, to the end of this one. */
   takeFrom(other: LongReply): void {
     const {out} = other
-    // A short one is copied: as a piece, it would keep a much larger buffer alive.
+    // Copy a short reply. As a piece, it would keep a much larger buffer alive.
     if (other.#bytes === 0) this.out.rawRange(out.buf, 0, out.pos)
     else other.#cut()
     out.clear()
@@ -66,12 +67,12 @@ export class LongReply {
     this.#pieces.unshift(this.#take())
   }
 
-  /** The whole reply; null if no client is sent so much. */
+  /** The whole reply, or null if it exceeds REPLY_BYTES_MAX. */
   get pieces(): readonly Buffer[] | null {
     return this.#isTooLarge ? null : this.#pieces
   }
 
-  /** Writes the whole reply where there is room for it. */
+  /** Copies the whole reply to `out`. Throws if the reply is too large. */
   give(out: ReplyWriter): void {
     if (this.#isTooLarge) throw new ReplyTooLargeError(`a reply of ${this.#bytes} bytes`)
     for (const piece of this.#pieces) out.raw(piece)

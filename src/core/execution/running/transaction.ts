@@ -15,21 +15,21 @@ import type {QueuedCommand} from '../session/session.ts'
 import type {Rest} from './hold.ts'
 
 /**
- * A transaction starts with the budget of so many first steps of a job. An argument costs one node of it, and so do so
- * many bytes.
+ * A transaction starts with FIRST_STEPS times the budget of a job's first step. Each argument costs one unit of the
+ * budget, and so does every BYTES_PER_NODE bytes.
  */
 const FIRST_STEPS = 5
 const BYTES_PER_NODE = 256
 /**
- * Some commands take far longer than their size says. So it also looks at the processor's time, before each script and
- * every few commands.
+ * The most CPU time for one step. Some commands take far longer than their size suggests, so a transaction checks the
+ * CPU time before each script and every few commands.
  */
 const SLICE_MS = 5
 const COMMANDS_PER_LOOK = 16
 
 /**
- * All checks were made. Replies that are too large to send cost the client its connection; the transaction still runs
- * to its end.
+ * Runs a transaction that has passed all checks. If its replies are too large to send, it still runs to its end, and
+ * then the client is disconnected.
  */
 export function executeQueue(c: Context): void {
   const {session, effects, engine, out} = c
@@ -47,7 +47,7 @@ export function executeQueue(c: Context): void {
   if (execution.isTooLarge) throw new ReplyTooLargeError('the replies of a transaction')
 }
 
-/** The buckets that the command which runs now and the remaining ones use. */
+/** The buckets that the running command and the remaining ones use. */
 function bucketsOf({session, engine, bucket}: Context, remaining: QueuedCommand[]): number[] {
   const {databases, roles, parking} = engine
   if (usesAllBuckets(session)) {

@@ -41,7 +41,7 @@ const ERR_OTHER_NODE = 'ERR Script attempted to access a non local key in a clus
 
 export const ERR_KEYS_IN_USE = 'TRYAGAIN The keys of the script are in use: declare them, and it waits for them'
 
-/** A script has come to a bucket that it did not declare, and that is in use. */
+/** Thrown when a script accesses a bucket that it did not declare, and that bucket is in use. */
 export class BucketHeld extends Error {
   override readonly name = 'BucketHeld'
   readonly bucket: number
@@ -52,7 +52,7 @@ export class BucketHeld extends Error {
   }
 }
 
-/** A script has come to a fenced key. It is undone, and the message is its error. */
+/** Thrown when a script accesses a fenced key. The script is undone, and fails with this message. */
 export class KeyFenced extends Error {
   override readonly name = 'KeyFenced'
 }
@@ -60,7 +60,7 @@ export class KeyFenced extends Error {
 /** How a script may use its bucket. */
 export interface Rights {
   readonly mayWrite: boolean
-  /** There is no room for a first write that needs memory. */
+  /** True if memory is full. The script's first write is then refused if it needs memory. */
   readonly isFull: boolean
 }
 
@@ -68,13 +68,20 @@ export class Calls implements CallServer {
   /** NO_BUCKET until the script has declared or used a key. */
   bucket = NO_BUCKET
   readonly undo: UndoLog
-  /** Of its commands. A long script finds their jobs in `pending`. */
+  /**
+   * The context in which the script's commands run. A command that needs several steps leaves its job in
+   * `context.pending`.
+   */
   readonly context: Context
   readonly #engine: CommandPort
-  /** It runs in steps, whose hold keeps the records; else it runs in one go, under Lua's budget. */
+  /**
+   * True if the script runs in steps, in a hold that keeps its records. A short script runs at once, under Lua's
+   * budget.
+   */
   readonly #isLong: boolean
   /**
-   * The commands of a short script so far, of which the first `#count` count, and the engine's counters before them.
+   * For `uncount`: the commands that a short script has run (the first `#count` entries), and the engine's counters
+   * before them.
    */
   readonly #executed: Command[] = []
   #count = 0
@@ -85,9 +92,9 @@ export class Calls implements CallServer {
   #hasWritten = false
   #wasInTransaction = false
   #callerDatabase = NO_DATABASE
-  /** The database that it began in; null on the cluster port. */
+  /** The database that the script began in. Null on the cluster port. */
   #home: Database | null = null
-  /** The one that the script has selected, while it is suspended. */
+  /** The database that the script has selected, saved while the script is suspended. */
   #database = NO_DATABASE
 
   constructor(engine: CommandPort, isLong: boolean) {
@@ -108,7 +115,7 @@ export class Calls implements CallServer {
     return this.#callerDatabase !== NO_DATABASE
   }
 
-  /** `resume` follows. */
+  /** Sets up for a new script. Call `resume` next. */
   prepare({session, bucket, now}: Context, {mayWrite, isFull}: Rights): void {
     const {stats} = this.#engine
     this.context.session = session
@@ -125,11 +132,11 @@ export class Calls implements CallServer {
     this.#missesBefore = stats.keyspaceMisses
   }
 
-  /** The session is the script's until `suspend`. */
+  /** Switches the session to the script's state, until `suspend`. */
   resume(): void {
     const {session} = this.context
     session.database = this.#database
-    // So no command waits for a key.
+    // Blocking commands do not block in a transaction, and must not in a script.
     session.inTransaction = true
   }
 
@@ -141,13 +148,13 @@ export class Calls implements CallServer {
     if (!this.#isLong) out.clear()
   }
 
-  /** Ends a short script. `isKept` false: nothing of it has happened. */
+  /** Ends a short script. Unless `isKept`, all its writes are undone. */
   end(isKept: boolean): void {
     this.suspend()
     if (this.#hasWritten) this.#engine.effects.endTentative(isKept)
   }
 
-  /** A short script was undone and will run again, so its commands do not count. */
+  /** Removes a short script's commands from the statistics, because the script was undone and will run again. */
   uncount(): void {
     const {stats} = this.#engine
     for (const command of this.#executed.slice(0, this.#count)) {
@@ -159,7 +166,10 @@ export class Calls implements CallServer {
     stats.keyspaceMisses = this.#missesBefore
   }
 
-  /** Throws BucketHeld or KeyFenced, before anything was done. */
+  /**
+   * Runs one command of the script, and returns its reply. May throw BucketHeld or KeyFenced, before the command has
+   * any effect.
+   */
   execute(request: Request, proto: 2 | 3): Buffer {
     const {context} = this
     const {out} = context
@@ -178,7 +188,7 @@ export class Calls implements CallServer {
     this.#engine.runInScript(context, command!)
     if (this.#isLong) return out.buf
     this.#executed[this.#count++] = command!
-    // INFO and similar commands take far longer than their steps say.
+    // Make the meter check the time now: INFO and similar commands take far longer than their step count suggests.
     if (command!.firstKey === 0 && !command!.spec.flags.includes('fast')) endSlice()
     return out.buf
   }
@@ -221,7 +231,7 @@ export class Calls implements CallServer {
     return error
   }
 
-  /** Gives the keys their tag; returns why the command cannot run, or null. */
+  /** Tags the command's keys. Returns why the command cannot run, or null. */
   #enterDatabase(command: Command): string | null {
     const c = this.context
     const {bits} = command
@@ -253,7 +263,7 @@ export class Calls implements CallServer {
     return (bits & IS_WRITE) === 0 ? null : this.#beforeWrite(command)
   }
 
-  /** For a command that may use other databases than the one that the script began in. */
+  /** Admits a command that may use databases other than the one that the script began in. Returns an error, or null. */
   #enterOthers(command: Command, selected: Database): string | null {
     const engine = this.#engine
     const {databases, parking, effects} = engine
@@ -277,7 +287,10 @@ export class Calls implements CallServer {
     return this.#callerDatabase !== NO_DATABASE && ['flushdb', 'flushall', 'swapdb'].includes(fullName)
   }
 
-  /** The bucket becomes the script's, if that has none yet; else returns why not. */
+  /**
+   * Makes this bucket the script's bucket, if the script has none yet. Returns an error if that is not possible, or
+   * else null.
+   */
   #enter(bucket: number): string | null {
     const {roles, parking} = this.#engine
     if (bucket === MANY_BUCKETS || this.bucket !== NO_BUCKET) return ERR_OTHER_BUCKET
@@ -285,19 +298,22 @@ export class Calls implements CallServer {
     if (!parking.isFree(bucket)) throw new BucketHeld(bucket)
     this.bucket = bucket
     parking.stepping?.take(bucket)
-    // All of a transaction is one group of records, of one bucket.
+    // Bind the enclosing transaction to this bucket, because a transaction is one group of records in one bucket.
     if (this.#wasInTransaction) this.context.session.transactionBucket = bucket
     return null
   }
 
-  /** For a read of all buckets, which must not see half of another hold. */
+  /** Throws BucketHeld if another hold is running, because a read of all buckets must not see half of its changes. */
   #enterAll(): null {
     const held = this.#engine.parking.bucketOfOtherHold
     if (held >= 0) throw new BucketHeld(held)
     return null
   }
 
-  /** As in Redis, a script that has begun to write is not stopped for want of memory. */
+  /**
+   * Checks whether the script may write. As in Redis, a script that has already written is not stopped for lack of
+   * memory.
+   */
   #beforeWrite({bits, level}: Command): string | null {
     const engine = this.#engine
     const refusal = levelRefusal(engine, level)

@@ -22,10 +22,10 @@ import type {Program} from '../script/program.ts'
 import type {RunningScript} from '../script/running-scripts.ts'
 import type {Message, ScriptThread} from '../script-threads.ts'
 
-/** Nodes of work that a message counts as, and so many of its bytes. */
+/** The budget cost of one message from the thread. Every BYTES_PER_NODE bytes cost one more unit. */
 const MESSAGE_COST = 10
 const BYTES_PER_NODE = 1024
-/** A part of a large message, or a short wait for the thread. */
+/** The budget cost of a poll that gets no complete message: a part of a large one, or a short wait for the thread. */
 const WAIT_COST = 100
 const MB = 2 ** 20
 
@@ -60,11 +60,11 @@ export class LongScript implements Job, RunningScript {
   #holder: Holder | null = null
   #thread: ScriptThread | null = null
   #dropRecords: (() => void) | null = null
-  /** By how much it has made the keyspace grow. */
+  /** How many bytes the script has added to the keyspace. */
   #grownBytes = 0
-  /** The call that is repeated when this bucket is free. */
+  /** A call that found its bucket in use. It is repeated when that bucket is free. */
   #waiting: {readonly call: Message; readonly bucket: number} | null = null
-  /** Not null: it is being undone, or has ended. */
+  /** The script's reply. Once it is set, the script has ended or is being undone. */
   #reply: Buffer | null = null
 
   constructor(c: Context, program: Program, firstKey: number, keyCount: number, rights: Rights) {
@@ -74,7 +74,7 @@ export class LongScript implements Job, RunningScript {
     this.isFunction = isFunction
     this.command = shownArguments(asSent(c.engine.table, c.request)).map((bytes) => bytes.toString('latin1'))
     this.by = clientText(c.session)
-    // The context's clock stands still in a transaction.
+    // Not `c.now`, which is frozen during a transaction.
     this.startedAt = c.effects.time
     this.#engine = c.engine
     this.#command = c.command
@@ -92,7 +92,7 @@ export class LongScript implements Job, RunningScript {
     return this.#calls.context.pending?.isIdle ?? this.#thread.isWorking
   }
 
-  /** From now on requests for its buckets get this error. */
+  /** From now on, requests for the script's buckets get this error instead of waiting. */
   refuseWith(error: string): void {
     this.isOverdue = this.#holder !== null
     this.#holder?.refuseWith(error)
@@ -191,7 +191,7 @@ export class LongScript implements Job, RunningScript {
     } catch (error) {
       if (error instanceof KeyFenced) return this.#failWith(error.message)
       if (!(error instanceof BucketHeld)) throw error
-      // Two holds that waited for each other's buckets would never end.
+      // Wait only while holding no bucket. Two holds that waited for each other's buckets would deadlock.
       if (this.#holder!.buckets.size > 0) return this.#failWith(ERR_KEYS_IN_USE)
       this.#waiting = {call: message, bucket: error.bucket}
       return
@@ -230,7 +230,7 @@ export class LongScript implements Job, RunningScript {
     this.#reply = reply
     if (hasFailed) this.#command.failedCalls++
     this.#thread?.end()
-    // Another script may wait for a thread.
+    // Another script may be waiting for the thread that is now free.
     this.#engine.host.requestWork()
   }
 

@@ -3,8 +3,8 @@
  * that takes longer is undone and runs again in a thread, while the node serves its other buckets (long-script.ts).
  *
  *   returns                           its writes stay, as one group of records
- *   raises an error                   the same: applications count on that, as Redis leaves them
- *   is killed, or leaves its bucket   nothing stays: the script did not choose where it ended
+ *   raises an error                   its writes stay too, as in Redis. Applications rely on that
+ *   is killed, or leaves its bucket   its writes are undone, because the script did not choose where it ended
  */
 import {LimitError} from '../../../lua/runtime/budget.ts'
 import {ensureMeterHeadroom} from '../../../lua/runtime/stack.ts'
@@ -26,24 +26,26 @@ import type {Rights} from './calls.ts'
 import type {ScriptFlags} from '../script/shebang.ts'
 import type {Program, ScriptRunner} from '../script/program.ts'
 
-/** Processor time of a first run. With the time to undo it, clients of other buckets wait less than 50 ms. */
+/**
+ * The CPU time limit of a first run. Including the time to undo the run, clients of other buckets wait less than 50 ms.
+ */
 const FIRST_RUN_MS = 15
 /**
- * Processor time that a library may take to register its functions; `script-time-limit` raises it, up to the second.
+ * The CPU time that a library may take to register its functions. `script-time-limit` can raise it, up to LOAD_MS_MAX.
  */
 const LOAD_MS = 50
 const LOAD_MS_MAX = 250
-/** Steps that count as one ms, however fast the machine is. They bound the memory of a first run too. */
+/** This many Lua steps count as one ms, however fast the machine is. That also bounds the memory of a first run. */
 const STEPS_PER_MS = 500_000
 /**
- * A script that names `coroutine` is compiled to generators. V8 takes long for large ones, at their first call, which
- * no meter can stop.
+ * A larger script that mentions `coroutine` goes straight to a thread. Such a script is compiled to generators, and V8
+ * takes long to compile large ones at their first call, which the meter cannot interrupt.
  */
 const GENERATOR_SOURCE_BYTES_MAX = 64 * 1024
 const FIRST_KEY = 3
 
 export class Runner implements ScriptRunner<Context> {
-  /** Tests and the simulator shorten it, so that small scripts take the way of long ones. */
+  /** Tests and the simulator lower this limit, so that small scripts also run as long ones. */
   firstRunMs = FIRST_RUN_MS
   readonly turns: Turns
   readonly running: RunningScripts
@@ -52,7 +54,10 @@ export class Runner implements ScriptRunner<Context> {
   readonly #interpreter: Interpreter
   readonly #rights = {mayWrite: false, isFull: false}
   #limitMs = 0
-  /** CPU time at the end of the last slice of steps; -1: most scripts end within their first, and never ask. */
+  /**
+   * The CPU time at the end of the last slice of steps, or -1 during the first slice. Most scripts end within that, and
+   * never read the clock.
+   */
   #lookedMs = -1
   #takenMs = 0
   #longestSliceMs = 0
@@ -71,8 +76,9 @@ export class Runner implements ScriptRunner<Context> {
   }
 
   /**
-   * Steps do not all take as long, least of all those of commands: so the processor's time counts, too. The longest
-   * slice does not: one garbage collection, or a virtual machine that stood still, must not stop a short script.
+   * Stops a script that exceeds its limit in steps or in CPU time. Time counts too because steps vary in cost, above
+   * all in commands. The longest slice is ignored, so that one garbage collection or a stalled virtual machine does not
+   * stop a short script.
    */
   readonly #meter = (steps: number): void => {
     ensureMeterHeadroom()
@@ -88,13 +94,14 @@ export class Runner implements ScriptRunner<Context> {
   }
 
   /**
-   * A hold lets others run between its steps. If its scripts counted, those of other clients would never get a turn.
+   * Charges script time to this turn, except inside a hold. A hold already lets others run between its steps, and if
+   * its scripts counted, other clients' scripts would never get a turn.
    */
   #noteTurn(ms: number): void {
     if (this.#engine.parking.stepping === null) this.turns.note(ms)
   }
 
-  /** Throws a Refusal that begins with these words. */
+  /** Compiles Lua code. On a syntax error it throws a Refusal whose message begins with `words`. */
   compile(code: string, chunk: string, globals: Table, words: string): LuaFunction {
     const {host} = this.#engine
     const beganMs = host.cpuMs()
@@ -105,7 +112,7 @@ export class Runner implements ScriptRunner<Context> {
     }
   }
 
-  /** Lua runs for at most so long from now until `endBudget`. */
+  /** Limits Lua to `limitMs` from now until `endBudget`. */
   beginBudget(limitMs = Math.max(LOAD_MS, Math.min(this.running.timeLimitMs, LOAD_MS_MAX))): void {
     this.#limitMs = limitMs
     this.#lookedMs = -1
@@ -114,8 +121,8 @@ export class Runner implements ScriptRunner<Context> {
   }
 
   /**
-   * Answers the request, whose first so many arguments behind the count are keys. Returns the steps that it took, or
-   * null if it goes on in a thread.
+   * Runs the script and answers the request. The first `keyCount` arguments after the key count are keys. Returns the
+   * number of steps taken, or null if the script continues in a thread.
    */
   run(c: Context, program: Program, keyCount: number): number | null {
     const rights = this.#rightsOf(c, program.flags)
@@ -141,7 +148,10 @@ export class Runner implements ScriptRunner<Context> {
     return this.#interpreter.steps
   }
 
-  /** Null if the script is refused. */
+  /**
+   * Decides whether the script may write and add data. If the script may not run at all, replies with an error and
+   * returns null.
+   */
   #rightsOf(c: Context, {areDeclared, mayWrite, allowsOom, refusesCluster}: ScriptFlags): Rights | null {
     const {eviction} = c.engine
     const isReadOnly = (c.command.bits & IS_READ_ONLY) !== 0
@@ -161,7 +171,10 @@ export class Runner implements ScriptRunner<Context> {
     return refusal === null ? this.#rights : null
   }
 
-  /** The first run was undone. False: it only needs more time, and may have it. */
+  /**
+   * Handles the exception that ended a first run, which is already undone. Returns false if the script only needs more
+   * time, and may run again in a thread.
+   */
   #failed(c: Context, {name}: Program, error: unknown): boolean {
     const {running} = this
     if (error instanceof KeyFenced) {

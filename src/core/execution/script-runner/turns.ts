@@ -8,9 +8,9 @@ import type {Context} from '../context.ts'
 import type {Host} from '../host.ts'
 import type {Session} from '../session/session.ts'
 
-/** When scripts have taken so long in one turn of the loop, the next ones wait for another. */
+/** When scripts have taken this long in one turn of the event loop, further scripts wait for a later turn. */
 const SCRIPT_TURN_MS = 5
-/** Of the loop: one to read what has come, one to answer it. */
+/** How many turns of the event loop scripts then wait: one to read other input, and one to answer it. */
 const REST_ROUNDS = 2
 
 export class Turns {
@@ -29,7 +29,7 @@ export class Turns {
     this.#host.requestWork()
   }
 
-  /** True if the request is parked. */
+  /** Parks the request and returns true if scripts have used up their time in this turn. */
   mustWait(c: Context): boolean {
     if (this.#takenMs < SCRIPT_TURN_MS) {
       if (this.#waiting.size > 0) this.forget(c.session)
@@ -44,7 +44,7 @@ export class Turns {
     this.#waiting.delete(session)
   }
 
-  /** Once in each round; true if it wants another. */
+  /** Called once in each turn of the event loop. Returns true if it must be called in the next turn too. */
   work(): boolean {
     if (this.#rounds === 0) return false
     if (--this.#rounds > 0) return true

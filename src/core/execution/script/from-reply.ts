@@ -16,7 +16,7 @@ export function wrapped(name: string, value: Value): Table {
   return new Table([], [name], [value])
 }
 
-/** An error that INFO has counted already. */
+/** An error value, marked as already counted in INFO errorstats. */
 function countedError(text: string): Table {
   return Table.of({err: text, ignore_error_stats_update: true})
 }

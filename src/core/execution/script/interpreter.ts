@@ -22,19 +22,19 @@ import type {CallServer} from './lua-calls.ts'
 import type {Program} from './program.ts'
 import type {ReplySink} from './to-reply.ts'
 
-/** Who runs a script, and with what. */
+/** The request that runs a script, and the sink for its reply. */
 export interface Caller extends ReplySink {
   readonly request: Request
-  /** Bytes at the beginning of each key that the script does not see. */
+  /** The length of the database's prefix, which begins each key and is hidden from the script. */
   readonly tagBytes: number
 }
 
 export class Interpreter {
-  /** Those that the last run took. */
+  /** The number of steps that the last run took. */
   steps = 0
   readonly #lua: Environment
   readonly #calls: LuaCalls
-  /** Where KEYS stands among the globals; ARGV follows. */
+  /** The index of KEYS among the globals. ARGV is the next one. */
   readonly #keysSlot: number
 
   constructor(server: CallServer, host: Pick<Host, 'log' | 'cpuMs'>, seed: number) {
@@ -53,7 +53,7 @@ export class Interpreter {
     return this.#lua.globals
   }
 
-  /** Throws a Refusal that begins with these words. */
+  /** Compiles Lua code. On a syntax error it throws a Refusal whose message begins with `words`. */
   compile(code: string, chunk: string, globals: Table, words: string): LuaFunction {
     try {
       return compile(code, chunk, globals)
@@ -68,9 +68,9 @@ export class Interpreter {
   }
 
   /**
-   * Answers the caller, whose request has `keyCount` keys from `firstKey` on and then the other arguments.
-   * `beginBudget` comes first. False: the script failed outside its bucket, and its writes must not stay. Errors that
-   * Lua cannot catch are thrown on, with nothing written.
+   * Runs the program and writes its reply. The request has `keyCount` keys from `firstKey` on, and then the other
+   * arguments. Call `beginBudget` first. Returns false if the script failed on a key outside its bucket, so that its
+   * writes must be undone. Errors that Lua cannot catch are rethrown, and no reply is written.
    */
   run(caller: Caller, program: Program, firstKey: number, keyCount: number): boolean {
     const {request, out} = caller
@@ -102,7 +102,7 @@ export class Interpreter {
   }
 }
 
-/** Of these arguments, each without its first `skipped` bytes. */
+/** A Lua list of the arguments `[from, to)`, each without its first `skipped` bytes. */
 function listOf({buf, off, len}: Request, from: number, to: number, skipped: number): Table {
   const items = new Array<Value>(to - from)
   for (let i = from; i < to; i++) {

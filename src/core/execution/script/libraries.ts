@@ -16,8 +16,8 @@ import type {Host} from '../host.ts'
 import type {Program, Compiler} from './program.ts'
 
 /**
- * After so many steps of all functions, at most 200 MB, a node loads its libraries again. The old ones take as much
- * until V8 collects them.
+ * After this many steps of all functions, which allocate at most 200 MB, a node reloads its libraries. The old
+ * instances keep their memory until V8 collects them.
  */
 const LIBRARY_STEPS_MAX = 25_000_000
 
@@ -27,14 +27,17 @@ interface Registered extends StoredFunction {
 
 export class Libraries {
   readonly #runner: Compiler
-  /** The globals of libraries have no fields: they lead to the few of loading, or to those of scripts. */
+  /**
+   * The libraries' global table is empty. Its metatable leads to a few names while a library loads, and to the scripts'
+   * globals afterwards.
+   */
   readonly #globals = library({})
   readonly #whileLoading: Table
   readonly #whileCalled: Table
-  /** Null: no library is being loaded. */
+  /** The functions that the loading library has registered. Null while no library is loading. */
   #registered: Map<string, Registered> | null = null
   #known: readonly StoredLibrary[] = []
-  /** By the names of their functions in lower case. */
+  /** The libraries, keyed by the lower-case names of their functions. */
   #byFunction = new Map<string, StoredLibrary>()
   readonly #chunks = new WeakMap<StoredLibrary, LuaFunction>()
   #programs = new WeakMap<StoredLibrary, ReadonlyMap<string, Program>>()
@@ -49,7 +52,7 @@ export class Libraries {
     this.#whileCalled = library({__index: runner.globals})
   }
 
-  /** What the catalog is to say of this source. Throws a Refusal. */
+  /** Loads the source, and returns the library as the catalog will store it. May throw a Refusal. */
   examine(source: string): StoredLibrary {
     const registered = this.#load(this.#compile(source))
     if (registered.length === 0) throw new Refusal('ERR No functions registered')
@@ -57,7 +60,7 @@ export class Libraries {
     return {name: parseLibrary(source).name, source, functions}
   }
 
-  /** Throws a Refusal. */
+  /** Finds a function by name, and loads its library if necessary. Throws a Refusal if there is no such function. */
   find(libraries: readonly StoredLibrary[], name: string): Program {
     if (libraries !== this.#known) {
       this.#known = libraries
@@ -73,8 +76,8 @@ export class Libraries {
   }
 
   /**
-   * Functions can keep what they allocate in locals of their library. So all libraries are loaded again when they may
-   * have gathered too much.
+   * Counts steps, and has all libraries reloaded after too many. Functions can keep what they allocate in their
+   * library's locals, so the steps bound that memory.
    */
   noteSteps(steps: number): void {
     if ((this.#steps += steps + joinedSteps()) < LIBRARY_STEPS_MAX) return
@@ -82,7 +85,7 @@ export class Libraries {
     this.#programs = new WeakMap()
   }
 
-  /** The function's first run was undone, but not what it did to the locals of its library. So that is loaded again. */
+  /** Has the function's library reloaded. Undoing a first run does not undo its changes to the library's locals. */
   unload({name}: Program): void {
     this.#programs.delete(this.#byFunction.get(name.toLowerCase())!)
   }

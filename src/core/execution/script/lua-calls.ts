@@ -15,22 +15,23 @@ const REQUEST_BYTES = 64 * 1024
 const CALL_STEPS = 150
 const MINUS = 45
 
-/** Executes a script's commands: the engine (calls.ts), or the way to it from a thread. */
+/** Executes a script's commands. Implemented by the engine (calls.ts), and by a thread's proxy for the engine. */
 export interface CallServer {
-  /** The keys of the last request lie outside the script's bucket. */
+  /** True if the last request had keys outside the script's bucket. */
   readonly hasStrayed: boolean
   /**
-   * Lua cannot catch the error of such a request. A script of the standalone port was written for one server, where
-   * the request works, so going on without it would leave half of the script's work.
+   * True if a request with keys outside the bucket ends the script, even inside `pcall`. A script of the standalone
+   * port was written for one server, where the request works, so continuing without it would leave the script's work
+   * half done.
    */
   readonly endsAtStray: boolean
-  /** The reply begins at the first byte, and is valid until the next call. */
+  /** Returns a buffer that begins with the reply. It is valid until the next call. */
   execute(request: Request, proto: 2 | 3): Buffer
-  /** Whether the script's user may make the request; null: there is no such command. */
+  /** Whether the script's user may make the request. Null if there is no such command. */
   isPermitted(request: Request): boolean | null
 }
 
-/** Ends a script through every `pcall`. */
+/** Thrown for a request with keys outside the script's bucket. No `pcall` catches it, so it ends the script. */
 export class Strayed extends Error {
   override readonly name = 'Strayed'
   /** The error of the request. */
@@ -43,11 +44,11 @@ export class Strayed extends Error {
 }
 
 export class LuaCalls {
-  /** Of the replies that the script gets. */
+  /** The RESP version of the replies that the script gets. */
   proto: 2 | 3 = 2
-  /** The last call gave an error. */
+  /** True if the last call returned an error. */
   hasFailed = false
-  /** ... because its keys lie elsewhere. */
+  /** True if the last call failed because its keys are outside the script's bucket. */
   hasStrayed = false
   readonly #server: CallServer
   readonly #request = new Request()
@@ -66,7 +67,7 @@ export class LuaCalls {
     this.#request.buf = this.#bytes
   }
 
-  /** The reply; an error is a table with `err`. Throws Strayed. */
+  /** Runs a command and returns its reply. An error reply is a table with `err`. May throw Strayed. */
   call(args: readonly Value[]): Value {
     spend(CALL_STEPS)
     ensureHeadroom()
@@ -82,13 +83,13 @@ export class LuaCalls {
     return value
   }
 
-  /** Of the last request; null: there is no such command. */
+  /** Whether the user may make the request that `makeRequest` built last. Null if there is no such command. */
   isPermitted(): boolean | null {
     ensureHeadroom()
     return this.#server.isPermitted(this.#request)
   }
 
-  /** Returns why the arguments make none, or null. */
+  /** Builds the request from Lua values. Returns an error text if they are invalid, or else null. */
   makeRequest(args: readonly Value[]): string | null {
     const request = this.#request
     if (args.length === 0) return 'ERR Please specify at least one argument for this redis lib call'

@@ -1,14 +1,14 @@
 /**
  * A script or function with the flag `no-writes` counts as a read, as if it were called by EVAL_RO: it runs during
- * CLIENT PAUSE WRITE and on a replica, and it is sent again after a failover. Only those paths ask, so that other
- * requests do not pay for finding the script.
+ * CLIENT PAUSE WRITE and on a replica, and it is sent again after a failover. Only those paths check the flag, so that
+ * other requests do not pay for finding the script.
  */
 import {IS_READ_ONLY, RUNS_SCRIPT} from '../command/command.ts'
 import {Refusal, parseScript} from './shebang.ts'
 import type {Catalog} from '../../cluster/map/catalog.ts'
 import type {QueuedCommand} from '../session/session.ts'
 
-/** No shebang and no name of a function is longer. */
+/** Only this many bytes of the argument are read. No shebang line or function name is longer. */
 const HEAD_BYTES_MAX = 2048
 
 interface KnownScripts {

@@ -9,11 +9,11 @@ import type {Session} from '../session/session.ts'
 export interface Program {
   /** A script's SHA-1, or a function's name. */
   readonly name: string
-  /** The script's, or that of the function's library. */
+  /** The source of the script, or of the function's library. */
   readonly source: string
   readonly flags: ScriptFlags
   readonly main: LuaFunction
-  /** It gets keys and arguments as parameters, not as globals. */
+  /** A function gets its keys and arguments as parameters, and a script as globals. */
   readonly isFunction: boolean
 }
 

@@ -12,7 +12,7 @@ import {wrapped} from './from-reply.ts'
 import type {Results, Value} from '../../../lua/runtime/value.ts'
 import type {Host} from '../host.ts'
 
-/** What `redis.call` and its relatives need from lua-calls.ts. */
+/** The part of lua-calls.ts that `redis.call` and related functions need. */
 interface LuaCalls {
   proto: 2 | 3
   readonly hasFailed: boolean
@@ -43,7 +43,7 @@ export function refuse(message: string): never {
   raise(wrapped('err', `ERR ${message}`))
 }
 
-/** The metatable of a table in which a name that is not there is an error. */
+/** A metatable that makes reading an undefined name an error. */
 export const STRICT = library({
   __index: (_table, name) => fail(`Script attempted to access nonexistent global variable '${toText(name) ?? '?'}'`),
 })
@@ -53,7 +53,7 @@ export function errorField(error: Value): string | undefined {
   return error instanceof Table ? toText(error.field('err')) : undefined
 }
 
-/** Gives the error of a command as a string, as scripts from before Redis 7 expect it. */
+/** Lua's `pcall`, except that it returns a command's error as a string, as scripts from before Redis 7 expect. */
 export function pcall(...args: Value[]): Results {
   const results = protectedCall(anyAt(args, 0), args.slice(1))
   return results[0] === true ? results : [false, errorField(results[1]) ?? results[1]]
@@ -66,7 +66,7 @@ function reply(field: string, args: readonly Value[], form = (text: string): str
     : wrapped('err', 'ERR wrong number or type of arguments')
 }
 
-/** The first word is the error's code, unless it is the only one. */
+/** Formats an error for `redis.error_reply`. The first word is the error code; a text of one word gets the code ERR. */
 function withCode(given: string): string {
   const text = untilZero(given).replace(/^-/, '')
   spend(text.length)
@@ -81,7 +81,7 @@ function sha1hex(...args: Value[]): Value {
   return sha1(text)
 }
 
-/** What a library finds while it is loaded, too. */
+/** The fields of the table `redis` that are also available while a library loads. */
 export function commonFields(host: Pick<Host, 'log'>): Record<string, Value> {
   const log = (...args: Value[]): Results => {
     if (args.length < 2) refuse('redis.log() requires two arguments or more.')
@@ -102,7 +102,10 @@ export function commonFields(host: Pick<Host, 'log'>): Record<string, Value> {
   }
 }
 
-/** Copies get every effect, whatever a script asks for: they would differ from their master otherwise. */
+/**
+ * `redis.set_repl` only validates its argument. Replicas always get every change, or they would differ from their
+ * master.
+ */
 function setReplication(...args: Value[]): Results {
   if (args.length !== 1) refuse('redis.set_repl() requires one argument.')
   if (((toNumber(args[0]) ?? 0) & ~3) !== 0)

@@ -7,7 +7,7 @@ import type {Events} from '../../cluster/events/events.ts'
 import type {Host} from '../host.ts'
 
 const BUSY_MS_DEFAULT = 5_000
-/** A script that takes this long is an event of the cluster's history. */
+/** A script that takes this long is recorded as an event in the cluster's history. */
 const EVENT_MS = 1_000
 const OUTCOMES = {ended: 'ran for', killed: 'was killed after', busy: 'is still running after'} as const
 const STOPPING = 'ERR the node is stopping. The script was killed'
@@ -18,16 +18,16 @@ export interface RunningScript {
   readonly isFunction: boolean
   /** The request, shortened as in SLOWLOG. */
   readonly command: readonly string[]
-  /** The client that runs it. */
+  /** The client that runs the script. */
   readonly by: string
   /** Unix ms. */
   readonly startedAt: number
-  /** Clients of its buckets get BUSY. */
+  /** True once clients of the script's buckets get BUSY. */
   readonly isOverdue: boolean
   readonly killedFor: string | null
   readonly isDone: boolean
   refuseWith(error: string): void
-  /** Undoes it. Its error begins with the reason. */
+  /** Stops and undoes the script. Its error begins with `reason`. */
   kill(reason: string): void
 }
 
@@ -47,11 +47,11 @@ export function busyError(isFunction: boolean): string {
 }
 
 export class RunningScripts {
-  /** `busy-reply-threshold`; 0: clients wait for ever. */
+  /** `busy-reply-threshold`. With 0, clients never get BUSY and wait indefinitely. */
   busyMs = BUSY_MS_DEFAULT
-  /** `script-time-limit`; 0: there is none. */
+  /** `script-time-limit`. 0 means no limit. */
   timeLimitMs = 0
-  /** The node stops, and waits for no script. */
+  /** True while the node shuts down. Running scripts are then killed. */
   isStopping = false
   /** Scripts that were killed or went past a limit. */
   #killedCount = 0
@@ -62,7 +62,7 @@ export class RunningScripts {
     this.#engine = engine
   }
 
-  /** The oldest first. */
+  /** The running scripts, oldest first. */
   get all(): readonly RunningScript[] {
     this.#forgetEnded()
     return this.#scripts
@@ -73,7 +73,7 @@ export class RunningScripts {
     return this.#killedCount
   }
 
-  /** A script was killed in its first run. */
+  /** Counts a script that was killed in its first run. */
   countKilled(): void {
     this.#killedCount++
   }

@@ -5,7 +5,7 @@
 import type {Program} from './program.ts'
 
 export const SHA_CHARS = 40
-/** Scripts that a node keeps compiled, and the bytes of their sources. */
+/** The cache's limits: the number of compiled scripts, and the total bytes of their sources. */
 export const SCRIPT_CACHE_SCRIPTS_MAX = 1_000
 const SCRIPT_CACHE_BYTES_MAX = 8 * 1024 * 1024
 
@@ -18,7 +18,7 @@ export interface Script {
 }
 
 export class ScriptCache {
-  /** Of the sources. */
+  /** The total size of the cached scripts' sources. */
   bytes = 0
   evictedCount = 0
   readonly #scripts = new Map<string, Script>()

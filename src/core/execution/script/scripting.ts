@@ -13,13 +13,19 @@ import type {Script} from './script-cache.ts'
 import type {ScriptRunner} from './program.ts'
 import type {ClusterPort} from '../ports.ts'
 
-/** Scripts of EVAL that wait to be agreed on; a node proposes about so many bytes of them, so often. */
+/**
+ * Limits for sharing EVAL scripts through Raft: how many may wait, roughly how many bytes one proposal has, and the
+ * time between proposals.
+ */
 const SCRIPT_SHARE_QUEUE_MAX = 128
 const SCRIPT_SHARE_BYTES_MAX = 64 * 1024
 const SCRIPT_SHARE_MS = 250
-/** A catalog that is full of loaded scripts takes none of EVAL: no node tries for ever. */
+/**
+ * A script is proposed at most this often, because a catalog that is full of SCRIPT LOAD scripts accepts none from
+ * EVAL.
+ */
 const SHARE_TRIES_MAX = 20
-/** Another node's catalog may be behind this one's for so long after a script's first EVAL. */
+/** For this long after a script's first EVAL, another node's catalog may still lack the script. */
 const NEW_SCRIPT_MS = 2_000
 
 export class Scripting<Caller> {
@@ -29,10 +35,10 @@ export class Scripting<Caller> {
   allowsDebug = false
   readonly #engine: ClusterPort
   readonly #cache = new ScriptCache()
-  /** Of an engine without a cluster. */
+  /** The catalog of an engine without a cluster. */
   readonly #ownCatalog = new Catalog()
   #flushes = 0
-  /** Scripts that the catalog is to get, and how often each was proposed. */
+  /** The scripts that are not in the catalog yet, and how often each was proposed. */
   readonly #unshared = new Map<string, number>()
   #sharedAt = Number.NEGATIVE_INFINITY
 
@@ -46,12 +52,12 @@ export class Scripting<Caller> {
     return this.#engine.cluster?.map.catalog ?? this.#ownCatalog
   }
 
-  /** False: the cluster's feature level has no catalog, and scripts stay on the node that took them. */
+  /** False if the cluster's feature level has no catalog. Scripts then stay on the node that received them. */
   get hasCatalog(): boolean {
     return (this.#engine.cluster?.map.level ?? Infinity) >= levelNeeded('scripts')
   }
 
-  /** Without what SCRIPT FLUSH has taken, on whichever node. */
+  /** The cache of compiled scripts. It is cleared first if SCRIPT FLUSH has run on any node. */
   get cache(): ScriptCache {
     const {flushes} = this.catalog
     if (flushes !== this.#flushes) this.#cache.clear()
@@ -72,7 +78,7 @@ export class Scripting<Caller> {
       : undefined
   }
 
-  /** Throws a Refusal. */
+  /** Returns the cached script, or compiles it. May throw a Refusal. */
   compiled(sha: string, source: string): Script {
     return this.cache.get(sha) ?? this.#compile(sha, source)
   }
@@ -88,7 +94,7 @@ export class Scripting<Caller> {
     return script
   }
 
-  /** The session is gone. */
+  /** Called when the session has closed. */
   forget(session: Session): void {
     this.runner.turns.forget(session)
   }

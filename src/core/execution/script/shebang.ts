@@ -2,7 +2,7 @@
 
 const LINE_CHARS_MAX = 1024
 
-/** Why a script or library is not taken: the message is the error that the client gets. */
+/** Thrown when a script or library is refused. The message is the error that the client gets. */
 export class Refusal extends Error {
   override readonly name = 'Refusal'
 }
@@ -17,7 +17,7 @@ export const FLAG_NAMES: readonly string[] = [
 ]
 
 export interface ScriptFlags {
-  /** It has a shebang, or is a function: whether it may write is decided before it runs. */
+  /** True for a function, or a script with a shebang. Whether it may write is then decided before it runs. */
   readonly areDeclared: boolean
   readonly mayWrite: boolean
   readonly allowsOom: boolean
@@ -33,7 +33,7 @@ export function flagsOf(names: readonly string[], areDeclared = true): ScriptFla
   }
 }
 
-/** The code keeps the line's end, so that its lines keep their numbers. */
+/** Splits the shebang line into words. The code keeps that line's newline, so that line numbers stay the same. */
 function split(source: string, refusal: string): {readonly words: string[]; readonly code: string} {
   const end = source.indexOf('\n')
   if (end < 0 || end > LINE_CHARS_MAX) throw new Refusal(refusal)

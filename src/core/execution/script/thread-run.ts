@@ -19,17 +19,17 @@ import type {Message} from '../script-threads.ts'
 
 const FIRST_KEY = 2
 
-/** What the thread has around it. */
+/** The thread's interface to the engine and the host. */
 export interface ThreadPort extends Pick<Host, 'cpuMs'> {
   /** Sends a message and waits for the answer. */
   ask(kind: number, bytes?: Buffer): Message
-  /** Is told the steps so far, again and again. Throws a LimitError if the script has taken too much memory. */
+  /** Called periodically with the steps so far. Throws a LimitError if the script has used too much memory. */
   meter(steps: number, comingBytes: number): void
 }
 
 /** Returns the last message for the engine. */
 export function runInThread(message: Message, port: ThreadPort): readonly [kind: number, bytes: Buffer] {
-  // Answers overwrite the message.
+  // Copy the message, because later answers overwrite its buffer.
   const request = talk.unpackRequest({...message, bytes: Buffer.from(message.bytes.subarray(0, message.length))})
   const text = (i: number): string => request.buf.toString('latin1', request.off[i], request.off[i]! + request.len[i]!)
   const start = JSON.parse(text(0)) as talk.Start

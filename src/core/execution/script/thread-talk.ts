@@ -8,39 +8,42 @@ import {Request} from '../../../resp/request.ts'
 import type {Message} from '../script-threads.ts'
 
 /**
- * To the thread. Arguments: a `Start` in JSON, the source, the keys, the other arguments. It may come in place of any
- * answer, and ends the script before it.
+ * To the thread: starts a script. The arguments are a `Start` in JSON, the source, the keys and the other arguments.
+ * START may replace any answer, and then ends the previous script.
  */
 export const START = 1
 /**
- * To the thread: a command's reply; the same if its keys lie elsewhere; one byte that says whether a request is
- * permitted, or none; nothing.
+ * To the thread. REPLY has a command's reply, and REPLY_STRAYED that of a command with keys outside the bucket. VERDICT
+ * answers CHECK with one byte, or with none for an unknown command. GO_ON is empty.
  */
 export const REPLY = 2
 export const REPLY_STRAYED = 3
 export const VERDICT = 4
 export const GO_ON = 5
-/** From the thread: a request whose reply is wanted in RESP2 or RESP3, or of which it asks whether it is permitted. */
+/**
+ * From the thread, with a request. CALL_2 and CALL_3 run it for a RESP2 or RESP3 reply. CHECK asks whether it is
+ * permitted.
+ */
 export const CALL_2 = 6
 export const CALL_3 = 7
 export const CHECK = 8
 /**
- * From the thread: `[level, text]` in JSON for the node's log; an error for INFO to count; nothing, to let a simulated
- * node run.
+ * From the thread. LOG has `[level, text]` in JSON for the node's log. COUNT_ERROR has an error for INFO to count.
+ * PAUSE is empty, and lets a simulated node run.
  */
 export const LOG = 9
 export const COUNT_ERROR = 10
 export const PAUSE = 11
 /**
- * From the thread, with the reply for the client: the script has returned; has failed; has failed outside its bucket,
- * and is to be undone.
+ * From the thread, with the client's reply. The script has RETURNED or FAILED. STRAYED means that it failed on a key
+ * outside its bucket, and must be undone.
  */
 export const RETURNED = 12
 export const FAILED = 13
 export const STRAYED = 14
-/** From the thread, or in its name if it has died. */
+/** From the thread, or from the host if the thread has died. */
 export const OUT_OF_MEMORY = 15
-/** In the name of a thread that the system did not start. */
+/** From the host, if the system could not start the thread. */
 export const NOT_STARTED = 16
 
 export interface Start {
@@ -50,18 +53,18 @@ export interface Start {
   readonly keyCount: number
   readonly proto: 2 | 3
   readonly endsAtStray: boolean
-  /** Of `math.random`. */
+  /** The seed of `math.random`. */
   readonly seed: number
 }
 
 /**
- * Before each argument of a script's request. It has room for the prefix of a database, and carries the argument's
- * length between threads.
+ * The free bytes before each argument of a script's request. They leave room for a database's prefix, and carry the
+ * argument's length between threads.
  */
 export const ARGUMENT_GAP = tagPrefix(DATABASES_MAX - 1).length
 const LENGTH_BYTES = 4
 
-/** A request whose arguments have their gaps, as the bytes of a message. */
+/** Turns a request into the bytes of a message, in place. Each argument must have ARGUMENT_GAP free bytes before it. */
 export function packRequest({buf, off, len, argc}: Request): Buffer {
   for (let i = 0; i < argc; i++) buf.writeUInt32LE(len[i]!, off[i]! - LENGTH_BYTES)
   return buf.subarray(0, off[argc - 1]! + len[argc - 1]!)

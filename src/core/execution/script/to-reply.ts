@@ -21,7 +21,7 @@ export interface ReplySink {
   fail(error: string): void
 }
 
-/** `proto`: what the script has chosen with `redis.setresp`. */
+/** Writes a Lua value as a reply. `proto` is the version that the script has chosen with `redis.setresp`. */
 export function replyValue(c: ReplySink, value: Value, proto: 2 | 3, depth = 0): void {
   const {out} = c
   if (typeof value === 'number') {
@@ -54,7 +54,10 @@ function textIn(table: Value, name: string): string | undefined {
   return value
 }
 
-/** A table with a field that names a type of reply; false if it has none. */
+/**
+ * Writes a table with a field that names a reply type, such as `err` or `map`. Returns false if the table has no such
+ * field.
+ */
 function replyWrapped(c: ReplySink, table: Table, proto: 2 | 3, depth: number): boolean {
   const {out} = c
   const [error, status, big] = [textIn(table, 'err'), textIn(table, 'ok'), textIn(table, 'big_number')]
@@ -80,7 +83,7 @@ function replyWrapped(c: ReplySink, table: Table, proto: 2 | 3, depth: number): 
   return true
 }
 
-/** `origin`: the error as the script had it. That of a command was counted when the command failed. */
+/** Writes an error reply. `origin` is the script's error value: if it came from a command, it was already counted. */
 export function failWith(c: ReplySink, text: string, origin: Value): void {
   if (!(origin instanceof Table) || origin.field('ignore_error_stats_update') !== true) return c.fail(text)
   c.hasFailed = true

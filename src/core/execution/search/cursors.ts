@@ -1,4 +1,4 @@
-/** The cursors of FT.AGGREGATE. A cursor is a finished result on the node that has joined the parts. */
+/** The cursors of FT.AGGREGATE. A cursor is a complete result, kept on the node that merged the masters' parts. */
 import {SEARCH_CURSORS_MAX, SEARCH_CURSOR_BYTES_MAX} from '../../../constants.ts'
 import {Meter, finish} from '../../../json/meter.ts'
 import {SearchError} from '../../../search/arguments.ts'
@@ -9,7 +9,7 @@ import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 import type {Upkeep} from '../../storage/search/upkeep.ts'
 
-/** A page is written without a yield, and may travel in a call between nodes. */
+/** A page is limited in size because it is written without a yield, and may travel in a call between nodes. */
 const PAGE_BYTES_MAX = 1024 * 1024
 /** An id is a random number times this, plus the node's index in the cluster map. */
 const NODE_SLOTS = NO_NODE + 1
@@ -61,7 +61,7 @@ export class Cursors {
     throw new SearchError('Too many cursors allocated for index: read them to their end, or use FT.CURSOR DEL')
   }
 
-  /** Count null: that of WITHCURSOR. */
+  /** Writes the cursor's next page. If `count` is null, the COUNT of WITHCURSOR applies. */
   read({id, user}: CursorName, count: number | null, out: ReplyWriter): void {
     const cursor = this.#open.get(id)
     if (cursor?.user !== user) return out.error(cursorNotFound(id))

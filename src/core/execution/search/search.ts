@@ -1,4 +1,4 @@
-/** The engine's part for search: the indexes, and what the commands keep between requests. */
+/** The engine's search state: the indexes, and the data that search commands keep between requests. */
 import {Indexes} from '../../storage/search/indexes.ts'
 import {Cursors} from './cursors.ts'
 import {Shares} from './shares.ts'
@@ -9,9 +9,12 @@ import type {Roles} from '../../cluster/replication/roles.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 
 const TIMEOUT_MS_DEFAULT = 500
-/** A first scan may pass the memory limit by this share. */
+/** An index's first scan may exceed the memory limit by this fraction. */
 const BUILD_EXCESS = 0.1
-/** A restarted node gets more, because its replicas may have taken it above the limit before. */
+/**
+ * A rebuild after a restart may exceed the limit by more, because the node's replicas may have taken it above the limit
+ * before.
+ */
 const REBUILD_EXCESS = 0.5
 /** A node with more unlinked vectors than this answers too slowly to be given buckets. */
 const UNLINKED_MAX = 50_000
@@ -34,17 +37,17 @@ export class Search {
   readonly indexes: Indexes
   readonly cursors: Cursors
   readonly shares: Shares
-  /** Each running query is told of the buckets that this node stops serving. */
+  /** Running queries register here, and are called with each bucket that this node stops serving. */
   readonly lossListeners = new Set<(bucket: number) => void>()
   /** The setting `search-timeout`. */
   timeoutMs = TIMEOUT_MS_DEFAULT
-  /** The flushes whose indexes are not gone from all nodes yet. */
+  /** The number of flushes whose indexes are not yet dropped on all nodes. */
   pendingDrops = 0
   /** The injected bugs `search-ungated` and `search-asks-once`. */
   isUngated = false
   asksOnce = false
   readonly #calls: PeerCalls
-  /** By a peer's incarnation: its last answer, and the tick until which that holds. */
+  /** Each peer's last answer and the tick at which it expires, keyed by the peer's incarnation. */
   readonly #readiness = new Map<string, {isReady: boolean; until: number}>()
   #ticks = 0
 
@@ -57,7 +60,7 @@ export class Search {
     this.#calls = calls
   }
 
-  /** The present indexes were there before this process joined its cluster. */
+  /** Marks the current indexes as rebuilds, because they existed before this process joined its cluster. */
   noteStarting(): void {
     for (const upkeep of this.indexes.all) upkeep.isRebuild = true
   }
@@ -74,12 +77,12 @@ export class Search {
     if (!isServed) for (const listener of this.lossListeners) listener(bucket)
   }
 
-  /** No index is in its first scan, or has many unlinked vectors. */
+  /** True if every index has finished its first scan, and none has too many unlinked vectors. */
   get isReady(): boolean {
     return this.indexes.all.every(({isBuilt, index}) => isBuilt && index.unlinkedCount <= UNLINKED_MAX)
   }
 
-  /** False while searches would be worse off at this peer than here. Asks the peer if that is not known. */
+  /** False while the peer's indexes are not ready although this node's are. Asks the peer if its state is not known. */
   mayHandOver(peer: Member): boolean {
     if (this.indexes.all.length === 0) return true
     const known = this.#readiness.get(peer.incarnation)

@@ -1,4 +1,7 @@
-/** Names sets of buckets for searches. A search that meets no change of masters never loops over all buckets. */
+/**
+ * Describes the sets of buckets that a search covers. Results are cached, so that a search loops over all buckets only
+ * after a change of masters.
+ */
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
@@ -13,16 +16,16 @@ export interface Share {
   readonly first: number
 }
 
-/** Which of the wanted buckets this node answers for. */
+/** The wanted buckets, divided into those that this node answers for and the rest. */
 export interface Coverage {
-  /** 1 for each of them. */
+  /** Indexed by bucket: 1 if the bucket is wanted and served here. */
   readonly mask: Uint8Array
-  /** The others, ascending. */
+  /** The wanted buckets that this node does not answer for, in ascending order. */
   readonly left: readonly number[]
 }
 
 export class Shares {
-  /** A simulated cluster has fewer. */
+  /** The range of all buckets. A simulated cluster sets a smaller one. */
   allBuckets = `0-${BUCKET_COUNT - 1}`
   readonly #roles: Roles
   readonly #served = new Map<string, Coverage>()
@@ -36,7 +39,7 @@ export class Shares {
     return keys.onlyBucket < 0 ? this.allBuckets : String(keys.onlyBucket)
   }
 
-  /** The buckets by their masters in this map. */
+  /** Groups the buckets by their masters in this cluster map. */
   byMaster(ranges: string, map: ClusterMap | undefined): Share[] {
     if (ranges === this.allBuckets && this.#all && this.#all.revision === map?.revision) return this.#all.shares
     const groups = Map.groupBy(parseBuckets(ranges)!, (bucket) => map?.master[bucket])

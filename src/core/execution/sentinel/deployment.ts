@@ -15,7 +15,7 @@ import type {Member, MemberInfo} from '../../cluster/map/member.ts'
 export const MASTER_BUCKET = tagBucket(0)
 
 export interface Instance {
-  /** Of its node. */
+  /** The id of the instance's node. */
   readonly id: string
   readonly host: string
   readonly port: number
@@ -23,13 +23,13 @@ export interface Instance {
 
 export interface Deployment {
   /**
-   * Standalone ports of the nodes that are up and not stopping. The first is the master, and the second would follow
-   * it.
+   * The standalone ports of the nodes that are up and not stopping. The first is the master, and the second would
+   * succeed it.
    */
   readonly servers: readonly Instance[]
-  /** Null: no node with a standalone port is up. */
+  /** Null if no node with a standalone port is up. */
   readonly master: Instance | null
-  /** Replica ports: those of the other servers, or else the master's own. */
+  /** The replica ports of the other servers, or the master's own if there are no others. */
   readonly replicas: readonly Instance[]
   /** Sentinel ports, this node's included. */
   readonly sentinels: readonly Instance[]
@@ -48,7 +48,7 @@ export function instanceOf(member: MemberInfo, port: PortName): Instance {
   return {id: member.id, host: member.host, port: member[port] ?? 0}
 }
 
-/** Those of `instances` whose address none of `others` has. */
+/** The `instances` whose address is not among `others`. */
 export function without(instances: readonly Instance[], others: readonly Instance[]): Instance[] {
   const known = new Set(others.map(addressOf))
   return instances.filter((instance) => !known.has(addressOf(instance)))
@@ -58,7 +58,7 @@ function stays({isLeaving, stop}: Member): boolean {
   return !isLeaving && stop !== 'restart'
 }
 
-/** True if this node is about to close its ports, and others go on. */
+/** True if this node is about to close its ports while the rest of the cluster keeps running. */
 export function isDeparting({map, self, membership, isGone}: Cluster): boolean {
   return isGone || membership.isLeaving || map.member(self.id)?.stop === 'restart'
 }
@@ -83,7 +83,7 @@ export function deploymentOf(map: ClusterMap): Deployment {
   }
 }
 
-/** One for each address, under the id of the first member that has it. */
+/** Returns one instance for each address, with the id of the first member that has that address. */
 function instancesOf(members: readonly MemberInfo[], port: PortName): Instance[] {
   const all = members.filter((member) => member[port]).map((member) => instanceOf(member, port))
   return [...Map.groupBy(all, addressOf).values()].map(([first]) => first!)

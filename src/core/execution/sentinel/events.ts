@@ -17,7 +17,7 @@ export function switchText(name: string, from: Instance, to: Instance): string {
   return `${name} ${from.host} ${from.port} ${to.host} ${to.port}`
 }
 
-/** The events for one master name. `quorum`: how many voters agree on a change. */
+/** The events for one master name. `quorum` is the number of voters that must agree on a change. */
 export function eventsBetween(before: Deployment, after: Deployment, name: string, quorum: number): SentinelEvent[] {
   const {master: from} = before
   const {master: to} = after

@@ -38,16 +38,16 @@ export function holdersOf(cluster: Cluster, master: Instance, hasSubscribers: bo
   const {map, self} = cluster
   const isThere = (member: Member | typeof self): boolean =>
     addressOf(instanceOf(member, 'standalonePort')) === addressOf(master)
-  // A node that stops may be out of the map before the call of another sentinel arrives.
+  // A stopping node holds its clients unasked: it may leave the map before another sentinel's call arrives.
   const isStopping = isThere(self) && isDeparting(cluster)
-  // Of a client's connections to cores, the subscribed one may have reached another core.
+  // With --cores, a client's subscribed connection may be on another core, so a core waits even without subscribers.
   if (!isStopping && !hasSubscribers && !(self.core && self.sentinelPort)) return []
   const mayCall = cluster.isAdmitted && map.level >= LEVEL_HOLD_CLIENTS
   const others = map.members.filter((one): one is Member => !!one && !one.isDown && one.id !== self.id && isThere(one))
   return [...(isThere(self) ? [self] : []), ...(mayCall ? others : [])]
 }
 
-/** Calls `done` when all of them hold their clients, or have not answered in time. */
+/** Calls `done` when all holders have paused their clients, or have not answered in time. */
 export function pauseClients(node: SwitchingNode, holders: readonly Pick<Member, 'id'>[], done: () => void): void {
   const isHolder = ({id}: Pick<Member, 'id'>): boolean => holders.some((holder) => holder.id === id)
   const isHere = isHolder(node.cluster!.self)

@@ -6,9 +6,9 @@ export const USUAL_NAME = 'mymaster'
 export interface SentinelSettings {
   /** Master names besides `mymaster`. */
   readonly names: readonly string[]
-  /** On the standalone port, what clients say to a sentinel needs no password. */
+  /** True if the commands that clients send to a sentinel need no password on the standalone port. */
   readonly isOpen: boolean
-  /** Of the sentinel port's password (base/password-hash.ts); null: it has none. */
+  /** The hash of the sentinel port's password (base/password-hash.ts), or null if it has none. */
   readonly passwordHash: string | null
 }
 

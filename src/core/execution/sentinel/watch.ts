@@ -15,7 +15,10 @@ import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
 import type {Host} from '../host.ts'
 import type {Deployment} from './deployment.ts'
 
-/** While the Raft leader fails over no node has a lease. That must not turn clients away from all sentinels. */
+/**
+ * A sentinel keeps answering for this long after its lease ends. No node has a lease during a Raft election, and that
+ * must not turn clients away from all sentinels.
+ */
 export const DOWN_AFTER_MS = 3_000
 /** Limits for the master names that clients of the standalone port have asked for. */
 const ASKED_NAMES_MAX = 256
@@ -33,11 +36,16 @@ export class SentinelWatch {
   readonly #host: Host
   readonly #askedNames = new Set<string>()
   #known: {readonly map: ClusterMap; readonly revision: number; readonly deployment: Deployment} | null = null
-  /** What subscribers were told last. */
+  /** The deployment that was last announced to subscribers. */
   #told = NO_DEPLOYMENT
-  /** The master of this deployment was asked to hold its clients. */
+  /**
+   * Set once the master of deployment `of` was asked to hold its clients. `isReady` becomes true when that call ends.
+   */
   #hold: {readonly of: Deployment; isReady: boolean} | null = null
-  /** Null: it has not served yet, so there is no outage whose end is worth an event. */
+  /**
+   * `isServing` as last announced. Null until the node first serves, so that its start is not announced as the end of
+   * an outage.
+   */
   #wasServing: boolean | null = null
 
   constructor(node: WatchedNode, host: Host) {
@@ -50,7 +58,10 @@ export class SentinelWatch {
     return [...new Set([USUAL_NAME, ...this.settings.names])]
   }
 
-  /** This node is a member, and has had contact with a majority in the last seconds: its map is current. */
+  /**
+   * True if this node is a member and has had contact with a majority in the last seconds, so that its cluster map is
+   * current.
+   */
   get isServing(): boolean {
     const {cluster} = this.#node
     return cluster !== null && cluster.isAdmitted && cluster.now < cluster.gate.leaseUntil + DOWN_AFTER_MS
@@ -60,7 +71,7 @@ export class SentinelWatch {
     return ((this.#node.cluster?.raft.config.voters.length ?? 1) >> 1) + 1
   }
 
-  /** As this node's map has it, however old that is. */
+  /** The deployment according to this node's cluster map, which may be stale. */
   get deployment(): Deployment {
     const map = this.#node.cluster?.map
     if (!map) return NO_DEPLOYMENT
@@ -69,7 +80,7 @@ export class SentinelWatch {
     return this.#known.deployment
   }
 
-  /** What the sentinel port says: during a planned switch, still the old master. */
+  /** The deployment that the sentinel port reports. During a planned switch it still has the old master. */
   get announced(): Deployment {
     return this.#awaitedHolders.length > 0 ? this.#told : this.deployment
   }
@@ -92,7 +103,10 @@ export class SentinelWatch {
     })
   }
 
-  /** The standalone port accepts any master name, and a client heeds only events with its own. */
+  /**
+   * Remembers a master name that a client asked for. The standalone port accepts any name, and a client ignores events
+   * that lack its own.
+   */
   noteName(name: string): void {
     if (name.length > ASKED_NAME_CHARS_MAX) return
     const names = this.#askedNames
@@ -104,7 +118,7 @@ export class SentinelWatch {
   /** Publishes what has changed since the last call. */
   tick(): void {
     const {cluster} = this.#node
-    // A node that starts replays past states of the map.
+    // Publish nothing before admission, because a starting node replays past states of the cluster map.
     if (!cluster?.self.standalonePort || !(cluster.isAdmitted || cluster.isGone)) return
     this.#prepareSwitch()
     const before = this.#told

@@ -14,7 +14,7 @@ import type {Session} from './session.ts'
 import type {User} from '../acl/user.ts'
 import type {Users} from '../acl/users.ts'
 
-/** The engine ticks ten times a second. */
+/** Ticks between two lists, and then the ticks for which a list is valid. The engine ticks ten times a second. */
 const SEND_TICKS = 5
 export const LOGIN_TICKS = 150
 
@@ -41,7 +41,7 @@ export const HAND_LOGINS: Procedure<{readonly engine: {readonly handedLogins: Ha
 
 export class HandedLogins {
   readonly #node: LoginNode
-  /** By the id of the stopping node. */
+  /** The received lists, keyed by the id of the stopping node. */
   readonly #lists = new Map<string, {readonly users: Map<string, User | undefined>; readonly tick: number}>()
   #ticks = 0
   #hasSentLast = false
@@ -50,7 +50,10 @@ export class HandedLogins {
     this.#node = node
   }
 
-  /** The peers ignore a node that has left the map, and that can happen at any moment of a plain stop. */
+  /**
+   * Expires old lists, and sends this node's list repeatedly while it leaves. Peers ignore a node that has left the
+   * cluster map, which can happen at any moment of the stop.
+   */
   tick(): void {
     const {cluster, nodeId} = this.#node
     if (++this.#ticks % SEND_TICKS !== 0) return
@@ -59,7 +62,7 @@ export class HandedLogins {
     if (!this.#hasSentLast && (own?.stop === 'leave' || own?.isLeaving)) this.#send(() => undefined)
   }
 
-  /** The node is about to send its clients away. `done` is called when the peers have their logins. */
+  /** Sends the final list, just before the node disconnects its clients. `done` is called when the peers have it. */
   sendLast(done: () => void): void {
     this.#hasSentLast = true
     this.#send(done)
@@ -80,7 +83,7 @@ export class HandedLogins {
     this.#lists.set(node, {users, tick: this.#ticks})
   }
 
-  /** Null: the token has no login of this user, or the user was deleted since. */
+  /** Redeems a token. Returns null if it is not a login of this user, or if the user was deleted since. */
   take(token: string, name: string): User | null {
     for (const {users} of this.#lists.values()) {
       const user = users.get(token)

@@ -6,7 +6,7 @@ import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 export interface MessageSource {
   readonly isRepeat: boolean
   readonly publisher?: Publisher
-  /** Names the request's next message. Every attempt gives the same names, and no other request does. */
+  /** Returns a unique name for the request's next message. Every attempt of the request produces the same names. */
   nameMessage(): string
 }
 
@@ -20,20 +20,20 @@ export interface RunningCommand {
 
 export interface RunningBatch extends MessageSource {
   readonly bucket: number
-  /** How long its blocking request has waited at other masters. */
+  /** How long the batch's blocking request has already waited at other masters. */
   readonly waitedMs: number
   /** The current request may write, so it leaves a receipt. */
   readonly isWrite: boolean
-  /** Runs an admitted command, or a blocked one again. */
+  /** Runs an admitted command, or retries a blocked one. */
   run(command: RunningCommand, run: () => void): void
   /**
    * Writes the receipt of the requests so far, and ends their group of records. It must be called before anything else
    * runs or is sent.
    */
   close(): void
-  /** The current request goes on in a job or hold. Later attempts wait until `release`. */
+  /** Called when the current request continues in a job or hold. Later attempts of the batch wait until `release`. */
   hold(): void
   release(): void
-  /** Writes the receipt of the current request, within the group of its changes. Null: its reply is not known. */
+  /** Writes the receipt of the current request, within the group of its changes. `reply` is null if it is not known. */
   record(reply: readonly Buffer[] | null): void
 }

@@ -19,17 +19,19 @@ export interface QueuedCommand {
   readonly request: Request
 }
 
-/** A request that may be sent to one master after the other (older/receipt-keys.ts). */
+/** A request that may be sent to several masters in turn (older/receipt-keys.ts). */
 export interface Attempt {
-  /** Names the client's connection in the whole cluster. */
+  /** Identifies the client's connection in the whole cluster. */
   readonly client: string
-  /** Names the request among that client's. */
+  /** Identifies the request among that client's requests. */
   readonly request: number
-  /** What it has waited for a key at other masters. */
+  /** How long the request has already been blocked at other masters. */
   readonly waitedMs: number
-  /** Of a transaction: another master watched keys for it. */
+  /** True for a transaction whose keys were watched on another master, so that its WATCH is lost. */
   readonly isWatchLost: boolean
-  /** Its client waits no longer: it is answered from its receipt, or handed back. */
+  /**
+   * True if the client no longer waits. The request is then answered from its receipt or handed back, and does not run.
+   */
   readonly isRecalled: boolean
 }
 
@@ -38,13 +40,13 @@ export const MANY_BUCKETS = -2
 
 export const REPLY_ON = 0
 export const REPLY_OFF = 1
-/** Reply to no command up to and including the next one. */
+/** CLIENT REPLY SKIP: suppresses the reply to this command and to the next one. */
 export const REPLY_SKIP_NEXT = 2
 export const REPLY_SKIP = 3
 
 export class Session implements Watcher {
   readonly id: number
-  /** The id that its client knows. Of a forwarded session: the one that it has on the entry node. */
+  /** The id that CLIENT ID reports. A forwarded session has the id of its client on the entry node. */
   clientId: number
   /** `host:port` of the client, and of our end. */
   readonly address: string
@@ -54,110 +56,128 @@ export class Session implements Watcher {
   /** Unix ms of the last request. */
   activeAt: number
 
-  /** The index that it has selected; NO_DATABASE: it is a client of the cluster port. */
+  /** The index of the selected database. NO_DATABASE for a client of the cluster port. */
   database = NO_DATABASE
-  /** Of a forwarded session: the id of the node that its client is connected to. Else empty. */
+  /** For a forwarded session, the id of the node that its client is connected to. Otherwise empty. */
   entryNode = ''
-  /** That node's index in the map. */
+  /** The entry node's index in the cluster map. */
   entryIndex = NO_NODE
-  /** Of a forwarded session whose current request is part of a batch; else null. */
+  /** The batch that a forwarded session's current request belongs to. Otherwise null. */
   batch: RunningBatch | null = null
-  /** Its current request is of another sender's batch, and must not run here whichever node is master. */
+  /**
+   * True if the current request belongs to another sender's batch and must be forwarded, even if this node is its
+   * master.
+   */
   isPassingOn = false
-  /** Of a forwarded session whose next request leaves a receipt key; else null. */
+  /** Set if a forwarded session's next request leaves a receipt key. Otherwise null. */
   attempt: Attempt | null = null
 
   proto: 2 | 3 = 2
   isAuthenticated: boolean
-  /** Null: `default`. */
+  /** Null stands for the user `default`. */
   user: User | null = null
-  /** The client is another node (admission/node-talk.ts), and has shown a node's certificate. */
+  /**
+   * `isNode` is true if the client has logged in as another node (admission/node-talk.ts). `hasNodeCertificate` is true
+   * if it presented a node's certificate.
+   */
   isNode = false
   hasNodeCertificate = false
-  /** It came by --tls-port, and is told those of other nodes. */
+  /** True if the client connected to --tls-port. Redirects then name the TLS ports of other nodes. */
   isOfTlsPort = false
   /**
-   * It came by --sentinel-port, and has only a sentinel's commands. `isAuthenticated` is about that port's password.
+   * True if the client connected to --sentinel-port, which has only a sentinel's commands. `isAuthenticated` then
+   * refers to that port's password.
    */
   isOfSentinelPort = false
-  /** It came by --replica-port: a standalone port that calls itself a replica. */
+  /** True if the client connected to --replica-port, a standalone port that reports itself as a replica. */
   isOfReplicaPort = false
-  /** It came by a Unix socket. */
+  /** True if the client connected over a Unix socket. */
   isLocal = false
   name = ''
   libraryName = ''
   libraryVersion = ''
   lastCommand = 'NULL'
   replyMode = REPLY_ON
-  /** The request that is answered later (WAITING) fell under CLIENT REPLY OFF or SKIP: its answer is not sent. */
+  /** True if the WAITING request was sent under CLIENT REPLY OFF or SKIP, so that its deferred reply is dropped. */
   isAnswerMuted = false
   isReadonly = false
   isNoEvict = false
   isNoTouch = false
   isMonitor = false
   /**
-   * Its commands have run before, on another server, so no size limit applies. Keys and fields whose time has come are
-   * still there for them, until one of them deletes those.
+   * True if the session replays commands that have already run on another server. No size limit applies to them, and
+   * they still see expired keys and fields until a replayed command deletes those.
    */
   isOfOtherServer = false
-  /** Asked for SMIGRATED pushes (CLIENT MAINT_NOTIFICATIONS ON). */
+  /** True if the client asked for SMIGRATED pushes (CLIENT MAINT_NOTIFICATIONS ON). */
   wantsMaintenance = false
   capabilities: readonly string[] = []
-  /** What it has told REPLCONF or PSYNC that it wants of a SYNC. */
+  /** The kind of SYNC that the client has asked for with REPLCONF or PSYNC. */
   syncWish: 'all' | 'functions' | 'replication' = 'all'
-  /** The reply was the last one: close when it is sent. */
+  /** True if the connection must be closed once the current reply is sent. */
   closesAfterReply = false
-  /** Why the node closes the connection on purpose; null: it does not. A proxy then closes its own client too. */
+  /**
+   * The reason if the node closes the connection on purpose, or else null. With a reason, a proxy closes its own client
+   * too.
+   */
   closeReason: string | null = null
-  /** The secret name that `kv proxy` has given this connection (protocol/proxy-talk.ts); null: it is not a proxy's. */
+  /**
+   * The secret token that `kv proxy` has given this connection (protocol/proxy-talk.ts). Null if the client is not a
+   * proxy.
+   */
   proxyToken: string | null = null
-  /** A proxy has just moved the client here, so any node may still have its messages under way. */
+  /**
+   * True if a proxy has just moved the client here, so that messages it published may still be in flight from any node.
+   */
   hasMoved = false
 
   inTransaction = false
   /**
-   * The entry node repeats what a transaction on another node did to the session. The replies are dropped, so none may
-   * come later.
+   * True while the entry node replays the session changes of a transaction that ran on another node. The replies are
+   * dropped, so no command may defer its reply.
    */
   isReplaying = false
-  /** A command could not be queued: EXEC will refuse. */
+  /** True if a command could not be queued, so that EXEC will fail. */
   isTransactionBad = false
-  /** At EXEC memory was full and nothing could be evicted: the transaction's scripts may not add data. */
+  /** True if memory was full at EXEC and nothing could be evicted. The transaction's scripts may then not add data. */
   isOutOfMemory = false
   queue: QueuedCommand[] = []
-  /** About what the queue takes. */
+  /** The approximate memory that the queue takes. */
   queuedBytes = 0
   /** Bucket of the queued keys, NO_BUCKET or MANY_BUCKETS. */
   transactionBucket = NO_BUCKET
-  /** What the last SELECT in the queue will select, or NO_DATABASE. */
+  /** The database that the last queued SELECT will select, or NO_DATABASE. */
   queuedDatabase = NO_DATABASE
 
-  /** How long its blocked request has executed so far, without the waiting, us. */
+  /** The CPU time that the session's blocked request has used so far, in microseconds. Waiting does not count. */
   blockedUs = 0
 
-  /** What it was sent and has not read, and what waits to be sent, bytes: as of the last second. */
+  /** The output bytes that this node still buffers for the client. Updated once a second. */
   owedBytes = 0
-  /** The connection is gone, or will be as soon as it was sent its last reply. */
+  /** True if the connection is closed, or will be closed after its last reply. */
   isGone = false
-  /** Invalidations of others come here, or did once. */
+  /** True if another session redirects its invalidations to this one, or once did. */
   isRedirectTarget = false
-  /** Null: its client keeps nothing that it must be told of. */
+  /** Null while CLIENT TRACKING is off. */
   tracking: TrackingState<Session> | null = null
-  /** Null: it is subscribed to nothing. */
+  /** Null if the session has no subscriptions. */
   subscriptions: Subscriptions | null = null
 
-  /** Null: it has not written through the cluster port. */
+  /** The buckets written, for WAIT. Null if the session has not written through the cluster port. */
   written: WrittenBuckets | null = null
 
-  /** It has sent a command for a database since its last INFO keyspace, so the next one must be up to date. */
+  /** True if the session has used a database since its last INFO keyspace, so that the next one must be up to date. */
   hasUsedDatabase = false
 
   readonly watched = new Set<string>()
   isDirty = false
-  /** That of its watched keys, NO_DATABASE or MANY_DATABASES, and whether another node watches some for it. */
+  /**
+   * The database of the watched keys, or NO_DATABASE or MANY_DATABASES. `watchesElsewhere` is true if another node
+   * watches some of them.
+   */
   watchedDatabase = NO_DATABASE
   watchesElsewhere = false
-  /** In the spread database: that of its watched keys, NO_BUCKET or MANY_BUCKETS. */
+  /** In the spread database: the bucket of the watched keys, or NO_BUCKET or MANY_BUCKETS. */
   watchedBucket = NO_BUCKET
 
   constructor(id: number, address: string, localAddress: string, now: number, isAuthenticated: boolean) {

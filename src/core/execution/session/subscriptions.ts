@@ -1,18 +1,18 @@
 /**
- * What one session is subscribed to. A session without subscriptions has no such object, so that the request path
- * checks with one load.
+ * The subscriptions of one session. A session without any has no such object, so that the request path needs only one
+ * null check.
  */
 
 export const CHANNEL = 0
 export const PATTERN = 1
-/** Of one bucket: who is subscribed must ask that bucket's master. */
+/** A sharded channel. It belongs to a bucket, and clients must subscribe on that bucket's master. */
 export const SHARD = 2
 export type Kind = typeof CHANNEL | typeof PATTERN | typeof SHARD
 
 export class Subscriptions {
   readonly names: readonly [Set<string>, Set<string>, Set<string>] = [new Set(), new Set(), new Set()]
 
-  /** What clients are told that they have: channels and patterns are counted together. */
+  /** The subscription count that replies report. Channels and patterns are counted together. */
   count(kind: Kind): number {
     const [channels, patterns, shard] = this.names
     return kind === SHARD ? shard.size : channels.size + patterns.size

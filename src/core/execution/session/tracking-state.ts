@@ -2,34 +2,39 @@
 
 /** `Target` is a session. It is a parameter because session.ts imports this file. */
 export interface TrackingOptions<Target = unknown> {
-  /** Whom its invalidations go to; null: to itself. */
+  /** The session that gets the invalidations. If null, the tracking session gets them itself. */
   readonly redirect: Target | null
-  /** Told of every change of keys with its prefixes, whether it read them or not. */
+  /**
+   * BCAST: the client gets an invalidation for every changed key with its prefixes, whether or not it has read the key.
+   */
   readonly isBroadcast: boolean
   readonly isOptIn: boolean
   readonly isOptOut: boolean
-  /** Not told of its own changes. */
+  /** NOLOOP: the client gets no invalidations for its own changes. */
   readonly isNoLoop: boolean
-  /** As Latin-1; only with `isBroadcast`. */
+  /** The key prefixes, as Latin-1. Used only with `isBroadcast`. */
   readonly prefixes: readonly string[]
 }
 
 export class TrackingState<Target = unknown> {
   options: TrackingOptions<Target>
-  /** All that were asked for so far. */
+  /** The prefixes of all CLIENT TRACKING calls so far. */
   readonly prefixes: string[] = []
-  /** CLIENT CACHING was sent: of the next command the opposite holds. */
+  /** True after CLIENT CACHING, which inverts the OPTIN or OPTOUT default for the next command. */
   isExcepted = false
-  /** `remembers` during the last command. A blocked command reads again after CLIENT CACHING has run out. */
+  /**
+   * The value of `remembers` during the last command. A blocked command needs it when it is retried after CLIENT
+   * CACHING has expired.
+   */
   didRemember = false
-  /** The session that it redirects to is gone. */
+  /** True if the session that gets the redirected invalidations has closed. */
   isBroken = false
 
   constructor(options: TrackingOptions<Target>) {
     this.options = options
   }
 
-  /** What the session reads now may be kept by its client, so it must be told when that changes. */
+  /** True if the client may cache the keys that it reads now, so that they must be tracked. */
   get remembers(): boolean {
     const {isBroadcast, isOptIn, isOptOut} = this.options
     if (isBroadcast) return false
@@ -37,7 +42,7 @@ export class TrackingState<Target = unknown> {
   }
 }
 
-/** Why these options cannot be had together, or by this session as it is; null if they can. The words are Redis'. */
+/** Returns Redis' error if the options conflict with each other or with the session's current mode, or else null. */
 export function trackingProblem(state: TrackingState | null, options: TrackingOptions): string | null {
   const {isBroadcast, isOptIn, isOptOut, prefixes} = options
   if (!isBroadcast && prefixes.length > 0) return 'ERR PREFIX option requires BCAST mode to be enabled'

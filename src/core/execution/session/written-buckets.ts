@@ -14,7 +14,10 @@ export interface Copies {
   readonly disks: number
 }
 
-/** A script counts even if it writes nothing: Redisson sends WAIT after every attempt to take a lock. Hot path. */
+/**
+ * Records the command's bucket if the command may write. A script counts even if it writes nothing, because Redisson
+ * sends WAIT after every attempt to take a lock. Hot path.
+ */
 export function noteWrite(session: {written: WrittenBuckets | null}, {bits}: {bits: number}, bucket: number): void {
   if ((bits & IS_WRITE) !== 0 || ((bits & (RUNS_SCRIPT | IS_READ_ONLY)) === RUNS_SCRIPT && bucket >= 0))
     (session.written ??= new WrittenBuckets()).add(bucket)
@@ -23,9 +26,9 @@ export function noteWrite(session: {written: WrittenBuckets | null}, {bits}: {bi
 export class WrittenBuckets {
   readonly #bits = new Uint8Array(BUCKET_COUNT / 8)
   #hasAll = false
-  /** What the last wait confirmed; null: there were writes since. */
+  /** The copies that the last wait confirmed. Null if there were writes since. */
   #confirmed: Copies | null = null
-  /** The least that was confirmed of the forgotten writes. */
+  /** The fewest copies that were confirmed for any of the forgotten writes. */
   #forgotten: Copies = {replicas: Infinity, disks: Infinity}
 
   /** A negative bucket stands for all. Hot path. */
@@ -47,7 +50,7 @@ export class WrittenBuckets {
     this.#confirmed = copies
   }
 
-  /** The buckets that a wait for these copies must look at; null: all. */
+  /** The buckets that a wait for these copies must check. Null means all buckets. */
   list({replicas, disks}: Copies): number[] | null {
     if (this.#hasAll || replicas > this.#forgotten.replicas || disks > this.#forgotten.disks) return null
     const buckets: number[] = []

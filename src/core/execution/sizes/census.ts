@@ -1,6 +1,6 @@
 /**
- * Counts the keys of the spread database. Each master is asked for named buckets, and says which of them it serves. The
- * others are asked for again, so a bucket that moves meanwhile is counted exactly once.
+ * Counts the keys of the spread database. Each master is asked to count a list of buckets, and reports which of them it
+ * serves. The remaining buckets are requested again, so a bucket that moves meanwhile is counted exactly once.
  */
 import {bucketsWhere, formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {SPREAD_TAG} from '../../../base/spread.ts'
@@ -17,11 +17,11 @@ export type CensusEngine = DataPort & ClusterPort & {readonly databases: Databas
 export interface Census {
   keys: number
   expiring: number
-  /** The buckets that have keys, if they were asked for. */
+  /** The buckets that have keys. Empty unless the caller asked for them. */
   filled: number[]
 }
 
-/** A master's answer, which travels as JSON. Buckets are ranges. */
+/** A master's answer, which travels as JSON. Sets of buckets are formatted as ranges. */
 interface Count {
   readonly served: string
   readonly keys: number
@@ -33,7 +33,10 @@ export function spreadKeysOf({keyspace, databases}: CensusEngine): DatabaseKeys 
   return new DatabaseKeys(keyspace, databases.spread, SPREAD_TAG)
 }
 
-/** On a master. A bucket that is in a hold is left for later, because its changes may be undone. */
+/**
+ * Counts the given buckets that this node serves. A bucket in a hold is left for a later round, because its changes may
+ * be undone.
+ */
 export function countHere(engine: CensusEngine, buckets: readonly number[], listsFilled: boolean): Count {
   const {keyspace, roles, parking} = engine
   const served = buckets.filter((bucket) => roles.isServing(bucket) && !parking.holderOf(bucket))
@@ -49,7 +52,7 @@ export function countHere(engine: CensusEngine, buckets: readonly number[], list
   return {...sum, served: formatBuckets(served), filled: formatBuckets(sum.filled)}
 }
 
-/** `done` is called later, with the census or with the text of an error. `index`: of the spread database. */
+/** `done` is called later, with the census or an error text. `index` is the spread database's index. */
 export function takeCensus(
   engine: CensusEngine,
   index: number,

@@ -23,27 +23,27 @@ import type {Field} from '../stats/info-field.ts'
 import type {Database, Databases} from '../database/databases.ts'
 import type {DataPort, ClusterPort} from '../ports.ts'
 
-/** INFO waits so long for the masters of databases; then it tells what they said last. */
+/** INFO waits this long for the masters of the databases. Then it uses their last reports. */
 const PATIENCE_MS = 300
 
-/** A node may begin so many rounds at once, and earns another one in this time. */
+/** A token bucket: a node may start ROUNDS_SAVED_MAX rounds in a burst, and earns another one every ROUND_MS. */
 const ROUNDS_SAVED_MAX = 20
 const ROUND_MS = 250
 
 type SizesEngine = DataPort & ClusterPort & {readonly databases: Databases}
 
 export const SAMPLED_SLOTS = 8
-/** In place of a master's slot. */
+/** Stands in `#asked` for the census of the spread database, which asks all masters. */
 const ALL_MASTERS = -1
 
 /** A process of this feature level answers `REPORT_SIZES`. */
 const LEVEL_REPORTS = 9
 
-/** A master's part of all databases. `keys` and `expiring` are its part of the spread one. */
+/** One master's share of all databases. `keys` and `expiring` count its keys in the spread database. */
 interface Report extends KeyCount {
-  /** The tag and line of each ordinary database that it serves. */
+  /** The tag and INFO line of each ordinary database that the master serves. */
   readonly sizes: readonly (readonly [number, string])[]
-  /** Identifies the buckets that it serves. */
+  /** A checksum of the set of buckets that the master serves. */
   readonly checksum: number
 }
 
@@ -69,12 +69,12 @@ export function reportSizes(engine: SizesEngine): Report {
   return {sizes, keys, expiring, checksum: keyspace.served.checksum}
 }
 
-/** The line of the spread database, which has no estimate of the time to live. */
+/** The INFO line of the spread database, which has no estimate of the time to live. */
 function spreadSize({keys, expiring}: KeyCount): string {
   return keys === 0 ? '' : `keys=${keys},expires=${expiring},avg_ttl=0`
 }
 
-/** Its line, without the name; empty if it has no keys. */
+/** The database's INFO line, without its name. Empty if the database has no keys. */
 function databaseSize({keyspace: keys, now}: DataPort, {tag, bucket}: Database): string {
   const {tags, dict, memory} = keys
   if (tags.keys[tag] === 0) return ''
@@ -92,18 +92,20 @@ function databaseSize({keyspace: keys, now}: DataPort, {tag, bucket}: Database):
 
 export class DatabaseSizes {
   readonly #engine: SizesEngine
-  /** By tag, as it was last known. */
+  /** The last known INFO line of each database, by tag. */
   readonly #sizes = new Map<number, string>()
-  /** Slots of the masters that owe an answer. */
+  /** The member indexes of the masters that have not answered yet. */
   readonly #asked = new Set<number>()
-  /** Who waits for this round (null: there is none), and for the next. */
+  /**
+   * The callbacks that wait for the current round, or null if none is running. `#next` has those for the next round.
+   */
   #round: (() => void)[] | null = null
   #next: (() => void)[] = []
   /** Monotonic ms at which this round ends without the missing answers. */
   #until = 0
-  /** Peers that have not answered the last call. */
+  /** The number of peers that have not answered the last call. */
   #owedReports = 0
-  /** Monotonic ms up to which the earned rounds are spent. */
+  /** The state of the token bucket: the rounds earned up to this monotonic ms are spent. */
   #spentUntil = Number.NEGATIVE_INFINITY
 
   constructor(engine: SizesEngine) {
@@ -127,8 +129,8 @@ export class DatabaseSizes {
   }
 
   /**
-   * Calls `done` later, when the sizes are fresh or patience is over. False: there is no master to wait for, or the
-   * rounds are spent, and it is not called. `insists`: the client gets a round even then.
+   * Calls `done` later, when the sizes are fresh or PATIENCE_MS has passed. Returns false, and never calls it, if there
+   * is no master to wait for or the rounds are spent. `insists` ignores the limit on rounds.
    */
   refresh(done: () => void, insists: boolean): boolean {
     if (this.#next.length === 0 && !this.#spendRound() && !insists) return false
@@ -153,7 +155,9 @@ export class DatabaseSizes {
     return true
   }
 
-  /** False: the masters cannot be called, or one of them has not answered the last call. */
+  /**
+   * Calls the masters for their reports. Returns false if they cannot be called, or one has not answered the last call.
+   */
   #call(round: readonly (() => void)[]): boolean {
     const {calls, cluster, databases} = this.#engine
     const masters = isLive(databases.spread)
@@ -185,7 +189,7 @@ export class DatabaseSizes {
     return report
   }
 
-  /** Adds this node's own report. True if together they cover all databases. */
+  /** Adds up the reports, including this node's own. Returns true if together they cover all databases. */
   #addUp(others: readonly Report[]): boolean {
     const {spread, count} = this.#engine.databases
     const reports = [...others, this.#noteSizes(reportSizes(this.#engine))]
@@ -196,7 +200,10 @@ export class DatabaseSizes {
     return true
   }
 
-  /** False: there is no master to wait for. */
+  /**
+   * Asks for the sizes with requests that follow the buckets to their masters. Returns false if there is no master to
+   * wait for.
+   */
   #ask(round: readonly (() => void)[]): boolean {
     const {cluster, databases, roles} = this.#engine
     let owed = 0

@@ -19,7 +19,7 @@ function servedReceipts({keyspace, roles}: DataPort): number {
   return count
 }
 
-/** The node of a random one; 0 if there is none. */
+/** The node of a random served key, or 0 if there is none. */
 export function randomServedKey(engine: DataPort): number {
   const {keyspace, roles} = engine
   const random = (): number => engine.chance()

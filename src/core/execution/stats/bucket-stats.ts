@@ -12,19 +12,19 @@ import type {Request} from '../../../resp/request.ts'
 export const OPERATIONS = 0
 export const BYTES_IN = 1
 export const BYTES_OUT = 2
-/** Figures of one bucket; the last is room, so that none lies in two lines of the cache. */
+/** Each bucket has 2^SHIFT counters. The fourth is padding, so that no bucket spans two cache lines. */
 const SHIFT = 2
 
 /**
- * Of a request with fewer than ten arguments and a name shorter than that: `*3\r\n$3\r\n` before its name, `\r\n`
- * behind its end.
+ * The framing of a request whose argument count and name length have one digit each: `*3\r\n$3\r\n` before the name,
+ * and `\r\n` at the end.
  */
 const FRAME_BYTES = 10
 
 export class BucketStats {
   readonly #figures = new Float64Array(BUCKET_COUNT << SHIFT)
 
-  /** One operation of a client was executed. */
+  /** Counts one executed operation of a client. */
   count(bucket: number, request: Request, replyBytes: number): void {
     const figures = this.#figures
     const at = bucket << SHIFT
@@ -33,7 +33,7 @@ export class BucketStats {
     figures[at + BYTES_OUT]! += replyBytes
   }
 
-  /** The reply of an operation that was counted came later. */
+  /** Adds the bytes of a deferred reply, whose operation is already counted. */
   countReply(bucket: number, bytes: number): void {
     this.#figures[(bucket << SHIFT) + BYTES_OUT]! += bytes
   }
@@ -52,7 +52,7 @@ export class BucketStats {
   }
 }
 
-/** Bytes of the request on the wire, as clients send it (an inline one: as they would). */
+/** The request's size on the wire in RESP. An inline request is counted as if it were RESP. */
 export function requestBytes({argc, off, len}: Request): number {
   const last = argc - 1
   const bytes = off[last]! + len[last]! - off[0]! + FRAME_BYTES

@@ -6,7 +6,7 @@ import {CommandLog, LARGE_BYTES_DEFAULT, SLOW_US_DEFAULT} from './slowlog.ts'
 import type {HostFacts} from '../host.ts'
 
 /**
- * Of what the process counts, the part that CONFIG RESETSTAT resets: it goes on counting, so what there was is
+ * The host's counters that CONFIG RESETSTAT resets. The host keeps counting, so the values at the last reset are
  * subtracted.
  */
 type HostCounter =
@@ -20,7 +20,7 @@ type HostCounter =
   | 'loopBusyUs'
 
 const ERR = 'ERR'
-/** Scripts can make up codes. */
+/** Error codes are limited in number and length, because scripts can invent them. */
 const CODES_MAX = 128
 const CODE_CHARS_MAX = 32
 
@@ -31,15 +31,15 @@ export class EngineStats {
   readonly slowlog = new CommandLog(SLOW_US_DEFAULT)
   readonly largeRequests = new CommandLog(LARGE_BYTES_DEFAULT)
   readonly largeReplies = new CommandLog(LARGE_BYTES_DEFAULT)
-  /** Since the start, whatever was reset. */
+  /** Commands since the start. CONFIG RESETSTAT does not reset this. */
   commandsEver = 0
   #commandsBefore = 0
   keyspaceHits = 0
   keyspaceMisses = 0
   errorReplies = 0
-  /** Errors by their first word. All are the engine's own, so there are few. */
+  /** The number of errors for each error code, which is the first word. */
   readonly errors = new Map<string, number>()
-  /** The most memory that keys and values took at a tick, bytes: not reset. */
+  /** The most bytes that keys and values took at any tick. CONFIG RESETSTAT does not reset this. */
   usedBytesPeak = 0
   #before: HostFacts | null = null
 
@@ -56,7 +56,7 @@ export class EngineStats {
     this.errorReplies++
   }
 
-  /** What the process has counted since the last reset. */
+  /** The value of a host counter since the last reset. */
   since(facts: HostFacts, name: HostCounter): number {
     return facts[name] - (this.#before?.[name] ?? 0)
   }

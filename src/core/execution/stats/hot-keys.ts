@@ -1,8 +1,8 @@
 /**
  * Counts requests by key while `kv keys` asks for it, under any eviction policy. A request counts for its first key.
  *
- * A count takes bounded time and memory. The more requests it has seen, the fewer it looks at. When its table is full,
- * the colder half makes room; a hot key stays, and keeps its count.
+ * A count takes bounded time and memory. The more requests it has seen, the smaller the fraction that it samples. When
+ * its table is full, it drops the colder half. A hot key stays, and keeps its count.
  */
 import {Prng} from '../../../base/prng.ts'
 import type {HotKeyReport, KeyQuery} from '../../../base/monitoring/key-report.ts'
@@ -12,7 +12,7 @@ import type {KeyNames} from '../../storage/keyspace/key-names.ts'
 
 export const COUNTS_MAX = 4
 const KEYS_MAX = 2_048
-/** After each so many samples, a sample stands for one more request. */
+/** After every this many samples, the number of requests that one sample represents grows by one. */
 const SAMPLES_PER_WEIGHT = 2_000
 
 export class KeyCount {
@@ -22,12 +22,12 @@ export class KeyCount {
   readonly #names: KeyNames
   readonly #top: number
   readonly #random: Prng
-  /** By database and name. */
+  /** The request counts, keyed by database and key name. */
   readonly #counts = new Map<string, number>()
   #requests = 0
   #samples = 0
   #weight = 1
-  /** How long it counted; 0: it still does. */
+  /** How long the count ran, or 0 while it is still running. */
   #tookMs = 0
 
   constructor(names: KeyNames, {top}: KeyQuery, ms: number, now: number, seed: number) {
@@ -38,7 +38,7 @@ export class KeyCount {
     this.#random = new Prng(seed)
   }
 
-  /** Null: it still counts. */
+  /** Null while the count is still running. */
   get report(): HotKeyReport | null {
     if (this.#tookMs === 0) return null
     const hottest = [...this.#counts].sort(([, a], [, b]) => b - a).slice(0, this.#top)
@@ -50,7 +50,7 @@ export class KeyCount {
   }
 
   add({buf, off, len}: Request, i: number): void {
-    // By chance, not every n-th: clients often repeat a fixed sequence of keys.
+    // Sample at random, not every n-th request, because clients often repeat a fixed sequence of keys.
     const weight = this.#weight
     if (weight > 1 && this.#random.below(weight) !== 0) return
     if (++this.#samples % SAMPLES_PER_WEIGHT === 0) this.#weight++
@@ -62,7 +62,7 @@ export class KeyCount {
     if (this.#counts.size > KEYS_MAX) this.#dropColder()
   }
 
-  /** False: its time is over, also if the clock was set back. */
+  /** Returns false once the count's time is over, or if the clock was set back. */
   goesOn(now: number): boolean {
     if (now - this.#since >= this.#ms || now < this.#since) this.#tookMs = Math.max(now - this.#since, this.#ms)
     return this.#tookMs === 0
@@ -79,7 +79,7 @@ export class HotKeys {
   isOn = false
   #counts: KeyCount[] = []
 
-  /** False: too many are running. */
+  /** Returns false if too many counts are already running. */
   start(count: KeyCount): boolean {
     if (this.#counts.length === COUNTS_MAX) return false
     this.#counts.push(count)

@@ -7,22 +7,22 @@
  * `latency-monitor-threshold`, for LATENCY LATEST, HISTORY and DOCTOR.
  */
 
-/** Samples that are kept of each event, one a second at most, as in Redis. */
+/** The most samples kept for each event. As in Redis, there is at most one a second. */
 const SAMPLES_MAX = 160
-/** Kinds of events that are kept; there are a handful. */
+/** The most kinds of events that are kept. Only a handful exist. */
 const EVENTS_MAX = 16
 
 export interface LatencySample {
   /** Unix seconds. */
   readonly time: number
-  /** Whole ms, the worst of that second. */
+  /** The highest latency in that second, in whole ms. */
   readonly ms: number
 }
 
 export class LatencyEvent {
   readonly name: string
   samples: LatencySample[] = []
-  /** The worst ever, ms. */
+  /** The highest latency ever recorded for this event. */
   maxMs = 0
 
   constructor(name: string) {
@@ -43,9 +43,9 @@ export class LatencyEvent {
 }
 
 export class LatencyMonitor {
-  /** Events shorter than this are not kept; 0: none is. */
+  /** Events shorter than this are not recorded. 0 turns recording off. */
   thresholdMs = 0
-  /** Commands have histograms, of which INFO latencystats tells these percentiles. */
+  /** Whether commands keep latency histograms. INFO latencystats reports their `percentiles`. */
   isTracking = true
   percentiles: readonly number[] = [50, 99, 99.9]
   readonly #events = new Map<string, LatencyEvent>()
@@ -58,7 +58,7 @@ export class LatencyMonitor {
     return this.#events.get(name)
   }
 
-  /** Something took so long. `name`: one of `ADVICE`. */
+  /** Records an event that took `ms`, if that reaches the threshold. `name` is a key of `ADVICE`. */
   note(name: string, unixMs: number, ms: number): void {
     if (this.thresholdMs === 0 || ms < this.thresholdMs) return
     const event = this.#events.get(name) ?? new LatencyEvent(name)
@@ -67,14 +67,14 @@ export class LatencyMonitor {
     event.add(Math.floor(unixMs / 1000), Math.round(ms))
   }
 
-  /** Forgets these events, or all; returns how many there were. */
+  /** Deletes the named events, or all if `names` is empty. Returns how many were deleted. */
   reset(names: readonly string[]): number {
     const wanted = names.length === 0 ? [...this.#events.keys()] : names
     return wanted.filter((name) => this.#events.delete(name)).length
   }
 }
 
-/** What each event means, for LATENCY DOCTOR. */
+/** The explanation of each event, for LATENCY DOCTOR. */
 export const ADVICE: Readonly<Record<string, string>> = {
   command:
     'Commands took long. SLOWLOG GET shows which: large hashes read in full, KEYS, FLUSHALL, or long pipelines, whose time counts as one.',

@@ -4,12 +4,18 @@ import {copyRequest, Request} from '../../../resp/request.ts'
 import type {CommandTable} from '../command/command-table.ts'
 
 const SHOWN_SECRET = '(redacted)'
-/** Also those that kv refuses: somebody may have sent a password all the same. */
+/**
+ * Settings whose values are redacted. This includes settings that kv refuses, because a client may still send a
+ * password for them.
+ */
 const SECRET_SETTINGS = [
   ...['requirepass', 'masterauth', 'masteruser', 'primaryauth', 'primaryuser'],
   ...['tls-key-file-pass', 'tls-client-key-file-pass'],
 ]
-/** Redis shows everything; but a line is text in memory, one for each monitor, and a request may have a gigabyte. */
+/**
+ * A MONITOR line is truncated here, unlike in Redis. Each monitor gets a copy in memory, and a request may have a
+ * gigabyte.
+ */
 const LINE_BYTES_MAX = 64 * 1024
 const UNPRINTABLE = /[^ -~]|["\\]/g
 const ESCAPES: Readonly<Record<number, string>> = {
@@ -38,7 +44,7 @@ export function monitorLine(unixMs: number, database: number, address: string, r
   return line
 }
 
-/** The request as its client sent it, without the tags of a database; it shares the bytes. */
+/** The request as its client sent it, without database tags. The result shares the request's buffer. */
 export function asSent(table: CommandTable, request: Request): Request {
   if (!request.isTagged) return request
   const {off, len} = request
@@ -47,7 +53,7 @@ export function asSent(table: CommandTable, request: Request): Request {
   return sent
 }
 
-/** As Redis' sdscatrepr. */
+/** Quotes and escapes the bytes like Redis' sdscatrepr. */
 function quoted(bytes: Buffer, from: number, length: number): string {
   return `"${bytes.toString('latin1', from, from + length).replace(UNPRINTABLE, escaped)}"`
 }
@@ -57,7 +63,7 @@ function escaped(character: string): string {
   return ESCAPES[code] ?? `\\x${code.toString(16).padStart(2, '0')}`
 }
 
-/** The request with passwords made unreadable; itself if it has none. */
+/** A copy of the request with its passwords redacted, or the request itself if it has none. */
 export function withoutSecrets(request: Request): Request {
   const hidden = secretArguments(request)
   if (hidden.size === 0) return request
@@ -72,8 +78,8 @@ export function withoutSecrets(request: Request): Request {
 }
 
 /**
- * Which arguments nobody else may read: those of AUTH, of HELLO's and MIGRATE's AUTH, the rules of a user, a
- * migration's login, and the passwords that CONFIG is to set.
+ * The indexes of the arguments to redact: those of AUTH, the AUTH options of HELLO and MIGRATE, a user's rules, a
+ * migration's login, and passwords in CONFIG SET.
  */
 function secretArguments(request: Request): ReadonlySet<number> {
   const hidden = new Set<number>()

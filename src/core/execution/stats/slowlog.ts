@@ -19,16 +19,16 @@ export interface LoggedCommand {
   readonly unixMs: number
   /** Microseconds or bytes. */
   readonly value: number
-  /** As Latin-1. */
+  /** The arguments, as Latin-1. */
   readonly args: readonly string[]
   readonly address: string
   readonly name: string
 }
 
 export class CommandLog {
-  /** Commands that reach this value are logged; negative: none. */
+  /** Commands that reach this value are logged. A negative threshold turns the log off. */
   threshold: number
-  /** Entries ever. The newest one has the id `added - 1`. */
+  /** The number of entries ever added. The newest has the id `added - 1`. */
   added = 0
   #lengthMax = 128
   #entries: LoggedCommand[] = []
@@ -58,7 +58,7 @@ export class CommandLog {
     return value >= this.threshold && this.threshold >= 0
   }
 
-  /** `shown`: as `shownArguments` gives them. */
+  /** `shown` is the result of `shownArguments`. */
   add({address, name}: Session, unixMs: number, value: number, shown: readonly Buffer[]): void {
     const args = shown.map((arg) => arg.toString('latin1'))
     this.added++
@@ -67,7 +67,9 @@ export class CommandLog {
   }
 }
 
-/** Copies of the arguments, cut as Redis cuts them: 32 arguments, 128 bytes of each, and how much more there was. */
+/**
+ * Copies of the arguments, truncated as in Redis: 32 arguments and 128 bytes of each, with a note of how much was cut.
+ */
 export function shownArguments(request: Request): Buffer[] {
   const {argc} = request
   const count = argc > ARGS_MAX ? ARGS_MAX - 1 : argc

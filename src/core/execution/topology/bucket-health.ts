@@ -8,7 +8,9 @@ import type {ClusterPort} from '../ports.ts'
 import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
 
 export interface Needs {
-  /** Copies that each bucket should have, of those that are wished for as many as there are nodes to keep them. */
+  /**
+   * The copies that each bucket should have: the configured number, limited by the number of nodes that can hold them.
+   */
   readonly wantedCopies: number
   /** Buckets whose last copy is gone, ascending. */
   readonly lost: readonly number[]
@@ -28,27 +30,30 @@ export function needsOf(view: ClusterView): Needs {
   return needs
 }
 
-/** True if every bucket has a master that lives and all of its copies: any one node may go. */
+/** True if every bucket has a live master and all its copies, so that any one node may fail. */
 export function isWhole(view: ClusterView): boolean {
   const {lost, down, underReplicated} = needsOf(view)
   return view.revision > 0 && lost.length + down.length + underReplicated.length === 0
 }
 
 /**
- * The member has given everything away: whether the rest of the cluster removes it from the map costs nobody anything.
+ * True if the member has no copy of any bucket, so that no data depends on whether it is removed from the cluster map.
  */
 export function holdsNothing({inSync, syncing}: ClusterMap, index: number): boolean {
   return !inSync.includes(index) && !syncing.includes(index)
 }
 
-/** True for a node of a cluster that is not let in (yet, or again): it serves nothing, and says what it waits for. */
+/**
+ * True for a cluster node that is not admitted, at first or after a restart. It serves nothing, and reports what it
+ * waits for.
+ */
 export function isWaiting({cluster}: ClusterPort): boolean {
   return cluster !== null && !cluster.isAdmitted && !cluster.isGone
 }
 
 /**
- * Buckets whose master lives, as far as this node can know: out of touch with the leader it is cut off, or there is no
- * majority that could agree on anything, and then the map tells of a cluster that was.
+ * The number of buckets with a live master. 0 if this node has no contact with the leader: it is then cut off or the
+ * cluster has no majority, so its cluster map may be stale.
  */
 export function servedCount(engine: ClusterPort): number {
   const {cluster} = engine

@@ -32,8 +32,8 @@ interface MapFollower extends Follower {
 }
 
 /**
- * What the catalog says takes effect. Its users and settings only once the map has this process: before that it may be
- * one of the past.
+ * Puts the catalog into effect. Users and settings are applied only once the cluster map lists this incarnation,
+ * because until then the map may be a past state.
  */
 export function followMap(engine: MapFollower, map: ClusterMap, self: MemberInfo): void {
   followCatalog(engine, map.catalog)
@@ -60,7 +60,10 @@ export function followCatalog(engine: Follower, catalog: Catalog): void {
   if (swapped.length > 0) tellOfSwap(engine, swapped)
 }
 
-/** These databases have other keys now, and perhaps other masters. */
+/**
+ * Hands back the blocked requests and breaks the WATCHes of swapped databases, which now have other keys and perhaps
+ * other masters.
+ */
 function tellOfSwap({databases, effects, blocking, host}: Follower, indexes: readonly number[]): void {
   for (const session of blocking.sessions) if (indexes.includes(session.database)) blocking.handBack(session)
   const tags = indexes.map((index) => databases.of(index).tag)

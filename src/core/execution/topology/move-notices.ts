@@ -17,11 +17,11 @@ import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
 
 export class MoveNotices {
   readonly #host: Pick<Host, 'sessions' | 'push'>
-  /** Masters as clients know them. */
+  /** The master of each bucket, as clients last learned it. */
   readonly #told = new Uint8Array(BUCKET_COUNT).fill(NO_NODE)
-  /** By member index, `host:port host:tlsPort`; those of members that are gone as well. */
+  /** `host:port host:tlsPort` for each member index, including members that have left. */
   readonly #addresses: string[] = []
-  /** The addresses of source and target: buckets. */
+  /** The moved buckets, keyed by the addresses of their source and target. */
   readonly #moves = new Map<string, number[]>()
   #revision = 0
 
@@ -29,7 +29,7 @@ export class MoveNotices {
     this.#host = host
   }
 
-  /** The map changed in these buckets, or in all. */
+  /** Records a change of the cluster map in these buckets, or in all if `buckets` is null. */
   note(map: ClusterMap, buckets: readonly number[] | null): void {
     this.#revision = map.revision
     const before = [...this.#addresses]
@@ -39,7 +39,7 @@ export class MoveNotices {
     else for (const bucket of buckets) this.#noteBucket(map, bucket, before)
   }
 
-  /** Sends what has gathered. */
+  /** Sends the recorded moves to the clients that opted in. */
   flush(): void {
     if (this.#moves.size === 0) return
     const moves = [...this.#moves].map(([ends, buckets]) => {
@@ -70,7 +70,7 @@ export class MoveNotices {
     if (from === to || to === NO_NODE) return
     this.#told[bucket] = to
     if (from === NO_NODE) return
-    // An index may have another owner by now: clients know the one it had.
+    // Use the source's previous address, which clients know. Its index may belong to another member by now.
     const ends = `${before[from] ?? this.#addresses[from]!} ${this.#addresses[to]!}`
     const list = this.#moves.get(ends)
     if (!list) this.#moves.set(ends, [bucket])

@@ -20,13 +20,13 @@ import type {Member, MemberInfo} from '../../cluster/map/member.ts'
 
 /** All buckets with the same master and the same replicas, wherever they are. */
 export interface CopyGroup {
-  /** Place in `ClusterView.groups`. */
+  /** The group's index in `ClusterView.groups`. */
   readonly index: number
-  /** A member's index; NO_NODE = lost. */
+  /** The master's member index, or NO_NODE if the buckets are lost. */
   readonly master: number
   /** Member indexes of the other in-sync copies, ascending. */
   readonly replicas: readonly number[]
-  /** Buckets. */
+  /** The number of buckets in the group. */
   count: number
 }
 
@@ -60,15 +60,18 @@ export class ClusterView {
   readonly members: readonly Member[]
   readonly ranges: readonly BucketRange[]
   readonly groups: readonly CopyGroup[]
-  /** By member index: buckets of which it is master, of which it has a copy in sync, and its newest epoch. */
+  /**
+   * Three arrays by member index: the number of buckets that the member is master of, the number that it has an in-sync
+   * copy of, and its highest epoch as a master.
+   */
   readonly masters = new Uint32Array(MEMBER_INDEXES)
   readonly copies = new Uint32Array(MEMBER_INDEXES)
   readonly epochs = new Uint32Array(MEMBER_INDEXES)
-  /** Buckets whose master lives. */
+  /** The number of buckets with a live master. */
   readonly okCount: number
-  /** Replies that were made from this view, by name. */
+  /** A cache of the replies that were built from this view, by name. */
   readonly replies = new Map<string, Buffer>()
-  /** Buckets of a master that a node has a copy of, by `index * MEMBER_INDEXES + master`. */
+  /** How many of a master's buckets a node has replicas of, keyed by `index * MEMBER_INDEXES + master`. */
   readonly #held = new Map<number, number>()
   #shards: readonly Shard[] | null = null
   #masterRanges: readonly MasterRange[] | null = null
@@ -97,17 +100,20 @@ export class ClusterView {
     }
   }
 
-  /** A member, and not down. */
+  /** True if the index belongs to a member that is not down. */
   isLive(index: number): boolean {
     return this.map.members[index]?.isDown === false
   }
 
-  /** Buckets of `master` that `index` has a copy of as a replica. */
+  /** How many of `master`'s buckets member `index` has replicas of. */
   held(index: number, master: number): number {
     return this.#held.get(index * MEMBER_INDEXES + master) ?? 0
   }
 
-  /** For a node that is master of nothing: of whose buckets it has most; NO_NODE if it is master, or has none. */
+  /**
+   * The master of whose buckets this member has the most replicas. NO_NODE if the member is a master itself, or has no
+   * replicas.
+   */
   mainMaster(index: number): number {
     if (this.masters[index]! > 0) return NO_NODE
     let best = NO_NODE
@@ -120,18 +126,18 @@ export class ClusterView {
     return best
   }
 
-  /** Who has a copy of a bucket of this master. */
+  /** The members that have a replica of any of this master's buckets. */
   replicasOf(master: number): readonly Member[] {
     return this.members.filter(({index}) => this.held(index, master) > 0)
   }
 
-  /** Ascending. Lost buckets are left out. */
+  /** The ranges in ascending order, without lost buckets. */
   get masterRanges(): readonly MasterRange[] {
     this.#masterRanges ??= masterRangesOf(this.ranges)
     return this.#masterRanges
   }
 
-  /** By their first bucket; those without any come last. */
+  /** The shards, sorted by their first bucket. Shards without buckets come last. */
   get shards(): readonly Shard[] {
     this.#shards ??= shardsOf(this)
     return this.#shards
@@ -139,8 +145,8 @@ export class ClusterView {
 }
 
 /**
- * With a hundred nodes there are thousands of ranges and few groups: what can be done for a group is not done for a
- * range.
+ * Splits the buckets into ranges, and groups the ranges by their copies. A hundred nodes have thousands of ranges but
+ * few groups, so work is done per group where possible.
  */
 function rangesOf(map: ClusterMap): BucketRange[] {
   const ranges: BucketRange[] = []
@@ -162,20 +168,23 @@ function rangesOf(map: ClusterMap): BucketRange[] {
   return ranges
 }
 
-/** In the order of their first bucket. */
+/** The distinct groups, in the order of their first bucket. */
 function groupsOf(ranges: readonly BucketRange[]): CopyGroup[] {
   const groups: CopyGroup[] = []
   for (const {group} of ranges) groups[group.index] = group
   return groups
 }
 
-/** The master comes first among the copies, so these say it all. */
+/**
+ * True if two buckets have the same master and replicas. Comparing the in-sync sets is enough, because the master comes
+ * first in them.
+ */
 function isSameLine({inSync}: ClusterMap, a: number, b: number): boolean {
   for (let i = 0; i < COPIES_MAX; i++) if (inSync[a * COPIES_MAX + i] !== inSync[b * COPIES_MAX + i]) return false
   return true
 }
 
-/** The copies as one number: six bytes are fewer than 2^53. */
+/** Packs the bucket's in-sync set into one number. Six bytes fit below 2^53. */
 function lineKey({inSync}: ClusterMap, bucket: number): number {
   let key = 0
   for (let i = 0; i < COPIES_MAX; i++) key = key * MEMBER_INDEXES + inSync[bucket * COPIES_MAX + i]!
@@ -205,7 +214,7 @@ function shardsOf(view: ClusterView): Shard[] {
 const views = new WeakMap<ClusterMap, ClusterView>()
 const loneMaps = new WeakMap<ClusterPort, {readonly address: string; readonly map: ClusterMap}>()
 
-/** What this engine's node knows of its cluster now. */
+/** This node's current view of its cluster, cached for each revision of the cluster map. */
 export function viewOf(engine: ClusterPort): ClusterView {
   const map = engine.cluster?.map ?? loneMap(engine)
   const known = views.get(map)
@@ -215,7 +224,7 @@ export function viewOf(engine: ClusterPort): ClusterView {
   return view
 }
 
-/** This node as its cluster knows it, or will. */
+/** This node's member information. Without a cluster it is built from the host's facts. */
 export function selfOf(engine: ClusterPort): MemberInfo {
   if (engine.cluster) return engine.cluster.self
   const {host, port, peerPort, runId} = engine.host.facts()

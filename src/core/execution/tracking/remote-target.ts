@@ -13,7 +13,7 @@ const WRITER_BYTES = 256
 
 export interface Invalidations {
   readonly id: number
-  /** Each is an array of keys in RESP, as Latin-1; null: all keys. */
+  /** Each message is an array of keys in RESP, as Latin-1. Null invalidates all keys. */
   readonly messages: readonly (string | null)[]
 }
 
@@ -21,11 +21,11 @@ export interface Route {
   readonly calls: PeerCalls
   /** The nodes that may have the client. */
   readonly nodes: readonly Member[]
-  /** Its result is false if the node has no such client. */
+  /** The procedure that delivers invalidations. It returns false if the node has no such client. */
   readonly procedure: Procedure<never, Invalidations, boolean>
   /** The tracking client. */
   readonly source: Session
-  /** The target has disconnected. */
+  /** Called when the target has disconnected. */
   readonly broken: () => void
 }
 
@@ -40,7 +40,7 @@ export class RemoteTarget extends Session {
     this.#route = route
   }
 
-  /** `writeKeys` null: all keys. */
+  /** Queues an invalidation. If `writeKeys` is null, all keys are invalidated. */
   send(writeKeys: ((out: ReplyWriter) => void) | null): void {
     if (writeKeys === null || this.#bytes > GATHERED_BYTES_MAX) {
       this.#gathered = [null]

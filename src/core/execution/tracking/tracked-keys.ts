@@ -8,7 +8,7 @@
 import {BUCKET_COUNT} from '../../../constants.ts'
 
 export interface TrackedKey {
-  /** As Latin-1. */
+  /** The key's bytes, as Latin-1. */
   readonly key: string
   readonly bucket: number
   readonly ids: Set<number>
@@ -18,7 +18,7 @@ export interface TrackedKey {
 
 export class TrackedKeys {
   keyCount = 0
-  /** Pairs of a key and a session. */
+  /** The number of (key, session) pairs. */
   itemCount = 0
   oldest: TrackedKey | null = null
   #newest: TrackedKey | null = null

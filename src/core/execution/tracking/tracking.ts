@@ -30,9 +30,9 @@ import type {Command} from '../command/command.ts'
 import type {TrackingOptions} from '../session/tracking-state.ts'
 import type {Request} from '../../../resp/request.ts'
 
-/** The channel that takes the place of pushes for RESP2. */
+/** The channel on which RESP2 clients get invalidations, because RESP2 has no pushes. */
 const CHANNEL = Buffer.from('__redis__:invalidate')
-/** Keys that are told of at a time when there are too many. */
+/** The most keys that one step invalidates when the tracking table is too large. */
 const ROOM_STEP = 2000
 
 /** Writes an array of keys; null stands for all keys. */
@@ -49,21 +49,24 @@ export class Tracking implements KeyListener {
   readonly #roles: Roles
   readonly #databases: Databases
   readonly #watches: Watches
-  /** By session id: a key that somebody read long ago must not keep a session that is gone. */
+  /**
+   * The tracking sessions by id. The table stores only ids, so that a key read long ago does not keep a closed session
+   * in memory.
+   */
   readonly #sessions = new Map<number, Session>()
   readonly #broadcasts = new Map<string, Set<Session>>()
   readonly #keys = new TrackedKeys()
   #hadLease = false
   #owesBroadcasts = false
-  /** Asked after each command. */
+  /** True if `tellOwed` has invalidations to send. The engine checks this after each command. */
   owesKeys = false
   /**
-   * For those who broadcast: what the present command has changed, as Latin-1, by prefix. When it is done they get one
-   * message for each.
+   * For each BCAST session, the keys that the current command has changed, as Latin-1, by prefix. When the command
+   * ends, the session gets one message for each prefix.
    */
   readonly #owed = new Map<Session, Map<string, Set<string>>>()
   #keysMax = TRACKED_KEYS_MAX
-  /** Whose command is being executed, if it tracks: for NOLOOP. */
+  /** The session whose command is running, if it has tracking on. Used for NOLOOP. */
   current: Session | null = null
 
   constructor({host, roles, databases}: TrackingPort, watches: Watches) {
@@ -81,7 +84,7 @@ export class Tracking implements KeyListener {
     return this.#keys.keyCount
   }
 
-  /** Pairs of a key and a session. */
+  /** The number of (key, session) pairs. */
   get itemCount(): number {
     return this.#keys.itemCount
   }
@@ -90,7 +93,7 @@ export class Tracking implements KeyListener {
     return this.#broadcasts.size
   }
 
-  /** 0: no limit. */
+  /** The most keys to track. 0 means no limit. */
   get keysMax(): number {
     return this.#keysMax
   }
@@ -100,7 +103,7 @@ export class Tracking implements KeyListener {
     this.makeRoom()
   }
 
-  /** The options go together (trackingProblem). */
+  /** Turns tracking on. The caller has validated the options with `trackingProblem`. */
   start(session: Session, options: TrackingOptions<Session>): void {
     if (options.redirect) options.redirect.isRedirectTarget = true
     const state = (session.tracking ??= new TrackingState(options))
@@ -121,7 +124,7 @@ export class Tracking implements KeyListener {
     }
   }
 
-  /** The session tracks no more, or is gone. */
+  /** Turns tracking off, also for a session that has closed. */
   stop(session: Session): void {
     if (session.tracking === null) return
     for (const prefix of session.tracking.prefixes) {
@@ -136,7 +139,7 @@ export class Tracking implements KeyListener {
     this.#watches.listen(null)
   }
 
-  /** The session is gone, or will be in a moment: those whose invalidations went to it can keep nothing any more. */
+  /** Stops tracking for a closing session, and notifies the sessions that redirect their invalidations to it. */
   leave(session: Session): void {
     this.stop(session)
     if (!session.isRedirectTarget) return
@@ -145,7 +148,7 @@ export class Tracking implements KeyListener {
     }
   }
 
-  /** The session has read the keys of this request. */
+  /** Records that the session has read the keys of this request. */
   remember(session: Session, command: Command, request: Request, bucket: number): void {
     const {buf, off, len} = request
     const last = command.lastKeyOf(request)
@@ -155,7 +158,7 @@ export class Tracking implements KeyListener {
     if (this.isOver) this.makeRoom()
   }
 
-  /** There are more keys than there may be. */
+  /** True if the table has more than `keysMax` keys. */
   get isOver(): boolean {
     return this.#keysMax > 0 && this.keyCount > this.#keysMax
   }
@@ -168,14 +171,14 @@ export class Tracking implements KeyListener {
     }
   }
 
-  /** A key changes: `bytes[from, from + length)`, as Latin-1 `key`. */
+  /** Called when a key changes. The key is `bytes[from, from + length)`, and `key` is the same as Latin-1. */
   touched(key: string, bytes: Buffer, from: number, length: number): void {
     const bucket = keyBucket(bytes, from, length)
     if (this.keyCount === 0 && this.#broadcasts.size === 0) return
     for (const session of this.#take(bucket, key)) {
       if (!this.#isOwn(session)) this.#tell(session, [Buffer.from(key, 'latin1')])
     }
-    // Clients of databases hear it from the master, not from a copy.
+    // Clients of the standalone port get invalidations only from the master, never from a replica.
     const tag = ownerOf(this.#databases.spread, bytes, from, length)
     const isOfDatabase = tag !== NO_TAG && this.#roles.isServing(bucket)
     for (const [prefix, sessions] of this.#broadcasts) {
@@ -198,7 +201,7 @@ export class Tracking implements KeyListener {
     this.owesKeys = true
   }
 
-  /** The command is done, or some background work. */
+  /** Sends the collected BCAST invalidations. Called after a command or background work. */
   tellOwed(): void {
     this.owesKeys = false
     for (const [session, byPrefix] of this.#owed) {
@@ -216,7 +219,7 @@ export class Tracking implements KeyListener {
     return session === this.current && session.tracking!.options.isNoLoop && !this.#watches.isOfNode
   }
 
-  /** Who read the key; they are not known to have it any more. */
+  /** Removes the key from the table, and returns the sessions that have read it. */
   #take(bucket: number, key: string): readonly Session[] {
     const tracked = this.#keys.take(bucket, key)
     return tracked ? this.#live(tracked.ids) : []
@@ -226,7 +229,7 @@ export class Tracking implements KeyListener {
     return [...ids].flatMap((id) => this.#sessions.get(id) ?? []).filter(({tracking}) => !tracking!.options.isBroadcast)
   }
 
-  /** All keys of the bucket change, or change elsewhere from now on. */
+  /** Invalidates all tracked keys of a bucket that was cleared, or is no longer served here. */
   bucketCleared(bucket: number): void {
     this.#owesBroadcasts ||= this.#broadcasts.size > 0
     if (this.keyCount === 0) return
@@ -242,7 +245,7 @@ export class Tracking implements KeyListener {
     for (const [session, keys] of keysOf) this.#tell(session, keys)
   }
 
-  /** Everything changes: each session is told to forget all it has. */
+  /** Sends every tracking session an invalidation of all keys. */
   allCleared(): void {
     this.#owesBroadcasts = false
     this.#owed.clear()
@@ -250,7 +253,9 @@ export class Tracking implements KeyListener {
     for (const session of this.#sessions.values()) this.#tell(session, null)
   }
 
-  /** Without a lease this node does not know what becomes of its keys. Called again and again. */
+  /**
+   * Invalidates everything when the lease has ended, because another node may then change the keys. Called repeatedly.
+   */
   noteLease(hasLease: boolean): void {
     if (this.#sessions.size === 0 || hasLease) this.#hadLease = hasLease
     else if (this.#hadLease || this.keyCount > 0) {
@@ -259,14 +264,16 @@ export class Tracking implements KeyListener {
     }
   }
 
-  /** The turn is over: many buckets may have left in it, and who broadcasts need be told once. */
+  /**
+   * At the end of a turn, sends BCAST sessions one invalidation of all keys, however many buckets left in that turn.
+   */
   flush(): void {
     if (!this.#owesBroadcasts) return
     this.#owesBroadcasts = false
     for (const session of this.#sessions.values()) if (session.tracking!.options.isBroadcast) this.#tell(session, null)
   }
 
-  /** `keys`: null for all. */
+  /** Sends the session an invalidation of these keys, or of all keys if `keys` is null. */
   #tell(session: Session, keys: readonly Buffer[] | null): void {
     const names =
       keys === null || session.database === NO_DATABASE
@@ -276,12 +283,12 @@ export class Tracking implements KeyListener {
     else this.#databases.forwarding?.invalidate(session, names)
   }
 
-  /** Passes on what the master of the session's database has told: an array in RESP, or null for all keys. */
+  /** Passes on an invalidation from the master of the session's database: an array in RESP, or null for all keys. */
   pass(session: Session, keys: Buffer | null): void {
     if (session.tracking !== null) this.#push(session, keys && ((out) => out.raw(keys)))
   }
 
-  /** As `pass`, to the target of a redirection from another node. */
+  /** Like `pass`, for an invalidation that a client on another node redirects to `target`. */
   deliver(target: Session, keys: Buffer | null): void {
     this.#pushTo(target, keys && ((out) => out.raw(keys)))
   }
@@ -294,7 +301,7 @@ export class Tracking implements KeyListener {
   }
 
   #pushTo(target: Session, write: WriteKeys): void {
-    // Of RESP2 only a subscriber understands messages that it has not asked for.
+    // A RESP2 client understands unsolicited messages only while it is subscribed.
     if (target.proto === 2 && target.subscriptions === null) return
     this.#host.push(target, (out) => {
       out.push(target.proto === 3 ? 2 : 3)
@@ -305,7 +312,7 @@ export class Tracking implements KeyListener {
     })
   }
 
-  /** The client with this id, to which the session redirects, is gone. */
+  /** Notifies the session that its redirect target, the client with this id, has disconnected. */
   tellBroken(session: Session, id: number): void {
     session.tracking!.isBroken = true
     if (session.proto !== 3) return

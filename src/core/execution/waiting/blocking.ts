@@ -25,7 +25,7 @@ import type {Session} from '../session/session.ts'
 import type {Watches} from '../../storage/changes/watches.ts'
 import type {Request} from '../../../resp/request.ts'
 
-/** Replies in one step of background work: each costs a write to a socket. */
+/** The most replies in one step of background work. Each costs a write to a socket. */
 const STEP_ANSWERS = 200
 const MINUS = 45
 
@@ -38,52 +38,55 @@ export function unblockedReply(proto: number, isError: boolean): string {
 export interface BlockedRequest {
   readonly session: Session
   readonly command: Command
-  /** Its own bytes. */
+  /** A copy of the request, with its own buffer. */
   readonly request: Request
   readonly bucket: number
-  /** TYPE_* of what it waits for. */
+  /** The TYPE_* of the value that the request waits for. */
   readonly type: number
-  /** Unix ms, or Infinity. */
+  /** The request's timeout in Unix ms, or Infinity. */
   until: number
   /**
-   * The consumer group that it reads for. If a key has nothing for one request of a group, it has nothing for the
-   * others. Such a request is executed again also when a key of it is gone, or has another type: its reply says so.
+   * The consumer group that the request reads for. If a key has nothing for one request of a group, it has nothing for
+   * the others. Such a request is also retried when one of its keys is deleted or changes type, and then gets an error.
    */
   readonly group: string | undefined
-  /** Unix ms at which it is executed again, though no key has changed. */
+  /** The time at which the request is retried even if no key has changed, in Unix ms. */
   retryAt?: number
 }
 
-/** What the engine does for those who wait. */
+/** The engine's services for blocked requests. */
 export interface BlockingPort {
-  /** TYPE_* of the key's value, TYPE_PART if there is none. */
+  /** The TYPE_* of the key's value, or TYPE_PART if the key does not exist. */
   typeOf(bucket: number, key: Buffer): number
-  /** The request may be executed now. */
+  /** True if the request may be retried now. */
   mayServe(blocked: BlockedRequest): boolean
-  /** The bucket is another node's, or nobody's. */
+  /** True if the bucket has another master, or none. */
   isForeign(bucket: number): boolean
-  /** This node is the bucket's master, if only to hand it over. */
+  /** True if this node is the bucket's master, also during a handoff. */
   isMaster(bucket: number): boolean
-  /** Executes the request again. Its reply; without bytes: it waits on, or a job answers. */
+  /**
+   * Executes the request again, and returns its reply. The reply is empty if the request stays blocked, or if a job
+   * will answer it.
+   */
   retry(blocked: BlockedRequest): Buffer
-  /** The next reply speaks of a change of this bucket. */
+  /** Makes the gate treat the next reply as that of a write to this bucket. */
   touch(bucket: number): void
-  /** It cannot wait here any longer: its client is told where to ask, or that is done for it. */
+  /** Redirects or forwards a request that can no longer wait on this node. */
   sendOn(blocked: BlockedRequest): void
 }
 
 interface Answer {
   readonly blocked: BlockedRequest
-  /** Of which the reply speaks; -1: of none. */
+  /** The bucket that the reply depends on, or -1 for none. */
   readonly bucket: number
-  /** It says that nothing came, or is an error; else it gives what was popped. */
+  /** True if the reply is a timeout or an error. Otherwise it carries popped data. */
   readonly isNothing: boolean
-  /** Null: it is sent on. */
+  /** Writes the reply. If null, the request is redirected or forwarded instead. */
   readonly write: ((out: ReplyWriter) => void) | null
 }
 
 export class Blocking {
-  /** Keys have changed for which somebody waits. */
+  /** True if a key with blocked clients has changed, so that `serve` should be called. */
   isReady = false
   readonly #host: Host
   readonly #watches: Watches
@@ -92,15 +95,15 @@ export class Blocking {
   readonly #keys = new Map<string, WaitedKey<BlockedRequest>>()
   #ready = new Set<WaitedKey<BlockedRequest>>()
   readonly #answers = new Map<Session, Answer>()
-  /** A bucket has left since `deliver` was last called. */
+  /** True if a bucket has left this node since the last call of `deliver`. */
   #hasForeign = false
-  /** Consumers have lost their stream, more than one step refuses. */
+  /** True if more consumers have lost their stream than one step may answer, so that `serve` must run again. */
   #hasOrphans = false
-  /** The next time that somebody's time is over, or earlier. */
+  /** No timeout or retry is due before this time. */
   #nextUntil = Infinity
   /** The last reading of the wall clock. */
   #now = 0
-  /** A request that has waited is executed again. */
+  /** True while a blocked request is being executed again. */
   isRetrying = false
   /** Injected bugs. */
   givesTwice = false
@@ -113,7 +116,7 @@ export class Blocking {
     this.#port = port
   }
 
-  /** Clients that wait, and keys that they wait for. */
+  /** The number of blocked clients. `keyCount` is the number of keys that they wait for. */
   get count(): number {
     return this.#blocked.size
   }
@@ -122,14 +125,14 @@ export class Blocking {
     return this.#keys.size
   }
 
-  /** Keys that consumers of a group wait for. */
+  /** The number of keys that consumers of a group wait for. */
   get groupKeyCount(): number {
     let count = 0
     for (const {groups} of this.#keys.values()) if (groups.size > 0) count++
     return count
   }
 
-  /** Those whose time will be over. */
+  /** The number of blocked requests that have a timeout. */
   get timedCount(): number {
     let count = 0
     for (const {until} of this.#blocked.values()) if (until !== Infinity) count++
@@ -153,12 +156,12 @@ export class Blocking {
     return this.#blocked.has(session) || this.#answers.has(session)
   }
 
-  /** The request that was executed again goes on waiting, in its old place. */
+  /** Keeps the request that is being retried blocked, at its old place in the queue. */
   waitOn(): void {
     this.#waitsStill = true
   }
 
-  /** Sets `retryAt`, if the session waits. */
+  /** Sets `retryAt` of the session's blocked request, if it has one. */
   retryAt(session: Session, at: number): void {
     const blocked = this.#blocked.get(session)
     if (!blocked) return
@@ -166,7 +169,7 @@ export class Blocking {
     this.#nextUntil = Math.min(this.#nextUntil, at)
   }
 
-  /** The request waits for these keys; its command writes no reply, and says WAITING. */
+  /** Blocks the request on these keys. Its command must write no reply, and set the verdict WAITING. */
   wait(blocked: BlockedRequest, keys: readonly Buffer[], now: number): void {
     this.#followClock(now)
     this.#blocked.set(blocked.session, blocked)
@@ -183,7 +186,7 @@ export class Blocking {
     }
   }
 
-  /** Who waits for the keys that have changed gets what they have. */
+  /** Retries the requests that are blocked on changed keys. */
   serve(): void {
     const later = new Set<WaitedKey<BlockedRequest>>()
     this.#hasOrphans = false
@@ -192,21 +195,24 @@ export class Blocking {
       this.#ready = new Set()
       for (const key of ready) if (!this.#serveKey(key)) later.add(key)
     }
-    // The next tick looks again.
+    // The next tick retries the keys that could not be served.
     this.#ready = later
     this.isReady = false
   }
 
-  /** Keys that were parked may be free now. */
+  /** Marks the postponed keys as ready again, because they may no longer be parked. */
   lookAgain(): void {
     this.isReady = this.#ready.size > 0
   }
 
-  /** False: the next in line cannot be executed now, perhaps because the one before it has started a job. */
+  /**
+   * Serves the key's blocked requests in order. Returns false if the next one cannot run now, for example because the
+   * previous one has started a job.
+   */
   #serveKey(key: WaitedKey<BlockedRequest>): boolean {
     const port = this.#port
     let type = port.typeOf(key.bucket, key.bytes)
-    // Groups for which the key has nothing, and how many requests they have.
+    // The groups for which the key has no data, and the total number of their requests.
     let idleGroups: Set<string> | undefined
     let idle = 0
     for (const blocked of key.blocked) {
@@ -237,7 +243,7 @@ export class Blocking {
     return true
   }
 
-  /** `give-twice`: the next who waits with the same command is told the same. */
+  /** The injected bug `give-twice`: the next client that is blocked in the same command gets the same reply. */
   #giveAgain({blocked}: WaitedKey<BlockedRequest>, {command, bucket}: BlockedRequest, reply: Buffer): void {
     const other = [...blocked].find((one) => one.command === command)
     if (!other || reply.length === 0) return
@@ -245,7 +251,7 @@ export class Blocking {
     this.#answer(other, bucket, false, (out) => out.raw(reply))
   }
 
-  /** Those whose time is over are told; keys that could not be served are looked at again. */
+  /** Answers the requests that have timed out, and retries the keys that could not be served earlier. */
   tick(now: number): void {
     this.#followClock(now)
     if (this.#ready.size > 0) this.serve()
@@ -282,7 +288,7 @@ export class Blocking {
     return true
   }
 
-  /** The bucket has another master, or none. */
+  /** Called when a bucket gets another master, or none. The next `deliver` redirects its blocked requests. */
   bucketLeft(): void {
     if (this.#blocked.size === 0 && this.#answers.size === 0) return
     this.#hasForeign = true
@@ -290,8 +296,8 @@ export class Blocking {
   }
 
   /**
-   * Sends replies; true if some are left. Called while no client is served. What was popped is never left for later:
-   * its bucket might move meanwhile.
+   * Sends replies, and returns true if some are left. Call it only while no client is being served. A reply with popped
+   * data is never postponed, because its bucket might move meanwhile.
    */
   deliver(): boolean {
     if (this.#hasForeign) this.#sendOn()
@@ -312,7 +318,7 @@ export class Blocking {
       if (bucket >= 0) port.touch(bucket)
       this.#host.complete(session, write)
     } else if (isNothing) port.sendOn(blocked)
-    // What it popped may be lost with this node's mastership, or not: the client must not take it for done.
+    // The pop may or may not survive this node's loss of the bucket, so disconnect instead of confirming it.
     else this.#host.close(session)
   }
 
@@ -323,7 +329,7 @@ export class Blocking {
     }
   }
 
-  /** If the session waits, its request is sent on, to wherever it belongs now. */
+  /** Unblocks the session's request, if it has one, and has it redirected or forwarded to its current master. */
   handBack(session: Session): void {
     const blocked = this.#blocked.get(session)
     if (!blocked) return
@@ -331,7 +337,7 @@ export class Blocking {
     this.#answer(blocked, -1, true, null)
   }
 
-  /** Takes back the reply to a request that was served, if that has not left yet. */
+  /** Removes and returns the reply with popped data that the session has not been sent yet. Null if there is none. */
   takeReply(session: Session): {readonly blocked: BlockedRequest; readonly write: (out: ReplyWriter) => void} | null {
     const answer = this.#answers.get(session)
     if (!answer?.write || answer.isNothing) return null
@@ -339,7 +345,7 @@ export class Blocking {
     return {blocked: answer.blocked, write: answer.write}
   }
 
-  /** The session is gone. */
+  /** Drops the blocked request or unsent reply of a session that has closed. */
   forget(session: Session): void {
     if (this.servesGone) return
     const blocked = this.#blocked.get(session)

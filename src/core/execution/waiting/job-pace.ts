@@ -4,8 +4,8 @@
  * system, and then every client waits.
  */
 export class JobPace {
-  /** A paced job sets it, and the driver clears it. */
+  /** Set by a paced job when it takes a step, and cleared by the driver. */
   hasWorked = false
-  /** The driver sets and clears it. */
+  /** While this is true, paced jobs take no step. The driver sets and clears it. */
   isResting = false
 }

@@ -27,63 +27,69 @@ import type {Session} from '../session/session.ts'
 import type {Request} from '../../../resp/request.ts'
 
 /**
- * So many of the oldest jobs take turns: a short one need not wait for a long one, and few replies are built at once.
+ * This many of the oldest jobs take turns. So a short job need not wait for a long one, and few replies are built at
+ * once.
  */
 const JOBS_AT_ONCE = 4
-/** A job of a script does so many nodes of work between two looks at that one's budget, each for so many steps. */
+/**
+ * A job in a short script does this much work between two checks of the script's budget. Each unit of work counts as
+ * STEPS_PER_NODE Lua steps.
+ */
 const SCRIPT_JOB_BUDGET = 1000
 const STEPS_PER_NODE = 20
 
 export interface Job {
-  /** The bucket of its keys, or -1. */
+  /** The bucket of the job's keys, or -1. */
   readonly bucket: number
-  /** It only reads: if the client leaves, nobody needs it. */
+  /** True if the job only reads, so that it can be cancelled when its client disconnects. */
   readonly isReadOnly: boolean
-  /** It reads keys that its command does not name: all keys of the bucket are parked. */
+  /** True if the job reads keys that its command does not name. All keys of the bucket are then parked. */
   readonly locksBucket?: boolean
-  /** A search gates its own reply, and takes no place from other jobs. */
+  /** A search reports its buckets to the gate itself, and does not count against the JOBS_AT_ONCE of other jobs. */
   readonly isSearch?: boolean
   readonly isDone: boolean
-  /** It waits for other nodes, or rests: it keeps its keys, and is not stepped. */
+  /** True while the job waits for other nodes, or rests. It keeps its keys parked, and takes no steps. */
   readonly isIdle?: boolean
   /**
-   * Does about `budget` nodes of work, at least something; returns what is left of the budget. Not called when it is
-   * done.
+   * Does about `budget` units of work, and always makes some progress. Returns the remaining budget. Not called once
+   * the job is done.
    */
   step(budget: number): number
-  /** Writes the reply, when it is done. */
+  /** Writes the reply of the finished job. */
   reply(out: ReplyWriter): void
   /**
-   * A reply too large for `reply`, in pieces; empty if it is not. Null: too large for any client, who loses the
-   * connection.
+   * The reply in pieces if it is too large for `reply`, or else an empty array. Null if it is too large to send at all,
+   * which disconnects the client.
    */
   pieces(): readonly Buffer[] | null
   /**
-   * It is given up, and has done nothing: lets go of what it has built. It is not stepped again. Absent: there is
-   * nothing.
+   * Frees what a cancelled job has built. The job has applied no change, and takes no further step. Absent if there is
+   * nothing to free.
    */
   cancel?(): void
-  /** The hold that it runs in has thrown: it lets go of its thread, and changes nothing more. */
+  /** Called when the job's hold has thrown. The job releases its thread, and makes no further change. */
   breakOff?(): void
-  /** It runs only in a hold, and can end early: it takes back what it did, and replies with an error. */
+  /**
+   * Ends the job early: it undoes its changes and replies with an error. Only jobs that always run in a hold have this.
+   */
   interrupt?(): void
-  /** Called when it is done or given up. True: it sees to its reply, now or later. */
+  /** Called when the job is done or cancelled. Returns true if the job sends its reply itself, now or later. */
   answersItself?(): boolean
 }
 
-/** What a hold is to those who wait for it, and to the commands that run in it. */
+/** A hold, as seen by the requests that wait for it and by the commands that run in it. */
 export interface Holder extends Job {
   readonly buckets: ReadonlySet<number>
-  /** Names the client if its request leaves a receipt key, else ''. */
+  /** Identifies the client if the hold's request leaves a receipt key. Otherwise empty. */
   readonly client: string
-  /** What requests for its buckets get in place of waiting; null: they wait. */
+  /** The error that requests for the hold's buckets get instead of waiting. If null, they wait. */
   readonly refusal: string | null
   refuseWith(error: string | null): void
-  /** Holds this bucket too. No other hold may have it. */
+  /** Adds a bucket to the hold. No other hold may have that bucket. */
   take(bucket: number): void
 }
 
-/** Runs a job of a script to its end, or gives it up when `spend` throws. */
+/** Runs a script's job to its end, or cancels it if `spend` throws. */
 export function finishJob(job: Job, spend: (steps: number) => void): void {
   try {
     while (!job.isDone) spend(Math.ceil((SCRIPT_JOB_BUDGET - job.step(SCRIPT_JOB_BUDGET)) * STEPS_PER_NODE))
@@ -92,7 +98,7 @@ export function finishJob(job: Job, spend: (steps: number) => void): void {
   }
 }
 
-/** The first step of a job, within its request. */
+/** Runs the first step of a job, while its request is still executing. */
 export function stepFirst(job: Job, budget: number, footprint: Footprint): void {
   const mark = footprint.mark()
   try {
@@ -104,13 +110,13 @@ export function stepFirst(job: Job, budget: number, footprint: Footprint): void 
 }
 
 export interface JobListener {
-  /** The job's reply is about to be written. */
+  /** Called just before the job's reply is written. */
   answering(job: Job): void
-  /** The reply of a job with a bucket was given to the host. */
+  /** Called when the reply of a job with a bucket has been passed to the host. */
   replied(bucket: number, bytes: number): void
-  /** A job has let go of its keys. */
+  /** Called when a job has released its keys. */
   released(): void
-  /** Answers the client of a job that was given up; nothing of it was done. */
+  /** Redirects or forwards the request of a cancelled job, which has applied no change. */
   sendOn(session: Session, bucket: number): void
 }
 
@@ -118,13 +124,13 @@ interface Running {
   /** Null if the client left. */
   session: Session | null
   readonly job: Job
-  /** Hashes of its keys: two keys with one hash wait for each other, which does no harm. */
+  /** The hashes of the job's keys. Two keys with the same hash wait for each other, which does no harm. */
   readonly keys: ReadonlySet<number>
-  /** The long change of its bucket is its own. */
+  /** True if this job is the one that is writing its bucket's long change. */
   isRecording: boolean
-  /** It was given up. */
+  /** True if the job was cancelled. */
   isVoid: boolean
-  /** The error for its client, if a step has thrown. */
+  /** The error for the job's client, if a step has thrown. */
   fault?: string
 }
 
@@ -134,7 +140,7 @@ export class Parking {
   readonly #host: Host
   readonly #effects: Effects
   readonly #boundary: Boundary
-  /** Reasons to wait in each bucket: those of `#parked`, and jobs. */
+  /** For each bucket, the number of reasons to wait: its count in `#parked`, plus its jobs and hold. */
   readonly #locks = new Int32Array(BUCKET_COUNT)
   #lockCount = 0
   readonly #parked = new Uint8Array(BUCKET_COUNT)
@@ -155,12 +161,15 @@ export class Parking {
     this.#effects = effects
   }
 
-  /** The whole bucket is parked. */
+  /** True if the whole bucket is parked. */
   isParked(bucket: number): boolean {
     return this.#parked[bucket] !== 0
   }
 
-  /** Neither the bucket nor any of its keys is parked, or the hold that asks has it. */
+  /**
+   * True if neither the bucket nor any of its keys is parked, or if the bucket belongs to the hold that is taking a
+   * step.
+   */
   isFree(bucket: number): boolean {
     return this.#locks[bucket] === 0 || (this.stepping !== null && this.#holders.get(bucket) === this.stepping)
   }
@@ -173,13 +182,13 @@ export class Parking {
     return this.#holders.get(bucket)
   }
 
-  /** Some bucket that a hold has, other than the hold that asks; -1: there is none. */
+  /** Any bucket that belongs to a hold other than the one taking a step, or -1 if there is none. */
   get bucketOfOtherHold(): number {
     for (const [bucket, holder] of this.#holders) if (holder !== this.stepping) return bucket
     return -1
   }
 
-  /** The hold has the bucket until it ends. */
+  /** Locks the bucket for this hold, until the hold ends. */
   give(bucket: number, holder: Holder): void {
     this.#holders.set(bucket, holder)
     this.#lock(bucket)
@@ -195,13 +204,13 @@ export class Parking {
     if (this.isFree(bucket)) return false
     if (this.showsHolds && command.fullName === 'mget' && !this.isParked(bucket)) return false
     if (this.isParked(bucket) || command.spec.formsKeys || this.#holders.has(bucket)) return true
-    // FLUSHDB changes all keys.
+    // A write without keys, such as FLUSHDB, changes all keys and so must wait.
     if (command.firstKey === 0) return (command.bits & IS_WRITE) !== 0
     if ((command.bits & IS_READ_ONLY) === 0 && this.#effects.isBusy(bucket)) return true
     return this.keysOf(command, request).some((hash) => this.#isKeyParked(bucket, hash))
   }
 
-  /** True if this key of the bucket must stay as it is for now. */
+  /** True if this key must not be changed now, for example by expiry or eviction. */
   protects(bucket: number, node: number): boolean {
     if (this.#locks[bucket] === 0) return false
     if (this.#holders.has(bucket)) return true
@@ -227,19 +236,19 @@ export class Parking {
     return this.#jobs.length > 0
   }
 
-  /** A job can take a step now. */
+  /** True if any job can take a step now. */
   get hasWork(): boolean {
     return this.#jobs.some(this.#canStep)
   }
 
   readonly #canStep = ({job, isVoid}: Running): boolean => isVoid || !(job.isIdle || this.#holders.has(job.bucket))
 
-  /** A job of this bucket is under way. */
+  /** True if a job or hold is running in this bucket. */
   hasJob(bucket: number): boolean {
     return this.#locks[bucket]! > this.#parked[bucket]!
   }
 
-  /** Sessions whose request waits. */
+  /** The number of sessions whose request is parked, paused or running as a job. */
   get waitingCount(): number {
     let count = this.#paused.length + this.#jobs.length
     for (const sessions of this.#waiting.values()) count += sessions.length
@@ -267,7 +276,7 @@ export class Parking {
     if (!this.isParked(bucket)) this.wake(bucket)
   }
 
-  /** Those who wait for the bucket try again, though it is still parked. */
+  /** Wakes the sessions that wait for the bucket, so that they retry, even if it is still parked. */
   wake(bucket: number): void {
     const sessions = this.#waiting.get(bucket)
     if (!sessions) return
@@ -289,7 +298,7 @@ export class Parking {
     for (const session of this.#paused.splice(0)) this.#host.wake(session)
   }
 
-  /** The session waits for the job's reply. `keys`: as `keysOf` gives them. */
+  /** Starts a job in the background, while the session waits for its reply. `keys` is the result of `keysOf`. */
   start(session: Session, job: Job, keys: readonly number[]): void {
     if (job.bucket >= 0) this.#lock(job.bucket)
     const isRecording = this.#meetsLongChange(job) && !this.#recorderOf(job.bucket)
@@ -305,8 +314,8 @@ export class Parking {
   }
 
   /**
-   * Others change the bucket from now on, whether it is parked or not: its jobs, which count on it, are given up. Their
-   * clients are answered later, since the caller may be in the middle of something.
+   * Cancels the bucket's jobs, because it may now be changed regardless of their locks. Their clients are answered
+   * later, since the caller may be in the middle of other work.
    */
   abandon(bucket: number): void {
     const holder = this.#holders.get(bucket)
@@ -337,7 +346,7 @@ export class Parking {
       try {
         left = job.step(budget)
       } catch (error) {
-        // It is not cancelled with the other jobs of its bucket: it might free what is already among the keys.
+        // Keep `abandon` from cancelling this job: that might free nodes that are already in the keyspace.
         running.isVoid = true
         throw error
       }
@@ -349,11 +358,14 @@ export class Parking {
     return left
   }
 
-  /** A job that would change a bucket while another one writes its records gives its turn to that one. */
+  /**
+   * Picks the next job to step. A job that would change a bucket while another job writes its records gives its turn to
+   * that job.
+   */
   #next(): Running {
     const oldest: Running[] = []
     let [places, searches] = [JOBS_AT_ONCE, JOBS_AT_ONCE]
-    // A hold may never end, so it takes nobody's place.
+    // A hold may never end, so it does not count against JOBS_AT_ONCE.
     for (const one of this.#jobs)
       if (this.#canStep(one) && ('buckets' in one.job || (one.job.isSearch ? searches-- : places--) > 0))
         oldest.push(one)
@@ -362,7 +374,7 @@ export class Parking {
     return this.#recorderOf(running.job.bucket)!
   }
 
-  /** The session is gone. */
+  /** Removes a closed session from all queues, and cancels its read-only jobs. */
   forget(session: Session): void {
     for (const running of this.#jobs.filter((candidate) => candidate.session === session)) {
       running.session = null

@@ -22,9 +22,9 @@ export const REFUSE = 2
 type IsRead = (queued: QueuedCommand | null) => boolean
 
 export class Pause {
-  /** False: nothing waits. The only thing that the hot path asks. */
+  /** False if nothing is paused. The hot path checks only this. */
   isOn = false
-  /** Unix ms until which clients asked for a pause; 0 = they did not. */
+  /** The end of CLIENT PAUSE in Unix ms, or 0 if there is none. */
   #until = 0
   #isForWritesOnly = false
   #isForStop = false
@@ -32,7 +32,7 @@ export class Pause {
   #isForDisk = false
   #isRefusing = false
 
-  /** CLIENT PAUSE until this time, Unix ms. */
+  /** Begins or extends CLIENT PAUSE. `until` is in Unix ms. */
   begin(until: number, isForWritesOnly: boolean): void {
     this.#isForWritesOnly = isForWritesOnly && (this.#until === 0 || this.#isForWritesOnly)
     this.#until = Math.max(this.#until, until)
@@ -45,14 +45,16 @@ export class Pause {
     this.#update()
   }
 
-  /** Ends the pause if its time has come; true if it did. */
+  /** Ends CLIENT PAUSE if it has expired. Returns true if it did. */
   tick(now: number): boolean {
     if (this.#until === 0 || now < this.#until) return false
     this.end()
     return true
   }
 
-  /** Unix time was set forward by so many ms: a pause lasts as long as was asked for. */
+  /**
+   * Moves the end of the pause after the wall clock has jumped forward by `stepMs`, so that the pause keeps its length.
+   */
   clockSet(stepMs: number): void {
     if (this.#until !== 0) this.#until += stepMs
   }
@@ -77,14 +79,14 @@ export class Pause {
     this.#update()
   }
 
-  /** The node is about to be gone: no command waits any more. */
+  /** From now on writes are refused instead of paused, because the node is about to exit. */
   refuse(): void {
     this.#isRefusing = true
     this.#until = 0
     this.#update()
   }
 
-  /** CLIENT PAUSE is in effect. */
+  /** True while CLIENT PAUSE is in effect. */
   get isOfClient(): boolean {
     return this.#until !== 0
   }
@@ -94,8 +96,8 @@ export class Pause {
   }
 
   /**
-   * What is to be done with this command of this session. `isRead` tells which scripts only read; it is given null for
-   * the command itself.
+   * Decides whether the command runs, waits or is refused. `isRead` returns true for a script that only reads. It gets
+   * a queued command, or null for the command itself.
    */
   verdict(command: Command, session: Session, isRead: IsRead = () => false): typeof RUN | typeof WAIT | typeof REFUSE {
     if (session.inTransaction && command.spec.name !== 'exec') return RUN
@@ -122,7 +124,7 @@ function bitsOf({bits}: Command, isRead: boolean): number {
   return bits | (isRead ? IS_READ_ONLY : IS_WRITE)
 }
 
-/** All that the commands of the session's transaction do. */
+/** The combined access bits of all commands in the session's transaction. */
 function queuedBits(session: Session, isRead: IsRead): number {
   let bits = 0
   for (const queued of session.queue) bits |= bitsOf(queued.command, isRead(queued))

@@ -4,7 +4,7 @@ import type {Watcher} from '../../storage/changes/watches.ts'
 export class WaitedKey<Blocked extends {readonly group: string | undefined}> implements Watcher {
   readonly watched = new Set<string>()
   readonly blocked = new Set<Blocked>()
-  /** How many of them each group has. */
+  /** The number of blocked requests of each consumer group. */
   readonly groups = new Map<string, number>()
   readonly bytes: Buffer
   readonly bucket: number

@@ -18,13 +18,13 @@ export type Answer = (out: ReplyWriter) => void
 export type LateReply = (answer: Answer) => void
 
 /**
- * When a wait is looked at. `tick`: ten times a second. `work`: also with each step of background work. `turn`: at the
- * end of each turn of a cluster.
+ * When a wait is polled. `tick` is ten times a second, `work` is also at each step of background work, and `turn` is at
+ * the end of each turn of the cluster.
  */
 export type Pace = 'tick' | 'work' | 'turn'
 
 export interface Wait {
-  /** Does what can be done now. Returns the answer when it is over, else null. */
+  /** Makes what progress it can. Returns the answer when the wait is over, or else null. */
   look(): Answer | null
 }
 
@@ -37,7 +37,10 @@ export function okUnless(error: string | null): Answer {
 type Host = Pick<ConnectionHost & ProcessHost, 'complete' | 'requestWork'>
 
 export class Waits {
-  /** A request is writing its reply. An answer to another client would land in the middle of it, so it is queued. */
+  /**
+   * True while a request writes its reply. An answer to another client would land in the middle of that, so it is
+   * queued.
+   */
   isInRequest = false
   readonly #host: Host
   readonly #boundary: Boundary
@@ -57,7 +60,7 @@ export class Waits {
     return [...this.#waits.keys()].find(test)
   }
 
-  /** What the session waits for. */
+  /** The wait that the session's request is in, if any. */
   of(session: Session): Wait | undefined {
     return [...this.#waits].find(([, one]) => one.session === session)?.[0]
   }
@@ -73,7 +76,7 @@ export class Waits {
     return reply
   }
 
-  /** Without a session nobody is answered, and the wait goes on whoever leaves. */
+  /** Adds a wait. If `session` is null, the answer is dropped, and no disconnect cancels the wait. */
   add(session: Session | null, wait: Wait, pace: Pace = 'tick'): void {
     this.#waits.set(wait, {session, pace})
     if (pace === 'work') this.#host.requestWork()
@@ -91,7 +94,7 @@ export class Waits {
     }
   }
 
-  /** The session is gone. */
+  /** Cancels the waits and the deferred reply of a session that has closed. */
   forget(session: Session): void {
     this.#owed.delete(session)
     for (const [wait, one] of this.#waits) if (one.session === session) this.#waits.delete(wait)
