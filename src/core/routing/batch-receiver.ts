@@ -1,6 +1,6 @@
 /**
- * Takes the batches of a sender outside the cluster (protocol/kvbatch.ts). It stands before a connection's usual router
- * from KVBATCH HELLO on, so other clients pay nothing for it.
+ * Receives the batches of a sender outside the cluster (protocol/kvbatch.ts). It wraps a connection's usual router from
+ * KVBATCH HELLO on, so other clients pay nothing for it.
  *
  *   this node is the master    the requests run here, as those from a tunnel do (master/batch-runner.ts)
  *   another node is            the standalone port passes them on under the sender's header (passed-attempts.ts); the
@@ -54,12 +54,12 @@ import type {Dispatch} from './outgoing/dispatch.ts'
 import type {ClientConnection, ForwardingEngine, Router, ReplyKeeper} from './host.ts'
 
 const ERR_HEADER = 'ERR Protocol error: invalid header of KVBATCH RUN'
-/** In place of a database or bucket: the request cannot be part of a batch. */
+/** Stands in for a database or bucket when the request cannot be part of a batch. */
 const NONE = -1
 const DOLLAR = 36
 
 export class BatchReceiver implements Router, BatchSource {
-  /** A sender that closes a connection sends its unanswered requests again on another. */
+  /** Requests that have not begun must not run after a close, because the sender repeats them on another connection. */
   readonly stopsAtClose = true
   readonly #connection: ClientConnection
   readonly #session: Session
@@ -70,20 +70,20 @@ export class BatchReceiver implements Router, BatchSource {
   readonly #header = new BatchHeader()
   readonly #attempt: PassedAttempts
   readonly #runner: BatchRunner
-  /** Requests of the attempt that have not come yet. */
+  /** The number of the attempt's requests that have not arrived yet. */
   #left = 0
-  /** Null: its first request has not come. */
+  /** How the attempt is run. Null until its first request has arrived. */
   #way: 'here' | 'passed' | 'scattered' | null = null
-  /** Of the way `scattered`; null once no further request may join. */
+  /** The pieces of a `scattered` attempt. Null once no further request may join. */
   #pieces: PassedPieces | null = null
-  /** Its database, or on the cluster port its bucket. */
+  /** The attempt's database, or on the cluster port its bucket. */
   #target = NONE
-  /** The last request was one of a batch. */
+  /** True if the last request belonged to a batch. */
   #isInBatch = false
   readonly #notes = new ProxyNotes()
   /**
-   * The last request that started may block. If it is handed back, the sender sends it again, and its client is still
-   * blocked in between. `unblocksWithError` is set once CLIENT UNBLOCK has named that client.
+   * Set if the last request that started may block. If that request is handed back, the sender repeats it, and its
+   * client counts as blocked in between. `unblocksWithError` is set once CLIENT UNBLOCK has named that client.
    */
   #wait: {unblocksWithError?: boolean} | null = null
 
@@ -131,7 +131,8 @@ export class BatchReceiver implements Router, BatchSource {
   }
 
   /**
-   * Keeps `#wait` up to date after a request has started, and applies a CLIENT UNBLOCK that its last attempt missed.
+   * Updates `#wait` after a request has started, and applies a CLIENT UNBLOCK that the request's previous attempt
+   * missed.
    */
   #followWait(request: Request): void {
     const mayBlock = ((this.#engine.table.find(request)?.bits ?? 0) & IS_BLOCKING) !== 0
@@ -199,11 +200,11 @@ export class BatchReceiver implements Router, BatchSource {
         return this.#passOn(command!, request, out)
     }
     this.#endScatter()
-    // The replies that are due come first.
+    // Hand the request back only after the earlier requests have their replies.
     return this.isWaiting ? this.#forwarder!.park() : this.#handBack('back', out)
   }
 
-  /** A request that cannot join those before it ends the attempt. */
+  /** Adds the request to the scattered attempt. A request that cannot join the earlier ones ends the attempt. */
   #scatter(pieces: PassedPieces, command: Command, request: Request, out: ReplyWriter): number {
     pieces.position = this.#header.end - this.#left
     const verdict = this.#passOn(command, request, out)
@@ -242,7 +243,7 @@ export class BatchReceiver implements Router, BatchSource {
     if (forwarder === null) header.tag = databases.of(header.database).tag
     else header.database = target
     if (!this.#dispatch.sendsBatches) return attempt.end('off')
-    // The stamp may be of another cluster, or of a history that a forced recovery has ended.
+    // Hand back instead of waiting: the stamp may come from another cluster, or from before a forced recovery.
     if (isLoading || (cluster !== null && cluster.appliedIndex < header.stamp)) return attempt.end('back')
     // This node is about to exit, and would refuse a transaction that an earlier attempt may have run.
     if (pause.isRefusing) return attempt.end('back')
@@ -276,7 +277,10 @@ export class BatchReceiver implements Router, BatchSource {
     return WAITING
   }
 
-  /** True if the request was XREAD with `$`, and waits no longer. */
+  /**
+   * If the request is a blocked XREAD with `$`, unblocks it and prepares its hand-back with concrete ids. Returns true
+   * in that case.
+   */
   #rephrases(request: Request): boolean {
     const {blocking} = this.#engine
     const blocked = blocking.of(this.#session)
@@ -289,8 +293,8 @@ export class BatchReceiver implements Router, BatchSource {
   }
 
   /**
-   * The header says which master gets it. After SWAPDB that is not the master of the selected database, and it only
-   * looks for the receipt.
+   * Forwards the request to the master that the batch's header determines. After SWAPDB that is not the master of the
+   * selected database, and it only looks for the receipt.
    */
   #passOn(command: Command, request: Request, out: ReplyWriter): number {
     const session = this.#session
@@ -301,19 +305,22 @@ export class BatchReceiver implements Router, BatchSource {
     const verdict = this.#forwarder!.execute(request, out)
     session.isPassingOn = false
     if (verdict !== DONE || this.isWaiting) return verdict
-    // This node has refused it. An earlier attempt may not have been refused.
+    // This node has refused the request, but an earlier attempt may have run it.
     attempt.end('back')
     if (this.#header.attempt === 1 || this.#header.first >= this.#header.writeEnd) return DONE
     out.rewind(start)
     return this.#refuse(ERR_OUTCOME_UNKNOWN, out)
   }
 
-  /** For the first request, if it can leave no receipt. */
+  /**
+   * Handles an attempt whose first request cannot leave a receipt. The request runs outside any batch, and the rest is
+   * handed back.
+   */
   #runAlone(command: Command | null, request: Request, out: ReplyWriter): number {
     const session = this.#session
     const {attempt, isWatchLost} = this.#header
     const {inTransaction, isTransactionBad, queue} = session
-    // Its commands were redirected while they were queued.
+    // The transaction's commands were redirected while they were queued, so the sender must try the new master.
     if (attempt > 1 && isTransactionBad && this.#forwarder === null) return this.#handBack('back', out)
     const mayHaveRun = inTransaction
       ? isTransactionBad || queue.some((queued) => hasEffect(queued.command))
@@ -376,7 +383,7 @@ export class BatchReceiver implements Router, BatchSource {
     this.#connection.complete((out) => void this.#handBack('unserved', out))
   }
 
-  /** What was popped for a sender that has closed its side is still sent to it. */
+  /** Called when the sender has closed its side. Elements that were already popped for it are still sent to it. */
   abandon(): void {
     const served = this.#isInBatch ? this.#engine.blocking.takeReply(this.#session) : null
     this.#forwarder?.abandon()

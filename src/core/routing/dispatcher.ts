@@ -50,9 +50,12 @@ import {askOnce} from './outgoing/ask-once.ts'
 const RETRY_MS = 3
 const RETRIES_PER_MS = 200
 const CONFIRM_MS = 100
-/** Senders that send in one turn: after a failover all want to, and heartbeats must get through. */
+/**
+ * The most senders that send in one turn. After a failover all of them are ready, and heartbeats must still get
+ * through.
+ */
 const TURN_SENDERS = 500
-/** Of the commands that nodes ask each other, these leave no receipt. */
+/** The commands passed to `ask` that do not count as writes, and so leave no receipt. */
 const ASKS_NO_WRITE = new Set(['DBSIZES', 'DBCOUNT', 'DBSCAN', 'WAIT', 'WAITAOF', 'SCRIPT', 'FUNCTION'])
 
 export class Dispatcher implements Forwarding, ForwarderDispatch {
@@ -283,7 +286,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
     scatter.addSplit(sameForEach(buckets, requestOf(...args)))
   }
 
-  /** For one request of this node itself. */
+  /** Creates a session for one request that this node makes itself. */
   #ownSession(database: number, done: (reply: Buffer) => void): {streams: SessionStreams; client: ScatterClient} {
     let reply: readonly Buffer[] = []
     const session = this.#host.newSession('node', database)

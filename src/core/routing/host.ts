@@ -23,36 +23,41 @@ export interface ForwardingEngine extends CommandPort {
 
 /** Keeps the replies of requests that ran on this node until the earlier requests on lanes are answered. */
 export interface ReplyKeeper {
-  /** A request has written its reply from `start` on. */
+  /** Called when a request has written its reply to `out`, from `start` on. */
   keepReply(out: ReplyWriter, start: number): void
-  /** Returns the pieces of a long reply that are to be sent now. */
+  /** Keeps a long reply if it must wait. Returns the pieces that may be sent now. */
   keepPieces(pieces: readonly Buffer[]): readonly Buffer[]
-  /** The chunk of input has ended. */
+  /** Called at the end of a chunk of input. */
   seal(): void
 }
 
-/** Stands between a connection and the engine, where its requests may be for another node, or come from one. */
+/** A layer between a connection and the engine, for requests that may go to another node or come from one. */
 export interface Router {
-  /** As `Engine.execute`, but never ELSEWHERE. */
+  /** Like `Engine.execute`, but never returns ELSEWHERE. */
   execute(request: Request, out: ReplyWriter): number
-  /** Another node owes the session replies. */
+  /** True while the session waits for replies from another node. */
   readonly isWaiting: boolean
-  /** ... to a request that may wait for a key. */
+  /** True while the session waits for another node's reply to a blocking command. */
   readonly isBlocked: boolean
-  /** If the client closes the connection now, the requests that have not begun must not run. */
+  /** True if requests that have not begun must be dropped when the client closes the connection. */
   readonly stopsAtClose: boolean
-  /** The length of the replies that wait for an earlier one. */
+  /** The total bytes of the replies that wait for an earlier reply. */
   readonly heldBytes?: number
   readonly lanes?: ReplyKeeper | null
-  /** Calls `then` when none is owed any more. A request that waits for a key is called back, and gets none. */
+  /**
+   * Calls `then` when no forwarded request is unanswered. A request that is blocked on a key is recalled, and gets no
+   * reply.
+   */
   drain(then: () => void): void
-  /** The client has closed its side. What a blocking command pops for it from now on is put back. */
+  /**
+   * Called when the client has closed its side. Elements that a blocking command pops for it from now on are put back.
+   */
   abandon?(): void
-  /** What is sent for these pieces of a reply that comes later. Absent: they are sent as they are. */
+  /** Wraps the pieces of a deferred reply for sending. If absent, they are sent as they are. */
   frame?(pieces: readonly Buffer[]): readonly Buffer[]
-  /** The replies so far are about to be sealed and sent. */
+  /** Called just before the replies so far are sealed and sent. */
   beforeSeal?(): void
-  /** The node is about to end the connection. */
+  /** Called just before the node closes the connection. */
   beforeEnd?(): void
   /** These three are described in `Forwarding`. */
   handBack(blocked: BlockedRequest | null): void
@@ -61,37 +66,40 @@ export interface Router {
   close(): void
 }
 
-/** Gives a session's requests to its router one by one, and sends the replies in order once the gate lets them go. */
+/** Passes a session's requests to its router one by one, and sends the replies in order when the gate releases them. */
 export interface ClientConnection {
   readonly session: Session
   /** Null on the cluster port, until its client asks for batches. */
   router: Router | null
-  /** It owes a reply to a request that does not wait for a key. */
+  /** True while a request is unanswered, unless it is blocked on a key. */
   readonly isBusy: boolean
-  /** Requests came through a tunnel. */
+  /** Takes request bytes that arrived through a tunnel. */
   receiveForwarded(bytes: Buffer, from: number, to: number): void
-  /** The request that was PARKED may be tried again. */
+  /** Retries the PARKED request. */
   wake(): void
   /** Answers the request that was WAITING. */
   complete(write: (out: ReplyWriter) => void): void
-  /** Sends whole replies that another node has made. */
+  /** Sends complete replies that another node has produced. */
   relay(bytes: Buffer, from: number, to: number): void
   relayPieces(pieces: readonly Buffer[]): void
   push(write: (out: ReplyWriter) => void): void
-  /** A forwarded request was answered or has blocked, so the connection of a client that has left may be done. */
+  /**
+   * Called when a forwarded request was answered or has blocked. If the client has left, its connection may now be
+   * closed.
+   */
   progressed?(): void
   onClose(): void
 }
 
 /** A connection between two nodes that carries a tunnel. The host reports its events to the `TunnelPool`. */
 export interface TunnelLink {
-  /** It is being ended, or is closed. */
+  /** True if the link is closing or closed. */
   readonly isOver: boolean
-  /** Known once it is open. */
+  /** Null until the link is open. */
   readonly peer: {readonly nodeId: string; readonly incarnation: string} | null
-  /** The node that was dialled; null if the other node dialled. */
+  /** The id of the node that this node dialled. Null if the other node dialled. */
   readonly expectedId: string | null
-  /** Queues a packet until `flush`. False: it cannot, and the link is of no use any more. */
+  /** Queues a packet until `flush`. Returns false if that fails, and the link is then unusable. */
   send(packet: Buffer): boolean
   flush(): void
   destroy(): void
@@ -100,26 +108,26 @@ export interface TunnelLink {
 
 /** The old server of a migration, which takes the place of all masters (node/passing/). */
 export interface MigrationSource {
-  /** Null: requests must wait. */
+  /** The tunnel to the old server. While it is null, requests must wait. */
   readonly tunnel: Tunnel | null
   readonly counts: FollowState['passing']
-  /** The migration has changed. */
+  /** Called when the migration has changed. */
   review(): void
 }
 
 export interface ForwardingHost {
-  /** Names this process in the whole cluster. */
+  /** A name for this process that is unique in the cluster. */
   readonly name: string
   readonly loop: EventLoop
   readonly source: MigrationSource
   readonly log: Record<'info' | 'warn', (fields: object, message: string) => void>
   /** The connections of this node's own clients. */
   clients(): Iterable<ClientConnection>
-  /** Also finds forwarded sessions. */
+  /** Finds a session's connection, also for a forwarded session. */
   find(session: Session): ClientConnection | undefined
   newSession(address: string, database: number): Session
   /** Opens the connection of a forwarded session, whose replies go into the stream. */
   connect(session: Session, stream: Stream): ClientConnection
-  /** Null: the node cannot dial now. */
+  /** Returns null if the node cannot dial now. */
   dial(member: Member): TunnelLink | null
 }

@@ -1,4 +1,6 @@
-/** Tells which requests are *plain*, and so may travel on a lane: they have one key, and neither block nor publish. */
+/**
+ * Decides which requests are *plain*, and so may travel on a lane: they have one key, and neither block nor publish.
+ */
 import {
   CROSSES_DATABASES,
   IS_ADMIN,
@@ -12,7 +14,10 @@ import type {Request} from '../../resp/request.ts'
 
 const NEVER_PLAIN = IS_BLOCKING | IS_TRANSACTION_CONTROL | RUNS_SCRIPT | CROSSES_DATABASES | IS_ADMIN
 
-/** A command such as DEL is plain with one argument. The proxy's table of commands is made from this. */
+/**
+ * Whether a command's requests are plain. A command such as DEL is plain only with one key. The proxy's table of
+ * commands is generated from this.
+ */
 export function plainForm(command: Command): 'always' | 'withOneKey' | 'never' {
   const {bits, firstKey, lastKey, keyStep, countAt, after, destination} = command
   if ((bits & (USES_DATABASE | NEVER_PLAIN)) !== USES_DATABASE || firstKey !== 1) return 'never'

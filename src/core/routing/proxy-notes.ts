@@ -8,12 +8,12 @@ import type {ForwardingEngine} from './host.ts'
 const WORD_BYTES_MAX = 64
 
 export class ProxyNotes {
-  /** Names the messages of the next request. */
+  /** Provides the ids for the messages that the next request publishes. */
   messageSource: MessageSource | null = null
-  /** Saves a hash for each message. */
+  /** Caches the publisher's id, which saves computing a hash for each message. */
   #publisher: {readonly secret: string; readonly id: string} | null = null
 
-  /** True if the request was a note. */
+  /** Handles the request if it is KVBATCH MESSAGE or ACTIVE, and returns true in that case. */
   takes({table, now}: ForwardingEngine, session: Session, request: Request): boolean {
     const {argc, len} = request
     const name = len[0] === 'kvbatch'.length ? table.resolve(request)?.fullName : undefined

@@ -12,68 +12,72 @@ import type {TrackingOptions} from '../execution/session/tracking-state.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Request} from '../../resp/request.ts'
 
-/** With a SessionState in JSON. No reply. */
+/** Sets the session's state. Carries a SessionState in JSON, and gets no reply. */
 export const CONTROL_STATE = 's'
-/** No reply. */
+/** Ends the session's watches. Gets no reply. */
 export const CONTROL_UNWATCH = 'u'
 /**
- * With a batch header (protocol/batch-header.ts), from feature level 8 on. Without one it ends a batch early. No reply.
+ * Begins a batch, from feature level 8 on. Carries a batch header (protocol/batch-header.ts); without a header it ends
+ * the current batch early. Gets no reply.
  */
 export const CONTROL_BATCH = 'b'
 /**
- * With the position of the next request in decimal, where a batch for the spread database leaves positions out. No
- * reply.
+ * Sets the position of the next request, in decimal, where a batch for the spread database skips the positions of other
+ * buckets. Gets no reply.
  */
 export const CONTROL_POSITION = 'p'
 /**
- * Only without batches: stands for a write that must not be repeated, so that its error comes in its place among the
- * replies.
+ * Used only without batches. It replaces a write that must not be repeated, so that the error `outcome unknown` comes
+ * at that write's place among the replies.
  */
 export const CONTROL_UNKNOWN = '?'
 
 /**
- * The next request was not executed, and no other will be in this stream. Of a batch: with the master's promotion index
- * in decimal.
+ * The master did not execute the next request, and will execute no further one in this stream. In a batch, the note
+ * carries the Raft index of the master's promotion, in decimal.
  */
 export const NOTE_HANDED_BACK = 1
-/** The same, and no master before this one has executed it either. */
+/** Like NOTE_HANDED_BACK, and no earlier master has executed the request either. */
 export const NOTE_UNSERVED = 2
 /** The whole reply to a transaction. */
 export const NOTE_TRANSACTION = 3
 /** A push for the client. */
 export const NOTE_MESSAGE = 4
-/** An array of keys that the client must forget; nothing: all. */
+/** Carries an array of keys to invalidate in the client's cache. An empty body invalidates all keys. */
 export const NOTE_INVALIDATE = 5
-/** The request waits, and is to be repeated in this form: XREAD with ids in place of `$`. */
+/** The request has blocked, and any retry must use the form in this note: XREAD with ids in place of `$`. */
 export const NOTE_REPHRASED = 6
 /**
- * No attempt has executed the rest of the batch, and this one will not. It is to be sent as a new batch, and the stream
- * stays open.
+ * No attempt has executed the rest of the batch, and this one will not. The sender must send the rest as a new batch.
+ * The stream stays open.
  */
 export const NOTE_SPLIT = 7
-/** The request has found nothing, and waits for a key. Entry nodes of 0.8 ignore this note. */
+/** The request has found no data, and is blocked on a key. Entry nodes of 0.8 ignore this note. */
 export const NOTE_BLOCKED = 8
-/** Before the reply to a request that has published, with the master's index in decimal. 0.8 ignores it too. */
+/**
+ * Precedes the reply to a request that has published a message, and carries the master's index in decimal. Entry nodes
+ * of 0.8 ignore this note too.
+ */
 export const NOTE_PUBLISHED = 9
 
-/** What the master must know of a session. */
+/** The part of a session's state that the master needs. */
 export interface SessionState {
   readonly database: number
   readonly proto: 2 | 3
   readonly name: string
-  /** What CLIENT ID says. Entry nodes of 0.6 do not send it. */
+  /** The id that CLIENT ID reports. Entry nodes of 0.6 do not send it. */
   readonly id?: number
-  /** Absent: `default`. */
+  /** Absent for the user `default`. */
   readonly user?: string
   readonly isNoTouch: boolean
   readonly isMonitor: boolean
   readonly tracking: TrackingOptions | null
-  /** CLIENT CACHING was sent before the next request. */
+  /** True if CLIENT CACHING applies to the next request. */
   readonly isExcepted: boolean
   readonly attempt: Attempt | null
   /**
-   * The entry node has the replies up to the attempt with this number, so their receipts can go. Masters of 0.6 ignore
-   * it.
+   * The entry node has the replies up to this request number, so the master may delete their receipts. Masters of 0.6
+   * ignore this field.
    */
   readonly received?: number
 }
@@ -101,7 +105,7 @@ export function writeNote(out: ReplyWriter, kind: number, write?: (out: ReplyWri
   out.raw(CRLF)
 }
 
-/** As `writeNote`, in front of the bytes that were written from `at` on. */
+/** Like `writeNote`, but inserts the note at offset `at`, before the bytes that were written since. */
 export function insertNote(out: ReplyWriter, at: number, kind: number, text: string): void {
   const behind = Buffer.from(out.buf.subarray(at, out.pos))
   out.rewind(at)

@@ -1,7 +1,8 @@
 /**
- * A node's tunnels: one to each master that its clients need, dialled when first needed, and one from each node whose
- * clients need it. They are connections to the peer port beside the cluster's own, where a large reply would delay
- * leases. Requests that were on their way when this node became their master reach it through a tunnel to itself.
+ * A node's tunnels: one to each master that its clients need, dialled on first use, and one from each node whose
+ * clients need this node. They are separate connections to the peer port, because on the cluster's own connections a
+ * large reply would delay leases. Requests that were in flight when this node became their master reach it through a
+ * tunnel to itself.
  */
 import {FAILURE_TIMEOUT_MS, PEER_BACKOFF_MS_MIN} from '../../constants.ts'
 import {Tunnel, loopTunnel} from '../../tunnel/tunnel.ts'
@@ -12,7 +13,10 @@ import type {Carrier, Stream} from '../../tunnel/stream.ts'
 import type {Line} from '../../tunnel/tunnel.ts'
 import type {Member} from '../cluster/map/member.ts'
 
-/** By then the leader would have declared the master down, had it lost the master too. */
+/**
+ * A master that is unreachable for this long is unreachable only from here. Otherwise the leader would have declared it
+ * down by then.
+ */
 const MISSED_MS = FAILURE_TIMEOUT_MS + TUNNEL_HEARTBEAT_MS
 
 type Accept = (stream: Stream, entryNode: string, address: string) => void
@@ -25,9 +29,12 @@ export class TunnelPool {
   readonly #accept: Accept
   readonly #host: ForwardingHost
   readonly #open = new Map<TunnelLink, Tunnel>()
-  /** By node id, the last link that was dialled, and when (monotonic ms). */
+  /** The last link that was dialled to each node, and when (monotonic ms), by node id. */
   readonly #dialled = new Map<string, {readonly link: TunnelLink; readonly at: number}>()
-  /** By node id: since when a master has had no working tunnel. Such a master is dialled even if no request waits. */
+  /**
+   * The time since which a master has had no working tunnel, by node id. Such a master is dialled even if no request
+   * waits.
+   */
   readonly #missedSince = new Map<string, number>()
   #toSelf: Tunnel | null = null
   #beatAt = 0
@@ -49,7 +56,7 @@ export class TunnelPool {
     return [...this.#missedSince.values()].some((since) => now - since > MISSED_MS)
   }
 
-  /** Null: it is not open yet. */
+  /** Returns the tunnel to this member, and dials it if necessary. Null if the tunnel is not open yet. */
   to(member: Member): Tunnel | null {
     const {id} = member
     const last = this.#dialled.get(id)
@@ -67,7 +74,7 @@ export class TunnelPool {
   }
 
   tick({map, stalls, now, hasLease}: Pick<Cluster, 'map' | 'stalls' | 'now' | 'hasLease'>): void {
-    // Without a leader, a dead master is not declared down in time.
+    // Restart the timers while there is no lease: without a leader, a dead master is not declared down in time.
     if (!hasLease && !this.missesMaster)
       for (const id of this.#missedSince.keys()) this.#missedSince.set(id, this.#host.loop.now())
     for (const [id, {link}] of this.#dialled) {
@@ -94,7 +101,7 @@ export class TunnelPool {
   opened(link: TunnelLink): void {
     const {nodeId} = link.peer!
     const isOurs = link.expectedId !== null
-    // Its dialler has given the old one up: nothing more of that may be executed.
+    // A peer that dials again has abandoned its old tunnel, so no further request from that one may run.
     if (!isOurs)
       for (const old of this.#open.keys()) if (old.expectedId === null && old.peer!.nodeId === nodeId) old.destroy()
     const {loop} = this.#host

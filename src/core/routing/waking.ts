@@ -1,5 +1,6 @@
 /**
- * Tells which requests can wake or notify another client. In the spread database those keep their connection's order.
+ * Decides which requests can wake or notify another client. In the spread database those requests keep their
+ * connection's order.
  */
 import {WAKING_COMMANDS} from '../../protocol/spread-rules.ts'
 import {reportsWrites} from '../storage/changes/events.ts'
@@ -18,13 +19,19 @@ export function mayWake(engine: Engine, command: Command): boolean {
   return WAKING_COMMANDS.has(command.fullName) || (notifiesOfWrites(engine) && mayWrite(command))
 }
 
-/** Rises with each message that this node publishes, except for notifications that no client subscribes to. */
+/**
+ * A counter of the messages that this node has published. It leaves out keyspace notifications while no client
+ * subscribes to them.
+ */
 export function messageCount(engine: Engine): number {
   const {publishedCount, eventCount} = engine.pubsub
   return notifiesOfWrites(engine) ? publishedCount : publishedCount - eventCount
 }
 
-/** After a request. `before`: `messageCount` before it. A request that `goesOn` in steps publishes when it ends. */
+/**
+ * Call this after a request, with the `messageCount` from before it. A request that `goesOn` in steps counts as having
+ * published, because it may publish when it ends.
+ */
 export function mayHavePublished(engine: Engine, session: Session, before: number, goesOn: boolean): boolean {
   return messageCount(engine) !== before || (goesOn && !engine.blocking.has(session))
 }

@@ -10,22 +10,22 @@ import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {ClientConnection} from '../host.ts'
 
 export interface PutBackDispatch extends Dispatch {
-  /** Has the master of the database execute this write exactly once. */
+  /** Runs this write exactly once on the master of the database. */
   putBack(database: number, args: readonly (string | Buffer)[]): void
 }
 
 export class ClientReplies {
-  /** Undoes the last request that may block. */
+  /** The command that undoes the last blocking request. */
   putBack: PutBack | null = null
-  /** The unanswered requests fell under CLIENT REPLY OFF or SKIP. */
+  /** True if the unanswered requests were sent under CLIENT REPLY OFF or SKIP. */
   isMuted = false
-  /** An unknown outcome has ended the connection. */
+  /** True if the connection is being closed because a write's outcome is unknown. */
   isClosing = false
   readonly #dispatch: PutBackDispatch
   readonly #connection: ClientConnection
   readonly #sender: BatchSender
   #isAbandoned = false
-  /** The first unanswered request went to the old server of a migration. */
+  /** True if the first unanswered request went to the old server of a migration. */
   #wasPassing = false
 
   constructor(dispatch: PutBackDispatch, connection: ClientConnection, sender: BatchSender) {
@@ -34,7 +34,7 @@ export class ClientReplies {
     this.#sender = sender
   }
 
-  /** Call this before the first of the unanswered requests. */
+  /** Call this before the first of a series of requests is forwarded. */
   start(): void {
     const {session} = this.#connection
     this.#wasPassing = this.#dispatch.engine.roles.isPassing
@@ -57,11 +57,11 @@ export class ClientReplies {
     else if (!this.isMuted) this.#connection.relayPieces(pieces)
   }
 
-  /** The client has left. */
+  /** Called when the client has disconnected. Elements that were popped for it are put back. */
   abandon(): void {
     this.#isAbandoned = true
     if (this.#sender.passed !== null) return
-    // This node may be the master, and may have read the push just before the EOF.
+    // This node may be the master, and may have served the pop just before it read the client's EOF.
     const served = this.#dispatch.engine.blocking.takeReply(this.#connection.session)
     if (served === null) return
     const out = new ReplyWriter()
@@ -73,13 +73,16 @@ export class ClientReplies {
     return this.#isAbandoned && this.#sender.exclusive?.kind === 'blocking'
   }
 
-  /** During a migration it is the old server that fails, and the application knows that as a closed connection. */
+  /**
+   * True if an unknown outcome closes the connection. That always applies during a migration: the failure is then the
+   * old server's, which the application expects as a closed connection.
+   */
   get #closesWhenUnknown(): boolean {
     const {roles, databases} = this.#dispatch.engine
     return (this.#wasPassing || roles.isPassing || databases.onUnknownOutcome === 'close') && !this.#sender.passed
   }
 
-  /** True if the reply has elements that were popped for the client that has left. They go back instead. */
+  /** If the reply has elements that were popped for the disconnected client, pushes them back and returns true. */
   #putsBack(name: PutBack | null, reply: readonly Buffer[]): boolean {
     const request = name && putBackRequest(name, Buffer.concat(reply))
     if (request !== null) this.#dispatch.putBack(this.#connection.session.database, request)

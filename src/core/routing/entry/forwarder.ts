@@ -56,14 +56,14 @@ export class Forwarder implements Router, Addressee {
   readonly #engine: ForwardingEngine
   readonly #streams: SessionStreams
   readonly #listening: Listening
-  /** At most one of these three has unanswered requests. */
+  /** At most one of `#sender`, `#scatter` and `lanes` has unanswered requests. */
   readonly #sender: BatchSender
   #scatter: Scatter | null = null
   lanes: LaneSender | null = null
   #passedPieces: PassedPieces | null = null
   readonly #order: MessageOrder
   readonly #replies: ClientReplies
-  /** The last request that may block has found its keys empty. */
+  /** True if the last blocking request has found its keys empty, and really blocks. */
   #hasBlocked = false
   #isParked = false
   #sessionChanges: readonly QueuedCommand[] = []
@@ -94,7 +94,10 @@ export class Forwarder implements Router, Addressee {
     return this.#sender.exclusive?.kind === 'blocking'
   }
 
-  /** A blocking command that finds an element at once runs like any other request. */
+  /**
+   * True if the client is held for a change of master, or really blocked. A blocking command that finds an element at
+   * once is treated like any other request.
+   */
   get stopsAtClose(): boolean {
     const {switchPause, getsNotices, loop} = this.#dispatch
     if (switchPause.has(this.#connection)) return true
@@ -107,15 +110,15 @@ export class Forwarder implements Router, Addressee {
   }
 
   /**
-   * The next requests are of this batch of another sender (batch-receiver.ts); null: of none. `pieces`: it is split by
-   * bucket. No request may be unanswered.
+   * Makes the next requests part of another sender's batch (batch-receiver.ts), or of none if `attempts` is null.
+   * `pieces` is set if that batch is split by bucket. No request may be unanswered.
    */
   pass(attempts: PassedAttempts | null, pieces: PassedPieces | null = null): void {
     this.#passedPieces = pieces
     this.#sender.passed = attempts
   }
 
-  /** The connection is woken when a reply has come. */
+  /** Parks the current request. The connection is woken when a reply arrives. */
   park(): number {
     this.#isParked = true
     return PARKED
@@ -147,7 +150,7 @@ export class Forwarder implements Router, Addressee {
     return verdict
   }
 
-  /** The session may have changed. */
+  /** Called when the session's state may have changed, so that its masters get the new state. */
   changed(): void {
     this.#streams.state = ''
     if (this.session.tracking !== null || this.session.isMonitor) this.#listening.listen()
@@ -186,8 +189,8 @@ export class Forwarder implements Router, Addressee {
   }
 
   /**
-   * True if this node finds the buckets of the requests for this database. The header of another sender's batch says
-   * that by itself.
+   * True if this node must find each request's bucket, because the database is spread. For another sender's batch, the
+   * header decides instead.
    */
   #isSpread(index: number): boolean {
     const {databases, roles} = this.#engine
@@ -234,13 +237,15 @@ export class Forwarder implements Router, Addressee {
     return this.#send(database, bucket, watchesElsewhere ? 'watched transaction' : 'transaction', isExcepted)
   }
 
-  /** Before the first of the unanswered requests. */
+  /** Resets the state before the first of a series of forwarded requests. */
   #start(): void {
     this.#hasBlocked = false
     this.#replies.start()
   }
 
-  /** The sender has that request. `waitedMs`: what it has waited for a key. */
+  /**
+   * Sends the request that was just added to the sender. `waitedMs` is how long it has already been blocked on a key.
+   */
   #send(database: number, bucket: number, kind: ExclusiveRequest['kind'], isExcepted: boolean, waitedMs = 0): number {
     const sender = this.#sender
     sender.database = database
@@ -281,7 +286,10 @@ export class Forwarder implements Router, Addressee {
     return true
   }
 
-  /** A request that is split must be refused as a whole, so the engine gets it. */
+  /**
+   * Adds the request to the scatter if it may join now. A multi-bucket request that must be refused does not join, so
+   * that the engine refuses it as a whole.
+   */
   #joinsScatter(command: Command, request: Request): boolean {
     const scatter = this.#scatter!
     if (scatter.isFull || !this.#isSpread(scatter.database) || !command.acceptsArity(request.argc)) return false
@@ -294,7 +302,7 @@ export class Forwarder implements Router, Addressee {
     return true
   }
 
-  /** A request that has waited for a key on this node goes on at the next master. */
+  /** Forwards a request that was blocked on this node to the bucket's next master. */
   handBack(blocked: BlockedRequest | null): void {
     if (blocked === null) return this.#connection.complete((out) => out.error(ERR_NO_MASTER))
     const waitedMs = Math.max(0, this.#engine.now - this.session.activeAt)
@@ -307,7 +315,10 @@ export class Forwarder implements Router, Addressee {
     this.#connection.complete(() => undefined)
   }
 
-  /** `onEnded` is called if the request really ends in this way, and is neither served nor handed back first. */
+  /**
+   * Ends a forwarded blocking request for CLIENT UNBLOCK. `onEnded` is called only if that succeeds, and not if the
+   * request is served or handed back first.
+   */
   unblock(isError: boolean, onEnded?: () => void): boolean {
     if (!this.isBlocked) return false
     this.#recall(() => {
@@ -366,7 +377,7 @@ export class Forwarder implements Router, Addressee {
   }
 
   answered(): void {
-    // What its own write invalidates follows the reply, and must come before the next one.
+    // With tracking, wait: the invalidations of the client's own write follow its reply, and must precede the next.
     if (this.session.tracking === null) this.#goOn()
     else this.#dispatch.loop.afterInput(() => this.#goOn())
   }
@@ -387,7 +398,7 @@ export class Forwarder implements Router, Addressee {
   close(): void {
     this.#listening.stop()
     this.abandon()
-    // The master may have popped something already: only its answer tells.
+    // The master may already have popped an element, so wait for its answer before closing the streams.
     if (this.isBlocked && this.#replies.putBack !== null) this.drain(() => this.#closeStreams())
     else this.#closeStreams()
   }

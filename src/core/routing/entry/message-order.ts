@@ -32,7 +32,7 @@ const PUBLISHES = MAY_REPLICATE | RUNS_SCRIPT
 export class MessageOrder {
   readonly #dispatch: Dispatch
   readonly #connection: ClientConnection
-  /** The indexes of the nodes whose messages may still be under way. */
+  /** The indexes of the nodes from which this connection's messages may still be in flight. */
   #publishers: number[] = []
   #awaitedCount = 0
 
@@ -41,7 +41,7 @@ export class MessageOrder {
     this.#connection = connection
   }
 
-  /** False: the connection's next request cannot publish. On the request path. */
+  /** Returns false if the connection's next request cannot publish. This is on the request path. */
   mayPublish(command: Command): boolean {
     const {engine} = this.#dispatch
     const notifies = notifiesOfWrites(engine)
@@ -52,12 +52,15 @@ export class MessageOrder {
     return command.fullName === 'exec' && queue.some((queued) => publishes(queued.command, notifies))
   }
 
-  /** A request of the connection has published on the node with this index. */
+  /** Records that a request of the connection has published on the node with this index. */
   published(index: number): void {
     if (!this.#publishers.includes(index)) this.#publishers.push(index)
   }
 
-  /** For a request that may publish. If true, the request is to be parked, and the connection is woken later. */
+  /**
+   * Call this for a request that may publish. If it returns true, park the request; the connection is woken when the
+   * earlier messages are delivered.
+   */
   mustWait(command: Command, request: Request): boolean {
     const {engine, getsNotices} = this.#dispatch
     const {session} = this.#connection
@@ -70,17 +73,20 @@ export class MessageOrder {
     this.#publishers = this.#publishers.filter((index) => index === next)
     this.#awaitedCount = others.length
     for (const index of others) awaitDelivery(engine, index, () => this.#delivered())
-    // Older masters report nothing. In the spread database this guess would make nearly every script wait.
+    // Older masters do not report publishing, so assume it. Not in the spread database: nearly every script would wait.
     if (!getsNotices && others.length === 0 && !engine.databases.of(session.database).isSpread) this.published(next)
     return others.length > 0
   }
 
-  /** As `mustWait`, for any request. */
+  /** Like `mustWait`, for any request. */
   holds(command: Command, request: Request): boolean {
     return this.mayPublish(command) && this.mustWait(command, request)
   }
 
-  /** True if a message would now be lost between this node and another. The connection is then woken soon. */
+  /**
+   * True if a pub/sub command must wait, because a message could now be lost between this node and another. The
+   * connection is then woken soon.
+   */
   waitsForRelay({bits}: Command): boolean {
     const {relay} = this.#dispatch.engine
     const mustWait = relay !== null && (relay.isStarting || (relay.isCongested && (bits & MAY_REPLICATE) !== 0))
@@ -92,13 +98,13 @@ export class MessageOrder {
     if (--this.#awaitedCount === 0) this.#connection.wake()
   }
 
-  /** NO_NODE: the request may publish on several nodes. */
+  /** The index of the node on which the request would publish, or NO_NODE if there may be several. */
   #publisherOf(command: Command, request: Request): number {
     const {session} = this.#connection
     const {cluster, databases} = this.#dispatch.engine
     let index = (command.bits & USES_DATABASE) === 0 ? NO_DATABASE : session.database
     if (session.inTransaction) index = transactionDatabase(session, databases.count)
-    // A transaction over several databases runs here or nowhere.
+    // Without a single database the request runs on this node: a transaction over several is never forwarded.
     if (index < 0 || !command.acceptsArity(request.argc)) return cluster!.selfIndex
     const database = databases.of(index)
     let {bucket} = database

@@ -5,7 +5,7 @@ import type {Request} from '../../../resp/request.ts'
 
 export {putBackRequest, type PutBack} from '../../../protocol/put-back.ts'
 
-/** The command that undoes this request; null: it needs none. */
+/** The command that undoes this request, or null if none is needed. */
 export function putBackOf(command: Command, request: Request): PutBack | null {
   const {fullName} = command
   if (fullName !== 'blmpop') return putBackFor(fullName, '')

@@ -15,18 +15,20 @@ import type {ClientConnection, ForwardingHost} from '../host.ts'
 const POLL_MS = 5
 /** Time for clients to read their last replies. */
 const READ_MS = 50
-/** How long a slow request may delay the announcement. Less than a call between nodes waits. */
+/**
+ * The longest that a slow request may delay the announcement. This is less than the timeout of a call between nodes.
+ */
 const DRAIN_MS_MAX = 1_000
-/** Time for clients to hear the announcement and close their connections. */
+/** Time for clients to receive the announcement and close their connections. */
 const SWITCH_MS = 500
 
 export class SwitchPause {
-  /** The only thing that the hot path asks. */
+  /** True while requests are held. The hot path checks only this. */
   isOn = false
   readonly #host: ForwardingHost
   readonly #sentinels: {readonly since: number; readonly announce: () => void}[] = []
   readonly #held = new Set<ClientConnection>()
-  /** Monotonic ms. */
+  /** When a client last had an unanswered request, and when the pause ends, in monotonic ms. */
   #busyAt = 0
   #until = 0
 
@@ -34,7 +36,7 @@ export class SwitchPause {
     this.#host = host
   }
 
-  /** `announce` is called later, when no reply is owed. */
+  /** Starts holding requests. `announce` is called later, when all earlier requests are answered. */
   begin(announce: () => void): void {
     const now = this.#host.loop.now()
     this.#sentinels.push({since: now, announce})
@@ -55,7 +57,10 @@ export class SwitchPause {
     return this.#held.has(connection)
   }
 
-  /** After the sockets were read: a client may have closed its connection while this process was stalled. */
+  /**
+   * Schedules the next check for after the sockets are read, because a client may have closed its connection while this
+   * process was stalled.
+   */
   #lookSoon(): void {
     const {loop} = this.#host
     loop.after(POLL_MS, () => loop.afterReads(() => this.#look()))
@@ -80,7 +85,10 @@ export class SwitchPause {
   }
 }
 
-/** A client that wants no replies may close its connection at any time, and expects its requests to be executed. */
+/**
+ * True if the session's requests may be held. A client that has turned replies off is exempt: it may close its
+ * connection at any time, and expects its requests to run.
+ */
 function mayBeSentinelClient({isLocal, isOfReplicaPort, replyMode}: Session): boolean {
   return !isLocal && !isOfReplicaPort && replyMode === REPLY_ON
 }

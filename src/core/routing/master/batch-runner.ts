@@ -41,60 +41,69 @@ import type {RetrySession} from '../../storage/receipts/retry-session.ts'
 import type {Session} from '../../execution/session/session.ts'
 import type {RunningBatch, RunningCommand} from '../../execution/session/running-batch.ts'
 
-/** Of the replies that one attempt keeps. */
+/** The most reply bytes that one attempt keeps for its receipts. */
 const KEPT_BYTES_MAX = 64 * 1024
 const HAS_OWN_GROUP = IS_BLOCKING | IS_TRANSACTION_CONTROL | RUNS_SCRIPT
-/** Beside the verdicts of context.ts: the request is for the engine. */
+/** An extra verdict beside those of context.ts: the engine should run the request. */
 const RUNS = -1
 const NO_REPLIES: readonly string[] = []
 const ERR_TOO_MANY_SESSIONS = 'ERR max number of retry sessions reached'
 
-/** The connection that the batches come through. A lane neither blocks nor tracks, so it lacks the last two methods. */
+/**
+ * The connection that the batches come through. A lane has neither blocking nor tracking, so it lacks the last two
+ * methods.
+ */
 export interface BatchSource {
-  /** As `Engine.execute`. */
+  /** Like `Engine.execute`. */
   run(request: Request, out: ReplyWriter): number
-  /** The request that was PARKED is to be tried again in a few ms. */
+  /** Retries the PARKED request in a few ms. */
   wakeSoon(): void
-  /** Tells the sender that the requests from the current one on do not run in this batch. */
+  /** Notifies the sender that the current request and the later ones do not run in this batch. */
   split(out: ReplyWriter): void
-  /** A later attempt has taken over, and the request waits no longer. */
+  /** Called when a later attempt has taken over, and has cancelled this connection's blocked request. */
   superseded?(): void
-  /** The client must forget the keys that it has cached. */
+  /** Invalidates all keys in the client's cache. */
   invalidate?(): void
 }
 
 export class BatchRunner implements RunningBatch {
   bucket = 0
   isWrite = false
-  /** With the verdict ELSEWHERE: no attempt has run the request. */
+  /** Qualifies the verdict ELSEWHERE: true if no attempt has run the request. */
   isUnserved = false
   readonly #engine: CommandPort
   readonly #session: Session
   readonly #source: BatchSource
-  /** Shared by all runners of the node: those whose request is blocked, or in a job or hold. */
+  /** The runners whose request is blocked, or in a job or hold. All runners of the node share this map. */
   readonly #unfinished: Map<string, BatchRunner>
   #header = new BatchHeader()
   readonly #log = new ReplyLog()
-  /** The retry session's key, and its two parts. */
+  /** The retry session's key, and the session id and user that it is made of. */
   #key = ''
   #id = ''
   #user = ''
   #retrySession: RetrySession | null = null
-  /** What earlier attempts have done: the positions before `#recordedEnd`, and the replies from `#recordedFrom` on. */
+  /**
+   * From the receipt of earlier attempts: they ran the positions before `#recordedEnd`, and `#recorded` has the replies
+   * from position `#recordedFrom` on.
+   */
   #recorded = NO_REPLIES
   #recordedFrom = 0
   #recordedEnd = 0
-  /** Of the current request, and of the next. */
+  /** The positions in the batch of the current request and of the next. */
   #position = 0
   #next = 0
-  /** The messages that the current request has published. */
+  /** The number of messages that the current request has published. */
   #messageCount = 0
-  /** The log has dealt with the current request's reply. */
+  /** True once the current request's reply has been logged, or found not to need logging. */
   #isLogged = false
-  /** Infinity: a reply was not kept. */
+  /**
+   * The reply bytes of this attempt so far. Infinity if a reply could not be kept, which splits the batch before its
+   * next write.
+   */
   #keptBytes = 0
   #isSplit = false
-  /** The error for all of its requests: there is no room for its session. */
+  /** The error for all requests of the batch, if there is no room for its retry session. */
   #refusal: string | null = null
   #isGroupOpen = false
   #state: 'idle' | 'blocked' | 'running' = 'idle'
@@ -118,7 +127,10 @@ export class BatchRunner implements RunningBatch {
     return `${this.#header.batch} ${this.#position} ${this.#messageCount++} ${this.#name}`
   }
 
-  /** The header must not change until the next `begin` or `end`. `user`: the name of the session's user. */
+  /**
+   * Begins an attempt. The header must not change until the next `begin` or `end`. `user` is the name of the session's
+   * user.
+   */
   begin(header: BatchHeader, user: string): void {
     this.#header = header
     this.bucket = header.bucket
@@ -133,19 +145,19 @@ export class BatchRunner implements RunningBatch {
     this.#session.batch = this
   }
 
-  /** The positions before this one are those of other buckets. */
+  /** Skips to this position in the batch. The skipped positions belong to other buckets. */
   skipTo(position: number): void {
     if (position > this.#next && position < this.#header.end) this.#next = position
   }
 
-  /** The next requests belong to no batch. */
+  /** Ends the attempt. The next requests belong to no batch. */
   end(): void {
     this.close()
     this.release()
     this.#session.batch = null
   }
 
-  /** As `Engine.execute`. It also takes the requests that come between batches, which leave no receipt. */
+  /** Like `Engine.execute`. It also runs the requests between batches, which leave no receipt. */
   execute(request: Request, out: ReplyWriter): number {
     const session = this.#session
     this.release()
@@ -167,7 +179,10 @@ export class BatchRunner implements RunningBatch {
     return verdict
   }
 
-  /** Messages leave before their request is replicated, so the next master may publish them again. */
+  /**
+   * Runs the request so that its messages get ids. Messages are sent before the request is replicated, so the next
+   * master may publish them again, and the ids reveal the duplicates.
+   */
   #runNamed(request: Request, out: ReplyWriter): number {
     const {pubsub} = this.#engine
     this.#messageCount = 0
@@ -184,13 +199,13 @@ export class BatchRunner implements RunningBatch {
     if (this.isWrite && this.#engine.blocking.has(this.#session)) this.#becomeUnfinished('blocked')
   }
 
-  /** RUNS, or the verdict of a request that does not. */
+  /** Returns RUNS if the request should run now, or else its verdict. */
   #admit(command: Command | null, out: ReplyWriter): number {
     const header = this.#header
     const {cluster, roles, parking, databases, eviction, pause} = this.#engine
     if (cluster !== null && cluster.appliedIndex < header.stamp && !roles.isCutOff) return this.#retrySoon()
     if (isElsewhere(roles, this.bucket)) return ELSEWHERE
-    // This node is about to exit. The sender could not tell its refusal of a script from the script's own error.
+    // This node is about to exit. Hand back, because a refused script would look like the script's own error.
     if (pause.isRefusing && isOutside(header.session)) return ELSEWHERE
     if (parking.isParked(this.bucket)) {
       parking.wait(this.#session, this.bucket)
@@ -211,7 +226,7 @@ export class BatchRunner implements RunningBatch {
     if (isWrite && this.#keptBytes > KEPT_BYTES_MAX) return this.#split(out)
     this.isWrite = isWrite
     this.#session.isDirty ||= header.isWatchLost
-    // Eviction changes other buckets, and commands without keys may do anything.
+    // Close the open group first: eviction changes other buckets, and commands without keys may do anything.
     if (command === null || command.firstKey === 0 || (command.bits & HAS_OWN_GROUP) !== 0 || eviction.isOver)
       this.close()
     return RUNS
@@ -230,7 +245,7 @@ export class BatchRunner implements RunningBatch {
     return known !== null && (known.batch !== batch || known.attempt !== attempt)
   }
 
-  /** Before the attempt's first request: ends the earlier attempts, and finds what they have done. */
+  /** Runs before the attempt's first request: ends the earlier attempts, and reads their receipt. */
   #lookUp(out: ReplyWriter): number {
     const {batch, attempt} = this.#header
     const known = this.#refusal === null ? this.#engine.keyspace.receipts.open(this.#key, batch, attempt) : null
@@ -256,7 +271,7 @@ export class BatchRunner implements RunningBatch {
     } else if (receipts.mayHaveLost(session, this.bucket)) this.#recordedEnd = this.#header.writeEnd
   }
 
-  /** False: its request is running, and cannot be stopped. */
+  /** Cancels this runner's blocked request. Returns false if the request is running, and cannot be stopped. */
   #cancel(): boolean {
     if (this.#state === 'running') return false
     this.#engine.blocking.forget(this.#session)
@@ -271,7 +286,7 @@ export class BatchRunner implements RunningBatch {
     const reply = this.#recorded[this.#position - this.#recordedFrom]
     this.#isLogged = true
     gate?.touch(this.bucket, true)
-    // This node does not track the keys that the reply came from.
+    // Invalidate the client's cache, because this node does not track the keys behind the recorded reply.
     if (session.tracking !== null) this.#source.invalidate?.()
     if (!reply) return this.#refuse(out, ERR_OUTCOME_UNKNOWN)
     this.#endTransaction()
@@ -318,7 +333,8 @@ export class BatchRunner implements RunningBatch {
   }
 
   /**
-   * A request that has only published leaves a receipt too. One that becomes a hold writes its receipt when that ends.
+   * Runs a write in its own group of records, with its receipt. A request that has only published leaves a receipt too.
+   * A request that becomes a hold writes its receipt when the hold ends.
    */
   #runInOwnGroup(c: RunningCommand, run: () => void): void {
     const {effects, pubsub} = this.#engine
@@ -327,7 +343,7 @@ export class BatchRunner implements RunningBatch {
     const start = c.out.pos
     let reply: Buffer[] | null | undefined
     effects.beginGroup()
-    // A job runs to its end, so that there is a reply.
+    // Setting `spend` makes a job run to its end at once, so that there is a reply for the receipt.
     if ((c.command.bits & IS_BLOCKING) !== 0) c.spend = () => undefined
     try {
       run()
@@ -386,7 +402,7 @@ export class BatchRunner implements RunningBatch {
     if (this.#unfinished.get(this.#name) === this) this.#unfinished.delete(this.#name)
   }
 
-  /** The connection is gone. A job or hold goes on, and still writes its receipt. */
+  /** Called when the connection has closed. A job or hold continues, and still writes its receipt. */
   disconnect(): void {
     if (this.#state === 'blocked') this.release()
   }
@@ -396,7 +412,10 @@ export class BatchRunner implements RunningBatch {
   }
 }
 
-/** A sender outside the cluster can do without batches. */
+/**
+ * The error when there is no room for a retry session. A sender outside the cluster gets a hand-back instead, because
+ * it can continue without batches.
+ */
 function noRoomFor({session, attempt, stamp, tag}: BatchHeader): string {
   if (attempt > 1) return ERR_OUTCOME_UNKNOWN
   return isOutside(session) ? handBackText(session, {reason: 'off', stamp, tag}) : ERR_TOO_MANY_SESSIONS

@@ -59,13 +59,13 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
   readonly #unfinished: Map<string, BatchRunner>
   /** Null until the stream is used as a lane. */
   #lane: LaneRunner | null = null
-  /** A user that is deleted keeps its receipts. */
+  /** The user's name, kept apart from the session so that receipts are still found after the user is deleted. */
   #user = DEFAULT_USER
-  /** Its next request waits until the replies so far have left. */
+  /** True while the next request waits until the earlier replies have been sent. */
   #isThrottled = false
-  /** Its transaction has become a hold, and is answered later. */
+  /** True if the session's transaction has become a hold, and will be answered later. */
   #owesTransaction = false
-  /** The databases in which it may have left a receipt key (older/), and under which name. */
+  /** For each database in which the session may have left a receipt key (older/), the client name in that key. */
   readonly #receipts = new Map<number, string>()
 
   constructor(
@@ -105,14 +105,14 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     const {attempt, inTransaction} = session
     const messages = messageCount(this.#engine)
     const verdict = session.inTransaction ? this.#inTransaction(request, out) : this.#batches.execute(request, out)
-    // The entry node has answered and counted MULTI, and has answered what was queued.
+    // The entry node has already counted MULTI and sent the replies OK and QUEUED, so do not repeat that here.
     if (session.inTransaction && !inTransaction) this.#engine.uncountLast()
     if (session.inTransaction) out.rewind(start)
     else if (attempt !== null && verdict !== PARKED && !this.#engine.blocking.has(session)) session.attempt = null
     if (mayHavePublished(this.#engine, session, messages, verdict === WAITING))
       insertNote(out, start, NOTE_PUBLISHED, String(this.#engine.cluster?.selfIndex))
     if (verdict === WAITING) this.#reportBlocked(out)
-    // It may wait for a long time, and no confirmation gets past it.
+    // Drop earlier receipts now: the request may block for long, and confirmations would queue up behind it.
     if (verdict === WAITING && attempt !== null) this.#dropReceipts(attempt.request - 1)
     if (verdict !== ELSEWHERE) return verdict
     this.#receipts.clear()
@@ -122,7 +122,10 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     return DONE
   }
 
-  /** The entry node's map may be old, so its client waits for a master. Only one that loads a backup says LOADING. */
+  /**
+   * True while this node loads its data at startup. It then hands requests back, because the entry node's cluster map
+   * may be stale. Only a node that loads a backup answers LOADING.
+   */
   get #isStarting(): boolean {
     return this.#engine.isLoading && !this.#engine.cluster?.replica.isLoading
   }
@@ -167,7 +170,7 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     return noteOf(NOTE_TRANSACTION, pieces)
   }
 
-  /** Subscriptions and the reply mode that a transaction has set are the entry node's matter. */
+  /** Undoes the subscriptions and the reply mode that a transaction has set here. The entry node handles those. */
   #leaveToEntryNode(): void {
     this.#engine.pubsub.forget(this.#session)
     this.#session.replyMode = REPLY_ON
@@ -180,7 +183,10 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     writeNote(out, NOTE_BLOCKED)
   }
 
-  /** If the stream only closed, the entry node could not tell that a blocked request has popped nothing. */
+  /**
+   * Hands a blocked request back before the stream closes. Otherwise the entry node could not know that it has popped
+   * nothing.
+   */
   beforeEnd(): void {
     const {blocking} = this.#engine
     if (!blocking.has(this.#session)) return
@@ -188,10 +194,10 @@ export class ForwardedSession implements Router, StreamReader, BatchSource {
     this.handBack()
   }
 
-  /** The request that was WAITING is not done. */
+  /** Hands the unfinished WAITING request back to the entry node. */
   handBack(): void {
     if (this.#lane?.isActive) return this.#lane.handBack()
-    // Only a blocking request is sure to have nothing unanswered before it.
+    // Drop the receipts only for a blocking request: only then are all earlier requests surely answered.
     if (this.#session.attempt !== null) this.#dropReceipts()
     this.#connection.complete((out) => this.#writeLast(out, NOTE_UNSERVED))
   }

@@ -25,16 +25,18 @@ export class LaneRunner implements BatchSource {
   readonly #dispatch: Dispatch
   readonly #connection: ClientConnection
   readonly #runner: BatchRunner
-  /** An entry node has checked its client's permissions, and a proxy cannot. */
+  /**
+   * True if the sender is a proxy, so that permissions must be checked here. An entry node has already checked them.
+   */
   readonly #isOfProxy: boolean
   readonly #lane = new LaneHeader()
   readonly #header = new BatchHeader()
   #user = ''
-  /** The index of the next request behind the header. */
+  /** The index of the next request within the lane's current batch. */
   #next = 0
   #bucket = NO_BUCKET
   #writeEnd = 0
-  /** The buckets of which this batch has handed a request back. */
+  /** The buckets for which this batch has handed a request back. */
   #handedBack: Set<number> | null = null
 
   constructor(
@@ -56,7 +58,7 @@ export class LaneRunner implements BatchSource {
     return this.#lane.count > 0
   }
 
-  /** Takes a control request. False: it is no valid header. */
+  /** Begins a batch with this control request. Returns false if it is not a valid header. */
   begin({argc, buf, off, len}: Request, user: string): boolean {
     const lane = this.#lane
     if (argc !== 3 || !lane.read(buf, off[2]!, len[2]!)) return false
@@ -70,7 +72,10 @@ export class LaneRunner implements BatchSource {
     return lane.batch === 0 || isOutside(lane.session) === this.#isOfProxy
   }
 
-  /** Call this before each request of the session. True: the request is for `execute`. */
+  /**
+   * Call this before each request of the session. Returns true if the request belongs to the lane, and must be passed
+   * to `execute`.
+   */
   takesNext(): boolean {
     if (this.#next < this.#lane.count) return true
     if (this.isActive) this.#runner.end()
@@ -78,7 +83,7 @@ export class LaneRunner implements BatchSource {
     return false
   }
 
-  /** As `Engine.execute`, but never ELSEWHERE. */
+  /** Like `Engine.execute`, but never returns ELSEWHERE. */
   execute(request: Request, out: ReplyWriter): number {
     let verdict = this.#tryToRun(request, out)
     if (verdict === ELSEWHERE) {
@@ -101,7 +106,7 @@ export class LaneRunner implements BatchSource {
     this.#runner.skipTo(position)
     const start = out.pos
     const verdict = this.#runner.execute(request, out)
-    // The runner hands back by itself if it has no room for the retry session.
+    // The runner writes its own hand-back if there is no room for the retry session. Replace it with the lane's.
     if (out.pos === start || !isHandedBack(out.buf, start)) return verdict
     out.rewind(start)
     return ELSEWHERE
@@ -121,19 +126,22 @@ export class LaneRunner implements BatchSource {
     this.#runner.begin(header, this.#user)
   }
 
-  /** False also for a request that would be refused: the client's own node does that, and logs it. */
+  /**
+   * Returns false if the request must be handed back. That includes a request that would be refused, because the
+   * client's own node refuses and logs it.
+   */
   #mayRun(request: Request, hasWrites: boolean): boolean {
     const {engine} = this.#dispatch
     const {session} = this.#connection
     if (engine.isLoading || engine.pause.isRefusing || !engine.databases.of(session.database).isSpread) return false
-    // Only the client's own node keeps its notifications in order.
+    // Hand back writes that cause notifications, because only the client's own node keeps those in order.
     if (hasWrites && notifiesOfWrites(engine)) return false
     if (!this.#isOfProxy) return true
     const command = engine.table.find(request)
     return command !== null && isPlain(command, request) && isSurelyPermitted(engine, session, command, request)
   }
 
-  /** The job of the request that was WAITING was given up, and has done nothing. */
+  /** Hands back the WAITING request, whose job was cancelled without any change. */
   handBack(): void {
     this.#connection.complete((out) => this.split(out))
   }

@@ -25,7 +25,7 @@ export class ProxyLane implements Router, StreamReader {
   readonly #stream: Stream
   readonly #runner: LaneRunner
   readonly #user: string
-  /** The next request waits until the replies so far have left. */
+  /** True while the next request waits until the earlier replies have been sent. */
   #isThrottled = false
 
   constructor(

@@ -3,8 +3,8 @@
  * records. That holds whether the job commits through `longChange` or applies its changes directly, because
  * `Effects.endLong` waits for the end of the step.
  *
- * A job that commits something and then goes on has no reply yet. Its receipt says that the outcome is unknown, until
- * the last step replaces it.
+ * A job that commits something and then continues has no reply yet. Its receipt records an unknown outcome, until the
+ * last step replaces it.
  */
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
@@ -15,7 +15,8 @@ import type {RunningBatch} from '../../execution/session/running-batch.ts'
 const REPLY_BYTES = 64
 
 /**
- * Returns the job to run in place of this one. Scripts, transactions and blocking commands write their own receipts.
+ * Wraps a job that writes, so that it writes its receipt. Jobs of scripts, transactions and blocking commands are not
+ * wrapped, because those write their own receipts.
  */
 export function jobOfBatch({session, effects, spend}: Context, batch: RunningBatch, job: Job): Job {
   if (job.isReadOnly || session.inTransaction || spend !== null) return job

@@ -8,7 +8,7 @@ import {RECEIPT_HEAD_BYTES, REPLY_LENGTH_BYTES, gapWord, writeReceiptHead} from 
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
 
-/** There may be 10,000 sessions. */
+/** The buffer starts small, because there may be 10,000 sessions. */
 const INITIAL_BYTES = 128
 const KEEP_BYTES_MAX = 16 * 1024
 
@@ -16,14 +16,15 @@ export class ReplyLog {
   #out = new ReplyWriter(INITIAL_BYTES)
   #key = ''
   /**
-   * The head of the next record. It has the replies up to the last change, and those end at `#changedAt` in the buffer.
+   * The head of the next RECEIPT record. That record has the replies up to the last change, which end at offset
+   * `#changedAt` in the buffer.
    */
   readonly #head = {batch: 0, from: 0, end: 0, ageSeconds: 0}
   #changedAt = 0
-  /** The position behind the last reply. */
+  /** The batch position after the last reply. */
   #next = 0
 
-  /** `key`: of the retry session. */
+  /** `key` is the retry session's key. */
   begin(key: string, batch: number): void {
     this.#key = key
     this.#head.batch = batch
@@ -46,13 +47,13 @@ export class ReplyLog {
     if (this.#open(position, to - from)) this.#out.rawRange(bytes, from, to - from)
   }
 
-  /** Null: the reply is not known. */
+  /** `pieces` is null if the reply is not known. */
   addPieces(position: number, pieces: readonly Buffer[] | null): void {
     const bytes = pieces?.reduce((sum, {length}) => sum + length, 0) ?? Infinity
     if (this.#open(position, bytes)) for (const piece of pieces!) this.#out.raw(piece)
   }
 
-  /** False: the reply is too long to keep. */
+  /** Writes the length that precedes a reply. Returns false if the reply is too long to keep. */
   #open(position: number, bytes: number): boolean {
     const out = this.#out
     const isKept = bytes <= RECEIPT_REPLY_BYTES_MAX
@@ -64,15 +65,13 @@ export class ReplyLog {
     return isKept
   }
 
-  /** The request whose reply was added last has changed something. */
+  /** Records that the request whose reply was added last has changed data. */
   changed(position: number): void {
     this.#head.end = position + 1
     this.#changedAt = this.#out.pos
   }
 
-  /**
-   * Writes the receipt, if a request has changed something. The replies behind the last change stay for the next one.
-   */
+  /** Writes the receipt, if a request has changed data. The replies after the last change stay for the next receipt. */
   flush(effects: Effects, bucket: number): void {
     const end = this.#changedAt
     if (end === 0) return

@@ -14,9 +14,9 @@ export const UNKNOWN = controlRequest(CONTROL_UNKNOWN)
 type Commands = Pick<CommandPort, 'table' | 'scripting'>
 
 /**
- * The outcome of the requests under way is unknown. Writes among them are replaced by UNKNOWN, and so is a read that
- * would now see what a write behind it has done. True if any was replaced. `kept`: so many at the front stay as they
- * are. `spent`: so many at the front must not run again, and are replaced whatever they do.
+ * Called when the outcome of the requests in flight is unknown. It replaces the writes with UNKNOWN, and also each read
+ * that would now see the effect of a later write. The first `kept` requests stay as they are. The first `spent` must
+ * not run again, and are replaced even if they only read. Returns true if any request was replaced.
  */
 export function giveUpWrites(unanswered: Unanswered, engine: Commands, kept: number, spent = 0): boolean {
   const all = unanswered.all()
@@ -32,7 +32,7 @@ export function giveUpWrites(unanswered: Unanswered, engine: Commands, kept: num
   return written.size > 0 || spent > kept
 }
 
-/** Of the requests in these bytes. A key that is null stands for any. */
+/** Whether the requests in these bytes may write, and which keys they use. A null key stands for any key. */
 function accessOf(bytes: Buffer, engine: Commands): {isWrite: boolean; keys: (string | null)[]} {
   const decoder = new RequestDecoder()
   const keys: (string | null)[] = []

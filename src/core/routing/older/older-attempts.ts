@@ -1,15 +1,14 @@
 /**
  * How requests are forwarded without batches: below feature level 8, and to the old server of a migration. This folder
- * has all that only kv 0.7 needs.
+ * has all the code that only kv 0.7 needs.
  *
- *   the stream is    unsent requests and reads go to the next master. Writes in flight get an error, except one that
- *                    leaves a
- *   lost             receipt key (receipt-keys.ts): that is sent again, and runs once
- *   a second stream  the request may be what kills its masters, so it does not run again. A read gets an error, too.
- *                    For a write with a
- *   is lost          receipt key the next master only looks that up; without one the client gets CLUSTERDOWN. Blocked
- *                    clients keep waiting. The same applies to the first stream if its master was declared down for
- *                    being busy too long
+ * When a stream is lost, unsent requests and reads go to the next master. Writes in flight get an error, except for a
+ * write that leaves a receipt key (receipt-keys.ts): that one is sent again, and runs once.
+ *
+ * When a second stream is lost, the request may be what kills its masters, so it does not run again. Then a read gets
+ * an error too. For a write with a receipt key, the next master only looks up the key; if there is none, the client
+ * gets CLUSTERDOWN. Blocked clients keep waiting. The same applies to the first stream if its master was declared down
+ * for being busy too long.
  */
 import {CROSSES_DATABASES, IS_BLOCKING, mayWrite, type Command} from '../../execution/command/command.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
@@ -22,17 +21,17 @@ import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {Carrier} from '../../../tunnel/stream.ts'
 
 export class OlderAttempts implements Attempts {
-  /** Where the first unanswered request leaves a receipt key; null: it leaves none. */
+  /** The database in which the first unanswered request leaves a receipt key, or null if it leaves none. */
   receiptIn: Database | null = null
   isInDoubt = false
   readonly #dispatch: Dispatch
   readonly #outgoing: Outgoing
-  /** Those whose masters may hold a receipt key of a reply that is here. */
+  /** The streams whose masters may still hold the receipt key of a reply that has arrived here. */
   readonly #unconfirmed = new Set<MasterStream>()
   #requestNumber = 0
-  /** So many of the unanswered requests, from the front, were under way when a stream was lost. */
+  /** The number of unanswered requests, from the front, that were in flight when a stream was lost. */
   #lostCount = 0
-  /** The request with a receipt key must not run again. */
+  /** True if the request with a receipt key must not run again. */
   #isSpent = false
 
   constructor(dispatch: Dispatch, outgoing: Outgoing) {
@@ -49,8 +48,8 @@ export class OlderAttempts implements Attempts {
   }
 
   /**
-   * Where a receipt key can be left now. Only the old server of a migration takes the spread database's requests in
-   * this protocol.
+   * The database in which a receipt key can be left now. Null for the spread database, whose requests only the old
+   * server of a migration accepts in this protocol.
    */
   get #database(): Database | null {
     const {databases, roles} = this.#dispatch.engine
@@ -59,8 +58,8 @@ export class OlderAttempts implements Attempts {
   }
 
   /**
-   * Once the cluster has batches, later requests wait for them. Otherwise a connection that is never idle would not
-   * change over.
+   * Once the cluster supports batches, no new request is sent in this protocol. Otherwise a connection that is never
+   * idle would never switch over.
    */
   get sendable(): number {
     const {count, sentCount} = this.#outgoing.unanswered
@@ -69,7 +68,7 @@ export class OlderAttempts implements Attempts {
 
   finalError(): string | null {
     if (!this.isInDoubt) return this.#isSpent ? ERR_NO_MASTER : null
-    // SWAPDB has taken the receipt key elsewhere.
+    // If SWAPDB has moved the receipt key to another database, the outcome cannot be looked up.
     return this.receiptIn === this.#database ? null : ERR_OUTCOME_UNKNOWN
   }
 
@@ -105,13 +104,13 @@ export class OlderAttempts implements Attempts {
   }
 
   /**
-   * Lets the masters drop the session's receipt keys. Masters of 0.6 know no control request for that, so it travels in
-   * a state.
+   * Lets the masters delete the session's receipt keys. Masters of 0.6 have no control request for that, so the
+   * confirmation travels in the session state.
    */
   confirm(): void {
     const {session, exclusive, unanswered} = this.#outgoing
     if (this.receiptIn !== null && !this.#dispatch.sendsBatches) return
-    // The state that a master has for such a request must stay until it is answered.
+    // Confirm later: a new state would overwrite the one that the master needs for an unanswered request.
     if (exclusive !== null || (unanswered.count > 0 && this.#dispatch.sendsBatches))
       return this.#dispatch.confirmSoon(this)
     const state = JSON.stringify({...JSON.parse(stateOf(session)), received: this.#requestNumber - 1})
@@ -128,7 +127,7 @@ export class OlderAttempts implements Attempts {
     this.isInDoubt = this.receiptIn !== null
     this.#isSpent = this.isInDoubt && spent > 0
     const hasGivenUp = giveUpWrites(unanswered, this.#dispatch.engine, Number(this.isInDoubt), spent)
-    // It must not be answered as one whose watched keys have changed.
+    // Change the kind, so that the client gets the error and not the null reply of a broken WATCH.
     if (hasGivenUp && exclusive !== null) outgoing.exclusive = {...exclusive, kind: 'other'}
   }
 
@@ -144,8 +143,9 @@ export class OlderAttempts implements Attempts {
 }
 
 /**
- * A receipt key costs records, so not every write has one. Where jobs are taken, those do that are not pipelined behind
- * others: a worker that gets an error between its pop and its work ends, and the job with it.
+ * True if the request leaves a receipt key. That costs records, so only blocking commands, transactions that write, and
+ * writes to a database with a job queue do, unless they are pipelined behind other requests. A worker that gets an
+ * error between its pop and its work exits, and its job is lost.
  */
 export function leavesReceiptKey({inTransaction, queue}: Session, command: Command, {hasQueue}: Database): boolean {
   if (!inTransaction)

@@ -1,10 +1,10 @@
 /**
- * The master's side without batches.
+ * The master's side of forwarding without batches.
  *
- * It makes a request run only once, although it may be sent to several masters in turn (`Session.attempt`). A master
- * may pop a job and die before it replies. An error would lose that job, and so would a second pop. So the reply is
- * replicated with the change, and a master that finds this *receipt* answers from it. A receipt is a string, `<request>
- * <reply>`, under a name that no client can use (base/receipt-key.ts).
+ * This file makes a request run only once, although it may be sent to several masters in turn (`Session.attempt`). A
+ * master may pop a job and die before it replies. An error would lose that job, and so would a second pop. So the reply
+ * is replicated with the change, and a master that finds this *receipt* answers from it. A receipt is a string,
+ * `<request> <reply>`, under a name that no client can use (base/receipt-key.ts).
  *
  * A connection has at most one receipt in a database, which is deleted when the entry node has the reply. If that node
  * never confirms, the reply is deleted after a minute. The request's number stays for a day, so that a node that was
@@ -32,8 +32,8 @@ const UNKNOWN = Buffer.from(`-${ERR_OUTCOME_UNKNOWN}\r\n`)
 export const RECEIPT_KEYS: ReceiptKeys = {admit: admitAttempt, run: runWithReceipt, write: writeReceipt}
 
 /**
- * False if it was answered from its receipt, or that cannot be looked for here and now. Before all refusals, which
- * would say that it was not done.
+ * Returns false if the request was answered from its receipt, or if the receipt cannot be looked up here and now. This
+ * runs before all refusals, because a refusal would imply that the request has not run.
  */
 function admitAttempt(c: Context, {client, request, isWatchLost, isRecalled}: Attempt): boolean {
   const {session, engine, keyspace, command} = c
@@ -65,7 +65,7 @@ function runWithReceipt(c: Context, attempt: Attempt, run: () => void): void {
   if ((bits & IS_READ_ONLY) !== 0 || fullName === 'multi') return run()
   if ((bits & (IS_BLOCKING | RUNS_SCRIPT)) !== 0 || fullName === 'exec') return runAsGroup(c, attempt, run)
   const start = c.out.pos
-  // It may become a job, whose reply is not written down.
+  // Write a receipt for an unknown outcome first: the command may become a job, whose reply is not recorded.
   write(c, attempt, UNKNOWN)
   run()
   if (c.verdict === DONE) write(c, attempt, c.out.buf.subarray(start, c.out.pos))
@@ -73,8 +73,8 @@ function runWithReceipt(c: Context, attempt: Attempt, run: () => void): void {
 }
 
 /**
- * One that changes nothing leaves no receipt, unless it is a script, which may have published. One that becomes a hold
- * writes it when that ends.
+ * Runs the request and its receipt as one group of records. A request that changes nothing leaves no receipt, unless it
+ * is a script, which may have published. A request that becomes a hold writes its receipt when the hold ends.
  */
 function runAsGroup(c: Context, attempt: Attempt, run: () => void): void {
   const {out, effects} = c
@@ -84,7 +84,7 @@ function runAsGroup(c: Context, attempt: Attempt, run: () => void): void {
   const seq = effects.seq[bucket]
   let reply: Buffer = UNKNOWN
   effects.beginGroup()
-  // A job runs to its end, so that there is a reply.
+  // Setting `spend` makes a job run to its end at once, so that there is a reply for the receipt.
   if ((bits & IS_BLOCKING) !== 0) c.spend = () => undefined
   try {
     run()
@@ -123,8 +123,8 @@ function store(effects: Effects, bucket: number, key: Buffer, value: Buffer, at:
 }
 
 /**
- * The entry node has the replies up to request `received`, or wants none. A receipt that cannot go now is left to
- * `trimReceipts`.
+ * Deletes the client's receipt if its request number is at most `received`. A receipt that cannot be deleted now is
+ * left to `trimReceipts`.
  */
 export function dropReceipt(engine: CommandPort, database: number, client: string, received = Infinity): void {
   const {databases, keyspace, effects} = engine
@@ -134,7 +134,7 @@ export function dropReceipt(engine: CommandPort, database: number, client: strin
   if (Number(headOf(keyspace, node).toString()) <= received) effects.deleteOfNode(bucket, node)
 }
 
-/** Takes the replies out of the receipts that no entry node has come for. */
+/** Removes the replies from old receipts that no entry node has confirmed. The request numbers stay. */
 export function trimReceipts(engine: DataPort): void {
   const {keyspace, effects, roles, now} = engine
   for (const [bucket, names] of keyspace.tags.receipts) {
@@ -158,7 +158,7 @@ function isStringNode({memory}: Keyspace, node: number): boolean {
   return node !== 0 && typeOf(memory, node) === TYPE_STRING
 }
 
-/** The request's number and the space behind it. */
+/** The beginning of a receipt: the request's number and the space after it. */
 function headOf(keyspace: Keyspace, node: number): Buffer {
   const receipt = stringBytes(keyspace.memory, isStringNode(keyspace, node) ? node : 0)
   return receipt.subarray(0, receipt.indexOf(' ') + 1)

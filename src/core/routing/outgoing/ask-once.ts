@@ -2,7 +2,7 @@
 import {MasterStream, type Passenger} from './master-stream.ts'
 import type {Tunnel} from '../../../tunnel/tunnel.ts'
 
-/** `done` gets the reply, or null if the stream has ended without one. The result gives the request up. */
+/** `done` gets the reply, or null if the stream ends without one. Returns a function that cancels the request. */
 export function askOnce(tunnel: Tunnel, words: readonly string[], done: (reply: Buffer | null) => void): () => void {
   const end = (reply: Buffer | null): void => {
     master.close()

@@ -1,6 +1,6 @@
 /**
- * The part of a batch sender (batch-sender.ts) that depends on the protocol: what a master is told before the requests,
- * and what follows from losing it.
+ * The part of a batch sender (batch-sender.ts) that depends on the protocol: what is sent to a master before the
+ * requests, and what happens when that master is lost.
  */
 import {stateOf, type MasterStream} from './master-stream.ts'
 import {IS_BLOCKING, IS_TRANSACTION_CONTROL} from '../../execution/command/command.ts'
@@ -13,40 +13,40 @@ import type {Unanswered} from './unanswered.ts'
 /** A command with one of these bits always travels as an `ExclusiveRequest`. */
 export const IS_EXCLUSIVE = IS_BLOCKING | IS_TRANSACTION_CONTROL
 
-/** A request that nothing follows until it is answered. */
+/** A request that travels alone: no other request is sent until it is answered. */
 export interface ExclusiveRequest {
-  /** `unrepeatable`: see `isUnrepeatable` (unanswered.ts). */
+  /** For `unrepeatable`, see `isUnrepeatable` (unanswered.ts). */
   readonly kind: 'blocking' | 'watch' | 'transaction' | 'watched transaction' | 'unrepeatable' | 'other'
   readonly isExcepted: boolean
-  /** When the client sent it, monotonic ms. */
+  /** When the client sent the request, in monotonic ms. */
   readonly since: number
 }
 
-/** What the senders of one session share (session-streams.ts). */
+/** The state that all senders of one session share (session-streams.ts). */
 export interface Origin {
   readonly session: Session
-  /** The session as its masters are told it; empty: it may have changed. */
+  /** The cached session state that is sent to masters. Empty if it must be computed again. */
   state: string
   /**
-   * A retry session with a new batch number. `isShared`: batches for other buckets that begin with this one may have
-   * the same.
+   * Borrows a retry session with a new batch number. With `isShared`, batches for other buckets that begin at the same
+   * time may get the same session and number.
    */
   borrow(isShared: boolean): BorrowedSession
 }
 
-/** What a session wants to have forwarded. */
+/** A session's requests that are to be forwarded. */
 export class Outgoing<Streams extends Origin = Origin> {
-  /** It changes only while no request is unanswered. */
+  /** Changes only while no request is unanswered. */
   streams: Streams
   readonly unanswered: Unanswered
   /**
-   * Of the unanswered requests. The bucket of their keys counts if the database is spread; NO_BUCKET: it was not, when
-   * they came.
+   * The database of the unanswered requests. `keyBucket` is the bucket of their keys if the database is spread, and
+   * NO_BUCKET if it was not spread when they arrived.
    */
   database = 0
   keyBucket = NO_BUCKET
   exclusive: ExclusiveRequest | null = null
-  /** Called in place of a reply, when the request that waits for a key was called back. */
+  /** Set while the blocked request is being recalled. It is called instead of a reply when the recall succeeds. */
   recalled: (() => void) | null = null
 
   constructor(streams: Streams, unanswered: Unanswered) {
@@ -63,7 +63,10 @@ export class Outgoing<Streams extends Origin = Origin> {
     return isSpread ? this.keyBucket : bucket
   }
 
-  /** Tells the master the session's state, unless it has that. A transaction, or CLIENT CACHING, changes it there. */
+  /**
+   * Sends the session's state to the master, unless it already has it. A transaction or CLIENT CACHING changes the
+   * state there, so it is sent again afterwards.
+   */
   tellState(master: MasterStream): void {
     const {exclusive, session} = this
     if (exclusive === null || (exclusive.kind === 'blocking' && !exclusive.isExcepted))
@@ -73,23 +76,23 @@ export class Outgoing<Streams extends Origin = Origin> {
 }
 
 export interface Attempts {
-  /** A master that was lost may have executed the first unanswered request. */
+  /** True if a lost master may have executed the first unanswered request. */
   readonly isInDoubt: boolean
-  /** Unanswered requests have outlived a master, and must finish in this protocol. */
+  /** True if unanswered requests were in flight to a lost master, so that they must finish in this protocol. */
   readonly isRetrying: boolean
-  /** The bucket whose master gets the next attempt. NO_BUCKET: the database has become a spread one. */
+  /** The bucket whose master gets the next attempt. NO_BUCKET if the database has meanwhile become the spread one. */
   readonly bucket: number
-  /** So many of the unanswered requests may be under way. */
+  /** How many of the unanswered requests may be in flight. */
   readonly sendable: number
-  /** The reply to the first request, if no master can give a better one. */
+  /** The error for the first request if no master can give it a better reply. Otherwise null. */
   finalError(): string | null
-  /** The requests are about to be sent to this master. */
+  /** Called just before the requests are sent to this master. */
   begin(master: MasterStream, isWatchLost: boolean): void
-  /** So many requests were answered and dropped. `master` null: by the sender itself. */
+  /** Called when `count` requests were answered and dropped. `master` is null if the sender answered them itself. */
   answered(count: number, master: MasterStream | null): void
-  /** The stream that carried the requests is lost. */
+  /** Called when the stream that carried the requests is lost. */
   lost(tunnel: Carrier): void
-  /** A master says that no attempt has executed the requests. */
+  /** Called when a master reports that no attempt has executed the requests. */
   unserved(): void
   /** An error for each unanswered request, when there is no master. */
   errors(): string[]

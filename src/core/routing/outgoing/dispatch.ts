@@ -1,4 +1,4 @@
-/** What a batch sender needs from the dispatcher (dispatcher.ts). */
+/** The part of the dispatcher (dispatcher.ts) that a batch sender needs. */
 import type {EventLoop} from '../../../tunnel/event-loop.ts'
 import type {ForwardingEngine} from '../host.ts'
 import type {RetrySessions} from '../../../protocol/retry-sessions.ts'
@@ -14,7 +14,7 @@ export interface Sender {
 export interface Dispatch {
   readonly engine: ForwardingEngine
   readonly loop: EventLoop
-  /** Names this process. */
+  /** A name for this process that is unique in the cluster. */
   readonly name: string
   readonly retrySessions: RetrySessions
   readonly stamps: Stamps
@@ -22,19 +22,22 @@ export interface Dispatch {
   readonly sendsBatches: boolean
   /** True if every master reports that a request has blocked or published. */
   readonly getsNotices: boolean
-  /** The open tunnel to the master of this bucket; null: there is none now. */
+  /** The open tunnel to this bucket's master, or null if there is none now. */
   tunnelTo(bucket: number): Tunnel | null
   /** The open tunnels to all other nodes that hold data. */
   tunnelsToOthers(): Tunnel[]
   /** True if the tunnel ended because its master was declared down while it was busy. */
   wasTooBusy(tunnel: Carrier): boolean
-  /** Have `send` called at the end of the turn, and in a few ms. */
+  /** `soon` calls the sender's `send` at the end of the turn, and `later` in a few ms. */
   soon(sender: Pick<Sender, 'send'>): void
   later(sender: Sender): void
-  /** Have `closeIdle` called every few seconds, until it returns false. */
+  /** Calls `closeIdle` every few seconds, until it returns false. */
   watchIdle(streams: {closeIdle(): boolean}): void
-  /** Have the connection's parked request tried again in a few ms. */
+  /** Retries the connection's parked request in a few ms. */
   wakeSoon(connection: {wake(): void}): void
-  /** Have `confirm` called within about 100 ms. A busy connection has done that work by then, at no cost. */
+  /**
+   * Calls `confirm` within about 100 ms. On a busy connection, the next requests have done that work by then at no
+   * extra cost.
+   */
   confirmSoon(attempts: {confirm(): void}): void
 }

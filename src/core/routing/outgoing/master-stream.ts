@@ -20,13 +20,13 @@ import type {SessionState} from '../stream-protocol.ts'
 import type {ReplySink} from '../../../tunnel/reply-splitter.ts'
 import type {Stream, StreamReader} from '../../../tunnel/stream.ts'
 
-/** All streams fill it in turn. */
+/** One buffer for the batch header, which all streams reuse. */
 const HEADER_REQUEST = controlRequest(CONTROL_BATCH, '0'.repeat(BATCH_HEADER_BYTES))
 const HEADER_AT = HEADER_REQUEST.length - BATCH_HEADER_BYTES - '\r\n'.length
 const END_OF_BATCH = controlRequest(CONTROL_BATCH)
 
 export interface MasterStreamOwner {
-  /** NOTE_INVALIDATE, NOTE_MESSAGE or NOTE_PUBLISHED. */
+  /** Receives a NOTE_INVALIDATE, NOTE_MESSAGE or NOTE_PUBLISHED. */
   note(kind: number, body: Buffer): void
   leave(master: MasterStream, isLost: boolean): void
 }
@@ -35,26 +35,28 @@ export interface MasterStreamOwner {
 export interface Passenger extends Omit<ReplySink, 'note'> {
   note(master: MasterStream, kind: number, body: Buffer): void
   streamEnded(master: MasterStream, isLost: boolean): void
-  /** The next reply may hold popped elements. */
+  /** True if the next reply may contain popped elements. */
   readonly awaitsPop: boolean
 }
 
 export class MasterStream implements StreamReader, ReplySink {
   readonly stream: Stream
-  /** The master may wait for more requests of another sender's batch. */
+  /** True if the master may still expect more requests of another sender's batch. */
   isBatchOpen = false
-  /** It has carried requests since this was last cleared. */
+  /** True if the stream has carried requests since the last check for idleness. */
   wasUsed = false
-  /** From `#next` on: whose the next replies are, and how many. */
+  /**
+   * A queue, from `#next` on, of the senders that get the next replies. `#counts` has the number of replies for each.
+   */
   readonly #passengers: Passenger[] = []
   readonly #counts: number[] = []
   #next = 0
-  /** Null: it has let go of this stream. */
+  /** Null once the owner has closed this stream. */
   #owner: MasterStreamOwner | null
   readonly #splitter = new ReplySplitter(this)
-  /** The state that the master has; empty: not known. */
+  /** The session state that the master has. Empty if that is not known. */
   #told = ''
-  /** Bytes that wait until this turn has read all sockets. */
+  /** Received bytes whose processing waits until this turn has read all sockets. */
   readonly #deferred: Buffer[] = []
 
   constructor(stream: Stream, owner: MasterStreamOwner) {
@@ -71,7 +73,7 @@ export class MasterStream implements StreamReader, ReplySink {
     return this.isCarrying ? (this.#passengers[this.#next]!.runMax ?? this.#counts[this.#next]!) : 0
   }
 
-  /** So many requests of this sender were sent. */
+  /** Records that `count` requests of this sender were sent, so that it gets their replies. */
   carry(passenger: Passenger, count: number): void {
     if (count === 0) return
     const last = this.#passengers.length - 1
@@ -83,7 +85,7 @@ export class MasterStream implements StreamReader, ReplySink {
     }
   }
 
-  /** Returns the sender that gets the next so many replies. */
+  /** Returns the sender that gets the next `count` replies, and removes those from the queue. */
   #take(count: number): Passenger | null {
     if (!this.isCarrying) return null
     const passenger = this.#passengers[this.#next]!
@@ -96,7 +98,10 @@ export class MasterStream implements StreamReader, ReplySink {
     return passenger
   }
 
-  /** `isLasting` false: the next request may change it there. */
+  /**
+   * Sends the session state, unless the master has it. `isLasting` is false if the next request may change the state on
+   * the master.
+   */
   tell(state: string, isLasting: boolean): void {
     if (state !== this.#told) this.stream.send(controlRequest(CONTROL_STATE, state))
     this.#told = isLasting ? state : ''
@@ -108,13 +113,13 @@ export class MasterStream implements StreamReader, ReplySink {
     this.isBatchOpen = false
   }
 
-  /** The next requests belong to no batch. */
+  /** Ends the master's open batch, so that the next requests belong to no batch. */
   endBatch(): void {
     if (this.isBatchOpen) this.stream.send(END_OF_BATCH)
     this.isBatchOpen = false
   }
 
-  /** Returns the senders that wait for its replies. */
+  /** Closes the stream, and returns the senders that still wait for its replies. */
   close(): Passenger[] {
     this.#owner = null
     this.stream.destroy()
@@ -122,8 +127,8 @@ export class MasterStream implements StreamReader, ReplySink {
   }
 
   /**
-   * One turn reads its sockets in any order. If the client's EOF is among them, it must be seen before popped elements
-   * are relayed (put-back.ts).
+   * Defers a reply that may have popped elements until this turn has read all sockets. Sockets are read in any order,
+   * and a client's EOF must be seen before popped elements are relayed to it (put-back.ts).
    */
   data(bytes: Buffer, from: number, to: number): void {
     if (this.#deferred.length === 0 && !(this.isCarrying && this.#passengers[this.#next]!.awaitsPop))

@@ -17,20 +17,20 @@ const NOTHING = Buffer.alloc(0)
 const UNWATCH = controlRequest(CONTROL_UNWATCH)
 
 interface Client extends Pick<ClientConnection, 'session' | 'relay' | 'push'> {
-  /** A request has published on the node with this index. */
+  /** Called when a request has published on the node with this index. */
   published?(index: number): void
 }
 
 /** Holds replies back until the earlier requests are answered. */
 interface ReplyOrder {
-  /** Calls `then` when the replies that have arrived so far have gone to the client. */
+  /** Calls `then` when the replies that have arrived so far have been sent to the client. */
   afterArrived(then: () => void): void
 }
 
 export class SessionStreams implements MasterStreamOwner, Origin {
   readonly session: Session
   state = ''
-  /** The one whose master watches keys for the session. */
+  /** The stream whose master watches keys for the session. */
   watching: MasterStream | null = null
   replyOrder: ReplyOrder | null = null
   readonly #dispatch: Dispatch
@@ -47,7 +47,7 @@ export class SessionStreams implements MasterStreamOwner, Origin {
     this.#client = client
   }
 
-  /** Has the sender's `send` called at the end of the turn. */
+  /** Schedules the sender's `send` for the end of the turn. */
   plan(sender: Sender): void {
     if (this.#planned.push(sender) === 1) this.#dispatch.soon(this)
   }
@@ -76,7 +76,7 @@ export class SessionStreams implements MasterStreamOwner, Origin {
     return master
   }
 
-  /** As `over`, and an idle stream tells its master the session's current state. */
+  /** Like `over`. If the stream is idle, this also sends the session's current state to its master. */
   toldOver(tunnel: Tunnel): MasterStream {
     const master = this.over(tunnel)
     if (!master.isCarrying) master.tell((this.state ||= stateOf(this.session)), true)
@@ -95,21 +95,22 @@ export class SessionStreams implements MasterStreamOwner, Origin {
   }
 
   /**
-   * `keys`: an array in RESP, or null for all. A cache would keep a stale value if this overtook the value's reply.
-   * `isOfMaster`: a master has sent it, so no request is running now.
+   * Sends the client an invalidation, after the replies that have already arrived: if it overtook a value's reply, the
+   * cache would keep a stale value. `keys` is an array in RESP, or null for all keys. `isOfMaster` is true if a master
+   * sent the invalidation, so that no request is running now.
    */
   invalidate(keys: Buffer | null, isOfMaster = false): void {
     if (this.session.tracking === null) return
     const pass = (): void => {
       this.#dispatch.engine.tracking.pass(this.session, keys)
-      // Relaying nothing puts the message right behind the reply before it, so that the client reads both at once.
+      // An empty relay puts the invalidation right after the previous reply, so that the client reads both at once.
       if (isOfMaster) this.#client.relay(NOTHING, 0, 0)
     }
     if (this.replyOrder === null) pass()
     else this.replyOrder.afterArrived(pass)
   }
 
-  /** `isLost` false: its master has handed a request back, and has run none behind it. */
+  /** Closes a stream. `isLost` is false if its master has handed a request back, and has run no later one. */
   leave(master: MasterStream, isLost: boolean): void {
     const senders = master.close()
     this.#masters = this.#masters.filter((other) => other !== master)
@@ -122,8 +123,8 @@ export class SessionStreams implements MasterStreamOwner, Origin {
   }
 
   /**
-   * Closes those that have carried nothing since the last call, unless their masters have things to tell. False: none
-   * is left.
+   * Closes the streams that have been idle since the last call, unless they are needed for WATCH, tracking or MONITOR.
+   * Returns false if no stream is left.
    */
   closeIdle(): boolean {
     const {tracking, isMonitor} = this.session

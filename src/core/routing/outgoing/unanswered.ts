@@ -14,7 +14,7 @@ import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from '../../../tunnel/lim
 import type {Command} from '../../execution/command/command.ts'
 import type {Stream} from '../../../tunnel/stream.ts'
 
-/** There may be 10,000 sessions. */
+/** The buffer starts small, because there may be 10,000 sessions. */
 const INITIAL_BYTES = 256
 const KEEP_BYTES_MAX = 16 * 1024
 const MULTI = Buffer.from('*1\r\n$5\r\nMULTI\r\n')
@@ -23,19 +23,19 @@ const EMPTY_ARGUMENT = Buffer.from('$0\r\n\r\n')
 const CRLF = Buffer.from('\r\n')
 
 interface LargeArgument {
-  /** Where its empty stand-in begins. */
+  /** The offset of the argument's empty placeholder in the buffer. */
   at: number
   readonly bytes: Buffer
 }
 
 export class Unanswered {
   count = 0
-  /** The first so many are under way. */
+  /** The number of requests, from the front, that are in flight. */
   sentCount = 0
-  /** The first so many end with the last one that may write. */
+  /** The number of requests up to and including the last one that may write. */
   writeCount = 0
   #out = new ReplyWriter(INITIAL_BYTES)
-  /** Request i lies between `#bounds[#first + i]` and the next. */
+  /** Request i is in the buffer between `#bounds[#first + i]` and the next bound. */
   readonly #bounds = [0]
   #first = 0
   #large: LargeArgument[] = []
@@ -84,7 +84,7 @@ export class Unanswered {
     this.#out.raw(bytes)
   }
 
-  /** The request that was added last may write. */
+  /** Marks the request that was added last as one that may write. */
   markWrite(): void {
     this.writeCount = this.count
   }
@@ -93,7 +93,7 @@ export class Unanswered {
     this.#bounds[this.#first + ++this.count] = this.#out.pos
   }
 
-  /** Sends those of the first `count` that are not under way. */
+  /** Sends the first `count` requests, except for those that are already in flight. */
   sendRest(stream: Pick<Stream, 'send' | 'give'>, count = this.count): void {
     const {buf} = this.#out
     const end = this.#bounds[this.#first + count]!
@@ -108,7 +108,7 @@ export class Unanswered {
     this.sentCount = count
   }
 
-  /** The first so many have their replies. */
+  /** Removes the first `count` requests, which have their replies. */
   drop(count: number): void {
     const out = this.#out
     const bounds = this.#bounds
@@ -127,7 +127,7 @@ export class Unanswered {
     this.#first = 0
   }
 
-  /** Decodes all of them; a transaction from MULTI to EXEC. None may be under way. */
+  /** Decodes all requests. A transaction yields each command from MULTI to EXEC. No request may be in flight. */
   requests(): Request[] {
     const pieces: Buffer[] = []
     const send = (bytes: Buffer, from?: number, to?: number): false => {
@@ -143,13 +143,13 @@ export class Unanswered {
     return requests
   }
 
-  /** Copies of all, with their large arguments empty. */
+  /** Copies of all encoded requests, with their large arguments left empty. */
   all(): Buffer[] {
     const bounds = this.#bounds.slice(this.#first, this.#first + this.count + 1)
     return bounds.slice(1).map((end, i) => Buffer.from(this.#out.buf.subarray(bounds[i], end)))
   }
 
-  /** Puts these bytes in the place of the requests with these indexes. None is under way afterwards. */
+  /** Replaces the requests at these indexes with `replacement`. Afterwards no request counts as in flight. */
   replace(indexes: ReadonlySet<number>, replacement: Buffer): void {
     const {writeCount} = this
     const large = this.#largeByRequest()
@@ -172,8 +172,8 @@ export class Unanswered {
 }
 
 /**
- * MOVE, COPY with DB and MIGRATE change something outside their bucket before that has a record of it. No receipt can
- * say that they have not run.
+ * True for MOVE, COPY with DB and MIGRATE, which must not be sent again. They change something outside their bucket
+ * before the bucket has a record of it, so a missing receipt does not prove that they have not run.
  */
 export function isUnrepeatable(command: Command, request: Request): boolean {
   return command.fullName === 'migrate' || reachOf(command, request, DATABASES_MAX).length > 0

@@ -1,16 +1,16 @@
 /**
  * Sends a session's requests in batches that run once (master/batch-runner.ts is the master's side).
  *
- * A batch is all requests that wait when it begins, and the next one begins when it is answered. With two in flight, a
- * write of the second could overtake a repeated read of the first. Reads that no write follows need neither a header
- * nor a turn.
+ * A batch consists of all requests that are waiting when it begins, and the next batch begins when it is answered. With
+ * two in flight, a write of the second could overtake a repeated read of the first. Reads that no write follows need no
+ * header, and do not wait for earlier reads.
  *
  * When a stream is lost, the batch is *in doubt* and is sent again under its number. It keeps its tag too, so that
  * SWAPDB cannot lead it away from its receipt. Requests that are known not to have run begin a new batch.
  *
- * A request may be what kills its masters. So one that has outlived two, or one that was declared down for being busy,
- * is *spent*: the next master only looks for its receipt. All connections that are lost in one epoch of the bucket
- * count as one master, and blocked clients keep waiting.
+ * A request may be what kills its masters. So after it has outlived two masters, or one that was declared down for
+ * being busy, it is *spent*: the next master only looks for its receipt. All connections that are lost in one epoch of
+ * the bucket count as one master, and blocked clients keep waiting.
  */
 import {RECEIPT_MS} from '../../../constants.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
@@ -22,20 +22,23 @@ import type {MasterStream} from '../outgoing/master-stream.ts'
 import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
 import type {Carrier} from '../../../tunnel/stream.ts'
 
-/** A process that was frozen for longer cannot count on the receipt any more. */
+/**
+ * An older batch in doubt is not sent again, because its receipt may have expired. That can happen if this process was
+ * frozen.
+ */
 const DOUBT_MS_MAX = RECEIPT_MS / 2
-/** All senders fill it in turn. */
+/** One header object, which all senders reuse. */
 const HEADER = new BatchHeader()
 
 interface Loss {
-  /** So many unanswered requests, from the front, were under way. */
+  /** The number of unanswered requests, from the front, that were in flight. */
   count: number
   readonly isTooBusy: boolean
 }
 
 /** A first attempt on a lane (spread/lane-sender.ts). */
 interface LaneAttempt {
-  /** Null: no request of its batch writes. */
+  /** Null if no request of the lane's batch writes. */
   readonly session: BorrowedSession | null
   readonly stamp: number
   readonly sentAt: number
@@ -48,27 +51,27 @@ interface LaneAttempt {
 export class BatchAttempts implements Attempts {
   readonly #dispatch: Dispatch
   readonly #outgoing: Outgoing
-  /** Null: there is no batch, and the fields below it mean nothing. */
+  /** Null if no batch is in progress. The fields that describe the batch are then meaningless. */
   #session: BorrowedSession | null = null
   #tag = 0
   #bucket = 0
   #attempt = 0
-  /** Positions: of the first unanswered request, behind the last, and behind the last write. */
+  /** Positions in the batch: of the first unanswered request, after the last request, and after the last write. */
   #first = 0
   #end = 0
   #writeEnd = 0
   /** Monotonic ms. */
   #beganAt = 0
   /**
-   * These count unanswered requests from the front: those that may have run, have outlived a master, and must not run
-   * again.
+   * Three counts of unanswered requests, from the front: those that may have run, those that have outlived a master,
+   * and those that must not run again.
    */
   #doubtCount = 0
   #lostCount = 0
   #spentCount = 0
   /** The bucket's epoch when the last attempt was sent. */
   #epoch = 0
-  /** Of the attempts in that epoch. It counts once the bucket has another. */
+  /** The streams lost in `#epoch`, merged. They count as one lost master once the bucket has a new epoch. */
   #loss: Loss | null = null
 
   constructor(dispatch: Dispatch, outgoing: Outgoing) {
@@ -158,13 +161,13 @@ export class BatchAttempts implements Attempts {
     return HEADER
   }
 
-  /** No master runs the batch any further. */
+  /** Ends the batch and returns its retry session. No master will run any more of it. */
   #endBatch(): void {
     if (this.#session !== null) this.#dispatch.retrySessions.giveBack(this.#session)
     this.#session = null
   }
 
-  /** A master has handed the batch back, and has told the Raft index at which it became master. */
+  /** Called when a master has handed the batch back. `promotedAt` is the Raft index at which it became master. */
   handedBack(promotedAt: number): void {
     if (this.#session !== null) this.#dispatch.stamps.raise(this.#bucket, promotedAt)
   }
@@ -178,7 +181,7 @@ export class BatchAttempts implements Attempts {
     if (this.#loss !== null && (this.#loss.count -= count) <= 0) this.#loss = null
   }
 
-  /** The unanswered requests were under way on a lane that is lost. The next attempt continues that batch. */
+  /** Takes over requests that were in flight on a lost lane. The next attempt continues that lane's batch. */
   lostOnLane({session, stamp, sentAt, first, epoch, tunnel}: LaneAttempt): void {
     const {unanswered, keyBucket} = this.#outgoing
     this.#epoch = epoch
@@ -199,11 +202,11 @@ export class BatchAttempts implements Attempts {
 
   lost(tunnel: Carrier, sentCount = this.#outgoing.unanswered.sentCount): void {
     const {exclusive} = this.#outgoing
-    // Injected bug: as a new batch the requests find no receipt.
+    // Injected bug: ignore the loss, so that the requests go out as a new batch and find no receipt.
     if (this.#dispatch.engine.cluster?.map.injectedBugs.has('forward-twice')) return
     const count = Math.max(sentCount, this.#loss?.count ?? 0)
     const isTooBusy = this.#loss?.isTooBusy || this.#dispatch.wasTooBusy(tunnel)
-    // A node without a lease may be reading failovers in its log that happened long before the request.
+    // A node without a lease counts no loss: it may be replaying failovers from long before the request.
     if (exclusive?.kind !== 'blocking' && !this.#dispatch.engine.roles.isCutOff) this.#loss = {count, isTooBusy}
     if (this.#session !== null) this.#doubtCount = Math.max(0, this.#writeEnd - this.#first)
     else if (exclusive?.kind === 'unrepeatable') this.#doubtCount = 1

@@ -32,40 +32,43 @@ import type {PassedAttempts} from './passed-attempts.ts'
 import type {Tunnel} from '../../../tunnel/tunnel.ts'
 import type {Carrier} from '../../../tunnel/stream.ts'
 
-/** A master that kept the requests for so long was the right one: the wait for a master starts again. */
+/** If a master has kept the requests this long, it was the right one, and the timeout for finding a master restarts. */
 const SETTLED_MS = 1_000
-/** A node that has handed requests back is not sent them again at once. */
+/** The bounds of the backoff before requests go again to a node that has handed them back. */
 const RETRY_MS_MIN = 2
 const RETRY_MS_MAX = 100
-/** Another sender's batch waits only so long for a master: that sender may reach one through another node. */
+/** Another sender's batch waits only this long for a master, because that sender may reach one through another node. */
 const PASSED_PATIENCE_MS = 500
 
 export interface Addressee extends Pick<ClientConnection, 'relay' | 'relayPieces'> {
-  /** The transaction was executed; its reply follows. */
+  /** Called when the transaction was executed, just before its reply is relayed. */
   executed(): void
-  /** Replies were relayed, and are no longer among the unanswered. */
+  /** Called when replies were relayed, and their requests are removed from the unanswered ones. */
   answered(): void
-  /** The request has found nothing at its master, and waits for a key. */
+  /** Called when the request has found no data at its master, and is blocked on a key. */
   blocked?(): void
-  /** The database has become a spread one, and the sender does not know the buckets of its requests. */
+  /** Called when the database has become the spread one, so that the sender's requests need buckets. */
   reroute(): void
 }
 
 export class BatchSender extends Outgoing<SessionStreams> implements Passenger, Sender {
   readonly older: OlderAttempts
   readonly batches: BatchAttempts
-  /** Null: the requests are not those of another sender's batch. It changes only while none is unanswered. */
+  /** Set if the requests belong to another sender's batch. Changes only while no request is unanswered. */
   passed: PassedAttempts | null = null
-  /** The requests are not sent again. They get an error instead. */
+  /** If true, requests that fail to reach their master get an error instead of being sent again. */
   isOneTry = false
-  /** One of these three. */
+  /** The protocol in use: `older`, `batches` or `passed`. */
   #attempts: Attempts
   readonly #dispatch: Dispatch
   readonly #addressee: Addressee
-  /** The one that has the requests under way. */
+  /** The stream on which the requests are in flight. */
   #carrying: MasterStream | null = null
   #isPlanned = false
-  /** Since when the requests get nowhere, who had them last, and when they were sent or came back; monotonic ms. */
+  /**
+   * Set while the requests find no master: since when, the tunnel that was tried last, and when they were last sent or
+   * came back. Times are monotonic ms.
+   */
   #stuck: {readonly since: number; tunnel: Carrier | null; at: number} | null = null
 
   constructor(dispatch: Dispatch, streams: SessionStreams, addressee: Addressee) {
@@ -80,14 +83,14 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     return this.exclusive?.kind === 'blocking'
   }
 
-  /** Requests were added. */
+  /** Schedules a `send`, as after requests were added. */
   plan(): void {
     if (this.#isPlanned) return
     this.#isPlanned = true
     this.streams.plan(this)
   }
 
-  /** The requests are for this bucket of the spread database. */
+  /** Schedules sending the requests to this bucket of the spread database. */
   sendTo(keyBucket: number): void {
     this.keyBucket = keyBucket
     this.plan()
@@ -103,12 +106,15 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     master.carry(this, sendable - this.unanswered.sentCount)
     this.unanswered.sendRest(master.stream, sendable)
     if (this.recalled === null) return
-    // Again and again: it may not have begun to wait yet.
+    // Repeat the recall, because the request may not have blocked yet.
     master.stream.tunnel.recall(master.stream.id)
     this.#dispatch.later(this)
   }
 
-  /** The stream that takes the requests, told of the session. Null: they were answered here, or will be tried again. */
+  /**
+   * Returns the stream for the requests, after sending it the session's state. Null if the requests were answered here,
+   * or will be retried later.
+   */
   #findMaster(): MasterStream | null {
     const {exclusive, recalled} = this
     const attempts = this.#chooseProtocol()
@@ -150,7 +156,10 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     return master
   }
 
-  /** A request finishes in the protocol in which it was lost: the other one would not find its receipt. */
+  /**
+   * Picks the protocol. A request finishes in the protocol in which it was lost, because the other one would not find
+   * its receipt.
+   */
   #chooseProtocol(): Attempts {
     if (!this.#attempts.isRetrying)
       this.#attempts = this.passed ?? (this.#dispatch.sendsBatches ? this.batches : this.older)
@@ -174,7 +183,7 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     const {cluster} = this.#dispatch.engine
     if (this.passed !== null) return now - since > PASSED_PATIENCE_MS
     if (cluster === null) return now - since > DATABASE_PATIENCE_MS
-    // A node that has left hears of no new master.
+    // A node that has left the cluster learns of no new master, so it gives up quickly.
     return cluster.isGone ? now - since > RETRY_MS_MAX : cluster.stalls.hasWaitedTooLong(since, now)
   }
 
@@ -184,14 +193,16 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     this.answerHere(errors.map((error) => `-${error}\r\n`).join(''), errors.length)
   }
 
-  /** The rest of the spread database works while one bucket has no master. */
+  /**
+   * The error for a missing master. In the spread database it names the bucket, because the other buckets still work.
+   */
   get #noMaster(): string {
     const {roles, databases} = this.#dispatch.engine
     const isOneBucket = databases.of(this.database).isSpread && this.keyBucket >= 0 && !roles.isCutOff
     return isOneBucket ? `CLUSTERDOWN Bucket ${this.keyBucket} has no master: see kv cluster check` : ERR_NO_MASTER
   }
 
-  /** `count`: of the unanswered that these replies are for. */
+  /** Answers the first `count` unanswered requests with these replies, without a master. */
   answerHere(replies: string, count: number): void {
     this.#addressee.relay(Buffer.from(replies), 0, replies.length)
     this.#answered(count)
@@ -272,7 +283,7 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     this.plan()
   }
 
-  /** Forgets its requests. If any is under way, the streams must be closed too. */
+  /** Drops all unanswered requests. If any is in flight, the caller must close the streams too. */
   close(): void {
     this.#drop(this.unanswered.count)
   }

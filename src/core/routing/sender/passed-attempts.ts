@@ -11,13 +11,13 @@ import type {MasterStream} from '../outgoing/master-stream.ts'
 export class PassedAttempts implements Attempts {
   readonly isRetrying = false
   readonly header: BatchHeader
-  /** Null: the attempt goes on. */
+  /** Why the attempt has ended. Null while it continues. */
   handBack: HandBack | null = null
-  /** The request is XREAD with `$`. */
+  /** True if the request is XREAD with `$`. */
   mayBeRephrased = false
   readonly #dispatch: Dispatch
   readonly #outgoing: () => Outgoing
-  /** The stream that has the header. */
+  /** The stream on which the header was sent. */
   #master: MasterStream | null = null
 
   constructor(dispatch: Dispatch, header: BatchHeader, outgoing: () => Outgoing) {
@@ -26,12 +26,15 @@ export class PassedAttempts implements Attempts {
     this.header = header
   }
 
-  /** The header is that of a new attempt. */
+  /** Call this when the header has been filled for a new attempt. */
   reset(): void {
     this.handBack = this.#master = null
   }
 
-  /** No further request of this attempt runs. The first reason stays. `stamp`: an index that the master has applied. */
+  /**
+   * Ends the attempt, so that no further request of it runs. Only the first reason is kept. `stamp` is a Raft index
+   * that the master has applied.
+   */
   end(reason: HandBackReason, stamp = 0, rephrased?: Buffer): void {
     const {cluster, databases} = this.#dispatch.engine
     this.handBack ??= {
@@ -42,7 +45,9 @@ export class PassedAttempts implements Attempts {
     }
   }
 
-  /** The master has not run the next request. It was promoted at this Raft index. */
+  /**
+   * Called when the master has handed the next request back. `promotedAt` is the Raft index at which it became master.
+   */
   handedBack(promotedAt: number): void {
     this.end(promotedAt > this.header.stamp ? 'stale' : 'back', promotedAt)
   }
@@ -65,7 +70,10 @@ export class PassedAttempts implements Attempts {
     return this.handBack && handBackText(this.header.session, this.handBack)
   }
 
-  /** The requests may come in several pieces. The master counts their positions on from one header. */
+  /**
+   * Sends the header only once on a stream. The requests may arrive in several chunks, and the master keeps counting
+   * their positions from that header.
+   */
   begin(master: MasterStream, isWatchLost: boolean): void {
     this.#outgoing().tellState(master)
     if (master === this.#master) return

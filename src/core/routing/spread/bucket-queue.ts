@@ -9,22 +9,22 @@ import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {SessionStreams} from '../outgoing/session-streams.ts'
 import type {Split} from './split.ts'
 
-/** So many idle queues are kept for all sessions together. */
+/** The most idle queues that the pool keeps, for all sessions together. */
 const SPARE_MAX = 4096
 
-/** One request of the client, until its reply has left. */
+/** The state of one client request, until its reply is sent. */
 export class Slot {
-  /** Null: it has one piece, whose reply is the client's. */
+  /** Merges the pieces' replies. Null if there is only one piece, whose reply goes to the client as it is. */
   readonly merge: Split['merge'] | null
-  /** Its pieces without a reply. */
+  /** The number of pieces that have no reply yet. */
   owed: number
-  /** By piece. */
+  /** The replies, indexed by piece. */
   replies: (readonly Buffer[])[] = []
-  /** Of another sender's batch: why pieces were handed back. */
+  /** For another sender's batch: the reasons why pieces were handed back. */
   handBacks: HandBack[] | null = null
-  /** Of another sender's batch: a piece that may write has its reply. */
+  /** For another sender's batch: true if a piece that may write has its reply. */
   hasRun = false
-  /** The pieces that were handed back, or have found no master. */
+  /** The number of pieces that were handed back, or have found no master. */
   failedCount = 0
   /** Invalidations that must follow the reply. */
   followers: (() => void)[] | null = null
@@ -36,16 +36,16 @@ export class Slot {
 }
 
 export interface QueueOwner {
-  /** The next piece of this queue has its reply. */
+  /** Receives the reply to this queue's next piece. */
   take(queue: BucketQueue, slot: Slot, piece: number, reply: readonly Buffer[]): void
-  /** The queue's sender has let go of the pieces that were answered. */
+  /** Called when the queue's sender has dropped the answered pieces. */
   answered(queue: BucketQueue): void
 }
 
 export class BucketQueue implements Addressee {
   readonly sender: BatchSender
   owner: QueueOwner
-  /** Of each unanswered piece, from `#next` on: its slot, and its number there. */
+  /** For each unanswered piece, from `#next` on: its slot, and its index within that slot. */
   readonly #slots: Slot[] = []
   readonly #pieces: number[] = []
   #next = 0
@@ -55,7 +55,7 @@ export class BucketQueue implements Addressee {
     this.sender = new BatchSender(dispatch, streams, this)
   }
 
-  /** The sender was given a request. */
+  /** Records which slot and piece the request that was just added to the sender belongs to. */
   expect(slot: Slot, piece: number): void {
     this.#slots.push(slot)
     this.#pieces.push(piece)
@@ -72,7 +72,7 @@ export class BucketQueue implements Addressee {
   }
 
   executed(): void {
-    // A transaction that is split does not change its session.
+    // Nothing to do: a transaction that is split does not change its session.
   }
 
   answered(): void {
@@ -87,11 +87,11 @@ export class BucketQueue implements Addressee {
   }
 
   reroute(): void {
-    // Its sender always knows the bucket.
+    // Nothing to do: a queue's sender always knows its bucket.
   }
 }
 
-/** A pipeline needs a queue for nearly each request, and a new one costs more than the request. */
+/** Reuses queues. A pipeline needs a queue for nearly every request, and creating one costs more than the request. */
 export class QueuePool {
   readonly #dispatch: Dispatch
   readonly #spare: BucketQueue[] = []
@@ -107,7 +107,7 @@ export class QueuePool {
     return queue
   }
 
-  /** It has no unanswered request. */
+  /** Returns a queue to the pool. It must have no unanswered request. */
   giveBack(queue: BucketQueue): void {
     queue.sender.passed = null
     if (this.#spare.length < SPARE_MAX) this.#spare.push(queue)

@@ -8,7 +8,7 @@ import type {Command} from '../../execution/command/command.ts'
 import type {CommandPort} from '../../execution/context.ts'
 import type {Session} from '../../execution/session/session.ts'
 
-/** `index`: of the database that it uses. For EXEC the transaction must still be open. */
+/** `index` is the database that the request uses. For EXEC the transaction must still be open. */
 export function notePassed(
   {databases, following}: CommandPort,
   index: number,

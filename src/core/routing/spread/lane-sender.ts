@@ -26,12 +26,12 @@ import type {MasterStream, Passenger} from '../outgoing/master-stream.ts'
 import type {SessionStreams} from '../outgoing/session-streams.ts'
 import type {Scatter, ScatterClient} from './scatter.ts'
 
-/** There may be 10,000 sessions. */
+/** The buffer starts small, because there may be 10,000 sessions. */
 const INITIAL_BYTES = 256
 const KEEP_BYTES_MAX = 16 * 1024
 
 export interface LaneDispatch extends Dispatch {
-  /** All sessions join their replies here in turn. */
+  /** One buffer in which replies are concatenated. All sessions reuse it. */
   readonly joinedReplies: ReplyWriter
 }
 
@@ -68,11 +68,11 @@ export class LaneSender implements LaneOwner {
   readonly #batch = new LaneBatch(this)
   /** Holds the batch's requests, and the replies of those that ran in place. */
   #bytes = new ReplyWriter(INITIAL_BYTES)
-  /** More requests may join the batch. */
+  /** True while more requests may join the batch. */
   #isOpen = false
   /** The request that runs in place, until `keepReply` has its reply. */
   #local: LaneRequest | null = null
-  /** By the master's index in the map. */
+  /** The batch's lanes, by the master's index in the cluster map. */
   #lanes: (MasterLane | null | undefined)[] = []
   /** Pairs of a bucket of the batch and its epoch when the batch was sent. */
   #epochs: number[] = []
@@ -94,11 +94,14 @@ export class LaneSender implements LaneOwner {
     return this.#batch.heldBytes
   }
 
-  /** Begins a batch with a request that the engine has found to be for another node. False: it takes no lane. */
+  /**
+   * Begins a batch with a request that the engine has found to be for another node. Returns false if the request cannot
+   * take a lane.
+   */
   begin(command: Command, request: Request, bucket: number): boolean {
     const {engine, getsNotices} = this.#dispatch
     const {tracking, subscriptions, isMonitor} = this.#streams.session
-    // Pushes must keep their places among the replies.
+    // Sessions that get pushes take no lanes, because pushes must keep their order among the replies.
     if (tracking !== null || subscriptions !== null || isMonitor || notifiesOfWrites(engine)) return false
     if (!getsNotices || engine.cluster === null || !fitsLane(command, request)) return false
     this.#isOpen = true
@@ -107,7 +110,10 @@ export class LaneSender implements LaneOwner {
     return true
   }
 
-  /** As `Engine.execute`, for a request behind the first. ELSEWHERE: it must wait until the batch is answered. */
+  /**
+   * Like `Engine.execute`, for a later request of the batch. ELSEWHERE means that the request must wait until the batch
+   * is answered.
+   */
   follow(request: Request, out: ReplyWriter): number {
     const {engine} = this.#dispatch
     const {session} = this.#streams
@@ -146,7 +152,7 @@ export class LaneSender implements LaneOwner {
     out.rewind(start)
   }
 
-  /** As `keepReply`, for a long reply. Returns what the connection is to send now. */
+  /** Like `keepReply`, for a long reply. Returns the pieces that the connection should send now. */
   keepPieces(pieces: readonly Buffer[]): readonly Buffer[] {
     if (this.#local === null) return pieces
     this.#batch.answerInPieces(this.#local, pieces)
@@ -154,7 +160,7 @@ export class LaneSender implements LaneOwner {
     return []
   }
 
-  /** The chunk of input has ended. */
+  /** Closes the batch to further requests, at the end of a chunk of input. */
   seal(): void {
     this.#isOpen = false
   }
@@ -188,7 +194,8 @@ export class LaneSender implements LaneOwner {
   }
 
   /**
-   * Sends the replies whose turn it is. They usually leave together, but do not wait long for a slow one behind them.
+   * Sends the replies that are next in order. A batch's replies usually leave together, but early ones do not wait long
+   * for a slow later one.
    */
   confirm(): void {
     if (!this.isWaiting) return
@@ -225,7 +232,7 @@ export class LaneSender implements LaneOwner {
     const {table, cluster} = this.#dispatch.engine
     const scatter = this.#client.beginScatter()
     const decoder = new RequestDecoder()
-    /** By bucket: its first request without a reply. If that was handed back, so were the later ones. */
+    /** Each bucket's first request without a reply. If that was handed back, so were the later ones. */
     const firsts = new Map<number, LaneRequest>()
     for (const one of rest) {
       if (one.state === 'answered') scatter.addAnswered(one.reply)
@@ -256,7 +263,7 @@ export class LaneSender implements LaneOwner {
     if (this.#bytes.buf.length > KEEP_BYTES_MAX) this.#bytes = new ReplyWriter(INITIAL_BYTES)
   }
 
-  /** The session's streams must be closed too. */
+  /** Drops the batch. The caller must close the session's streams too. */
   close(): void {
     this.#batch.end()
     this.#reset()

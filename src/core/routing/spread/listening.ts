@@ -1,6 +1,6 @@
 /**
- * MONITOR and tracking with BCAST hear from the master of the selected database, or from all masters of the spread one,
- * without asking them anything.
+ * Keeps streams open for a session with MONITOR or BCAST tracking, even if it sends no requests: to the master of the
+ * selected database, or to all masters of the spread one.
  */
 import {isElsewhere} from '../../execution/database/reach.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
@@ -11,9 +11,9 @@ import type {Tunnel} from '../../../tunnel/tunnel.ts'
 export class Listening {
   readonly #dispatch: Dispatch
   readonly #streams: SessionStreams
-  /** The listeners of the node, whose `listen` is called with each tick. */
+  /** All listeners of the node. Their `listen` is called at each tick. */
   readonly #all: Set<Listening>
-  /** Without this node, and without masters that are out of reach. */
+  /** The streams to the masters that the session listens to. This node and unreachable masters are left out. */
   #heard: readonly MasterStream[] = []
 
   constructor(dispatch: Dispatch, streams: SessionStreams, all: Set<Listening>) {
@@ -28,7 +28,7 @@ export class Listening {
     const before = this.#heard
     const heard = (this.#heard = this.#tunnels().map((tunnel) => this.#streams.toldOver(tunnel)))
     const isSame = heard.length === before.length && heard.every((master, i) => master === before[i])
-    // It may have missed changes.
+    // If the set of masters has changed, the client may have missed invalidations, so invalidate all keys.
     if (!isSame && this.#all.has(this)) this.#streams.invalidate(null)
     this.#all.add(this)
   }

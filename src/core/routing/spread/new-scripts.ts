@@ -38,7 +38,7 @@ function keep({scripting}: ForwardingEngine, source: Buffer): void {
   try {
     scripting.compiled(sha1(source), source.toString('latin1'))
   } catch (error) {
-    // The master reports a script that does not compile.
+    // Ignore a script that does not compile: the master reports that error.
     if (!(error instanceof Refusal)) throw error
   }
 }

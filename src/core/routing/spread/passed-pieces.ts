@@ -2,11 +2,11 @@
  * Passes one attempt of another sender's batch to the masters of the spread database (batch-receiver.ts).
  *
  * Each bucket gets the sender's header, and its requests keep their positions in the whole batch. So a later attempt
- * finds their receipts, through any node and whatever it still has of the batch. Nothing leaves before the last request
- * has come: a master must know which reads a write follows.
+ * finds their receipts, through any node and whichever part of the batch it still has. Nothing is sent before the last
+ * request has arrived, because a master must know which reads precede a write.
  *
- * When one request is handed back, so are all behind it, although some of those may have run. The sender is told that,
- * and keeps the batch's number.
+ * When one request is handed back, so are all later ones, although some of those may have run. The hand-back reports
+ * that, and the sender keeps the batch's number.
  */
 import {SPREAD_TAG} from '../../../base/spread.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
@@ -23,17 +23,17 @@ import type {BatchSender} from '../sender/batch-sender.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {Slot} from './bucket-queue.ts'
 
-/** The first of these that any piece has is the sender's reason. */
+/** Hand-back reasons, the most serious first. The sender gets the first one that any piece has. */
 const GRAVEST = ['lost', 'off', 'stale', 'back'] as const
 
 export class PassedPieces {
-  /** Of the request that is being added. */
+  /** The batch position of the request that is being added. */
   position = 0
   readonly #dispatch: Dispatch
   readonly #attempt: PassedAttempts
-  /** Null once they are released. */
+  /** The senders that wait for the attempt's last request. Null once they are released. */
   #held: BatchSender[] | null = []
-  /** Null: no request was handed back so far. */
+  /** The hand-back reply, which all later requests get too. Null until a request is handed back. */
   #handBack: readonly Buffer[] | null = null
 
   constructor(dispatch: Dispatch, attempt: PassedAttempts) {
@@ -41,7 +41,7 @@ export class PassedPieces {
     this.#attempt = attempt
   }
 
-  /** Names the request that is being added. Each attempt gives it the same name. */
+  /** A name for the request that is being added, which is the same in every attempt. */
   get requestName(): string {
     const {session, batch} = this.#attempt.header
     return `${batch} ${this.position} ${session}`
@@ -65,13 +65,13 @@ export class PassedPieces {
     if (isWrite) header.writeEnd = header.end
   }
 
-  /** No further request joins this attempt. */
+  /** Lets the held senders send. No further request joins this attempt. */
   release(): void {
     for (const sender of this.#held ?? []) sender.plan()
     this.#held = null
   }
 
-  /** A piece of the slot has its reply from this sender. True: that is a hand-back. */
+  /** Records that this sender has answered a piece of the slot. Returns true if the answer is a hand-back. */
   note({passed}: BatchSender, slot: Slot): boolean {
     const {handBack, header} = passed!
     if (handBack !== null) (slot.handBacks ??= []).push(handBack)
@@ -79,14 +79,17 @@ export class PassedPieces {
     return handBack !== null
   }
 
-  /** Pieces of the slot are not sent, because others were handed back. An earlier attempt may have run them. */
+  /**
+   * Records that pieces of the slot are not sent, because others were handed back. An earlier attempt may have run
+   * them.
+   */
   noteUnsent({handBacks}: Slot): void {
     if (this.#attempt.header.attempt > 1) handBacks!.push({...handBacks![0]!, reason: 'back'})
   }
 
   /**
-   * What the sender gets in place of the reply to this request, or null. If a piece of it was handed back, all requests
-   * are settled.
+   * Returns the hand-back or error that replaces this request's reply, or null. If a piece of the request was handed
+   * back, call this only when all requests are settled.
    */
   replyInstead(slots: readonly Slot[], index: number): readonly Buffer[] | null {
     const {handBacks, hasRun} = slots[index]!
@@ -97,7 +100,7 @@ export class PassedPieces {
     const isPartial = rest.some((slot) => slot.hasRun)
     const {databases} = this.#dispatch.engine
     const isSwapped = databases.of(this.#attempt.header.database).tag !== SPREAD_TAG
-    // It can neither run in this batch, nor begin a new one with the requests behind it.
+    // After SWAPDB the request cannot run in this batch, nor begin a new one, because part of the rest has run.
     if (isPartial && isSwapped && handBacks.every(isUnserved))
       return errorReply(hasRun ? ERR_OUTCOME_UNKNOWN : ERR_SWAPPED)
     const reason = GRAVEST.find((one) => all.some((other) => other.reason === one)) ?? (isPartial ? 'back' : 'unserved')
@@ -110,7 +113,10 @@ export class PassedPieces {
   }
 }
 
-/** On the standalone port, with the first request of an attempt. MANY_BUCKETS: it is to be split. */
+/**
+ * The bucket of a batch on the standalone port, found from an attempt's first request. MANY_BUCKETS means that the
+ * batch must be split.
+ */
 export function bucketOfBatch(
   databases: Databases,
   header: BatchHeader,

@@ -1,6 +1,6 @@
 /**
- * Gives buckets to requests that were taken for an ordinary database, which was then spread, or swapped with the spread
- * one. None of them has run.
+ * Assigns buckets to requests that were queued for an ordinary database, which was then spread, or swapped with the
+ * spread one. None of them has run.
  */
 import {ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
 import {ERR_SWAPPED} from '../../../protocol/spread-rules.ts'
@@ -15,7 +15,10 @@ import type {BatchSender} from '../sender/batch-sender.ts'
 import type {ForwardingEngine} from '../host.ts'
 import type {Scatter} from './scatter.ts'
 
-/** The sender keeps a request that nothing may follow, unless it must be split. A master refuses what it cannot run. */
+/**
+ * Moves the sender's requests to the scatter. An exclusive request stays with the sender, unless it must be split. A
+ * master refuses what it cannot run.
+ */
 export function reroute({table, databases}: ForwardingEngine, sender: BatchSender, scatter: Scatter): void {
   const requests = sender.unanswered.requests().map((request) => ({command: table.resolve(request), request}))
   const kind = sender.exclusive?.kind
@@ -39,7 +42,7 @@ export function reroute({table, databases}: ForwardingEngine, sender: BatchSende
   for (const one of requests) {
     const {command, request} = one
     const bucket = bucketOf(one)
-    // It stands for a write that the old server of a migration may have run.
+    // A control request here replaces a write that the old server of a migration may have run.
     if (request.len[0] === 0) scatter.addRefused(ERR_OUTCOME_UNKNOWN)
     else {
       const refusal = bucket === NO_BUCKET ? ERR_SWAPPED : keysRefusal(databases.spread, command!, request)

@@ -28,7 +28,7 @@ import type {PassedPieces} from './passed-pieces.ts'
 /** A merged reply up to this size is copied into one piece. */
 const JOINED_BYTES_MAX = 256 * 1024
 const WAVE_BUCKETS = 512
-/** A master reads a gathered request in one step. */
+/** The most keys of a gathered MGET, because a master reads its share in one step. */
 const GATHERED_KEYS_MAX = 100_000
 const NO_MASTER = [Buffer.from(`-${ERR_NO_MASTER}\r\n`)]
 
@@ -36,9 +36,9 @@ const NO_MASTER = [Buffer.from(`-${ERR_NO_MASTER}\r\n`)]
 interface Unsent {
   readonly split: Split
   readonly slot: Slot
-  /** In another sender's batch. */
+  /** The request's position in another sender's batch. */
   readonly position: number
-  /** The first piece is sent only when everything before it is answered. */
+  /** If true, the first piece is sent only when all earlier requests are answered. */
   readonly waits: boolean
   next: number
 }
@@ -46,29 +46,32 @@ interface Unsent {
 export type ScatterClient = Pick<Addressee, 'relay' | 'relayPieces' | 'answered'>
 
 export class Scatter implements QueueOwner {
-  /** The index of the database. It changes only while no request is unanswered. */
+  /** The database's index. Changes only while no request is unanswered. */
   database = 0
-  /** Null: the requests are not those of another sender's batch. The same holds for it. */
+  /** Set if the requests belong to another sender's batch. Changes only while no request is unanswered. */
   passed: PassedPieces | null = null
-  /** CLIENT CACHING applies to the only request. */
+  /** True if CLIENT CACHING applies to the request, which is then the only one. */
   isExcepted = false
   readonly #dispatch: Dispatch
   readonly #pool: QueuePool
   readonly #streams: SessionStreams
   readonly #client: ScatterClient
-  /** By bucket. */
+  /** The queues with unanswered pieces, by bucket. */
   readonly #queues = new Map<number, BucketQueue>()
-  /** The unanswered ones begin at `#next`. */
+  /** One slot for each request, in order. The unanswered ones begin at `#next`. */
   readonly #slots: Slot[] = []
   #next = 0
-  /** Of the requests since it was last empty. Infinity: nothing may follow the last one. */
+  /** The request bytes added since the scatter was last empty. Infinity if no request may follow the last one. */
   #bytes = 0
-  /** The only request, while it is tried master by master (execution/admission/gather.ts). */
+  /**
+   * A long MGET, while it is tried as one request for each master (execution/admission/gather.ts). No other request is
+   * in the scatter then.
+   */
   #gathered: {readonly command: Command; readonly request: Request} | null = null
   readonly #unsent: Unsent[] = []
   /**
-   * The last request of another sender that left in waves, unless it has its reply. Its next attempt sends only the
-   * missing pieces. While buckets move, no single attempt might get through all of them.
+   * The last unanswered request of another sender that was sent in waves. Its next attempt sends only the missing
+   * pieces, because while buckets move, no single attempt might get through all of them.
    */
   #resumable: {readonly name: string; readonly slot: Slot} | null = null
 
@@ -80,46 +83,49 @@ export class Scatter implements QueueOwner {
     streams.replyOrder = this
   }
 
-  /** Of the client's requests that have no reply yet. */
+  /** The number of the client's requests that have no reply yet. */
   get count(): number {
     return this.#slots.length - this.#next
   }
 
-  /** The length of the replies that wait for an earlier one. */
+  /** The total bytes of the replies that wait for an earlier reply. */
   get heldBytes(): number {
     return bytesOf(this.#slots.slice(this.#next).flatMap(({replies}) => replies.flat()))
   }
 
-  /** It stays so until all requests are answered. */
+  /** True if no further request may join. The scatter stays full until all its requests are answered. */
   get isFull(): boolean {
     return this.isExcepted || this.#slots.length >= TUNNEL_SESSION_REQUESTS || this.#bytes >= TUNNEL_SESSION_BYTES
   }
 
-  /** False: the request must wait until the earlier ones are answered. */
+  /** Returns false if the request must wait until the earlier ones are answered. */
   takesNow(command: Command, {argc}: Request, bucket: number): boolean {
     const queues = this.#queues
-    // A bucket gets one header in each attempt of another sender, so no earlier request may share one with a later
-    // wave.
+    // A request that leaves in waves must be alone. A bucket gets only one header in each attempt of another sender, so
+    // an earlier request may not share a bucket with a later wave.
     if (this.#unsent.length > 0 || (bucket === MANY_BUCKETS && argc > WAVE_BUCKETS)) return false
     return (queues.size === 1 && queues.has(bucket)) || !mayWake(this.#dispatch.engine, command)
   }
 
-  /** As `add`, for a request that may have to wait. Its bytes must not change. */
+  /** Like `add`, for a request that may have to wait for the earlier ones. Its bytes must not change. */
   addInTurn(command: Command, request: Request, bucket: number): void {
     const own = bucket === MANY_BUCKETS && !isSplit(command) ? firstKeyBucket(command, request) : bucket
     const split = own === MANY_BUCKETS ? splitRequest(command, request) : whole({command, request}, own)
     this.addSplit(split, mayWake(this.#dispatch.engine, command))
   }
 
-  /** An older node would split a later attempt differently, so the order holds only when there is none. */
+  /**
+   * Splits a transaction by bucket. Pieces that can wake a client go last only if the cluster has no older node, which
+   * would split a later attempt differently.
+   */
   addTransaction(queue: readonly QueuedCommand[]): void {
     const {engine, getsNotices} = this.#dispatch
     this.addSplit(splitTransaction(queue, (command) => getsNotices && mayWake(engine, command)))
   }
 
   /**
-   * `bucket`: as `spreadBucketOf` gives it, but not NO_BUCKET. A request for several that cannot be split goes to a
-   * master, which refuses it.
+   * Adds a request. `bucket` is the result of `spreadBucketOf`, and not NO_BUCKET. A multi-bucket request that cannot
+   * be split goes to one master, which refuses it.
    */
   add(command: Command, given: Request, bucket: number): void {
     const request = withNewScript(this.#dispatch.engine, command, given)
@@ -143,7 +149,7 @@ export class Scatter implements QueueOwner {
     this.addSplit(splitRequest(command, request, masters))
   }
 
-  /** True if that try has failed, and the request is sent again bucket by bucket. */
+  /** If the gathered MGET has failed, sends it again bucket by bucket and returns true. */
   #gathersAgain({replies, followers}: Slot): boolean {
     const {command, request} = this.#gathered!
     this.#gathered = null
@@ -154,7 +160,7 @@ export class Scatter implements QueueOwner {
     return true
   }
 
-  /** `waits`: until the earlier requests are answered. */
+  /** Adds a split request. With `waits`, it is sent only when the earlier requests are answered. */
   addSplit(split: Split, waits = false): void {
     const slot = this.#open(split.count, split.merge)
     const isLarge = split.count > WAVE_BUCKETS
@@ -172,7 +178,7 @@ export class Scatter implements QueueOwner {
     slot.hasRun = earlier.hasRun
   }
 
-  /** Gives pieces to their senders, up to one that must wait. */
+  /** Gives pieces to their senders, and stops at the first piece that must wait. */
   #sendWave(): void {
     for (let one = this.#unsent[0]; one !== undefined; one = this.#unsent[0]) {
       const {split, slot} = one
@@ -185,7 +191,7 @@ export class Scatter implements QueueOwner {
         const waits = piece.waits || (one.waits && one.next === 0)
         const limit = waits ? 1 : split.count > WAVE_BUCKETS ? WAVE_BUCKETS : Infinity
         if (this.#queues.size >= limit) return
-        // Without masters each further wave would wait as long again.
+        // After a whole wave has failed, skip the rest: each further wave would wait just as long for a master.
         if (slot.failedCount >= limit) this.#skip(one)
         else this.#sendPiece(one, piece)
       }
@@ -210,7 +216,7 @@ export class Scatter implements QueueOwner {
     else this.passed!.noteUnsent(slot)
   }
 
-  /** A request that gets this error in its turn. `flush` must follow. */
+  /** Adds a request that gets this error, in its place among the replies. Call `flush` afterwards. */
   addRefused(error: string): void {
     this.addAnswered([Buffer.from(`-${error}\r\n`)])
   }
@@ -267,19 +273,19 @@ export class Scatter implements QueueOwner {
 
   afterArrived(then: () => void): void {
     const last = this.#slots.findLastIndex(({replies}) => replies.length > 0)
-    // A later attempt must read again, because the values that it would take over may be stale.
+    // After an invalidation a later attempt must read again, because the saved values may be stale.
     if (!this.#resumable?.slot.hasRun) this.#resumable = null
     if (last < this.#next) then()
     else (this.#slots[last]!.followers ??= []).push(then)
   }
 
-  /** Sends the replies whose turn it is. */
+  /** Sends the replies that are next in order. */
   flush(): void {
     const slots = this.#slots
     while (this.#next < slots.length && slots[this.#next]!.owed === 0) {
       const slot = slots[this.#next]!
       if (this.#gathered !== null && this.#gathersAgain(slot)) return
-      // Why it is handed back depends on what has become of the requests behind it.
+      // Wait for the later requests, because the reason of the hand-back depends on their outcome.
       if (slot.handBacks !== null && this.#queues.size > 0) return
       this.#relay(this.passed?.replyInstead(slots, this.#next) ?? replyOf(slot))
       if (slot.handBacks === null) {
@@ -300,7 +306,7 @@ export class Scatter implements QueueOwner {
     else this.#client.relay(joined(reply), 0, bytes)
   }
 
-  /** Its queues are not used again: replies to them may be on their way. */
+  /** Drops all requests. The queues do not go back to the pool, because replies to them may still arrive. */
   close(): void {
     for (const {sender} of this.#queues.values()) sender.close()
     this.#queues.clear()

@@ -12,37 +12,37 @@ import {UNKNOWN_REPLY} from '../../execution/database/unknown-outcome.ts'
 
 export interface Piece {
   readonly bucket: number
-  /** They share their bytes with the client's requests. Unless it is a transaction there is one. */
+  /** The piece's requests, which share their bytes with the client's. Only a transaction has more than one. */
   readonly requests: Request[]
   isWrite: boolean
-  /** The piece is sent only when everything before it is answered. */
+  /** If true, the piece is sent only when all earlier pieces and requests are answered. */
   waits?: boolean
 }
 
 export interface Split {
   readonly count: number
-  /** A large request makes its pieces only when they are sent. */
+  /** Builds one piece. For a large request, each piece is built only when it is sent. */
   readonly piece: (index: number) => Piece
   readonly isTransaction: boolean
-  /** Takes a reply for each piece, and gives the client's reply in parts. */
+  /** Takes one reply for each piece, and returns the client's reply as a list of buffers. */
   readonly merge: (replies: readonly Buffer[]) => readonly Buffer[]
 }
 
 /**
- * For one of SPLIT_COMMANDS. With `masters`, by bucket, each master gets one piece, which names the bucket of its first
- * key.
+ * Splits a request of one of SPLIT_COMMANDS by bucket. If `masters` gives each bucket's master, there is one piece for
+ * each master instead, addressed to the bucket of its first key.
  */
 export function splitRequest(command: Command, request: Request, masters?: ArrayLike<number>): Split {
   const {argc, buf, off, len} = request
   const {fullName, keyStep} = command
   const isWrite = mayWrite(command)
-  /** Every piece gets the arguments from here on: the path of JSON.MGET. */
+  /** The arguments from this index on, such as the path of JSON.MGET, go into every piece. */
   const keysEnd = command.lastKeyOf(request) + 1
   const keyCount = (keysEnd - 1) / keyStep
   const places = new Map<number, number>()
-  /** By piece: its bucket, its first key and its last. */
+  /** For each piece: its bucket, its first key and its last key. */
   const [buckets, firsts, lasts]: [number[], number[], number[]] = [[], [], []]
-  /** By key: its piece, and the next key of that piece or -1. */
+  /** For each key: its piece, and the next key of that piece or -1. */
   const [order, nexts] = [new Int32Array(keyCount), new Int32Array(keyCount).fill(-1)]
   for (let key = 0; key < keyCount; key++) {
     const bucket = keyBucket(buf, off[1 + key * keyStep]!, len[1 + key * keyStep]!)
@@ -75,7 +75,7 @@ export function splitRequest(command: Command, request: Request, masters?: Array
   return {count: buckets.length, piece, isTransaction: false, merge}
 }
 
-/** The same write for each of these buckets. It answers OK. */
+/** Sends the same write, which replies OK, to each of these buckets. */
 export function sameForEach(buckets: readonly number[], request: Request): Split {
   return {
     count: buckets.length,
@@ -86,8 +86,8 @@ export function sameForEach(buckets: readonly number[], request: Request): Split
 }
 
 /**
- * Each bucket gets its commands as a transaction of its own. The buckets with a command that `wakes` another client
- * come last, one after the other. Commands without keys go with the last of those, or else with the first key.
+ * Splits a transaction into one transaction for each bucket. The buckets with a command that `wakes` another client
+ * come last, one after the other. Commands without keys go with the last of those buckets, or else with the first key.
  */
 export function splitTransaction(queue: readonly QueuedCommand[], wakes: (command: Command) => boolean): Split {
   const parts = queue.map((queued) => {
@@ -123,7 +123,7 @@ export function splitTransaction(queue: readonly QueuedCommand[], wakes: (comman
   return {count: pieces.length, piece: (index) => pieces[index]!, isTransaction: true, merge}
 }
 
-/** A request for one bucket. */
+/** A `Split` with one piece, for a request that has one bucket. */
 export function whole({command, request}: QueuedCommand, bucket: number): Split {
   const isWrite = mayWrite(command) || (command.bits & MAY_REPLICATE) !== 0
   return {
@@ -144,8 +144,8 @@ function nameOf({buf, off, len}: Request): Request {
 }
 
 /**
- * Null: no piece has failed. An ordinary error would tell the client of a partly refused write that nothing has
- * changed.
+ * The error for the whole request, or null if no piece has failed. A write that failed only in part gets `outcome
+ * unknown`, because an ordinary error would imply that nothing has changed.
  */
 function errorOf(replies: readonly Buffer[], isWrite: boolean): Buffer | null {
   const errors = replies.filter(isErrorReply)
