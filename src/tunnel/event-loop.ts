@@ -1,6 +1,6 @@
 /**
- * Time and scheduling, as the host gives them to forwarding. The engine's tick is too coarse for it: a request that was
- * handed back goes on after 3 ms.
+ * The time and scheduling that the host provides for forwarding. The engine's tick is too coarse for that: a request
+ * that was handed back is retried after 3 ms.
  */
 export interface EventLoop {
   /** Monotonic ms. */

@@ -15,26 +15,26 @@ import {TUNNEL_SESSION_BYTES, TUNNEL_SESSION_REQUESTS} from './limits.ts'
 import {bytesOf} from '../record/frame-rows.ts'
 import type {Stream} from './stream.ts'
 
-/** A longer request takes the other route, which does not copy it. */
+/** A longer request does not take a lane. It takes the ordinary route, which does not copy it. */
 export const LANE_REQUEST_BYTES_MAX = 64 * 1024
 const NOTHING = Buffer.alloc(0)
 const HEADER = new ReplyWriter()
-/** While a batch is being sent, by bucket: one more than the index of its last request so far. */
+/** Scratch space while a batch is sent: for each bucket, 1 plus the index of its last request so far. */
 const LAST = new Uint16Array(BUCKET_COUNT)
 
 export class LaneRequest {
-  /** `back`: the request has not run. `lost`: it may have. */
+  /** `back` means that the request was handed back and has not run. `lost` means that it may have run. */
   state: 'unsent' | 'running' | 'answered' | 'back' | 'lost' = 'unsent'
-  /** The request in RESP, and once it is answered, the reply. The bytes must not change. */
+  /** Holds the request in RESP, and later its reply. The bytes must not change. */
   bytes: Buffer
   from: number
   to: number
-  /** A long reply is here instead. */
+  /** Holds a long reply, instead of `bytes`. */
   pieces: readonly Buffer[] | null = null
   readonly bucket: number
   readonly isWrite: boolean
   position = 0
-  /** The position behind the batch's last write to the bucket, or zero if that comes before this request. */
+  /** The position after the batch's last write to this bucket, or zero if no write comes at or after this request. */
   writeEnd = 0
   nextInBucket: LaneRequest | null = null
   lane: Lane | null = null
@@ -53,19 +53,19 @@ export class LaneRequest {
 }
 
 export interface LaneOwner {
-  /** How the owner's later attempts count positions. */
+  /** How request positions are numbered. This must match the owner's later attempts. */
   readonly positions: 'in each bucket' | 'in the batch'
-  /** Null: the bucket's master is out of reach. */
+  /** Returns null if the bucket's master is unreachable. */
   laneTo(bucket: number): Lane | null
-  /** The batch is settled, or holds so many bytes that its first replies should leave. */
+  /** Called when the batch is settled, or holds so many reply bytes that the first replies should be sent. */
   progressed(): void
 }
 
 export class LaneBatch {
   requests: LaneRequest[] = []
-  /** The first so many requests end with the last one that may write. */
+  /** The number of requests up to and including the last one that may write. */
   writeCount = 0
-  /** The length of the replies that the owner has not taken. */
+  /** The total bytes of the replies that the owner has not taken yet. */
   heldBytes = 0
   readonly #owner: LaneOwner
   #lanes: Lane[] = []
@@ -79,12 +79,15 @@ export class LaneBatch {
     this.#owner = owner
   }
 
-  /** No master owes a reply any more. */
+  /** True if no request is still waiting for its reply. */
   get isSettled(): boolean {
     return this.#owedCount === 0
   }
 
-  /** Buckets run in parallel, so a request that can wake another client joins only those of its own bucket. */
+  /**
+   * True if the request may join the batch. Buckets run in parallel, so a request that can wake another client joins
+   * only a batch that has no other bucket.
+   */
   takes(bucket: number, mayWake: boolean): boolean {
     const {length} = this.requests
     if (length >= TUNNEL_SESSION_REQUESTS || this.#requestBytes + this.heldBytes >= TUNNEL_SESSION_BYTES) return false
@@ -99,7 +102,7 @@ export class LaneBatch {
     if (request.isWrite) this.writeCount = count
   }
 
-  /** Keeps a place among the replies for a request that the owner runs itself. */
+  /** Reserves a place in the reply order for a request that the owner runs itself. */
   addLocal(bucket: number): LaneRequest {
     const request = new LaneRequest(NOTHING, 0, 0, bucket, false)
     request.state = 'running'
@@ -107,7 +110,7 @@ export class LaneBatch {
     return request
   }
 
-  /** `name` null: no request writes. */
+  /** Sends the requests on their lanes. `name` is null if no request writes. */
   send(name: BatchName | null): void {
     const {requests} = this
     this.#linkBuckets()
@@ -116,7 +119,7 @@ export class LaneBatch {
       const {writeEnd} = requests[LAST[first.bucket]! - 1]!
       const lane = this.#owner.laneTo(first.bucket)
       if (first.position >= writeEnd) this.#assign(first, lane, 0)
-      // One receipt covers these, so they travel together.
+      // Send a bucket's requests up to its last write together, because one receipt covers them.
       for (let one: LaneRequest | null = first; one !== null && one.position < writeEnd; one = one.nextInBucket)
         this.#assign(one, lane, writeEnd)
     }
@@ -165,13 +168,13 @@ export class LaneBatch {
     if (--this.#owedCount === 0 || this.heldBytes > TUNNEL_SESSION_BYTES) this.#owner.progressed()
   }
 
-  /** The request whose reply is the client's next; null: that reply has not come. */
+  /** The request whose reply the client must get next, or null if that reply has not arrived. */
   get nextAnswered(): LaneRequest | null {
     const next = this.#takenCount < this.requests.length ? this.requests[this.#takenCount]! : null
     return next?.state === 'answered' ? next : null
   }
 
-  /** The owner has passed that reply on. */
+  /** Releases the reply of `nextAnswered`, after the owner has sent it to the client. */
   dropNext(): void {
     const request = this.requests[this.#takenCount++]!
     this.heldBytes -= request.to - request.from
@@ -180,8 +183,8 @@ export class LaneBatch {
   }
 
   /**
-   * Call this after taking replies. While many wait for an earlier one, only that one's master may send more.
-   * `isClientBehind`: no master may, unless that could delay a write of the batch.
+   * Applies backpressure; call it after taking replies. While many reply bytes wait for an earlier reply, only that
+   * reply's master may send more. With `isClientBehind` all lanes pause, unless that could delay a write of the batch.
    */
   throttle(isClientBehind = false): void {
     const pausesAll = isClientBehind && this.writeCount === 0 && !this.isSettled
@@ -236,10 +239,10 @@ export class Lane {
   }
 
   note(): void {
-    // A plain request causes no note that concerns its sender.
+    // The sender needs none of the notes that a plain request can cause.
   }
 
-  /** The stream has ended. */
+  /** Marks the unanswered requests as lost, because the stream has ended. */
   lose(): void {
     while (this.requests.length > 0) this.#batch.settle(this.#take(), 'lost')
   }

@@ -6,10 +6,10 @@
  *     0   12   session    as in protocol/batch-header.ts. All three are zero if no request writes
  *    12    4   batch
  *    16    8   stamp      a double
- *    24        for each request: its position (u16), and the position behind the last write to its bucket (u16)
+ *    24        for each request: its position (u16), and the position after the last write to its bucket (u16)
  *
- * A bucket's requests up to its last write follow each other. All others keep their order, and have zero as that second
- * number. Each request gets its reply, or HANDED_BACK if it has not run.
+ * A bucket's requests up to its last write are sent consecutively. All others keep their order, and have zero as that
+ * second number. Each request gets its reply, or HANDED_BACK if it has not run.
  */
 import {latin1, writeLatin1} from '../base/latin1.ts'
 import {HAND_BACK_WORD} from '../protocol/kvbatch.ts'
@@ -18,7 +18,7 @@ import {TUNNEL_SESSION_REQUESTS} from './limits.ts'
 import type {ReplyWriter} from '../resp/reply-writer.ts'
 
 export const CONTROL_LANE = 'l'
-/** Lanes carry no scripts, so no command has a reply that begins like this. */
+/** The reply for a request that has not run. No real reply can begin like this, because lanes carry no scripts. */
 export const HANDED_BACK = Buffer.from(`-${HAND_BACK_WORD}\r\n`)
 
 const START = Buffer.from(`*3\r\n$0\r\n\r\n$1\r\n${CONTROL_LANE}\r\n`)
@@ -40,7 +40,7 @@ interface Place {
   readonly writeEnd: number
 }
 
-/** `name` null: no request writes. */
+/** `name` is null if no request writes. */
 export function writeLaneHeader(out: ReplyWriter, name: BatchName | null, places: readonly Place[]): void {
   if (name === null) for (let at = 0; at < PLACES_AT; at += 8) VIEW.setFloat64(at, 0)
   else {
@@ -62,17 +62,17 @@ export function isHandedBack(bytes: Buffer, from: number): boolean {
   return true
 }
 
-/** A header as the master reads it. Hot path: one object serves batch after batch. */
+/** A lane header as the master reads it. Hot path: one object is reused for every batch. */
 export class LaneHeader implements BatchName {
   session = ''
   batch = 0
   stamp = 0
   count = 0
-  /** By request. */
+  /** Both arrays have one entry for each request. */
   readonly positions: number[] = []
   readonly writeEnds: number[] = []
 
-  /** False: the bytes are not a header. */
+  /** Returns false if the bytes are not a valid header. */
   read(bytes: Buffer, from: number, length: number): boolean {
     const count = (length - PLACES_AT) / PLACE_BYTES
     if (!Number.isInteger(count) || count < 1 || count > TUNNEL_SESSION_REQUESTS) return false

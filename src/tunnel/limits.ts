@@ -1,10 +1,10 @@
 /** Limits that several files of this folder share. The unit comes last in each name. */
 
-/** Bytes of unanswered requests, or of replies that wait for the tunnel, that one session may have. */
+/** The most bytes that one session may have in unanswered requests, or in replies that wait for the tunnel. */
 export const TUNNEL_SESSION_BYTES = 256 * 1024
-/** Unanswered requests that one session may have. */
+/** The most unanswered requests that one session may have. */
 export const TUNNEL_SESSION_REQUESTS = 1024
-/** How often each end of a tunnel shows that it is alive. */
+/** The interval at which each end of a tunnel sends a heartbeat. */
 export const TUNNEL_HEARTBEAT_MS = 250
-/** A client's stream to a master closes when it has carried nothing for between one and two times this. */
+/** A client's stream to a master is closed after it has been idle for one to two times this long. */
 export const STREAM_IDLE_MS = 10_000

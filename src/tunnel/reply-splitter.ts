@@ -9,18 +9,18 @@ import {bytesOf} from '../record/frame-rows.ts'
 const NOTE = 38
 
 export interface ReplySink {
-  /** The most replies that the next call of `replies` may bring. Absent: any number. */
+  /** The most replies that the next call of `replies` may deliver. If absent, there is no limit. */
   readonly runMax?: number
-  /** So many whole replies, one behind the other. */
+  /** Receives `count` complete, consecutive replies. */
   replies(bytes: Buffer, from: number, to: number, count: number): void
-  /** One that came in pieces. */
+  /** Receives one reply that arrived in several pieces. */
   longReply(pieces: readonly Buffer[]): void
   note(note: Buffer): void
 }
 
 export class ReplySplitter {
   readonly #sink: ReplySink
-  /** Of the reply that is not whole yet: a client must never be sent a half. */
+  /** The pieces of an incomplete reply. They are held back, because a client must never get half a reply. */
   #pieces: Buffer[] = []
   readonly #scanner = new ReplyScanner()
 
@@ -33,7 +33,7 @@ export class ReplySplitter {
     return bytesOf(this.#pieces)
   }
 
-  /** The bytes must not change afterwards. */
+  /** The caller must not change the bytes afterwards. */
   receive(bytes: Buffer, from: number, to: number): void {
     let first = from
     let count = 0
@@ -58,7 +58,7 @@ export class ReplySplitter {
     if (count > 0) this.#sink.replies(bytes, first, at, count)
   }
 
-  /** Gives the whole replies that `ReplySink.replies` got, one by one. */
+  /** Splits a run of complete replies, as `ReplySink.replies` gets it, and passes them to the sink one by one. */
   static eachReply(bytes: Buffer, from: number, to: number, sink: ReplySink): void {
     const scanner = new ReplyScanner()
     for (let at = from; at < to;) {

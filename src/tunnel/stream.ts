@@ -7,7 +7,7 @@ import type {TurnLoop} from './event-loop.ts'
 
 export type Signal = 'pause' | 'resume' | 'end'
 
-/** What a stream needs from its tunnel. */
+/** The part of a tunnel that its streams use. */
 export interface Carrier {
   readonly loop: TurnLoop
   write(id: number, bytes: Buffer, from: number, to: number): boolean
@@ -17,16 +17,16 @@ export interface Carrier {
   closeStream(stream: Stream): void
 }
 
-/** Is called while no client is served. */
+/** A stream's callbacks. They are called only while no client is being served. */
 export interface StreamReader {
   /** The bytes do not change afterwards. */
   data(bytes: Buffer, from: number, to: number): void
   recalled?(): void
-  /** The other end sends nothing more, and still reads. */
+  /** Called when the other end has half-closed: it sends nothing more, but still reads. */
   ended?(): void
-  /** All that had to wait for the tunnel has left. */
+  /** Called when all bytes that had to wait for the tunnel have been sent. */
   drained?(): void
-  /** `isByPeer`: the other end said so. */
+  /** `isByPeer` is true if the other end closed the stream explicitly. */
   closed(isByPeer: boolean): void
 }
 
@@ -35,7 +35,10 @@ export class Stream {
   readonly id: number
   reader!: StreamReader
   isDestroyed = false
-  /** What waits for the tunnel: `#sending`, the last one first, and behind it the outbox. */
+  /**
+   * The number of bytes that wait for the tunnel: first those in `#sending`, which is in reverse order, then those in
+   * the outbox.
+   */
   unreadBytes = 0
   #sending: Buffer[] = []
   readonly #outbox = new Outbox()
@@ -68,7 +71,7 @@ export class Stream {
     if (this.unreadBytes > 0) this.tunnel.askForTurn(this)
   }
 
-  /** The tunnel has room for so many bytes. */
+  /** Sends up to `bytes` of the waiting data. The tunnel calls this when it has room. */
   takeTurn(bytes: number): void {
     if (this.#isHeld) return
     if (this.#sending.length === 0) this.#sending = this.#outbox.take().reverse()
@@ -83,7 +86,7 @@ export class Stream {
     else this.reader.drained?.()
   }
 
-  /** Asks the other end to keep its bytes. At most the tunnel's window still arrives. */
+  /** Asks the other end to stop sending. Up to one tunnel window of data may still arrive. */
   pause(): void {
     if (!this.#isPaused) this.tunnel.signal(this.id, 'pause')
     this.#isPaused = true
@@ -99,7 +102,7 @@ export class Stream {
     if (!isHeld && this.unreadBytes > 0) this.tunnel.askForTurn(this)
   }
 
-  /** Tells the other end, behind the bytes so far, that no more follow. */
+  /** Signals the other end, after all queued bytes, that no more will follow. */
   halfClose(): void {
     this.#owesHalfClose = this.unreadBytes > 0
     if (!this.#owesHalfClose) this.tunnel.signal(this.id, 'end')
@@ -116,7 +119,7 @@ export class Stream {
     this.tunnel.loop.afterInput(() => this.reader.closed(false))
   }
 
-  /** The other end has closed it, or the tunnel is gone. */
+  /** Called when the other end has closed the stream, or the tunnel is lost. */
   lose(isByPeer: boolean): void {
     this.closed()
     this.reader.closed(isByPeer)

@@ -12,19 +12,20 @@ import {Stream, type Signal} from './stream.ts'
 import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
 import type {TurnLoop} from './event-loop.ts'
 
-/** What a tunnel may have sent that its other end has not taken. Beyond it sessions take turns. */
+/** The most data bytes in flight that the other end has not yet consumed. Beyond this, streams wait and take turns. */
 export const TUNNEL_WINDOW_BYTES = 1024 * 1024
 /**
- * A tunnel whose other end is silent for so long is given up. Up to BUSY_MS_MAX in which that end is busy do not count.
+ * A tunnel is closed when its other end is silent for this long. Time in which that end is known to be busy does not
+ * count, up to BUSY_MS_MAX.
  */
 export const TUNNEL_SILENCE_MS = 3_000
-/** With the client's address. */
+/** The frame types. OPEN starts a stream, and carries the client's address. */
 const OPEN = 1
 const DATA = 2
 const CLOSE = 3
-/** Hand back the request, if it waits for a key. */
+/** Asks the master to hand back the stream's request if it is blocked on a key. */
 const RECALL = 4
-/** In place of a stream: bytes of data that were taken since the last one. Also the heartbeat. */
+/** Flow control, and also the heartbeat. The stream field holds the data bytes consumed since the last CREDIT. */
 const CREDIT = 5
 /** From feature level 9 on: a stream's reader stops or resumes, or its writer has ended. */
 const SIGNALS = {pause: 6, resume: 7, end: 8} satisfies Record<Signal, number>
@@ -32,7 +33,10 @@ const SIGNALS = {pause: 6, resume: 7, end: 8} satisfies Record<Signal, number>
 const HEAD_BYTES = 8
 const SLICE_BYTES = SHARED_READ_BYTES
 const BLOCK_BYTES = 4 * SLICE_BYTES
-/** After so much the rest is read in the next turn of the loop; a frame counts for some more than its bytes. */
+/**
+ * After this many bytes, reading continues in the next turn of the event loop. Each frame counts as FRAME_COST_BYTES
+ * extra.
+ */
 const TURN_BYTES = 512 * 1024
 const FRAME_COST_BYTES = 1024
 const LOOP_MAX = 64
@@ -50,35 +54,35 @@ export class Tunnel {
   readonly #line: Line
   readonly #accept: ((stream: Stream, address: string) => void) | null
   readonly #streams = new Map<number, Stream>()
-  /** Those that have more to send, in the order of their turns. */
+  /** The streams that have more to send, in the order of their turns. */
   readonly #backlogged = new Set<Stream>()
   #lastId = 0
   #credit = TUNNEL_WINDOW_BYTES
   #taken = 0
   #silentBeats = 0
   #busyBeats = 0
-  /** Packets that are not read to their end; the first is up to `#at`. */
+  /** Received packets that are not fully processed. The first is processed up to offset `#at`. */
   readonly #received: Buffer[] = []
   #at = 0
   #budget = TURN_BYTES
-  /** The beginning of a frame that `receiveBytes` has not got whole. */
+  /** The beginning of a frame that `receiveBytes` has received only in part. */
   #partial = NOTHING
-  /** The next packet is `#block[#start, #end)`. */
+  /** The next outgoing packet is `#block[#start, #end)`. */
   #block = NOTHING
   #start = 0
   #end = 0
-  /** Where its last frame begins, if that is DATA; else -1. */
+  /** The offset of the next packet's last frame if that is a DATA frame, or else -1. */
   #lastData = -1
   #isFlushPlanned = false
 
-  /** `accept`: takes the streams that the other end opens. */
+  /** `accept` is called with each stream that the other end opens. */
   constructor(loop: TurnLoop, line: Line, accept: ((stream: Stream, address: string) => void) | null = null) {
     this.loop = loop
     this.#line = line
     this.#accept = accept
   }
 
-  /** The other end has missed a heartbeat. */
+  /** True if the other end has missed a heartbeat. */
   get isSilent(): boolean {
     return this.#silentBeats > 1
   }
@@ -100,7 +104,7 @@ export class Tunnel {
     return stream
   }
 
-  /** False: there is no room, and the stream must keep the bytes and ask for a turn. */
+  /** Returns false if there is no room. The stream must then keep the bytes and ask for a turn. */
   write(id: number, bytes: Buffer, from: number, to: number): boolean {
     if (this.#credit <= 0 || to - from > SLICE_BYTES) return false
     this.#credit -= to - from
@@ -131,7 +135,7 @@ export class Tunnel {
     if (this.#received.push(packet) === 1) this.#read()
   }
 
-  /** As `receive`, for a line that cuts its bytes anywhere and reuses their buffer. */
+  /** Like `receive`, for a connection that splits its bytes anywhere and reuses its buffer. */
   receiveBytes(shared: Buffer, length: number): void {
     const bytes = Buffer.concat([this.#partial, shared.subarray(0, length)])
     let end = 0
@@ -146,7 +150,10 @@ export class Tunnel {
     if (end > 0) this.receive(end === bytes.length ? bytes : bytes.subarray(0, end))
   }
 
-  /** One packet may bring work for thousands of sessions: the cluster's heartbeats must get through between them. */
+  /**
+   * Processes frames up to a budget for each turn. One packet may bring work for thousands of sessions, and the
+   * cluster's heartbeats must get through in between.
+   */
   #read(): void {
     while (this.#received.length > 0 && this.isOpen && this.#budget > 0) this.#readFrame(this.#received[0]!)
     if (this.#taken >= TUNNEL_WINDOW_BYTES / 4) this.giveCredit()
@@ -183,8 +190,8 @@ export class Tunnel {
   }
 
   /**
-   * Every TUNNEL_HEARTBEAT_MS. Silence is counted in these, since time in which this process stood still says nothing
-   * of the other.
+   * Call this every TUNNEL_HEARTBEAT_MS. Silence is measured in these calls and not by the clock, so that a stall of
+   * this process does not count against the other end.
    */
   beat(isPeerBusy = false): void {
     if (isPeerBusy && this.#busyBeats * TUNNEL_HEARTBEAT_MS < BUSY_MS_MAX) this.#busyBeats++
@@ -193,14 +200,17 @@ export class Tunnel {
     else this.giveCredit()
   }
 
-  /** The line has ended. Replies that have come count; requests are not begun, since nobody would hear of them. */
+  /**
+   * Called when the connection has ended. Replies that have arrived are still delivered. Requests that have arrived are
+   * not started, because their replies could not be sent.
+   */
   lineEnded(): void {
     this.#budget = Infinity
     if (this.#accept === null) this.#read()
     this.destroy()
   }
 
-  /** Not while a client is served: all streams are told. */
+  /** Closes the tunnel and notifies all streams. Do not call it while a client is being served. */
   destroy(): void {
     if (!this.isOpen) return
     this.isOpen = false
@@ -208,7 +218,7 @@ export class Tunnel {
     for (const stream of this.#streams.values()) stream.lose(false)
   }
 
-  /** Also shows the other end that this one is alive. */
+  /** Returns credit for the consumed bytes. This also serves as the heartbeat. */
   giveCredit(): void {
     this.#frame(this.#taken, CREDIT)
     this.#taken = 0
@@ -231,8 +241,8 @@ export class Tunnel {
   }
 
   /**
-   * Returns where the payload belongs. Data joins the stream's previous frame if it can, because the other end pays for
-   * each frame.
+   * Writes a frame's head, and returns the offset for its payload. Data is appended to the stream's previous frame if
+   * possible, because each frame costs the other end time.
    */
   #head(id: number, type: number, length: number): number {
     const block = this.#block
@@ -246,7 +256,10 @@ export class Tunnel {
     return block.writeInt32LE(type | (length << 8), block.writeInt32LE(id, this.#end))
   }
 
-  /** Both ends write all that a turn has for the tunnel in one go, so there is nothing to wait for. */
+  /**
+   * Schedules a flush right after the current input. Waiting longer would gain nothing, because both ends write a
+   * turn's data for the tunnel all at once.
+   */
   #planFlush(): void {
     if (this.#isFlushPlanned) return
     this.#isFlushPlanned = true
