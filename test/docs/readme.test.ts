@@ -1,5 +1,5 @@
 /**
- * Every command of the README, in its order, on real nodes; what is left out or done with other figures is listed with
+ * Every command of the README, in its order, on real nodes and a real proxy. A command that is left out is listed with
  * its reason.
  *
  * @module-tag ci
@@ -24,21 +24,23 @@ test(
   async () => {
     const typist = new Typist(tempDir('readme').path)
     const blocks = blocksOf('README.md', '').filter(({commands}) => IS_COMMAND.test(commands[0] ?? ''))
-    let typed = 0
+    const printed: string[] = []
     try {
       for (const {line, commands} of blocks) {
         for (const command of commands) {
           if (ELSEWHERE.some(([pattern]) => pattern.test(command))) continue
-          typed++
-          await typist.type(command).catch((error: unknown) => {
+          const output = await typist.type(command).catch((error: unknown) => {
             throw new Error(`README.md, block at line ${line}: ${String(error)}`)
           })
+          printed.push(output)
         }
       }
     } finally {
       await typist.end()
     }
-    expect(typed).toBeGreaterThan(8)
+    expect(printed.length).toBeGreaterThan(8)
+    // The last command reads through the proxy, after a node has stopped.
+    expect(printed.at(-1)).toBe('hello, world\n')
   },
   TIMEOUT_MS,
 )

@@ -12,7 +12,7 @@ import {freePort} from '../support/ports.ts'
 import {waitFor} from '../support/wait.ts'
 
 /** Serve until they are stopped. */
-const SERVING = /^(kv (node|log) start|redis-server)\b/
+const SERVING = /^(kv (node start|log start|proxy)|redis-server)\b/
 const FOLLOWING = /^kv migrate start\b/
 /** Show something until Ctrl-C. */
 const ENDLESS = /^kv (log tail .*-f|top|repl)\b/
