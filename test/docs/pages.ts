@@ -1,6 +1,6 @@
 /**
- * The pages of the manual that are made from the code: commands.md and errors.md whole, and the tables of others. `npm
- * run docs` writes them, a test compares.
+ * The parts of the manual that are generated from the code: all of commands.md and errors.md, and tables in other
+ * pages. `npm run docs` writes them, and a test checks that they are current.
  */
 import {readFileSync} from 'node:fs'
 import {ALL_COMMANDS} from '../../src/core/commands/all.ts'
@@ -58,9 +58,10 @@ Generated from the code by \`npm run docs\`; \`kv COMMAND --help\` shows the sam
 /** What each exit code means to a script. */
 const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
   ok: 'done',
-  failed: 'failed',
+  failed: 'failed, or `kv database check` saw a request that the spread database would refuse',
   usage: 'a flag or an argument is wrong',
-  unhealthy: 'the cluster is unhealthy, a check found problems, or a test proved nothing',
+  unhealthy:
+    'the cluster or a migration has a problem, a log or backup is damaged or incomplete, or `kv chaos` was inconclusive',
   notFound: 'not found',
   cannotConnect: 'cannot connect',
   refused: 'refused; it needs `--yes`',
@@ -84,7 +85,7 @@ Generated from the code by \`npm run docs\`.
 |---|---|
 ${exits.join('\n')}
 
-The \`code\` of an error under \`--json\`; its message says what happened, why, and what to type next.
+With \`--json\`, an error has one of the following values as its \`code\`. Its message says what happened, why, and what to type next.
 
 | code | exit code | when |
 |---|---|---|
@@ -234,13 +235,38 @@ function dataCommandsTable(): string {
   return ['| group | commands |', '|---|---|', ...rows.sort()].join('\n')
 }
 
+const ONLY_FROM_REDIS_7_0 = null
+
+/**
+ * What a user sees of each known difference, by `family: section` of its test. The manual leaves out those in which kv
+ * answers as a later Redis or Valkey does.
+ */
+const DIFFERENCES_FOR_USERS: Readonly<Record<string, readonly [command: string, text: string] | null>> = {
+  'command-info: Server and cluster': ONLY_FROM_REDIS_7_0,
+  'server: COMMAND': ONLY_FROM_REDIS_7_0,
+  'sets: OBJECT ENCODING of sets': ONLY_FROM_REDIS_7_0,
+  'sort: Patterns': ONLY_FROM_REDIS_7_0,
+  'connection: HELLO': ['`HELLO`', "The reply has one more field, `kv_version`, with kv's own version."],
+  'lists: Many elements': [
+    '`OBJECT ENCODING` of a list',
+    'A list that shrinks is a `listpack` again as soon as it fits `list-max-listpack-size`. Redis 7.2 converts it at half that size.',
+  ],
+  'maps: OBJECT ENCODING of maps': [
+    '`OBJECT ENCODING` of a hash',
+    'A hash is a `listpack` up to 128 fields, not 512, because a lookup in it reads the fields one by one.',
+  ],
+  'strings-parts: OBJECT ENCODING of strings': [
+    '`OBJECT ENCODING` of a string',
+    'An integer is an `int` whichever command wrote it, even `INCRBYFLOAT`.',
+  ],
+}
+
 function differencesTable(): string {
-  const seen = new Map<string, string[]>()
-  for (const {step, reason} of KNOWN_DIFFERENCES) {
-    const command = `\`${step.replace(/^\[\w+\] /, '')}\``
-    const steps = seen.get(reason) ?? []
-    if (!steps.includes(command)) seen.set(reason, [...steps, command])
-  }
-  const rows = [...seen].map(([reason, steps]) => `| ${cell(steps.join(', '))} | ${cell(reason)} |`)
-  return ['| request | why |', '|---|---|', ...rows].join('\n')
+  const sections = new Set(KNOWN_DIFFERENCES.map(({family, section}) => `${family}: ${section}`))
+  const rows = [...sections].flatMap((section) => {
+    const row = DIFFERENCES_FOR_USERS[section]
+    if (row === undefined) throw new Error(`DIFFERENCES_FOR_USERS has no entry for "${section}"`)
+    return row === null ? [] : [`| ${row.map(cell).join(' | ')} |`]
+  })
+  return ['| command | difference |', '|---|---|', ...rows].join('\n')
 }
