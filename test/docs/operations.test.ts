@@ -10,7 +10,7 @@ import {tempDir} from '../support/temp.ts'
 
 const TIMEOUT_MS = 600_000
 
-/** A person takes a moment before he looks at the log: it has an image of every bucket by then. */
+/** A person pauses before looking at the log, so it has a snapshot of every bucket by then. */
 const UNTIL_LOG_IS_WHOLE =
   'until kv exec -n 127.0.0.1:7390 INFO datalog | grep -q log_buckets_whole:16384; do sleep 0.2; done'
 

@@ -1,7 +1,7 @@
 /**
- * The commands of a page of the manual, run as a person would who types them one after the other: what serves goes on
- * in the background, everything else must end with exit code 0. Only ports are others (those of the page may be taken),
- * and paths: the page's `./` is a folder of the test's own.
+ * Runs the commands of a page of the manual one after the other, as a reader would type them. Servers keep running in
+ * the background, and every other command must exit 0. Only two things differ from the page: its ports are replaced by
+ * free ones, and its `./` is a temporary folder.
  */
 import {readFileSync} from 'node:fs'
 import {join} from 'node:path'
