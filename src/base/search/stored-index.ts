@@ -3,7 +3,7 @@ import {NO_TAG} from '../database-tag.ts'
 import {SPREAD_TAG, isLive, type DatabaseLayout} from '../spread.ts'
 
 export interface StoredIndex {
-  /** Differs for each FT.CREATE and FT.ALTER. */
+  /** The token of the FT.CREATE, or a `successorId`. */
   readonly id: string
   readonly name: string
   readonly aliases: readonly string[]
@@ -11,6 +11,16 @@ export interface StoredIndex {
   readonly tag: number
   /** The arguments of FT.CREATE after the name. */
   readonly args: readonly string[]
+}
+
+/** The id of an index that continues another: after FT.ALTER, a restore or a migration. */
+export function successorId(token: string, place = 0): string {
+  return `${token}-${place}`
+}
+
+/** True if the index is as FT.CREATE made it. */
+export function isCreated({id}: StoredIndex): boolean {
+  return !id.includes('-')
 }
 
 export function isIndexList(value: unknown): value is readonly StoredIndex[] {

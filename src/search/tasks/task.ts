@@ -19,7 +19,7 @@ export interface Part {
 export interface Task {
   /** Null: the node's setting. 0: no limit. */
   readonly timeoutMs: number | null
-  /** The task may run during the index's first scan. */
+  /** The task may run while a new index is being built, or while a build waits for memory. */
   readonly takesUnbuilt?: true
   /** `collect` changes keys. */
   readonly isWrite?: true

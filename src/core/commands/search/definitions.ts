@@ -2,7 +2,7 @@
 import {NO_TAG} from '../../../base/database-tag.ts'
 import {Meter} from '../../../json/meter.ts'
 import {decodeCatalog} from '../../../record/catalog.ts'
-import {indexTagOf, ownerOfIndex, type StoredIndex} from '../../../base/search/stored-index.ts'
+import {indexTagOf, ownerOfIndex, successorId, type StoredIndex} from '../../../base/search/stored-index.ts'
 import {Arguments, SearchError} from '../../../search/arguments.ts'
 import {parseSchema} from '../../../search/schema/parse-schema.ts'
 import {writeName} from '../../../search/tasks/info-task.ts'
@@ -62,7 +62,7 @@ function alter(c: Context, [name, ...words]: string[]): void {
   if (!options.take('SCHEMA') || !options.take('ADD')) throw new SearchError('ALTER must be followed by SCHEMA ADD')
   const args = [...stored.args, ...words.slice(skipped + 2)]
   checkedSchema(args)
-  change(c, ({indexes}, id) => replacing(indexes, stored, (old) => ({...old, id, args})))
+  change(c, ({indexes}, token) => replacing(indexes, stored, (old) => ({...old, id: successorId(token), args})))
 }
 
 function drop(c: Context, name: string, deletes: boolean): void {

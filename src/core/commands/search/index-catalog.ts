@@ -1,6 +1,6 @@
 /** Changes the catalog's list of indexes. */
 import {CATALOG_INDEX_BYTES_MAX, SEARCH_INDEXES_MAX} from '../../../constants.ts'
-import {hasIndexName, ownerOfIndex, type StoredIndex} from '../../../base/search/stored-index.ts'
+import {hasIndexName, ownerOfIndex, successorId, type StoredIndex} from '../../../base/search/stored-index.ts'
 import {clientText} from '../../cluster/events/wording.ts'
 import {changeCatalogThen, newToken} from '../../execution/cluster-wide/catalog-change.ts'
 import {Refusal} from '../../execution/script/shebang.ts'
@@ -48,7 +48,7 @@ export function indexesToAdd(
 ): StoredIndex[] {
   return offered.flatMap((one, i) => {
     const isFree = (name: string): boolean => !storedNamed(own, ownerOfIndex(own.spread, one), name)
-    return isFree(one.name) ? {...one, id: `${token}-${i}`, aliases: one.aliases.filter(isFree)} : []
+    return isFree(one.name) ? {...one, id: successorId(token, i), aliases: one.aliases.filter(isFree)} : []
   })
 }
 

@@ -7,7 +7,6 @@
  */
 import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {NO_TAG} from '../../../base/database-tag.ts'
-import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {SearchError, excerpt} from '../../../search/arguments.ts'
 import {IndexView} from '../../../search/index/index-view.ts'
 import {FrozenKeys, QuerySpoiled} from '../../storage/search/frozen-keys.ts'
@@ -91,13 +90,16 @@ export function* withTimeout<Result>({engine, task}: Reading, work: Work<Result>
   )
 }
 
-function* awaitBuild({engine: {effects}, job, upkeep, task, mayWait}: Reading): Steps {
-  const until = effects.time + DATABASE_PATIENCE_MS
-  const isBuilding = (): boolean => !upkeep.isBuilt && !upkeep.isDropped && !upkeep.lacksRoom && effects.time < until
+/**
+ * Waits for as long as the build goes on, because LangGraph takes an error for an empty result. FT.INFO waits too,
+ * unless the index is new: LangChain numbers its keys by the count of documents, and would overwrite some.
+ */
+function* awaitBuild({job, upkeep, task, mayWait}: Reading): Steps {
+  const isBuilding = (): boolean => !upkeep.isBuilt && !upkeep.isDropped && !upkeep.lacksRoom
   for (let helped = 0, cost; helped < BUILD_HELP_COST && isBuilding(); helped += cost) yield (cost = upkeep.step())
-  if (task.takesUnbuilt) return
+  if (task.takesUnbuilt && upkeep.isNew) return
   if (mayWait) yield* job.waitWhile(isBuilding)
-  if (upkeep.isBuilt || upkeep.isDropped) return
+  if (upkeep.isBuilt || upkeep.isDropped || (task.takesUnbuilt && upkeep.lacksRoom)) return
   const name = excerpt(upkeep.stored.name)
   if (upkeep.lacksRoom)
     throw new SearchError(

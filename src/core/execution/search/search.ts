@@ -62,7 +62,10 @@ export class Search {
 
   /** Marks the current indexes as rebuilds, because they existed before this process joined its cluster. */
   noteStarting(): void {
-    for (const upkeep of this.indexes.all) upkeep.isRebuild = true
+    for (const upkeep of this.indexes.all) {
+      upkeep.isRebuild = true
+      upkeep.isNew = false
+    }
   }
 
   tick(): void {

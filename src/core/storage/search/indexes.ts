@@ -1,6 +1,6 @@
 /** All indexes of a node. It follows the catalog's definitions, and tells each index which of its keys change. */
 import {hiddenBytes, ownerOfTag, type Spread} from '../../../base/spread.ts'
-import {hasIndexName, ownerOfIndex, type StoredIndex} from '../../../base/search/stored-index.ts'
+import {hasIndexName, isCreated, ownerOfIndex, type StoredIndex} from '../../../base/search/stored-index.ts'
 import {SearchError} from '../../../search/arguments.ts'
 import {ROW_BITS} from '../../../search/index/segment.ts'
 import {parseSchema} from '../../../search/schema/parse-schema.ts'
@@ -75,7 +75,10 @@ export class Indexes implements KeyWatcher, UpkeepOwner {
   /** A definition that this version cannot read, from a file, is left out. It must not stop every node. */
   #open(stored: StoredIndex, owner: number): Upkeep | [] {
     try {
-      return new Upkeep(stored, parseSchema(stored.args), owner, this)
+      const upkeep = new Upkeep(stored, parseSchema(stored.args), owner, this)
+      // An index whose database becomes the spread one keeps its id, and is built again.
+      upkeep.isNew = isCreated(stored) && !this.all.some((one) => one.stored.id === stored.id)
+      return upkeep
     } catch (error) {
       if (error instanceof SearchError) return []
       throw error

@@ -32,6 +32,8 @@ export class Upkeep {
   isDropped = false
   /** The index is older than this process. */
   isRebuild = false
+  /** FT.CREATE has just made the index, so no client has seen it complete. */
+  isNew = false
   readonly #owner: UpkeepOwner
   readonly #meter = new Meter()
   readonly #queue = new Set<string>()

@@ -67,6 +67,43 @@ test('a query begins again if its documents are flushed or were too large to cop
   }
 })
 
+describe('during a long build', () => {
+  const KEYS = 6_000
+
+  /** Lets a minute pass without background work, and then gives the reply. */
+  function slowly(s: Searcher, line: string): Plain {
+    const {reply} = s.client.send(...line.split(' '))
+    for (let i = 0; i < 1_000; i++) s.engine.parking.work(1_000)
+    s.subject.sleep(60_000)
+    s.engine.parking.work(1_000)
+    s.subject.settle()
+    return reply ?? s.client.answer()
+  }
+
+  const countIn = (info: Plain): Plain | undefined => (info as Plain[])[(info as Plain[]).indexOf('num_docs') + 1]
+
+  test('a search waits until the end, because libraries take an error for an empty result', () => {
+    const s = filled(KEYS, null)
+    s.line('FT.CREATE idx SCHEMA t TEXT')
+    expect(slowly(s, 'FT.SEARCH idx all LIMIT 0 0')).toEqual([KEYS])
+  })
+
+  test('FT.INFO shows the progress of a new index', () => {
+    const s = filled(KEYS, null)
+    s.line('FT.CREATE idx SCHEMA t TEXT')
+    expect(countIn(slowly(s, 'FT.INFO idx'))).toBeLessThan(KEYS)
+  })
+
+  test('FT.INFO never counts too few after FT.ALTER or a restart, because LangChain numbers its keys by that', () => {
+    const s = filled(KEYS, null)
+    s.line('FT.CREATE idx SCHEMA t TEXT')
+    s.engine.search.noteStarting()
+    expect(countIn(slowly(s, 'FT.INFO idx'))).toBe(KEYS)
+    s.line('FT.ALTER idx SCHEMA ADD n NUMERIC')
+    expect(countIn(slowly(s, 'FT.INFO idx'))).toBe(KEYS)
+  })
+})
+
 describe('memory', () => {
   test('eviction gains the index memory of a key at once, so it evicts only what it must', () => {
     const s = filled(2_000)
