@@ -11,6 +11,7 @@ import {shellAddress} from '../../tools/text/shell-quote.ts'
 import {formatBytes, formatCount} from '../../tools/text/units.ts'
 import {redisProblems} from './redis-check.ts'
 import {startCommand} from './start-command.ts'
+import {indexProblems} from './index-check.ts'
 import {writeProblems} from './write-check.ts'
 import {zoneProblems} from './zone-check.ts'
 import {migrationProblems} from './migration-check.ts'
@@ -183,12 +184,12 @@ export function disagreements(state: ClusterState, witnesses: readonly Witness[]
   const files = witnesses.flatMap(({member, state: own}) =>
     own?.hasOtherUsersFile ? [usersFileProblem(member, own)] : [],
   )
-  const writes = witnesses.flatMap(({member, state: own}) =>
-    own?.self === member.id ? writeProblems(member, own) : [],
+  const refusals = witnesses.flatMap(({member, state: own}) =>
+    own?.self === member.id ? [...indexProblems(member, own), ...writeProblems(member, own)] : [],
   )
-  if (isAlone(state)) return [...writes, ...files]
+  if (isAlone(state)) return [...refusals, ...files]
   const own = witnesses.flatMap((witness) => ownProblems(state, witness))
-  return [...writes, ...own, ...clockProblems(witnesses), ...files]
+  return [...refusals, ...own, ...clockProblems(witnesses), ...files]
 }
 
 function usersFileProblem(member: MemberState, {hasUserDirectives}: ClusterState): Problem {

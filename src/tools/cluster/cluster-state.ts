@@ -86,6 +86,8 @@ export interface Move {
 export type RangeState = readonly [first: number, last: number, master: number, replicas: readonly number[]]
 
 export interface RebalancePlan {
+  /** The search indexes that the asked node is still building. `progress` is from 0 to 1. */
+  readonly unbuiltIndexes?: readonly {readonly name: string; readonly progress: number; readonly lacksRoom: boolean}[]
   readonly moves: readonly Move[]
   readonly members: readonly {readonly id: string; readonly masters: number; readonly copies: number}[]
   /** The spread stays uneven, because some node has no memory for its share. */

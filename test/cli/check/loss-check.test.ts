@@ -37,3 +37,13 @@ test.each([
     {kind: 'writes-refused', severity: 'outage', text: expect.stringContaining(word)},
   ])
 })
+
+test.each([
+  [false, 'risk', /is building the search index shop, and is 40 % done/],
+  [true, 'outage', /no memory for the search index shop/],
+])('a node whose index is not built is not healthy (no room: %s)', (lacksRoom, severity, text) => {
+  const own = state(three, {self: three[0]!.id, unbuiltIndexes: [{name: 'shop', progress: 0.4, lacksRoom}]})
+  expect(disagreements(own, [{member: three[0]!, state: own}])).toMatchObject([
+    {severity, text: expect.stringMatching(text)},
+  ])
+})

@@ -4,14 +4,14 @@
  */
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {MEMORY_COPY_SHARE} from '../../../constants.ts'
+import {excerpt} from '../../../search/arguments.ts'
 import {forecastLosses, moveProblem} from '../../cluster/memory/forecasts.ts'
 import {refusedWrites} from '../../execution/admission/redirects.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
-import type {ClusterPort} from '../../execution/ports.ts'
-import type {Context} from '../../execution/context.ts'
+import type {CommandPort, Context} from '../../execution/context.ts'
 
 /** The fields of `CLUSTER STATE`. */
-export function roomFields(engine: ClusterPort): object {
+export function roomFields(engine: CommandPort): object {
   const memory = engine.cluster?.memory
   const shortage = memory?.shortage
   const noRoom = shortage && {
@@ -19,7 +19,14 @@ export function roomFields(engine: ClusterPort): object {
     bytes: Math.round(shortage.bytes),
     willEvict: memory.willEvict,
   }
-  return {refusedWrites: refusedWrites(engine), ...(noRoom && {noRoom})}
+  const unbuiltIndexes = engine.search.indexes.all
+    .filter(({isBuilt}) => !isBuilt)
+    .map(({stored, progress, lacksRoom}) => ({name: excerpt(stored.name), progress, lacksRoom}))
+  return {
+    refusedWrites: refusedWrites(engine),
+    ...(noRoom && {noRoom}),
+    ...(unbuiltIndexes.length > 0 && {unbuiltIndexes}),
+  }
 }
 
 /**
