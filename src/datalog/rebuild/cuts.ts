@@ -20,6 +20,8 @@ export interface CutChoice {
 export interface Cut extends RecordPosition {
   /** The entry that has the record. */
   readonly place: LogPlace
+  /** When the master made the record, in Unix ms. */
+  readonly time: number
 }
 
 /** By bucket, in the order of the log. */
@@ -69,10 +71,10 @@ class Search {
         if (epoch !== position.epoch || group.firstSeq[i]! > position.seq)
           throw lacks(position, 'it has missed that change, or no longer keeps it')
         this.open.delete(bucket)
-        this.cuts.set(bucket, {...position, place})
+        this.cuts.set(bucket, {...position, place, time: group.time})
       } else if (this.#isMark(group, i) && !this.cuts.has(bucket)) {
         this.marksLeft--
-        this.cuts.set(bucket, {bucket, epoch, seq, place})
+        this.cuts.set(bucket, {bucket, epoch, seq, place, time: group.time})
       }
     }
   }

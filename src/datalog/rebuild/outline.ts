@@ -136,8 +136,11 @@ export class LogOutline {
     const {body, segment, offset} = entry
     const catalog = decodeCatalog(body)
     if (catalog === null) throw damaged(segment, offset, 'its functions cannot be read')
-    // A flush also drops search indexes. A reading that ends before it keeps them.
-    const isCut = [...(this.#options.cuts?.values() ?? [])].some(({place}) => isAfter(entry, place))
+    // A flush also drops search indexes. A reading that ends before it keeps them. The drop travels through Raft, so it
+    // can reach the log before the flush's own records.
+    const isCut = [...(this.#options.cuts?.values() ?? [])].some(
+      ({place, time}) => isAfter(entry, place) || entry.time >= time,
+    )
     const {indexes = []} = catalog
     const kept = this.catalog?.indexes?.filter(
       (old) => isCut && !indexes.some(({name, tag}) => name === old.name && tag === old.tag),

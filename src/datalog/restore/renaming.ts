@@ -2,10 +2,12 @@
 import {keyBucket} from '../../base/crc16.ts'
 import {tagBucket, tagPrefix} from '../../base/database-tag.ts'
 import {isReceiptKey} from '../../base/receipt-key.ts'
+import {indexTagOf, ownerOfIndex, type StoredIndex} from '../../base/search/stored-index.ts'
 import {SPREAD_TAG, hiddenBytes, ownerOf, type DatabaseLayout} from '../../base/spread.ts'
 import {KvError} from '../../errors.ts'
 import {OP_CLEAR} from '../../record/op.ts'
 import {keyInWords} from '../../redis-files/findings.ts'
+import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {RecordCursor} from '../../record/codec.ts'
 import type {BucketStore} from '../rebuild/bucket-store.ts'
 
@@ -15,6 +17,15 @@ export interface Renaming {
   readonly to: number
   readonly fromSpread?: DatabaseLayout['spread']
   readonly toSpread?: DatabaseLayout['spread']
+}
+
+/** The file's search indexes for the target: those of one database under its new tag, or with `tags` null all. */
+export function renamedIndexes(file: RecordedCatalog | undefined, tags: Renaming | null): readonly StoredIndex[] {
+  const {indexes = [], spread} = file ?? {}
+  if (tags === null) return indexes
+  return indexes
+    .filter((one) => ownerOfIndex(spread, one) === tags.from || one.tag === tags.from)
+    .map((one) => ({...one, tag: indexTagOf(tags.toSpread, tags.to)}))
 }
 
 /** The function throws E_TARGET for a name that the spread database cannot have. */

@@ -12,12 +12,15 @@ import {isReceipt} from '../../record/receipt.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {BucketDigest, EMPTY_DIGEST} from '../../core/storage/keyspace/bucket-digest.ts'
 import {BucketSnapshot} from '../../core/storage/keyspace/bucket-snapshot.ts'
+import {Indexes} from '../../core/storage/search/indexes.ts'
 import {KvError} from '../../errors.ts'
 import {RecordCursor, RecordWriter, walkSealed} from '../../record/codec.ts'
 import {OP_CLEAR} from '../../record/op.ts'
 import {BucketStore} from '../rebuild/bucket-store.ts'
 import {partitionOf} from '../rebuild/partition-files.ts'
-import {renaming, type Renaming} from './renaming.ts'
+import {renamedIndexes, renaming, type Renaming} from './renaming.ts'
+import type {StoredIndex} from '../../base/search/stored-index.ts'
+import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {Rebuilt} from '../rebuild/rebuild.ts'
 
 export {EMPTY_DIGEST}
@@ -26,11 +29,14 @@ export {EMPTY_DIGEST}
 const REQUEST_BUDGET = 512
 /** Parts from which the size of a large value is estimated. */
 const SIZE_SAMPLES = 64
+/** The steps of an index's build between two looks at Ctrl-C. */
+const INDEX_STEPS = 20_000
 
 export interface Selection {
   readonly all: readonly Rebuilt[]
   /** By bucket, the index in `all` of its newest copy. */
   readonly sourceOf: Int16Array
+  readonly catalog: RecordedCatalog | undefined
   /** Null: all keys, under their names. */
   readonly tags: Renaming | null
   /** Unix ms. */
@@ -41,8 +47,10 @@ export interface Selection {
 /** By bucket of the target. */
 export interface Measures {
   readonly keys: Float64Array
-  /** In a node's memory. */
+  /** The memory that the keys take on a node, with their search indexes. */
   readonly bytes: Float64Array
+  /** The indexes' part of all those bytes. */
+  readonly indexBytes: number
   readonly digests: readonly string[]
   /** Of the databases that have keys. */
   readonly tags: ReadonlySet<number>
@@ -54,12 +62,15 @@ export interface Measures {
 export class RestoreContent {
   /** Of the target, ascending. */
   readonly buckets: readonly number[]
+  /** The search indexes of these keys, as the target gets them. */
+  readonly indexes: readonly StoredIndex[]
   readonly #selection: Selection
   readonly #store = new BucketStore()
 
   constructor(selection: Selection) {
     this.#selection = selection
     this.buckets = bucketsOfTag(selection.tags?.to)
+    this.indexes = renamedIndexes(selection.catalog, selection.tags)
     this.#store.effects.packsParts = true
   }
 
@@ -70,13 +81,17 @@ export class RestoreContent {
     const digests = new Array<string>(BUCKET_COUNT).fill(EMPTY_DIGEST)
     const tags = new Set<number>()
     const types = new Set<string>()
-    let expired = 0
+    let [expired, indexBytes] = [0, 0]
     for (const buckets of this.#groups(this.buckets)) {
       const loaded = await this.#load(buckets)
       expired += loaded.expired
+      const indexes = await this.#buildIndexes()
+      const indexed = indexes.all.reduce((sum, {index}) => sum + index.bytes, 0)
       const estimates = buckets.map((bucket) => this.#estimate(bucket, types))
-      // The allocator knows the exact sum, with indexes and expiry times. The estimates only divide it.
-      const scale = loaded.bytes / (estimates.reduce((sum, one) => sum + one) || 1)
+      indexes.follow([], null)
+      indexBytes += indexed
+      // The allocator knows the exact sum, with hash tables and expiry times. The estimates only divide it.
+      const scale = (loaded.bytes + indexed) / (estimates.reduce((sum, one) => sum + one) || 1)
       for (const [i, bucket] of buckets.entries()) {
         const digest = new BucketDigest(keyspace, bucket)
         digest.step(Infinity)
@@ -87,7 +102,21 @@ export class RestoreContent {
       keyspace.tags.keys.forEach((count, tag) => void (count > 0 && tags.add(tag)))
       onProgress((buckets.at(-1)! + 1) / BUCKET_COUNT)
     }
-    return {keys, bytes, digests, tags, expired, types}
+    return {keys, bytes, indexBytes, digests, tags, expired, types}
+  }
+
+  /** Indexes the loaded keys, only to learn what that takes. No vectors are linked, which takes no further memory. */
+  async #buildIndexes(): Promise<Indexes> {
+    const {catalog, tags, signal} = this.#selection
+    const indexes = new Indexes(this.#store.effects, () => true)
+    indexes.follow(this.indexes, (tags ? tags.toSpread : catalog?.spread) ?? null)
+    for (const upkeep of indexes.all) {
+      for (let steps = 1; upkeep.step() > 0; steps++) {
+        if (steps % INDEX_STEPS === 0) await nextTurn()
+        if (signal.aborted) throw new KvError('E_INTERRUPTED', 'Interrupted.')
+      }
+    }
+    return indexes
   }
 
   /**
@@ -181,7 +210,7 @@ export class RestoreContent {
     if (keyspace.bucketCount(bucket) === 0) return 0
     let bytes = keyspace.dict.tableBytes(keyspace.table(bucket))
     for (const {node, type} of this.#store.keys(bucket)) {
-      bytes += type.memoryBytes(node, SIZE_SAMPLES)
+      bytes += keyspace.bytesWithIndexes(node, SIZE_SAMPLES)
       types.add(type.name)
     }
     return bytes

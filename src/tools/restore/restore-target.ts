@@ -17,7 +17,7 @@ import {requireLevel, spreadKeyCount} from '../cluster/target-room.ts'
 import type {RecordedCatalog} from '../../record/catalog.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 import type {ClusterLink} from '../cluster/cluster-link.ts'
-import {indexTagOf, ownerOfIndex} from '../../base/search/stored-index.ts'
+import type {StoredIndex} from '../../base/search/stored-index.ts'
 
 const RETRY_MS = 100
 /** No argument is larger. */
@@ -83,14 +83,8 @@ export class RestoreTarget {
     this.restore = null
   }
 
-  /** Adds the file's search indexes of one database, or with `tags` null of all, unless their names are taken. */
-  async addIndexes(
-    file: RecordedCatalog | undefined,
-    tags: {readonly from: number; readonly to: number} | null,
-  ): Promise<void> {
-    const indexes = (file?.indexes ?? [])
-      .filter((one) => tags === null || ownerOfIndex(file?.spread, one) === tags.from || one.tag === tags.from)
-      .map((one) => (tags ? {...one, tag: indexTagOf(this.state.spread, tags.to)} : one))
+  /** Adds these search indexes, unless their names are taken. */
+  async addIndexes(indexes: readonly StoredIndex[]): Promise<void> {
     if (indexes.length > 0) await this.#call(['KVINDEXES', 'ADD', JSON.stringify(indexes)])
   }
 

@@ -158,7 +158,7 @@ class Run {
     const measures = await this.#content.measure((share) => options.onProgress('read', share, 1))
     if ([...measures.types].some(isModuleType)) requireLevel(target.state, LEVEL_MODULE_TYPES)
     const remarks = [...source.remarks, ...(into ? [] : await databaseRemarks(target, options.link, source, measures))]
-    if (!isResumed) remarks.push(...(await this.#makeRoom(measures.bytes)))
+    if (!isResumed) remarks.push(...(await this.#makeRoom(measures)))
     const [keys, memoryBytes] = [sum(measures.keys), sum(measures.bytes)]
     const result = {source, keys, expired: measures.expired, memoryBytes, isResumed, outlook, remarks}
     if (options.isDryRun) return result
@@ -176,12 +176,12 @@ class Run {
   }
 
   /** Returns remarks. Errors: E_TARGET. */
-  async #makeRoom(bytes: Float64Array): Promise<string[]> {
+  async #makeRoom(measures: Measures): Promise<string[]> {
     const options = this.#options
     const {into} = this.#restore
     options.onProgress('place', 0, 1)
-    if (!into) await placeLargeBuckets(options, bytes)
-    const growth = await this.#growth(bytes)
+    if (!into) await placeLargeBuckets(options, measures.bytes)
+    const growth = await this.#growth(measures)
     const policy = into ? undefined : this.#source.catalog?.config?.settings['maxmemory-policy']
     // A second database beside the live ones must not push their keys out.
     const isCache = (!into || options.replacing !== undefined) && (await evictsAtLimit(options, policy))
@@ -194,10 +194,12 @@ class Run {
   }
 
   /** By bucket, less the keys that are replaced. Those of the spread database count as evenly divided. */
-  async #growth(bytes: Float64Array): Promise<Float64Array> {
+  async #growth({bytes, indexBytes}: Measures): Promise<Float64Array> {
     const {into} = this.#restore
     const {buckets} = this.#content
-    const freed = (into && (await this.#options.replacing?.measure(into.database))) ?? 0
+    const freedKeys = (into && (await this.#options.replacing?.measure(into.database))) ?? 0
+    // The replaced keys are taken to have indexes in the same proportion as the new ones.
+    const freed = freedKeys * (1 + indexBytes / (sum(bytes) - indexBytes || 1))
     const growth = bytes.slice()
     for (const bucket of buckets) growth[bucket]! -= freed / buckets.length
     return growth
@@ -277,7 +279,7 @@ class Run {
   async #finish(): Promise<RestoreOutlook | null> {
     const target = this.#target
     if (this.#restore.into) {
-      await target.addIndexes(this.#source.catalog, {from: this.#source.tag!, to: this.#restore.into.tag})
+      await target.addIndexes(this.#content.indexes)
       return target.end('FINISH').then(() => null)
     }
     // The target's users may have changed meanwhile.

@@ -25,7 +25,7 @@ import {withRestoreSource, type RestoreSource} from './restore-source.ts'
 import {RestoreTarget, type TargetOptions} from './restore-target.ts'
 import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 import type {BucketStore} from '../../datalog/rebuild/bucket-store.ts'
-import type {Renaming} from '../../datalog/restore/renaming.ts'
+import {renamedIndexes, type Renaming} from '../../datalog/restore/renaming.ts'
 import {addressOf, type ClusterState} from '../cluster/cluster-state.ts'
 import type {RestoreOptions} from './restore.ts'
 
@@ -83,7 +83,8 @@ export function undoFlush(options: UndoOptions): Promise<UndoResult> {
         ...(await measure(contentsOf(parts, expiredAt, options), options)),
       }
       await options.announce(plan)
-      if (!options.isDryRun) for (const {source, tags} of parts) await target.addIndexes(source.catalog, tags)
+      if (!options.isDryRun)
+        for (const {source, tags} of parts) await target.addIndexes(renamedIndexes(source.catalog, tags))
       const isWanted = !options.isDryRun && plan.keys > 0
       return {
         ...plan,
