@@ -21,8 +21,8 @@ export function keyTableFile(): string {
     else rows.push({fields, names: spec.name})
   }
   return `/**
- * Generated from the server's specs by \`npm run docs\`; do not edit. Each row says how its commands differ from a write whose only key is its first argument.
- * key-positions.ts explains the fields.
+ * Generated from the server's specs by \`npm run docs\`; do not edit. Each row says how its commands differ from a write
+ * whose only key is its first argument. key-positions.ts explains the fields.
  */
 export const KEY_TABLE = [
 ${rows.map(({names, fields}) => lineOf(names, fields)).join('\n')}

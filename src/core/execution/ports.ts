@@ -55,6 +55,7 @@ export interface ClusterPort {
   readonly waits: Waits
   readonly calls: PeerCalls
   readonly backups: Backups
+  readonly search: Search
   readonly events: Events
   readonly faults: Faults
   readonly users: Users
@@ -119,7 +120,6 @@ export interface ServerPort {
   readonly eviction: Eviction
   readonly expiry: Expiry
   readonly defrag: Defrag
-  readonly search: Search
   readonly pause: Pause
   readonly pubsub: PubSub
   readonly relay: PeerRelay | null

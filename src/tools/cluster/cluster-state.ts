@@ -86,8 +86,6 @@ export interface Move {
 export type RangeState = readonly [first: number, last: number, master: number, replicas: readonly number[]]
 
 export interface RebalancePlan {
-  /** The search indexes that the asked node is still building. `progress` is from 0 to 1. */
-  readonly unbuiltIndexes?: readonly {readonly name: string; readonly progress: number; readonly lacksRoom: boolean}[]
   readonly moves: readonly Move[]
   readonly members: readonly {readonly id: string; readonly masters: number; readonly copies: number}[]
   /** The spread stays uneven, because some node has no memory for its share. */
@@ -158,6 +156,8 @@ export interface ClusterState extends DatabaseLayout {
   readonly noRoom?: {readonly buckets: string; readonly bytes: number; readonly willEvict: boolean}
   /** Why the node that was asked refuses writes: `memory`, `min-replicas`, `disk`; absent: its version does not say. */
   readonly refusedWrites?: readonly string[]
+  /** The search indexes that the asked node is still building. `progress` is from 0 to 1. */
+  readonly unbuiltIndexes?: readonly {readonly name: string; readonly progress: number; readonly lacksRoom: boolean}[]
   readonly moves: readonly Move[]
   readonly ranges: readonly RangeState[]
   /** Buckets that are balanced by their bytes; absent: none. */

@@ -8,10 +8,11 @@ import {excerpt} from '../../../search/arguments.ts'
 import {forecastLosses, moveProblem} from '../../cluster/memory/forecasts.ts'
 import {refusedWrites} from '../../execution/admission/redirects.ts'
 import {ERR_SYNTAX} from '../../execution/context.ts'
-import type {CommandPort, Context} from '../../execution/context.ts'
+import type {ClusterPort} from '../../execution/ports.ts'
+import type {Context} from '../../execution/context.ts'
 
 /** The fields of `CLUSTER STATE`. */
-export function roomFields(engine: CommandPort): object {
+export function roomFields(engine: ClusterPort): object {
   const memory = engine.cluster?.memory
   const shortage = memory?.shortage
   const noRoom = shortage && {

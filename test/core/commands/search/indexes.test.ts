@@ -125,6 +125,9 @@ describe('memory', () => {
     s.subject.settle()
     expect(s.keys('all')).toEqual(failing(/^OOM The index idx does not fit/))
     expect([s.info('indexing'), s.info('Index Errors')]).toEqual([1, expect.arrayContaining(['OOM failure'])])
+    expect(JSON.parse(s.subject.run('CLUSTER', 'STATE') as string)).toMatchObject({
+      unbuiltIndexes: [{name: 'idx', lacksRoom: true}],
+    })
     expect(memory.usedBytes).toBeLessThan(1.11 * before)
     expect([s.line('FT.DROPINDEX idx'), memory.usedBytes, s.line('DBSIZE')]).toEqual(['OK', before, 3_000])
   })
