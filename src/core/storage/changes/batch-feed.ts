@@ -11,19 +11,19 @@ const NONE = -1
 
 export class BatchFeed extends RecordFeed {
   readonly #receipt = new Change()
-  /** The bucket of the open group, and the writer that has it. */
+  /** The bucket of the open batch, and the writer in which its group is open. */
   #bucket = NONE
   #writer: RecordWriter | null = null
   #endsLong = false
 
-  /** Until `endBatch` nothing may be sent, and no transaction or script may run. */
+  /** Opens the batch's group. Until `endBatch`, no records may be sent and no transaction or script may run. */
   beginBatch(bucket: number): void {
     this.#bucket = bucket
     this.#writer = this.writerOf(bucket)
     this.#writer?.beginGroup()
   }
 
-  /** False: a long change goes on after `endBatch`, and keeps the records. */
+  /** False if a long change continues after `endBatch`, in which case the batch's records are held back with it. */
   get commitsWithBatch(): boolean {
     return this.#endsLong || !this.isBusy(this.#bucket)
   }
@@ -38,7 +38,7 @@ export class BatchFeed extends RecordFeed {
     if (endsLong) super.endLong(bucket)
   }
 
-  /** Within a batch it takes effect at `endBatch`, so that the receipt becomes part of the long change. */
+  /** Inside a batch, the long change ends only at `endBatch`, so that it includes the receipt. */
   override endLong(bucket: number): void {
     if (bucket !== this.#bucket || !this.isBusy(bucket)) return super.endLong(bucket)
     this.willChange(bucket)
@@ -51,8 +51,8 @@ export class BatchFeed extends RecordFeed {
   }
 
   /**
-   * The record's key is `bytes[0, keyBytes)`, and its value the rest up to `end`. It changes no key, so it counts
-   * neither as a change nor as a half-done one.
+   * Writes a RECEIPT record with the key `bytes[0, keyBytes)` and the value `bytes[keyBytes, end)`. A receipt changes
+   * no key, so it is left out of `changes` and of the footprint.
    */
   recordReceipt(bucket: number, bytes: Buffer, keyBytes: number, end: number): void {
     const receipt = this.#receipt

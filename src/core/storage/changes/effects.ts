@@ -31,11 +31,14 @@ import type {UndoLog} from './undo-log.ts'
 import type {Types} from '../types/registry.ts'
 
 export interface EffectsOwner extends KeyEventListener {
-  /** False: an expired key is only hidden, because another node is its master, writes are paused or it is fenced. */
+  /**
+   * False if an expired key may only be hidden, not deleted: another node is its master, writes are paused, or the key
+   * is fenced.
+   */
   mayExpire(bucket: number, node: number): boolean
 }
 
-/** For a keyspace that serves no client. */
+/** The owner of a keyspace that serves no clients. */
 export const NO_OWNER: EffectsOwner = {mayExpire: () => true, publish: () => undefined, indexOf: (tag) => tag}
 
 export class Effects extends BatchFeed {
@@ -43,21 +46,22 @@ export class Effects extends BatchFeed {
   readonly #types: Types
   readonly watches = new Watches()
   readonly events: KeyEvents
-  /** For the command that runs: it fills it when it has looked everything up, and applies it at once. */
+  /** The running command's reusable change. The command fills it in after all its lookups, and applies it at once. */
   readonly change = new Change()
   /**
-   * For what happens to a key that is there, by a look at it too: it is deleted, or it expires, or a part of it does.
+   * A second reusable change, for deleting or expiring an existing key or part. It is separate from `change` because
+   * even a lookup can expire a key.
    */
   readonly own = new Change()
   expiredKeys = 0
   expiredFields = 0
   evictedKeys = 0
   readonly #owner: EffectsOwner
-  /** The bucket whose changes can still be taken back, or -1. */
+  /** The bucket whose changes can still be rolled back, or -1. */
   #tentative = -1
   #undo: UndoLog | null = null
   readonly #parts = new PartsReader()
-  /** The records of the hold that is taking a step, or null. */
+  /** The records of the hold (long script or transaction) that is running a step now, or null. */
   uncommitted: UncommittedRecords | null = null
   /** Injected bug `script-twice`. */
   undoesNothing = false
@@ -70,17 +74,20 @@ export class Effects extends BatchFeed {
     this.#types = keyspace.types
   }
 
-  /** Without a node it answers for every key of the bucket. */
+  /** True if this node may delete the expired key. With `node` 0, the answer covers every key of the bucket. */
   mayExpire(bucket: number, node = 0): boolean {
     return this.#owner.mayExpire(bucket, node)
   }
 
-  /** Brings the change about. `change.node`: the key's node now, or 0. Returns its new node, 0 = the key is gone. */
+  /**
+   * Applies and records the change. `change.node` must be the key's current node, or 0 if the key is missing. Returns
+   * the key's new node, or 0 if the key is gone.
+   */
   apply(change: Change): number {
     try {
       return this.#apply(change)
     } catch (error) {
-      // A string gets its memory before anything is changed.
+      // A string write allocates before it changes anything, so running out of memory leaves the key intact.
       const isString = change.op === OP_SET || change.op === OP_SET_RANGE
       throw isString && this.#undo === null && isOutOfMemory(error) ? new NotApplied(error) : error
     }
@@ -92,14 +99,14 @@ export class Effects extends BatchFeed {
     if (this.watches.isActive) this.watches.touch(change.key, change.keyOff, change.keyLen)
     if (change.node === 0) this.noteNew(change)
     const node = this.#undo === null ? this.#types.apply(change) : this.#undo.apply(change)
-    // The buffer of a large request ends with it.
+    // Drop the reference to a large request's buffer, so that the buffer can be freed when the request ends.
     if (change.valueOff + change.valueLen > SHARED_READ_BYTES && change === this.change) change.letGo()
     return node
   }
 
   /**
-   * As `apply` for each pair of a PARTS change whose key is missing. Returns 0, and has done nothing, unless it can
-   * make the hash at once.
+   * Creates a new hash from all pairs of a PARTS change, with the same effect as `apply` for each pair. If the hash
+   * cannot be built in one go, does nothing and returns 0.
    */
   applyNewHash(change: Change): number {
     this.willChange(change.bucket)
@@ -117,7 +124,7 @@ export class Effects extends BatchFeed {
     return node
   }
 
-  /** As `apply`, of a SET whose node, and perhaps its record, a job has built in steps. */
+  /** Like `apply`, for a SET whose node a job has already built in steps. `frame` is its prebuilt record, if any. */
   applyBuilt(change: Change, value: {enter(): void; drop(): void}, frame: LongFrame | null): void {
     if (this.#undo !== null) {
       value.drop()
@@ -135,7 +142,7 @@ export class Effects extends BatchFeed {
     value.enter()
   }
 
-  /** The bucket's changes from now until `endTentative` are one group, and can be taken back. */
+  /** Makes the bucket's changes until `endTentative` one group that can be rolled back. */
   beginTentative(bucket: number, undo: UndoLog): void {
     this.hold(bucket)
     this.#tentative = bucket
@@ -159,7 +166,9 @@ export class Effects extends BatchFeed {
     super.breakOff()
   }
 
-  /** For a step of a long script, whose hold keeps the records: changes go into this log. Null ends the step. */
+  /**
+   * Sets the undo log for one step of a long script, whose records are kept by its hold. Pass null when the step ends.
+   */
   useUndo(undo: UndoLog | null): void {
     this.#undo = undo
   }
@@ -169,22 +178,22 @@ export class Effects extends BatchFeed {
   }
 
   /**
-   * False while a long change of the bucket is under way. A script or a hold that runs now changes only its own
-   * buckets.
+   * True if the bucket may be changed now. A running script or hold may change only its own buckets. Otherwise any
+   * bucket may change unless it has a long change in progress.
    */
   takesChanges(bucket: number): boolean {
     if (this.#tentative >= 0) return this.#tentative === bucket || this.alsoHeld.has(bucket)
     return this.uncommitted === null ? !this.isBusy(bucket) : this.uncommitted.has(bucket)
   }
 
-  /** The string that the change names is about to be made, or written where it lies; `written` follows. */
+  /** Call before the string that `change` names is created or modified in place. Call `written` afterwards. */
   willWrite(change: Change): void {
     this.willChange(change.bucket)
     if (change.node === 0) this.noteNew(change)
     this.#undo?.copy(change)
   }
 
-  /** The value of this key was written where it lies. */
+  /** Records the key's value after it was modified in place, and notifies its watchers. */
   written(bucket: number, node: number): void {
     const {own, keyspace} = this
     keyspace.aim(own, bucket, node)
@@ -199,7 +208,7 @@ export class Effects extends BatchFeed {
     this.#applyOwn(OP_DELETE, bucket, node)
   }
 
-  /** Sets the key's expiry, or takes it away (NO_EXPIRY). Returns the key's node. */
+  /** Sets the key's expiry, or removes it if `at` is NO_EXPIRY. Returns the key's node. */
   setExpiry(bucket: number, node: number, at: number): number {
     this.own.at = at
     return this.#applyOwn(at === NO_EXPIRY ? OP_PERSIST : OP_EXPIRE_AT, bucket, node)
@@ -227,7 +236,10 @@ export class Effects extends BatchFeed {
     this.keyspace.clearBucket(bucket)
   }
 
-  /** Empties the bucket but for these keys, which its records rebuild. The caller tells the watches. */
+  /**
+   * Empties the bucket except for the `kept` keys. It is recorded as a CLEAR followed by records that rebuild them. The
+   * caller must notify the watches.
+   */
   clearExcept(bucket: number, kept: readonly number[]): void {
     this.willChange(bucket)
     this.beginGroup()
@@ -240,7 +252,7 @@ export class Effects extends BatchFeed {
     this.endGroup()
   }
 
-  /** Empties every bucket but for its receipts: FLUSHALL. */
+  /** FLUSHALL: empties every bucket for which `isOurs` is true, but keeps the receipt keys. */
   clearAll(isOurs: (bucket: number) => boolean, flushId?: string): void {
     const {keyspace} = this
     if (this.watches.isActive) this.watches.touchAll((key) => this.has(key))
@@ -253,20 +265,20 @@ export class Effects extends BatchFeed {
     }
   }
 
-  /** Begins the group of a flush in one of its buckets. */
+  /** Opens the group of records for flushing one bucket, and records the flush's mark if there is a `flushId`. */
   beginFlush(bucket: number, flushId: string | undefined): void {
     this.beginGroup()
     if (flushId !== undefined) this.record(flushMark(flushId, bucket))
   }
 
-  /** True if the key is there, expired or not. */
+  /** True if the key is stored, even if it has expired. */
   has(key: Buffer): boolean {
     const {keyspace} = this
     const bucket = keyBucket(key, 0, key.length)
     return keyspace.find(bucket, keyspace.hash(key, 0, key.length), key, 0, key.length) !== 0
   }
 
-  /** The key's time has come. */
+  /** Deletes a key that has expired, if this node may do so. */
   expire(bucket: number, node: number): void {
     if (this.mayExpire(bucket, node)) this.deleteExpired(bucket, node)
   }
@@ -282,7 +294,7 @@ export class Effects extends BatchFeed {
     if (key !== null) this.events.emit(kind, event, key, 0, key.length)
   }
 
-  /** Deletes a key because this node says so, not a client. */
+  /** Deletes a key on the server's own initiative, as for expiry or eviction, and not for a client's command. */
   deleteOfNode(bucket: number, node: number): void {
     const mark = this.footprint.mark()
     this.watches.isOfNode = true
@@ -291,7 +303,10 @@ export class Effects extends BatchFeed {
     this.footprint.rewind(mark)
   }
 
-  /** A copy of the key if someone wants events of these kinds, else null: the node is about to go. */
+  /**
+   * Copies the key for a notification, because its node is about to be freed. Returns null if events of these kinds are
+   * off.
+   */
   keyFor(kinds: number, node: number): Buffer | null {
     if ((this.events.mask & kinds) === 0) return null
     const {memory} = this.keyspace
@@ -299,20 +314,20 @@ export class Effects extends BatchFeed {
     return Buffer.from(pageBytes(memory, node).subarray(from, from + keyLength(memory, node)))
   }
 
-  /** The change makes a key that was not there. */
+  /** Emits the `new` notification for a change that creates a key. */
   noteNew({key, keyOff, keyLen}: Change): void {
     if ((this.events.mask & EVENT_NEW) !== 0) this.events.emit(EVENT_NEW, 'new', key, keyOff, keyLen)
   }
 
-  /** Room is needed. */
+  /** Deletes a key to free memory, and emits the `evicted` notification. */
   evict(bucket: number, node: number): void {
     if (!this.keyspace.tags.isReceipt(node)) this.evictedKeys++
     this.#deleteAs(EVENT_EVICTED, 'evicted', bucket, node)
   }
 
   /**
-   * The value of `node` moves to another key: the change is the DELETE of that, which has `change.node` now, or 0.
-   * Returns the new node.
+   * Moves the value of `node` to another key, and returns the new node. `change` is a DELETE of the target key, and
+   * `change.node` is the target's current node or 0.
    */
   rename(change: Change, node: number): number {
     this.beginGroup()
@@ -324,14 +339,14 @@ export class Effects extends BatchFeed {
     return fresh
   }
 
-  /** The record that a key is gone, which the caller takes away. */
+  /** Records a DELETE of the key without applying it. The caller removes the key. */
   recordGone(bucket: number, node: number): void {
     this.keyspace.aim(this.own, bucket, node)
     this.own.op = OP_DELETE
     this.record(this.own)
   }
 
-  /** The change of `rename` without its records: a job has written them. */
+  /** Renames the key as `rename` does, but writes no records, because a job has already written them. */
   moveKey(change: Change, node: number): number {
     const {keyspace, watches} = this
     const {memory} = keyspace
@@ -345,7 +360,9 @@ export class Effects extends BatchFeed {
     return keyspace.rename(change, node)
   }
 
-  /** Puts a value that a job has built in the place of its key's node `target`, or of none (0). */
+  /**
+   * Installs the node `value`, which a job has built, in place of the key's current node `target` (0 for a new key).
+   */
   put(bucket: number, target: number, value: number): void {
     const {keyspace, own} = this
     this.willChange(bucket)
@@ -358,14 +375,16 @@ export class Effects extends BatchFeed {
     own.letGo()
   }
 
-  /** The change's key is about to get a value that was made elsewhere. */
+  /** Removes the key's current value, if any, so that a value built elsewhere can take its place. */
   #makeWay(change: Change): void {
     if (this.#undo !== null) this.#undo.clearKey(change)
     else if (change.node !== 0) this.keyspace.remove(change.bucket, change.node)
     this.noteNew(change)
   }
 
-  /** Advances seq by what it takes to rebuild the key's value, and writes those records if someone listens. */
+  /**
+   * Advances seq by the number of records that rebuild the key's value, and writes them if the bucket has a listener.
+   */
   #recordWhole(bucket: number, node: number): void {
     const {keyspace, own} = this
     const type = keyspace.types.of(node)

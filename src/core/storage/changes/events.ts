@@ -50,16 +50,19 @@ const OTHERS: readonly (readonly [letter: string, bit: number])[] = [
   ['E', BY_EVENT],
   ['m', EVENT_MISS],
 ]
-/** What `A` stands for; as in Redis it hides an `n` beside it when it is shown. */
+/**
+ * The classes that the letter `A` stands for. `n` is not among them, but as in Redis, CONFIG GET omits `n` when it
+ * shows `A`.
+ */
 const ALL = CLASSES.reduce((bits, [, bit]) => bits | bit, 0) & ~EVENT_NEW
 
 /**
- * In the catalog, from feature level 7 on: an operator has turned events off. There 0 means that the cluster has no
- * setting.
+ * The catalog's value for "an operator has turned events off", from feature level 7 on. In the catalog, 0 means that
+ * the cluster has no setting.
  */
 export const EVENTS_OFF = 1 << 30
 
-/** The bits of a setting such as `KEA`; null if there is a letter that means nothing. */
+/** Parses a setting such as `KEA` into bits. Returns null if it has an unknown letter. */
 export function parseEvents(text: string): number | null {
   let bits = 0
   for (const letter of text) {
@@ -70,7 +73,7 @@ export function parseEvents(text: string): number | null {
   return bits
 }
 
-/** As CONFIG GET shows it. */
+/** Formats the setting as CONFIG GET shows it. */
 export function formatEvents(bits: number): string {
   const classes = (bits & ALL) === ALL ? 'A' : lettersOf(CLASSES, bits)
   return classes + lettersOf(OTHERS, bits)
@@ -99,9 +102,9 @@ export interface KeyEventListener {
 export class KeyEvents {
   #setting = 0
   #databaseSetting = 0
-  /** From the node's configuration. The databases use it while the cluster has no setting. */
+  /** The setting from the node's configuration. The databases use it while the cluster has no setting. */
   startSetting = 0
-  /** Classes of events that somebody is to be told; 0: none. */
+  /** The classes of events that are published under either setting. 0 means that notifications are off. */
   mask = 0
   spread: Spread | null = null
   readonly listener: KeyEventListener
@@ -128,7 +131,10 @@ export class KeyEvents {
     this.mask = classesOf(bits) | classesOf(this.#setting)
   }
 
-  /** `event`, of this class, happened to the key `bytes[from, from + length)`; the caller has looked at `mask`. */
+  /**
+   * Publishes `event`, of the class `kind`, for the key `bytes[from, from + length)`. The caller has already checked
+   * `mask`.
+   */
   emit(kind: number, event: string, bytes: Buffer, from: number, length: number): void {
     if (isReceiptKey(bytes, from, length)) return
     const key = Buffer.from(bytes.subarray(from, from + length))

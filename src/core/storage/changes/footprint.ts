@@ -7,14 +7,14 @@
 const NONE = -1
 
 export class Footprint {
-  /** Pairs of a bucket and its seq before the change. The first `#length` numbers count. */
+  /** Pairs of a bucket and its seq before the change. Only the first `#length` numbers are valid. */
   readonly #pairs: number[] = []
   #length = 0
   #last = NONE
-  /** Pieces of work that are open. A late reply can start the session's next request, so they nest. */
+  /** The number of open requests and jobs. They nest, because a late reply can start the session's next request. */
   #depth = 0
 
-  /** A piece of work begins. Returns its mark. */
+  /** Starts tracking a request or job. Returns the mark to pass to `close`. */
   open(): number {
     this.#depth++
     return this.mark()
@@ -30,13 +30,13 @@ export class Footprint {
     return this.#length
   }
 
-  /** The changes since the mark are complete in themselves, or were undone. */
+  /** Forgets the buckets noted since `mark`, because their changes are complete or were undone. */
   rewind(mark: number): void {
     this.#length = mark
     this.#last = NONE
   }
 
-  /** True if a change of this bucket has to be noted. */
+  /** True if the caller must `note` this bucket before changing it. */
   lacks(bucket: number): boolean {
     return bucket !== this.#last && this.#depth > 0
   }
@@ -51,7 +51,7 @@ export class Footprint {
     return this.#length > mark
   }
 
-  /** The buckets since the mark, each with its seq before the first change. */
+  /** Returns the buckets changed since `mark`, each with its seq before the first change. */
   since(mark: number): Map<number, number> {
     const seqs = new Map<number, number>()
     for (let i = mark; i < this.#length; i += 2) {

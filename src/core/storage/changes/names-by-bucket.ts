@@ -7,7 +7,7 @@ import {keyBucket} from '../../../base/crc16.ts'
 export class NamesByBucket {
   readonly #names = new Map<number, Set<string>>()
 
-  /** `name`: bytes as Latin-1. */
+  /** `name` holds the name's bytes as a Latin-1 string. */
   add(name: string): void {
     const bucket = bucketOf(name)
     const names = this.#names.get(bucket)
@@ -22,7 +22,7 @@ export class NamesByBucket {
     if (names?.size === 0) this.#names.delete(bucket)
   }
 
-  /** The names of this bucket; a copy. */
+  /** Returns a copy of the list of names in this bucket. */
   of(bucket: number): readonly string[] {
     return [...(this.#names.get(bucket) ?? [])]
   }

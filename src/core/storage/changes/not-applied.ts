@@ -2,8 +2,8 @@
 import {ReplyTooLargeError} from '../../../resp/reply-writer.ts'
 
 /**
- * The system had no memory for a change. It has its seq and perhaps its record, but the keys are as they were
- * (faults/faults.ts).
+ * Thrown when the system has no memory for a change. The change has used up a seq and may have been recorded, but the
+ * keys are unchanged (faults/faults.ts).
  */
 export class NotApplied extends RangeError {
   override readonly name = 'NotApplied'

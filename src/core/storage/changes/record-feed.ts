@@ -20,76 +20,88 @@ import {PartsPacker, RecordWriter} from '../../../record/codec.ts'
 import {Footprint} from './footprint.ts'
 import type {Change} from '../../../record/codec.ts'
 
-/** Keys share tickets with one in so many. Small enough to stay in the processor's cache. */
+/**
+ * The size of the table of per-key tickets. Keys whose hashes collide in it share a ticket. It is small enough to stay
+ * in the CPU cache.
+ */
 const KEY_SHARES = 4096
 
-/** Two want the records of a bucket. */
+/** The state of a bucket whose records go to a follower, such as a savefile, as well as to its listener. */
 interface Following {
   listener: RecordWriter | null
   readonly follower: RecordWriter
-  /** What neither of them has yet. */
+  /** Collects the records that neither the listener nor the follower has received yet. */
   readonly writer: RecordWriter
 }
 
-/** A change under way: the bucket's listener, and what it will be given. */
+/** A change that takes many turns: the bucket's listener, and the records that it will get when the change ends. */
 interface LongChange {
   listener: RecordWriter | null
   readonly writer: RecordWriter | null
   readonly frames: Buffer[]
-  /** The bucket's, before it. */
+  /** The bucket's seq before the long change. */
   readonly seq: number
-  /** It belongs to a hold, which keeps the writer and the frames (uncommitted-records.ts). */
+  /**
+   * True if the long change belongs to a hold, which keeps the writer and the frames itself (uncommitted-records.ts).
+   */
   readonly isHeld?: boolean
 }
 
 export class RecordFeed {
-  /** Changes so far of each bucket; with the epoch it orders them. */
+  /** The number of changes of each bucket so far. Together with the epoch, it orders the bucket's changes. */
   readonly seq = new Float64Array(BUCKET_COUNT)
   readonly epoch = new Uint32Array(BUCKET_COUNT)
   /** Unix ms, stamped on records; the driver sets it before each input. */
   time = 0
-  /** Changes since the node started. */
+  /** The number of changes since the node started. */
   changes = 0
-  /** Number of the present turn: rises with each flush that had records. */
+  /** The number of the current turn. It increases with each flush that sent records. */
   ticket = 1
-  /** The ticket of each bucket's last record that somebody else must get; 0 = none. */
+  /** For each bucket, the ticket of its last record that went to a listener, or 0 if there was none. */
   readonly ticketOf = new Float64Array(BUCKET_COUNT)
   /**
-   * Of those the records of one key each, by a part of the key's hash: who reads another key need not wait for them.
+   * The ticket of the last single-key record, indexed by the low bits of the key's hash. A read of another key need not
+   * wait for that record.
    */
   readonly #ticketOfKeys = new Float64Array(KEY_SHARES)
-  /** ... and all other records. */
+  /** For each bucket, the ticket of its last record that `#ticketOfKeys` does not cover. */
   readonly #ticketOfRest = new Float64Array(BUCKET_COUNT)
 
   readonly footprint = new Footprint()
 
-  /** Everybody who gets this node's records can read PARTS. */
+  /** True if every receiver of this node's records can read PARTS records. */
   packsParts = false
   readonly packer = new PartsPacker()
   #isPacking = false
 
-  /** Where the bucket's records go now; during a long change not the listener itself. */
+  /**
+   * The writer that gets each bucket's records now. During a long change it is a temporary writer, not the listener.
+   */
   readonly #writers: (RecordWriter | null)[] = new Array<RecordWriter | null>(BUCKET_COUNT).fill(null)
   readonly #long = new Map<number, LongChange>()
   readonly #followed = new Map<number, Following>()
-  /** Of the last bucket that was followed, for the next: there are thousands, and most are small. */
+  /**
+   * The writer of the last followed bucket, kept for reuse: a savefile follows thousands of buckets, most of them
+   * small.
+   */
   #spareWriter: RecordWriter | null = null
   readonly #inGroup: RecordWriter[] = []
   #groupDepth = 0
   /**
-   * Pairs of a bucket that the open group has changed and its seq before that. The first `#changedCount` numbers count.
+   * Pairs of a bucket that the open group has changed and its seq before that. Only the first `#changedCount` numbers
+   * are valid.
    */
   readonly #changed: number[] = []
   #changedCount = 0
-  /** How things stood when records began to be held. */
+  /** The state at the last call of `hold`, which `release` restores if it drops the records. */
   readonly #held = {bucket: 0, seq: 0, changes: 0, groupDepth: 0, mark: 0}
-  /** More buckets whose records are held, with their seqs then, and the writers that came with them. */
+  /** The buckets added by `holdAlso`, each with its seq at that time, and the additional writers held for them. */
   protected readonly alsoHeld = new Map<number, number>()
   readonly #alsoHeldWriters = new Set<RecordWriter>()
 
   /**
-   * From now on every record of the bucket is also written to `writer`; null ends it. Not inside a group, nor while the
-   * bucket is busy: the listener would miss what came before.
+   * Writes every further record of the bucket to `writer`, or stops if it is null. Do not start listening inside a
+   * group or while the bucket is busy: the listener would miss the earlier records.
    */
   listen(bucket: number, writer: RecordWriter | null): void {
     const long = this.#long.get(bucket)
@@ -106,15 +118,15 @@ export class RecordFeed {
     return this.#writers[bucket]!
   }
 
-  /** Who gets the bucket's records; while it is followed, some writer of our own. */
+  /** Returns the bucket's listener, or null. While the bucket is followed, returns the intermediate writer instead. */
   listener(bucket: number): RecordWriter | null {
     const long = this.#long.get(bucket)
     return long ? long.listener : this.#writers[bucket]!
   }
 
   /**
-   * From now on `follower` gets the bucket's records as well, whoever listens or begins to. Not inside a group, nor
-   * while the bucket is busy. One follower at a time.
+   * Gives the bucket's further records to `follower` as well, whether or not the bucket has a listener now or later. Do
+   * not call this inside a group or while the bucket is busy. A bucket has one follower at a time.
    */
   follow(bucket: number, follower: RecordWriter): void {
     assert(!this.#long.has(bucket) && !this.#followed.has(bucket), 'one follows a bucket that stands still')
@@ -135,7 +147,7 @@ export class RecordFeed {
     else this.#writers[bucket] = following.listener
   }
 
-  /** Gives what was recorded of a followed bucket to both that want it. */
+  /** Passes a followed bucket's collected records on to both its follower and its listener. */
   passOn(bucket: number): void {
     const following = this.#followed.get(bucket)
     if (!following || following.writer.pendingBytes === 0) return
@@ -144,17 +156,17 @@ export class RecordFeed {
     following.listener?.adopt(frames)
   }
 
-  /** As `passOn`, of all buckets that are followed. */
+  /** Calls `passOn` for every followed bucket. */
   passAllOn(): void {
     for (const bucket of this.#followed.keys()) this.passOn(bucket)
   }
 
-  /** The bucket has records that its listener was not given yet. */
+  /** True if a followed bucket has collected records that its listener has not received yet. */
   isHeldBack(bucket: number): boolean {
     return this.#followed.size > 0 && (this.#followed.get(bucket)?.writer.pendingBytes ?? 0) > 0
   }
 
-  /** Records until `endGroup` are applied whole or not at all, wherever they go. Groups nest. */
+  /** Opens a group: every receiver applies the records until `endGroup` atomically. Groups nest. */
   beginGroup(): void {
     this.#groupDepth++
   }
@@ -172,7 +184,7 @@ export class RecordFeed {
     while (this.#groupDepth > 0) this.endGroup()
   }
 
-  /** The bucket is about to change. */
+  /** Notes in the footprint that the bucket is about to change. */
   willChange(bucket: number): void {
     if (this.footprint.lacks(bucket))
       this.footprint.note(bucket, this.#long.size > 0 ? this.settledSeq(bucket) : this.seq[bucket]!)
@@ -183,8 +195,9 @@ export class RecordFeed {
   }
 
   /**
-   * As `beginGroup`, for changes of one key. The parts that they set become one record, unless the group is inside a
-   * larger one: that may have other buckets (record/frame-rows.ts), and a script may be stopped at any change.
+   * Like `beginGroup`, for changes of one key. The parts that they set are packed into one record, except inside a
+   * larger group, which may span other buckets (record/frame-rows.ts) or belong to a script that can be stopped at any
+   * change.
    */
   beginParts(bucket: number): void {
     this.#isPacking = this.packsParts && this.#groupDepth === 0 && !this.isBusy(bucket)
@@ -198,8 +211,8 @@ export class RecordFeed {
   }
 
   /**
-   * The bucket's records form a group that `release` keeps or drops. No other bucket may change meanwhile: it may have
-   * the same listener.
+   * Holds the bucket's further records as a group that `release` keeps or drops. No other bucket may change meanwhile,
+   * because it may share the listener.
    */
   protected hold(bucket: number): void {
     const held = this.#held
@@ -214,7 +227,7 @@ export class RecordFeed {
     writer.hold()
   }
 
-  /** While records are held: those of this bucket are, too. */
+  /** Extends the current `hold` to this bucket's records. */
   holdAlso(bucket: number): void {
     if (this.alsoHeld.has(bucket)) return
     this.alsoHeld.set(bucket, this.seq[bucket]!)
@@ -239,7 +252,7 @@ export class RecordFeed {
       this.seq[bucket] = this.#held.seq
       this.changes = this.#held.changes
       this.footprint.rewind(this.#held.mark)
-      // A command may have been cut within a group of its own.
+      // An aborted command may have left a group of its own open.
       this.#groupDepth = this.#held.groupDepth
     }
     this.endGroup()
@@ -251,19 +264,19 @@ export class RecordFeed {
     this.#inGroup.push(writer)
   }
 
-  /** True while a long change of the bucket is under way: no image of it may begin or go on. */
+  /** True while the bucket has a long change in progress. No snapshot of it may begin or continue meanwhile. */
   isBusy(bucket: number): boolean {
     return this.#long.size > 0 && this.#long.has(bucket)
   }
 
-  /** The bucket's seq without the long change that is under way. */
+  /** The bucket's seq, not counting a long change that is in progress. */
   settledSeq(bucket: number): number {
     return this.#long.get(bucket)?.seq ?? this.seq[bucket]!
   }
 
   /**
-   * The records of this bucket form one group from now until `endLong`, over many turns. Within a group there is no
-   * need.
+   * Begins a long change: the bucket's records until `endLong` form one group, over many turns. Inside an open group
+   * this is unnecessary, and no long change begins.
    */
   beginLong(bucket: number): void {
     this.willChange(bucket)
@@ -276,7 +289,7 @@ export class RecordFeed {
     this.#writers[bucket] = writer
   }
 
-  /** Called between steps: what is complete is set aside, so that no buffer grows without end. */
+  /** Sets the long change's finished frames aside, so that its writer's buffer stays small. Called between steps. */
   stepLong(bucket: number): void {
     const long = this.#long.get(bucket)
     if (!long?.writer || long.isHeld) return
@@ -298,7 +311,9 @@ export class RecordFeed {
     this.ticketOf[bucket] = this.#ticketOfRest[bucket] = this.ticket
   }
 
-  /** The long change is given up: nothing of it came true, and nobody was given a record of it. */
+  /**
+   * Abandons the long change and restores the seq. None of it may have been applied, and no listener has its records.
+   */
   cancelLong(bucket: number): void {
     const long = this.#long.get(bucket)
     if (!long || long.isHeld) return
@@ -315,8 +330,7 @@ export class RecordFeed {
   }
 
   /**
-   * A new writer with an open group. That has the records which the open group has given to this listener, and the
-   * listener loses them.
+   * Moves the open group's records from `listener` to a new writer, in which the group stays open. Returns that writer.
    */
   takeGroup(listener: RecordWriter): RecordWriter {
     this.#joinGroup(listener)
@@ -326,15 +340,15 @@ export class RecordFeed {
   }
 
   /**
-   * The bucket's records go to `writer` until `endUncommitted`. `seq`: the bucket's before the first of them. A second
-   * call changes the writer.
+   * Sends the bucket's records to `writer` until `endUncommitted`. `seq` is the bucket's seq before the first of them.
+   * A second call replaces the writer.
    */
   divert(bucket: number, writer: RecordWriter | null, seq: number): void {
     this.#long.set(bucket, {listener: this.listener(bucket), writer: null, frames: [], seq, isHeld: true})
     this.#writers[bucket] = writer
   }
 
-  /** Returns the bucket's listener, to which the caller gives the records. */
+  /** Ends `divert`. Returns the bucket's listener, to which the caller must give the diverted records. */
   endUncommitted(bucket: number): RecordWriter | null {
     const {listener, seq} = this.#long.get(bucket)!
     this.#long.delete(bucket)
@@ -343,13 +357,15 @@ export class RecordFeed {
     return listener
   }
 
-  /** Writes the record of a change if someone listens; the caller sees to it that it comes true. */
+  /**
+   * Advances the seq and writes the change's record if the bucket has a listener. The caller applies the change itself.
+   */
   record(change: Change): void {
     const writer = this.next(change.bucket)
     if (writer !== null) this.write(writer, change)
   }
 
-  /** Writes the change down as the bucket's newest. */
+  /** Stamps the change with the bucket's current epoch and seq and the time, and writes its record. */
   protected write(writer: RecordWriter, change: Change): void {
     const {bucket} = change
     change.epoch = this.epoch[bucket]!
@@ -359,7 +375,7 @@ export class RecordFeed {
     else writer.write(change)
   }
 
-  /** As many changes whose records nobody wants to have. */
+  /** Advances the seq by `count` changes without writing records, for a bucket that has no listener. */
   protected skip(bucket: number, count: number): void {
     this.willChange(bucket)
     if (this.#groupDepth > 0) this.#noteChanged(bucket)
@@ -373,13 +389,14 @@ export class RecordFeed {
   }
 
   /**
-   * All that is there of the bucket counts as changed now: not everybody who acknowledges changes has acknowledged it.
+   * Treats the whole bucket as changed in this turn, so that replies wait for a new acknowledgement. Used when some
+   * replica or log may not have acknowledged its contents.
    */
   unsettle(bucket: number): void {
     if (this.#writers[bucket] !== null) this.ticketOf[bucket] = this.#ticketOfRest[bucket] = this.ticket
   }
 
-  /** As `next`, for a change of nothing but the key with this hash. */
+  /** Like `next`, for a change that affects only the key with this hash. */
   protected nextOfKey(bucket: number, hash: number): RecordWriter | null {
     const writer = this.#advance(bucket)
     if (writer !== null && !this.isBusy(bucket))
@@ -387,10 +404,13 @@ export class RecordFeed {
     return writer
   }
 
-  /** Advances the bucket's seq for one change; returns who listens, its group opened if one is due. */
+  /**
+   * Advances the bucket's seq for one change. Returns the writer for the record, which has joined any open group, or
+   * null if there is no listener.
+   */
   protected next(bucket: number): RecordWriter | null {
     const writer = this.#advance(bucket)
-    // A long change gets its ticket when it ends: readers of other keys must not wait for records that cannot leave
+    // A long change gets its ticket when it ends: readers of other keys must not wait for records that cannot be sent
     // yet.
     if (writer !== null && !this.isBusy(bucket)) this.ticketOf[bucket] = this.#ticketOfRest[bucket] = this.ticket
     return writer

@@ -8,7 +8,10 @@ import {OP_RECEIPT} from '../../../record/op.ts'
 import {PREFETCH_MAX, Prefetch} from '../keyspace/prefetch.ts'
 import type {Effects} from './effects.ts'
 
-/** The index of a smaller bucket stays in the processor's cache while its image is applied. */
+/**
+ * The index of a bucket with at most this many keys stays in the CPU cache while its snapshot is applied, so it needs
+ * no prefetching.
+ */
 const CACHED_KEYS_MAX = 20_000
 
 export class Replay {
@@ -16,7 +19,7 @@ export class Replay {
   readonly #change = new Change()
   readonly #ahead = new RecordCursor()
   readonly #prefetch: Prefetch
-  /** Records to come for which the cache is warm. */
+  /** The number of upcoming records whose keys are already prefetched. */
   #warm = 0
 
   constructor(effects: Effects) {
@@ -24,7 +27,7 @@ export class Replay {
     this.#prefetch = new Prefetch(effects.keyspace)
   }
 
-  /** Applies the record at which the cursor stands; the bucket's epoch and seq become the record's. */
+  /** Applies the cursor's current record, and sets the bucket's epoch and seq to the record's. */
   apply(record: RecordCursor): void {
     const {keyspace, epoch, seq} = this.#effects
     const change = this.#change

@@ -8,15 +8,15 @@ import type {RecordFeed} from './record-feed.ts'
 
 interface Gathered {
   writer: RecordWriter
-  /** What the writer has sealed so far. */
+  /** The frames that the writer has finished so far. */
   readonly frames: Buffer[]
   bytes: number
 }
 
 interface UncommittedBucket {
-  /** Before the hold. */
+  /** The bucket's seq before the hold. */
   readonly seq: number
-  /** Null: the bucket has no listener. */
+  /** Where the bucket's records collect, or null if the bucket has no listener. */
   readonly gathered: Gathered | null
 }
 
@@ -43,13 +43,16 @@ export class UncommittedRecords {
     return this.#buckets.has(bucket)
   }
 
-  /** The records of the feed's open group become the first of the hold. */
+  /** Takes over the records of the feed's open group as the hold's first records. */
   takeOpenGroup(): void {
     for (const [bucket, seq] of this.#feed.changedInGroup())
       this.#divert(bucket, seq, (listener) => this.#feed.takeGroup(listener))
   }
 
-  /** The hold may change this bucket from now on, unless a job writes its records: then the hold only reads there. */
+  /**
+   * Lets the hold change this bucket. A bucket in which a job has a long change is not added, and the hold only reads
+   * it.
+   */
   add(bucket: number): void {
     if (!this.#feed.isBusy(bucket)) this.#divert(bucket, this.#feed.seq[bucket]!, newWriter)
   }
@@ -62,7 +65,7 @@ export class UncommittedRecords {
     this.#feed.divert(bucket, gathered?.writer ?? null, seq)
   }
 
-  /** Called between steps, so that no buffer grows without end. */
+  /** Sets finished frames aside, so that the writers' buffers stay small. Called between steps. */
   setAside(): void {
     for (const gathered of this.#byListener.values()) {
       const frames = gathered.writer.takeSealed()
@@ -105,7 +108,7 @@ export class UncommittedRecords {
     }
   }
 
-  /** Gives the records to the listeners. Not inside a group. */
+  /** Commits the hold by giving its records to the listeners. Do not call this inside a group. */
   end(): void {
     const listeners = new Map<Gathered, RecordWriter>()
     for (const [bucket, {gathered}] of this.#buckets) {

@@ -14,7 +14,7 @@ const [OP, TYPE, BUCKET, HASH, NODE, AT, KEY_LENGTH, PART_LENGTH, VALUE_LENGTH] 
 export const ENTRY_BYTES = 40
 
 export class UndoEntries {
-  /** Blocks before the present one, each cut to what is used. */
+  /** The blocks before the current one, each trimmed to its used length. */
   #full: Buffer[] = []
   #fullBytes = 0
   #block: Buffer = Buffer.allocUnsafeSlow(0)
@@ -26,8 +26,8 @@ export class UndoEntries {
   }
 
   /**
-   * Begins an entry for the change's key, with room for so many bytes of part and value. `put` adds those, and `end`
-   * follows.
+   * Begins an entry for the change's key, with room for `moreBytes` of part and value. Add those with `put`, then call
+   * `end`.
    */
   begin({key, keyOff, keyLen}: Change, moreBytes: number): void {
     const bytes = keyLen + moreBytes + ENTRY_BYTES
@@ -66,7 +66,7 @@ export class UndoEntries {
     this.#used = tail + ENTRY_BYTES
   }
 
-  /** Removes the newest entry and describes it in `entry`. False: there is none. */
+  /** Removes the newest entry and describes it in `entry`. Returns false if there is none. */
   pop(entry: Change): boolean {
     if (this.#used === 0 && !this.#previousBlock()) return false
     const block = this.#block
@@ -87,7 +87,7 @@ export class UndoEntries {
     return true
   }
 
-  /** Keeps one block of ordinary size for the next script. */
+  /** Removes all entries, but keeps one block of ordinary size for the next script. */
   clear(): void {
     this.#used = this.#fullBytes = 0
     if (this.#full.length > 0) this.#full = []

@@ -1,5 +1,5 @@
 /**
- * Restores the keys of a bucket when a script is aborted. `Effects` shows it each change before applying it. The cost
+ * Restores the keys of a bucket when a script is aborted. `Effects` passes each change through this log. The cost
  * depends on the size of the change, not on the size of the value:
  *
  *   a small value                 its bytes are copied
@@ -39,26 +39,30 @@ import {ENTRY_BYTES, UndoEntries} from './undo-entries.ts'
 import type {Keyspace} from '../keyspace/keyspace.ts'
 
 /**
- * Stand for ops. The value was this, with the flags in `type`; it was the node in `node`; it had the name in `part`.
+ * Pseudo-ops of undo entries. WAS_COPIED: the entry holds the old value, with its flags in `type`. WAS_DETACHED: `node`
+ * is the key's old node. WAS_NAMED: `part` is the key's old name.
  */
 const WAS_COPIED = -1
 const WAS_DETACHED = -2
 const WAS_NAMED = -3
 
 const COPIED_STRING_BYTES_MAX = 4096
-/** What noting and undoing an entry cost a script beside its bytes, in bytes. */
+/** The fixed cost, in bytes, that a script is charged for noting and undoing one entry, on top of the entry's data. */
 const ENTRY_COST_BYTES = 5 * ENTRY_BYTES
 const BYTES_PER_NODE = 1024
 
 export class UndoLog {
-  /** A change has thrown in its middle, so it cannot be undone. */
+  /** True while a change is being applied. It stays true if the change throws halfway, and that cannot be undone. */
   isMidChange = false
   readonly #keyspace: Keyspace
   readonly #onGrowth: (bytes: number) => void
   readonly #entries = new UndoEntries()
-  /** Nodes that have left the index, to be freed if the changes stay. */
+  /** Nodes that were removed from the index, to be freed on commit. */
   #detached: number[] = []
-  /** The node of the key that was changed last, if the last entry brings all of that key back; else -1. */
+  /**
+   * The node of the last changed key if the last entry restores that whole key, so that further changes to it need no
+   * entry. Otherwise -1.
+   */
   #covered = -1
   readonly #part = new Change()
   readonly #entry = new Change()
@@ -73,7 +77,10 @@ export class UndoLog {
     return this.#entries.bytes
   }
 
-  /** Others have run since the last change. Defragmentation may have given the address of its key to another. */
+  /**
+   * Call when the script continues after other work has run: defragmentation may have given the address in `#covered`
+   * to another key.
+   */
   resume(): void {
     this.#covered = -1
   }
@@ -91,7 +98,7 @@ export class UndoLog {
     return node
   }
 
-  /** True if all of the key is noted. */
+  /** Adds the entries that undo the change. Returns true if they restore the whole key. */
   #note(change: Change): boolean {
     const {memory, types} = this.#keyspace
     const {node, op} = change
@@ -111,10 +118,13 @@ export class UndoLog {
     return true
   }
 
-  /** Takes away what the change's key has, if anything: it is about to get another value. */
+  /**
+   * Detaches the current value of the change's key, if any, and notes how to restore it. The key is about to be
+   * replaced or deleted.
+   */
   clearKey(change: Change): void {
     const {bucket, node} = change
-    // It costs nothing: a value that a job has built would have no owner if the script were stopped here.
+    // `onGrowth` is not called, because it may stop the script here and leak a value that a job has built.
     this.#covered = -1
     this.#entries.begin(change, 0)
     this.#entries.end(change, node === 0 ? OP_DELETE : WAS_DETACHED, 0, NO_EXPIRY, 0, 0)
@@ -124,7 +134,7 @@ export class UndoLog {
     change.node = 0
   }
 
-  /** The change's key, which has no large value, is about to be written where it lies. */
+  /** Saves a copy of the key's value, which must not be large, before it is modified in place. */
   copy(change: Change): void {
     const {memory} = this.#keyspace
     const {node} = change
@@ -135,7 +145,7 @@ export class UndoLog {
     this.#entries.end(change, WAS_COPIED, nodeFlags(memory, node) & FLAGS_KEPT, expireAt(memory, node), 0, length)
   }
 
-  /** The value of `node` is about to move to the change's key. */
+  /** Notes the old name of `node`, whose value is about to move to the change's key. */
   rename(change: Change, node: number): void {
     const {memory} = this.#keyspace
     const length = keyLength(memory, node)
@@ -144,7 +154,10 @@ export class UndoLog {
     this.#entries.end(change, WAS_NAMED, 0, NO_EXPIRY, length, 0)
   }
 
-  /** Bytes beyond the string's end are noted as zeros, and its length in `at`. */
+  /**
+   * Saves the bytes that a SET_RANGE will overwrite, with zeros for those past the string's end. The entry's `at` holds
+   * the old length.
+   */
   #noteRange(change: Change): void {
     const {memory} = this.#keyspace
     const {node, part, partOff, partLen, valueLen} = change
@@ -179,21 +192,21 @@ export class UndoLog {
     this.#entries.end(key, op, type, at, partLen, valueLen)
   }
 
-  /** Begins an entry for the change's key, with room for so many more bytes. */
+  /** Charges for and begins an entry for the change's key, with room for `moreBytes` of part and value. */
   #begin(change: Change, moreBytes: number): void {
     this.#onGrowth(ENTRY_COST_BYTES + change.keyLen + moreBytes)
     this.#covered = -1
     this.#entries.begin(change, moreBytes)
   }
 
-  /** The changes stay. */
+  /** Keeps the changes: frees the detached old values and empties the log. */
   commit(): void {
     for (const node of this.#detached) this.#keyspace.dropDetached(node)
     this.#clear()
   }
 
   /**
-   * Undoes about `budget` entries, the newest first. Returns what is left of the budget: more than 0 when all is
+   * Undoes about `budget` entries, the newest first. Returns the remaining budget, which is above 0 once everything is
    * undone.
    */
   rollBack(budget = Infinity): number {

@@ -6,19 +6,19 @@
 import {NamesByBucket} from './names-by-bucket.ts'
 import {isReceiptKey} from '../../../base/receipt-key.ts'
 
-/** What a session holds of its watches; `isDirty` once a watched key changed. */
+/** A session's watched keys. `isDirty` becomes true when one of them changes. */
 export interface Watcher {
   isDirty: boolean
   readonly watched: Set<string>
 }
 
-/** Wants to know of every change of a key. */
+/** A listener that is notified of every change of any key. */
 export interface KeyListener {
-  /** `bytes[from, from + length)`, as Latin-1 `key`, changes. */
+  /** Called when the key `bytes[from, from + length)` changes. `key` is the same bytes as a Latin-1 string. */
   touched(key: string, bytes: Buffer, from: number, length: number): void
-  /** All keys of the bucket go. */
+  /** Called when all keys of the bucket are removed from this node. */
   bucketCleared(bucket: number): void
-  /** All keys go. */
+  /** Called when all keys of all buckets are removed. */
   allCleared(): void
 }
 
@@ -28,12 +28,11 @@ export class Watches {
   #listener: KeyListener | null = null
   isActive = false
   /**
-   * What changes now is changed by the node, not by the client whose command came across it: a key expires, or makes
-   * room.
+   * True while the server itself changes a key, as for expiry or eviction, even if a client's command triggered that.
    */
   isOfNode = false
 
-  /** Null: nobody listens any more. */
+  /** Sets the listener for all key changes. Null removes it. */
   listen(listener: KeyListener | null): void {
     this.#listener = listener
     this.isActive = this.#watchers.size > 0 || listener !== null
@@ -51,7 +50,7 @@ export class Watches {
     this.isActive = true
   }
 
-  /** Ends all watches of the session and makes it clean. */
+  /** Ends all watches of the session and resets its `isDirty`. */
   unwatch(watcher: Watcher): void {
     for (const key of watcher.watched) {
       const watchers = this.#watchers.get(key)
@@ -65,7 +64,7 @@ export class Watches {
     this.isActive = this.#watchers.size > 0 || this.#listener !== null
   }
 
-  /** The key `bytes[from, from + length)` changes. */
+  /** Reports a change of the key `bytes[from, from + length)` to its watchers and to the listener. */
   touch(bytes: Buffer, from: number, length: number): void {
     if (isReceiptKey(bytes, from, length)) return
     const key = bytes.toString('latin1', from, from + length)
@@ -74,24 +73,24 @@ export class Watches {
     this.#listener?.touched(key, bytes, from, length)
   }
 
-  /** The keys of the bucket change, of which those that `isThere` names exist. */
+  /** Reports that the bucket is being cleared. Only watched keys for which `isThere` is true count as changed. */
   touchBucket(bucket: number, isThere: (key: Buffer) => boolean): void {
     this.#touchWhere(this.#keys.of(bucket), isThere)
     this.#listener?.bucketCleared(bucket)
   }
 
-  /** All keys change, of which those that `isThere` names exist. */
+  /** Reports that all buckets are being cleared. Only watched keys for which `isThere` is true count as changed. */
   touchAll(isThere: (key: Buffer) => boolean): void {
     this.#touchWhere(this.#watchers.keys(), isThere)
     this.#listener?.allCleared()
   }
 
-  /** Others change the keys of this bucket from now on. */
+  /** Treats all watched keys of the bucket as changed, because another node serves the bucket from now on. */
   bucketLeft(bucket: number): void {
     if (this.isActive) this.touchBucket(bucket, () => true)
   }
 
-  /** Those of these watched keys change for which this is true. */
+  /** Marks as dirty the watchers of each of `keys` for which `isChanged` is true. */
   #touchWhere(keys: Iterable<string>, isChanged: (key: Buffer) => boolean): void {
     for (const key of keys) {
       if (isChanged(Buffer.from(key, 'latin1'))) for (const watcher of this.#watchers.get(key)!) watcher.isDirty = true

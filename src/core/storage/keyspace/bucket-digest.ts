@@ -10,7 +10,7 @@ import {hashBytes} from './hash.ts'
 import {NO_EXPIRY, expireAt, isLarge} from './node.ts'
 import type {Keyspace} from './keyspace.ts'
 
-/** So many bytes of a value cost as much as one more key. */
+/** In a step's budget, hashing this many bytes of a value costs as much as one more key. */
 const BYTES_PER_KEY = 1024
 
 export const EMPTY_DIGEST = '0:0'
@@ -22,7 +22,7 @@ export class BucketDigest {
   readonly #tag: number
   readonly #spread: Spread | null
   readonly #change = new Change()
-  /** Large values whose parts are still to be read. They are found again by name, because nodes move. */
+  /** Large values whose parts are still to be read. Each step looks them up by key, because nodes can move. */
   readonly #open: {readonly key: Buffer; readonly seed: number; cursor: number}[] = []
   #cursor = 0
   #isLastSlot = false
@@ -31,8 +31,8 @@ export class BucketDigest {
   #cost = 0
 
   /**
-   * `tag`: only the keys of this database; NO_TAG: all but receipts. The bucket must not change until the digest is
-   * done.
+   * With a `tag`, the digest covers only that database's keys. With NO_TAG it covers all keys except receipt keys. The
+   * bucket must not change until the digest is done.
    */
   constructor(keyspace: Keyspace, bucket: number, tag = NO_TAG, spread: Spread | null = null) {
     this.#keyspace = keyspace
@@ -47,7 +47,7 @@ export class BucketDigest {
     return `${this.#keys}:${(this.#sum >>> 0).toString(16)}`
   }
 
-  /** Reads about `budget` keys or parts, and returns what that has cost. */
+  /** Hashes about `budget` keys or parts. Returns how much of the budget was spent. */
   step(budget: number): number {
     const keyspace = this.#keyspace
     for (this.#cost = 0; this.#cost < budget && !this.isDone; this.#cost += 0.25) {

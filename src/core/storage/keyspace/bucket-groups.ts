@@ -1,4 +1,7 @@
-/** Counts the keys of groups of buckets, to find a random key or the next bucket with keys without 16,384 steps. */
+/**
+ * Counts the keys in each group of 128 buckets. A random key, or the next bucket with keys, can then be found without
+ * visiting all 16,384 buckets.
+ */
 import {BUCKET_COUNT} from '../../../constants.ts'
 
 const GROUP_SHIFT = 7
@@ -28,7 +31,7 @@ export class BucketGroups {
     return -1
   }
 
-  /** The bucket of the key with this index, if all keys are counted in the order of their buckets. */
+  /** Returns the bucket that holds key number `index`, when all keys are numbered in bucket order. */
   bucketAt(index: number): number {
     let left = index
     let group = 0

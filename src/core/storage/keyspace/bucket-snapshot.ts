@@ -1,6 +1,6 @@
 /**
- * Writes the snapshot of a bucket (`Image` in the code): the records that rebuild it. It works in steps, while commands
- * keep changing the bucket.
+ * Writes the snapshot of a bucket: the records that rebuild it. The snapshot is written in steps, while commands keep
+ * changing the bucket.
  *
  * From the first step to the last, the bucket's live records go to the same writer, interleaved with those of the
  * snapshot. All records are absolute, so the last one wins. A key that changes before it is visited is written in its
@@ -20,22 +20,22 @@ import {LongValue} from './long-value.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {PartsPacker, RecordWriter} from '../../../record/codec.ts'
 
-/** A record counts as one, and once more for each so many bytes of its value: copying those takes as long. */
+/** A record costs 1 of the step's budget, plus 1 for each this many bytes of its value, which take as long to copy. */
 const BYTES_PER_RECORD = 1024
-/** A larger value is written in pieces. */
+/** A value of more bytes than this is written in pieces, over several steps. */
 const VALUE_BYTES_MAX = 128 * 1024
-/** Such a piece, and what it costs: it goes to memory that is new each time. */
+/** The size of one piece of a long value. A piece costs double, because it is copied to newly allocated memory. */
 const PIECE_BYTES = 128 * 1024
 const PIECE_COST = (2 * PIECE_BYTES) / BYTES_PER_RECORD
 
-/** A large value whose parts are being written: found again by its key, because nodes move. */
+/** A large value whose parts are being written. Each step looks it up by key, because nodes can move. */
 interface OpenValue {
   readonly key: Buffer
   /** TYPE_* of node.ts. */
   readonly type: number
   readonly table: number
   cursor: number
-  /** All of its parts are written, or wait as long ones. */
+  /** True once every part is written, or queued in `#values` as a long value. */
   isWalked: boolean
 }
 
@@ -48,22 +48,23 @@ export class BucketSnapshot {
   #hasBegun = false
   readonly #open: OpenValue[] = []
   readonly #listens: boolean
-  /** Null: each part gets a record of its own. */
+  /** Packs several parts of a value into one record. If null, each part gets a record of its own. */
   readonly #packer: PartsPacker | null
-  /** A larger value is copied in pieces. */
+  /** A value of more bytes than this is copied in pieces. */
   readonly #longBytes: number
   /** Values that are too large for one step. */
   readonly #values: LongValue[] = []
-  /** Those that are not written yet; null until all keys are. */
+  /** The bucket's receipts that are not written yet. Null until all keys are written. */
   #receipts: Iterator<Receipt, undefined> | null = null
-  /** What is being written. */
+  /** Describes the record that is being written. */
   readonly #change = new Change()
   /** Keys written so far. */
   keys = 0
 
   /**
-   * `listens` false: the owner sees to it that the bucket's own records follow those of the image, in order.
-   * `isSliced`: large values are copied in pieces, and an owner that abandons the image must call `end`.
+   * If `listens` is false, the snapshot does not follow the bucket's live records: the caller must deliver them after
+   * the snapshot's records, in order. If `isSliced` is true, long values are copied in pieces, and a caller that
+   * abandons the snapshot must call `end`.
    */
   constructor(effects: Effects, bucket: number, writer: RecordWriter, listens = true, isSliced = listens) {
     this.#longBytes = listens ? VALUE_BYTES_MAX : isSliced ? effects.keyspace.longValueBytes : Infinity
@@ -89,8 +90,8 @@ export class BucketSnapshot {
     const table = this.#effects.keyspace.table(this.bucket)
     while (left > 0) {
       if (this.#values.length > 0) {
-        // Only an owner that listens can make the bucket stand still. For the others a value that keeps changing is
-        // copied in one go.
+        // Only a caller that set `listens` can pause the bucket's writes. For other callers, a value that keeps
+        // changing is copied in a single step.
         const bytes = this.needsRest && !this.#listens ? Infinity : Math.min(PIECE_BYTES, this.#longBytes)
         if (this.#values.at(-1)!.step(bytes, this.#writer)) this.#values.pop()
         left -= PIECE_COST
@@ -119,26 +120,26 @@ export class BucketSnapshot {
     return 0
   }
 
-  /** A value changes faster than it is written: the image ends only if the bucket stands still for a while. */
+  /** True if a long value changes faster than it is copied. The snapshot can then finish only if writes pause. */
   get needsRest(): boolean {
     return this.#values.at(-1)?.needsRest ?? false
   }
 
-  /** Stops listening, done or not. */
+  /** Stops following the bucket's live records, whether or not the snapshot is complete. */
   end(): void {
     for (const value of this.#values.splice(0)) value.end()
     if (this.#hasBegun) this.#effects.unfollow(this.bucket)
     this.#hasBegun = false
   }
 
-  /** What happened before a step goes before it. */
+  /** Starts following the bucket. On later steps, writes the live records since the last step ahead of this step's. */
   #listen(): void {
     if (this.#hasBegun) return this.#effects.passOn(this.bucket)
     this.#hasBegun = true
     this.#effects.follow(this.bucket, this.#writer)
   }
 
-  /** Writes the key, or sets it aside; returns what that costs. */
+  /** Writes the key, or queues a large value for later steps. Returns the budget spent. */
   #visit(node: number): number {
     const {keyspace} = this.#effects
     const {memory, types} = keyspace
@@ -166,7 +167,7 @@ export class BucketSnapshot {
     const {key} = value
     const node = keyspace.find(this.bucket, keyspace.hash(key, 0, key.length), key, 0, key.length)
     if (node === 0 || !this.#isSame(node, value)) {
-      // Deleted or replaced: its records tell.
+      // The key was deleted or replaced meanwhile. The live records carry that change.
       this.#open.pop()
       return 1
     }
@@ -189,8 +190,8 @@ export class BucketSnapshot {
   }
 
   /**
-   * What is there is what was being written. One that can be scanned whatever becomes of it may have been packed or
-   * rebuilt meanwhile.
+   * True if `node` still holds the value that the snapshot began to write. A type that scans by name only needs to
+   * match in type, because its cursor stays valid when the value is packed or rebuilt.
    */
   #isSame(node: number, {type, table}: OpenValue): boolean {
     const {memory, types} = this.#effects.keyspace
@@ -199,10 +200,11 @@ export class BucketSnapshot {
     return found.parts!.scansByName === true || (isLarge(memory, node) && tableOf(memory, node) === table)
   }
 
-  /** Writes what the type has put into the change, or sets it aside if it is long; returns what that costs. */
+  /** Writes the part that `#change` describes, or queues it if its value is long. Returns the budget spent. */
   #writePart(type: number): number {
     const change = this.#change
-    // Receipt keys cannot be watched.
+    // A receipt key is always written at once: LongValue relies on watching the key, and receipt keys cannot be
+    // watched.
     if (change.valueLen > this.#longBytes && !isReceiptKey(change.key, change.keyOff, change.keyLen)) {
       this.#values.push(new LongValue(this.#effects, change, type))
       return 1
@@ -234,7 +236,7 @@ export class BucketSnapshot {
   }
 }
 
-/** Makes `change` the record of the receipt. */
+/** Fills `change` with the RECEIPT record for this receipt. */
 function describeReceipt(receipt: Receipt, change: Change): void {
   const {key, replies} = receipt
   const bytes = Buffer.from(key + '\0'.repeat(RECEIPT_HEAD_BYTES) + replies, 'latin1')

@@ -2,11 +2,11 @@
  * The canonical snapshot of a bucket: the same contents give the same bytes, whatever their history or layout in
  * memory. Two copies of a bucket are equal if these snapshots are, so a hash of the snapshot is a hash of the state.
  *
- *   for each key, by its bytes:    u32 length, key, type (TYPE_* of node.ts), expiry (float64, Unix ms, Infinity =
- *                                  none), then
- *     a string                     u32 length, value
- *     a value with parts           u32 count, then for each part, by its bytes: u32 length, part, expiry, u32 length,
- *                                  value
+ *   for each key, in byte order:  u32 length, key, type (TYPE_* of node.ts),
+ *                                 expiry (float64, Unix ms, Infinity = none), then
+ *     for a string                u32 length, value
+ *     for a value with parts      u32 count, then for each part, in byte order:
+ *                                 u32 length, part, expiry, u32 length, value
  *
  * It is built in one step, so use it for tests and checks, not for large buckets on a serving node.
  */

@@ -1,4 +1,4 @@
-/** Tells the stored keys of one database from the other keys in its buckets, and counts them without visiting any. */
+/** Separates the stored keys of one database from the other keys in its buckets, and counts them without a scan. */
 import {tagBucket} from '../../../base/database-tag.ts'
 import {SPREAD_TAG, ownerOfTag, type Spread} from '../../../base/spread.ts'
 import {tagsIn} from './tag-counts.ts'

@@ -22,17 +22,17 @@ import type {Keyspace} from './keyspace.ts'
 
 /** A page that is fuller than this is left alone. */
 const OCCUPANCY_MAX = 0.8
-/** Unused bytes below which nothing is done: 16 MB, or a tenth of what is in use. */
+/** Pages are emptied only if the unused bytes exceed both 16 MB and a tenth of all bytes in pages. */
 const UNUSED_BYTES_MIN = 16 * 1024 * 1024
 const UNUSED_SHARE = 0.1
-/** A store that loses so much of itself from one tick to the next is being drained. */
+/** If used memory shrinks by more than this share between two ticks, the data is being drained and defrag waits. */
 const DRAINED_SHARE = 0.001
 /**
- * A value that grows and shrinks passes through many size classes: each new extent for their pages would cost a garbage
- * collection.
+ * An empty page is kept for this many ticks. A value that grows and shrinks passes through many size classes, and
+ * freeing their pages at once would mean new extents, each of which costs a garbage collection.
  */
 const IDLE_TICKS = 20
-/** Copying a page costs about as much as moving so many nodes. */
+/** Copying a page costs about as much as moving this many nodes. */
 const PAGE_COST = 2000
 
 export class Defrag {
@@ -54,13 +54,16 @@ export class Defrag {
     return this.#page >= 0 || this.#queue.length > 0 || this.#compacts
   }
 
-  /** Share of the bytes in pages that hold nothing, 0..1. */
+  /** The share of the pages' bytes that is unused, 0..1. */
   get fragmentation(): number {
     const {usedBytes, pageBytes: total} = this.#keyspace.memory.stats()
     return total === 0 ? 0 : 1 - usedBytes / total
   }
 
-  /** Plans, but not while a queue is drained: what would be moved is about to go. */
+  /**
+   * Plans a defragmentation, unless used memory is falling fast, as when a queue is drained: the nodes that it would
+   * move are about to be deleted.
+   */
   tick(): void {
     const {usedBytes} = this.#keyspace.memory
     if (usedBytes >= this.#usedBefore * (1 - DRAINED_SHARE)) this.plan(IDLE_TICKS)
@@ -68,7 +71,7 @@ export class Defrag {
     this.#keyspace.memory.ticks++
   }
 
-  /** Looks for pages worth emptying, if enough is unused. */
+  /** Queues the pages that are worth emptying, if enough memory is unused. */
   plan(idleTicks = 0): void {
     if (this.isBusy || this.#keyspace.hasGarbage) return
     const {memory} = this.#keyspace
@@ -88,7 +91,7 @@ export class Defrag {
     this.#compacts = memory.canCompact
   }
 
-  /** Moves about `budget` nodes; returns what is left of it. */
+  /** Moves about `budget` nodes. Returns the remaining budget. */
   work(budget: number): number {
     let left = budget
     while (left > 0 && this.isBusy) {
@@ -105,7 +108,9 @@ export class Defrag {
     return Math.max(left, 0)
   }
 
-  /** Emptying a page whose nodes do not fit into the others would only fill a new one. */
+  /**
+   * True if the page's nodes fit into the other pages of its class. Otherwise emptying it would only fill a new page.
+   */
   #fitsBeside(page: number): boolean {
     const {memory} = this.#keyspace
     return memory.roomBeside(page) >= memory.liveBlocks(page)
@@ -139,12 +144,12 @@ export class Defrag {
     return left
   }
 
-  /** False once the page is empty, by us or by others: then it is gone, and its number may be another's. */
+  /** False once defrag or deletes have emptied the page. The page is then freed, and its number may be reused. */
   #isEvacuating(page: number): boolean {
     return this.#keyspace.memory.evacuatingPage === page
   }
 
-  /** Copies a node to a block of another page and sets its links; a node that cannot be reached yet stays. */
+  /** Copies a node to another page and updates the links to it. A node that is waiting to be freed is not moved. */
   #move(node: number): void {
     const {memory, dict, wheel} = this.#keyspace
     const table = this.#tableOf(node)

@@ -8,7 +8,7 @@
  *   word 0  nodes in the table
  *   word 1  the block of slots, or the directory (pointer, 0 = no slot yet)
  *   word 2  level      word 3  split      word 4  pointers the directory can hold
- *   word 5  the node of the hash it belongs to; 0 for a bucket
+ *   word 5  the node of the key that owns the table; 0 for a bucket's index
  *   word 6  nodes that have an expiry
  *   word 7  lines
  *   words 8-15  the slots, as long as there are at most 8
@@ -50,7 +50,7 @@ const D_OWNER = 5
 const D_EXPIRING = 6
 const D_LINES = 7
 const D_SLOTS = 8
-/** Slots that a descriptor has room for, and where they begin. */
+/** The number of slots that fit in the descriptor itself, and the granule at which they begin. */
 const OWN_SLOTS = 8
 const OWN_SLOTS_GRANULE = D_SLOTS / 2
 
@@ -58,24 +58,24 @@ const SEGMENT_BITS = 10
 const SEGMENT_SLOTS = 1 << SEGMENT_BITS
 const SEGMENT_MASK = SEGMENT_SLOTS - 1
 
-/** Nodes for each slot above which the table grows, and below which it shrinks. */
+/** The average nodes per slot above which the table grows, and below which it shrinks. */
 const LOAD_MAX = 10
 const LOAD_MIN = 4
 
-/** One for each tag of a line. */
+/** The size of the hint arrays: one hint for each possible tag (one byte of a hash). */
 const HINTS = 256
 
-/** Hardly any slot holds more nodes. */
+/** `fair` picks a random place among this many in a slot. Hardly any slot holds more nodes. */
 const FAIR_PLACES = 40
 const FAIR_SPREAD = 2
 const FAIR_TRIES = 200
 
 export class Dict {
-  /** What `#warm` has read, so that the reads are not optimized away. */
+  /** Collects the words that `#warm` reads, so that the compiler cannot optimize the reads away. */
   touched = 0
   readonly #memory: Memory
   readonly #seed: number
-  /** What a line held that is being taken apart. */
+  /** Scratch space for the contents of a line while `#moveNodes` redistributes them. */
   readonly #moving = {
     nodes: new Int32Array(LINE_NODES),
     tags: new Int32Array(LINE_NODES),
@@ -83,28 +83,29 @@ export class Dict {
   }
 
   /**
-   * The nodes that the look-ahead has found; table 0 = none. A hint may lead to another key's node, with which it
-   * shares only the tag. So hints are indexed by tag, and a node that leaves its table clears the only one it can have.
+   * Hints: the nodes that the look-ahead has found, which `find` tries first. Table 0 marks an unused hint. A hint may
+   * point to another key's node that only has the same tag. Hints are therefore indexed by tag, so that removing a node
+   * has just one hint to clear.
    */
   readonly #hintHashes = new Int32Array(HINTS)
   readonly #hintTables = new Int32Array(HINTS)
   readonly #hintNodes = new Int32Array(HINTS)
 
-  /** `seed`: of the keys' hashes. */
+  /** `seed` is the seed of the key hashes. */
   constructor(memory: Memory, seed: number) {
     this.#memory = memory
     this.#seed = seed
   }
 
-  /** Makes a descriptor ready for use; its block may hold anything. */
+  /** Initializes the descriptor `d` as an empty table, whatever its block held before. */
   reset(d: number): void {
     const words = this.#memory.words[d >>> PAGE_SHIFT]!
     const at = (d & GRANULE_MASK) << 1
-    // A node that starts makes 16,384: a call of `fill` for each takes some ms.
+    // A plain loop, because a server resets 16,384 descriptors at startup and that many `fill` calls take several ms.
     for (let i = at; i < at + DESCRIPTOR_BYTES / 4; i++) words[i] = 0
   }
 
-  /** Gives everything in the table to a new descriptor, which is returned, and leaves it empty. */
+  /** Moves the table's contents to a new descriptor and returns that descriptor. `d` is left empty. */
   detach(d: number): number {
     const memory = this.#memory
     const detached = memory.alloc(DESCRIPTOR_BYTES, KIND_FIXED)
@@ -127,7 +128,7 @@ export class Dict {
     setWord(this.#memory, d, D_OWNER, node)
   }
 
-  /** Nodes with an expiry. */
+  /** The number of nodes in the table that have an expiry. */
   expiring(d: number): number {
     return word(this.#memory, d, D_EXPIRING)
   }
@@ -147,7 +148,7 @@ export class Dict {
     return this.search(d, hash, view, offset, length)
   }
 
-  /** As `find`, for a key that no look-ahead has seen. */
+  /** Like `find`, but ignores the look-ahead's hints. */
   search(d: number, hash: number, view: DataView, offset: number, length: number): number {
     const memory = this.#memory
     const tags = tagsOf(hash)
@@ -163,7 +164,7 @@ export class Dict {
     return 0
   }
 
-  /** First line of the hash's slot, 0 if it is empty: the look-ahead's first step of `find`. */
+  /** Returns the first line of the hash's slot, or 0 if the slot is empty. This is the look-ahead's first step. */
   lineOf(d: number, hash: number): number {
     const memory = this.#memory
     const words = memory.words[d >>> PAGE_SHIFT]!
@@ -178,8 +179,8 @@ export class Dict {
   }
 
   /**
-   * The node of this line that the hash most likely stands for, or 0: the look-ahead's second step. `find` will try it
-   * first.
+   * Returns the line's first node whose tag matches the hash, or 0, and saves it as a hint that `find` tries first.
+   * This is the look-ahead's second step.
    */
   likelyNode(d: number, line: number, hash: number): number {
     const words = this.#memory.words[line >>> PAGE_SHIFT]!
@@ -200,7 +201,7 @@ export class Dict {
     return all.filter(({table}) => table !== 0)
   }
 
-  /** Adds a node whose key is not in the table yet; its flags are already in its head. */
+  /** Adds a node whose key is not in the table yet. The node's flags must already be set. */
   insert(d: number, node: number, hash = hashOf(this.#memory, node, this.#seed)): void {
     const memory = this.#memory
     const count = word(memory, d, D_COUNT) + 1
@@ -211,20 +212,20 @@ export class Dict {
   }
 
   /**
-   * Makes the slots for so many nodes at once. Call `trim` before anything but `find`, `insert` and `remove` uses the
-   * table.
+   * Grows the table in advance to hold `count` nodes. Call `trim` before anything but `find`, `insert` and `remove`
+   * uses the table.
    */
   reserve(d: number, count: number): void {
     while (this.slots(d) * LOAD_MAX < count) this.#splitSlot(d)
   }
 
-  /** Gives back the slots that `reserve` made in vain. */
+  /** Frees the slots that `reserve` added but that were not needed. */
   trim(d: number): void {
     while (this.slots(d) > 1 && this.count(d) < this.slots(d) * LOAD_MIN) this.#mergeSlot(d)
     if (this.slots(d) > 0 && this.count(d) === 0) this.#freeTable(d)
   }
 
-  /** Takes the node out; its block stays. */
+  /** Removes the node from the table without freeing its block. */
   remove(d: number, node: number): void {
     const memory = this.#memory
     const hash = hashOf(memory, node, this.#seed)
@@ -250,14 +251,14 @@ export class Dict {
     this.#hintTables[tagOf(hash)] = 0
   }
 
-  /** Number of slots: what `visit` accepts. */
+  /** The number of slots. `visit` accepts any slot below it. */
   slots(d: number): number {
     const words = this.#memory.words[d >>> PAGE_SHIFT]!
     const at = (d & GRANULE_MASK) << 1
     return words[at + D_TABLE] === 0 ? 0 : (1 << words[at + D_LEVEL]!) + words[at + D_SPLIT]!
   }
 
-  /** Calls `visit` for the nodes of one slot; it must not change the table. */
+  /** Calls `visit` for each node of one slot. The callback must not change the table. */
   visit(d: number, slot: number, visit: (node: number) => void): void {
     for (let line = this.#load(d, slot); line !== 0; line = word(this.#memory, line, L_NEXT)) {
       this.#warm(line)
@@ -269,9 +270,7 @@ export class Dict {
     }
   }
 
-  /**
-   * Reads the first cache lines of a line's nodes, so that the processor waits for all of them at once (prefetch.ts).
-   */
+  /** Prefetches the first cache lines of all nodes in a line, so that their cache misses overlap (prefetch.ts). */
   #warm(line: number): void {
     const memory = this.#memory
     for (let i = 0, used = usedPlaces(memory, line); i < used; i++) {
@@ -283,8 +282,8 @@ export class Dict {
   }
 
   /**
-   * A node, each with nearly the same chance: a random place of a random slot, until a node is there; 0 if there is
-   * none. `random` gives numbers of 0..1.
+   * Picks a node almost uniformly at random, by trying random places in random slots until one holds a node. Returns 0
+   * if the table is empty. `random` returns numbers in 0..1.
    */
   fair(d: number, random: () => number): number {
     const slots = this.slots(d)
@@ -297,9 +296,9 @@ export class Dict {
   }
 
   /**
-   * In a large table each try waits for memory, so there are fewer: the slot of a random hash, and a place among
-   * FAIR_SPREAD times as many as such a slot has on average. The nodes of the few fuller slots share the chance of so
-   * many.
+   * `fair` for a large table, where each try is a cache miss and so fewer tries are wanted. It takes the slot of a
+   * random hash, then a random place among FAIR_SPREAD times that slot's expected length. The few slots that are even
+   * longer are slightly under-sampled.
    */
   #fairOfMany(d: number, random: () => number): number {
     const unsplit = 1 << word(this.#memory, d, D_LEVEL)
@@ -315,7 +314,7 @@ export class Dict {
     return this.random(d, random(), random())
   }
 
-  /** A node, chosen by a random slot and a random place in it; 0 if there is none. */
+  /** Picks a node by a random slot and a random place in it, so not uniformly. Returns 0 if the table is empty. */
   random(d: number, random1: number, random2: number): number {
     const slots = this.slots(d)
     if (slots === 0 || this.count(d) === 0) return 0
@@ -343,8 +342,9 @@ export class Dict {
   }
 
   /**
-   * Frees nodes slot by slot, from the last one, through `release`; `budget` nodes at most (a slot is finished).
-   * Returns the nodes freed; when the table is empty its blocks are freed too and the descriptor is as after `reset`.
+   * Passes about `budget` nodes to `release`, slot by slot from the last slot. A slot that was begun is finished.
+   * Returns the number of nodes freed. Once the table is empty, its own blocks are freed too and the descriptor is as
+   * after `reset`.
    */
   clear(d: number, budget: number, release: (node: number) => void): number {
     const memory = this.#memory
@@ -409,14 +409,14 @@ export class Dict {
 
   // --- Lines.
 
-  /** Nodes from this line on. */
+  /** Counts the nodes in the chain of lines that begins at `first`. */
   #length(first: number): number {
     let length = 0
     for (let line = first; line !== 0; line = word(this.#memory, line, L_NEXT)) length += usedPlaces(this.#memory, line)
     return length
   }
 
-  /** The node at this place, counted from the first line on, or 0. */
+  /** Returns the node at index `place` in the chain of lines that begins at `first`, or 0 if there is none. */
   #at(first: number, place: number): number {
     let line = first
     let left = place
@@ -447,7 +447,7 @@ export class Dict {
     setPlace(memory, added, 0, node, tag)
   }
 
-  /** Empties a place: the last node of the slot's last line takes it. */
+  /** Removes the node at `place` by moving the slot's last node into the gap. */
   #fillPlace(d: number, slot: number, line: number, place: number): void {
     const memory = this.#memory
     let last = this.#load(d, slot)
@@ -497,15 +497,14 @@ export class Dict {
   }
 
   /**
-   * Gives the nodes of these lines, which are in no slot any more, to slot `low`, or to `high` if their hashes have
-   * this bit.
+   * Moves the nodes of a detached chain of lines to slot `high` if their hash has `bit` set, otherwise to slot `low`.
    */
   #moveNodes(d: number, first: number, low: number, high: number, bit: number): void {
     const memory = this.#memory
     const {nodes, tags, slots} = this.#moving
     for (let line = first; line !== 0;) {
       const used = usedPlaces(memory, line)
-      // The nodes are far apart in memory: in a short loop the processor waits for all of them at once.
+      // Prefetch: the nodes are far apart in memory, and in a short loop their cache misses overlap.
       if (bit !== 0) for (let i = 0; i < used; i++) slots[i] = nodeFlags(memory, word(memory, line, i))
       for (let i = 0; i < used; i++) {
         const node = word(memory, line, i)
@@ -520,7 +519,7 @@ export class Dict {
     }
   }
 
-  /** Sees to it that there is a word for slot number `added`, the first that is not there yet. */
+  /** Makes sure that there is storage for the new slot number `added`, which follows the last existing slot. */
   #makeRoom(d: number, added: number): void {
     const memory = this.#memory
     if (added >= SEGMENT_SLOTS) {
@@ -529,7 +528,7 @@ export class Dict {
     else setWord(memory, this.#segment(d, added), added, 0)
   }
 
-  /** The first `count` slots move to another block. */
+  /** Moves the first `count` slots to `block`, and frees their old block. */
   #moveSlots(d: number, block: number, count: number): void {
     const memory = this.#memory
     const old = word(memory, d, D_TABLE)
@@ -590,13 +589,13 @@ export class Dict {
     memory.free(word(memory, directory, index))
     setWord(memory, directory, index, 0)
     if (index !== 1) return
-    // One segment is left: it is the table again.
+    // Only one segment is left, so the descriptor points straight to it and the directory is freed.
     setWord(memory, d, D_TABLE, word(memory, directory, 0))
     setWord(memory, d, D_CAPACITY, 0)
     memory.free(directory)
   }
 
-  /** The table has no node any more. */
+  /** Frees the slots of a table that has become empty. */
   #freeTable(d: number): void {
     const memory = this.#memory
     while (word(memory, d, D_CAPACITY) !== 0) this.#dropSlot(d)

@@ -1,9 +1,10 @@
 /**
- * Everything that expires, in the order of seconds: a calendar queue (Brown 1988) of doubly linked lists that run
- * through the nodes themselves. Linking and unlinking take constant time; `advance` visits what is due in small steps.
+ * Orders all expiring nodes by the second in which they expire. It is a calendar queue (Brown 1988) of doubly linked
+ * lists that run through the nodes themselves. Linking and unlinking take constant time, and `advance` visits the due
+ * nodes in small steps.
  *
- * One slot covers 1,024 ms and there are 8,192 of them, so a node that expires in more than 2.3 hours is passed over
- * once a turn. Nodes that are due before the wheel's position (the clock went back) wait in a list of their own.
+ * There are 8,192 slots of 1,024 ms each, so a node that expires in more than 2.3 hours is skipped once per revolution.
+ * Nodes that are due before the wheel's position, as after the clock went back, wait in a separate *late list*.
  */
 import {NO_EXPIRY, WORD_WHEEL_NEXT, WORD_WHEEL_PREVIOUS, expireAt, nodeFlags, setFlags, setWord, word} from './node.ts'
 import type {Memory} from './memory.ts'
@@ -11,7 +12,7 @@ import type {Memory} from './memory.ts'
 const SLOT_MS = 1024
 const SLOTS = 8192
 const LATE_SLOT = SLOTS
-/** The node is in the late list. A flag beside those of node.ts. */
+/** Set while the node is in the late list. This bit shares the flags byte of node.ts. */
 const FLAG_LATE = 32
 
 export class ExpiryWheel {
@@ -19,18 +20,24 @@ export class ExpiryWheel {
   readonly #heads = new Int32Array(SLOTS + 1)
   /** Number of the slot that `advance` is at: Unix ms / SLOT_MS. */
   #position: number
-  /** Next node to visit in that slot; 0 = begin at its head. A removal may move it to 0: then the walk begins again. */
+  /**
+   * The next node to visit in the current slot, or 0 to begin at its head. A removal may set it to 0, which restarts
+   * the walk.
+   */
   #cursor = 0
-  /** The walk over that slot began when its time was over: after it, the slot is done for this turn. */
+  /** True if the walk over the current slot began after the slot's time had ended, so no further walk is needed. */
   #isLastWalk = true
-  /** What is in that slot is not due before this; as long as it is not, walking again would be in vain. */
+  /** No node in the current slot is due before this time, so the slot need not be walked again until then. */
   #slotDueAt = -NO_EXPIRY
   #lateCursor = 0
-  /** No node of the late list is due before this; the second holds for what the walk that is under way has seen. */
+  /**
+   * No node of the late list is due before `#lateDueAt`. `#lateRestDueAt` is the same bound for the nodes that the
+   * current walk has seen, and replaces it when the walk ends.
+   */
   #lateDueAt = NO_EXPIRY
   #lateRestDueAt = NO_EXPIRY
   #size = 0
-  /** The last `advance` ran out of budget. */
+  /** True if the last `advance` ran out of budget before it had visited all due nodes. */
   isBehind = false
 
   /** `now`: Unix ms; nodes that are due before it go to the late list. */
@@ -47,7 +54,7 @@ export class ExpiryWheel {
   link(node: number): void {
     const memory = this.#memory
     const tick = Math.floor(expireAt(memory, node) / SLOT_MS)
-    // A slot that `advance` is in the middle of counts as passed: it goes on behind the list's head, and then leaves.
+    // A slot that `advance` is halfway through counts as passed: the walk would miss a node added at the list's head.
     const isPassed = tick < this.#position || (tick === this.#position && this.#cursor !== 0)
     if (tick === this.#position) this.#slotDueAt = Math.min(this.#slotDueAt, expireAt(memory, node))
     this.#linkAt(node, isPassed ? LATE_SLOT : tick % SLOTS)
@@ -85,7 +92,7 @@ export class ExpiryWheel {
     this.#size--
   }
 
-  /** A due node cannot go yet: it is shown again by the next calls of `advance`. */
+  /** Keeps a due node that cannot be removed yet in the late list, so that later calls of `advance` offer it again. */
   postpone(node: number): void {
     const at = expireAt(this.#memory, node)
     if ((nodeFlags(this.#memory, node) & FLAG_LATE) === 0) {
@@ -94,7 +101,7 @@ export class ExpiryWheel {
     } else this.#noteLate(at)
   }
 
-  /** The node's block moved from `old` to `node` (its words are copied already). */
+  /** Updates the links after a node has moved from `old` to `node`. Its contents must already be copied. */
   relink(old: number, node: number): void {
     const memory = this.#memory
     const next = word(memory, node, WORD_WHEEL_NEXT)
@@ -108,9 +115,9 @@ export class ExpiryWheel {
 
   /**
    * Calls `due` for nodes whose expiry is at or before `now` (Unix ms), visiting at most `budget` nodes and slots.
-   * Returns what is left of the budget; `isBehind` says whether there is more to do now. `due` unlinks the node by
-   * removing it; one that must wait it gives to `postpone`; one that it leaves alone is not shown again for a turn of
-   * the wheel.
+   * Returns the remaining budget, and sets `isBehind` if there is more to do now. `due` should remove the node, which
+   * unlinks it, or pass it to `postpone`. A node that it leaves alone may not be offered again for a whole revolution
+   * of the wheel.
    */
   advance(now: number, budget: number, due: (node: number) => void): number {
     this.isBehind = true
@@ -139,7 +146,8 @@ export class ExpiryWheel {
         return left
       }
       left--
-      // A walk that began while the slot's time ran may have passed nodes that are due by now.
+      // Move on only after a walk that began when the slot's time was over. An earlier walk may have skipped nodes that
+      // are due by now.
       if (this.#isLastWalk) this.#moveTo(this.#position + 1)
     }
     return Math.max(left, 0)
@@ -158,12 +166,14 @@ export class ExpiryWheel {
     return left
   }
 
-  /** Calls `visit` for nodes from a place on that `random` (0..1) chooses, until it says true. */
+  /** Calls `visit` for nodes, starting at the slot that `random` (0..1) selects, until `visit` returns true. */
   sample(random: number, visit: (node: number) => boolean): void {
     if (this.#size > 0) this.#sampleFrom(Math.floor(random * SLOTS), visit)
   }
 
-  /** As `sample`, nodes that expire soon first: those that are late, then from the wheel's position on. */
+  /**
+   * Like `sample`, but visits the nodes that expire soonest first: the late list, then the slots from the current one.
+   */
   soonest(visit: (node: number) => boolean): void {
     if (this.#size === 0) return
     if (!this.#visitList(LATE_SLOT, visit)) this.#sampleFrom(this.#position % SLOTS, visit)
@@ -186,10 +196,13 @@ export class ExpiryWheel {
     this.#slotDueAt = -NO_EXPIRY
   }
 
-  /** Walks over the late list, but only when some node of it is due: they may be many and wait for long. */
+  /**
+   * Walks the late list, but only when one of its nodes is due, because the list can be long and its nodes can wait for
+   * a long time.
+   */
   #visitLate(now: number, budget: number, due: (node: number) => void): number {
     let left = budget
-    // What came since an earlier call began a walk lies in front of it.
+    // Finish the walk of an earlier call first. Nodes added since then are ahead of its cursor and need a new walk.
     if (this.#lateCursor !== 0) left = this.#walkLate(now, left, due)
     if (left <= 0 || now < this.#lateDueAt) return left
     this.#lateCursor = this.#heads[LATE_SLOT]!

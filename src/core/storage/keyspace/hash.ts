@@ -10,7 +10,7 @@ export function hashBytes(bytes: Uint8Array, offset: number, length: number, see
   return hashView(viewOf(bytes), offset, length, seed)
 }
 
-/** The same of bytes that are at hand as a DataView. */
+/** Like `hashBytes`, for a caller that already has a DataView. */
 export function hashView(view: DataView, offset: number, length: number, seed: number): number {
   let h = seed ^ length
   let i = offset

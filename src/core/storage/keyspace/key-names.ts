@@ -4,18 +4,21 @@ import {isReceiptKey} from '../../../base/receipt-key.ts'
 import {SPREAD_TAG, databaseOfTag, ownerOfTag, type DatabaseLayout} from '../../../base/spread.ts'
 import type {KeyQuery} from '../../../base/monitoring/key-report.ts'
 
-/** A longer name is cut, and ends with `...`. */
+/** A name of more bytes than this is truncated and ends with `...`. */
 const NAME_BYTES_MAX = 256
-/** A separator is looked for only this far. */
+/** Only this many bytes of a name are searched for separators. */
 const PREFIX_BYTES_MAX = 128
-/** A part of a name with a digit and at least this length is an id, such as a UUID. So is a number. */
+/**
+ * A segment of a name counts as an id, such as a UUID, if it has a digit and at least this length. A segment of only
+ * digits always does.
+ */
 const ID_BYTES_MIN = 8
 const ZERO = 48
 
-/** The database of a stored key that begins with this tag, or with NO_TAG. Null: no client can select it. */
+/** Maps a stored key's tag, or NO_TAG, to the key's database. Returns null if no client can select that database. */
 export type DatabaseOfTag = (tag: number) => {readonly db: number; readonly hasPrefix: boolean} | null
 
-/** `count`: of the databases that clients can select. */
+/** `count` is the number of databases that clients can select. */
 export function databasesIn(layout: DatabaseLayout, count = Infinity): DatabaseOfTag {
   const known = new Map<number, ReturnType<DatabaseOfTag>>()
   return (tag) => {
@@ -29,7 +32,7 @@ export function databasesIn(layout: DatabaseLayout, count = Infinity): DatabaseO
 }
 
 export class KeyNames {
-  /** Of the key that `select` accepted last. */
+  /** The database of the key that `select` accepted last, or null if no client can select it. */
   db: number | null = null
   readonly #query: KeyQuery
   readonly #databaseOf: DatabaseOfTag
@@ -46,7 +49,7 @@ export class KeyNames {
     for (const byte of Buffer.from(query.separators, 'latin1')) this.#isSeparator[byte] = 1
   }
 
-  /** Looks at this stored key. False: the query excludes it, or no client sees it. */
+  /** Makes this stored key the current one. Returns false if the query excludes it or it is hidden from clients. */
   select(bytes: Buffer, from: number, length: number): boolean {
     const tag = tagOf(bytes, from, length)
     if (tag === NO_TAG && isReceiptKey(bytes, from, length)) return false
@@ -68,15 +71,15 @@ export class KeyNames {
   }
 
   /**
-   * The first parts of the name, but never its last one, and then `*`. Ids become `*` too: `user:42:cart:7` has
-   * `user:*:cart:*` at depth 3.
+   * The key's prefix pattern: the name's first segments, never including its last, followed by `*`. Ids become `*` too,
+   * so `user:42:cart:7` gives `user:*:cart:*` at depth 3.
    */
   get prefix(): string {
     const bytes = this.#bytes
     let start = this.#from + this.#wanted.length
     const end = Math.min(this.#end, start + PREFIX_BYTES_MAX)
     let prefix = this.#query.prefix
-    // Ids at the end of a prefix are left out.
+    // Ids are held here until another segment follows, so that ids at the end of a prefix are left out.
     let ids = ''
     for (let at = start, parts = 0, digits = 0; at < end && parts < this.#query.depth; at++) {
       const byte = bytes[at]!

@@ -45,7 +45,7 @@ import type {KeyWatcher} from './key-watcher.ts'
 const DESCRIPTOR_GRANULES = DESCRIPTOR_BYTES / 8
 /** A value or bucket with fewer nodes is freed on the spot. */
 const FREE_NOW_MAX = 16
-/** Nodes of a table that are freed before what they brought with them is counted. */
+/** `collect` frees this many nodes at a time, and then charges its budget for them and for their parts. */
 const CLEAR_STEP = 64
 
 export abstract class KeyStore {
@@ -57,9 +57,9 @@ export abstract class KeyStore {
   readonly tags: TagCounts = new TagCounts(this)
   readonly served = new ServedCounts()
 
-  /** Null while there is no search index. */
+  /** Notified before each change of a key, to keep search indexes current. Null while there is no search index. */
   watcher: KeyWatcher | null = null
-  /** Keys, and keys with an expiry. */
+  /** The number of keys, and the number of those that have an expiry. */
   keyCount = 0
   expiringCount = 0
 
@@ -67,7 +67,10 @@ export abstract class KeyStore {
   readonly #groups = new BucketGroups((bucket) => this.bucketCount(bucket))
   /** Tables whose nodes wait to be freed. */
   readonly #garbage: number[] = []
-  /** What else hung on values that are gone: each frees about so many blocks, and says whether that was all. */
+  /**
+   * Callbacks that free the other blocks of deleted values. Each frees about `blocks` blocks per call, and returns true
+   * when it is done.
+   */
   readonly #remains: ((blocks: number) => boolean)[] = []
   #freedNodes = 0
 
@@ -82,7 +85,7 @@ export abstract class KeyStore {
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.dict.reset(this.table(bucket))
   }
 
-  /** What the type of a large value does when its node is freed, or was copied to here. */
+  /** Returns the hooks of a large value's type: `release` when its node is freed, and `moved` after it was copied. */
   protected abstract partsOf(node: number): {release(node: number): void; moved(node: number): void}
 
   /** Descriptor of the bucket's index. */
@@ -103,12 +106,12 @@ export abstract class KeyStore {
     return this.dict.count(this.table(bucket))
   }
 
-  /** Keys of the bucket that have an expiry. */
+  /** The number of keys in the bucket that have an expiry. */
   bucketExpiring(bucket: number): number {
     return this.dict.expiring(this.table(bucket))
   }
 
-  /** The bucket's keys count in `served` from now on, or no longer. */
+  /** Includes the bucket's keys in the `served` totals, or excludes them. */
   setServed(bucket: number, isServed: boolean): void {
     this.served.setServed(bucket, isServed, this.bucketCount(bucket), this.bucketExpiring(bucket))
   }
@@ -119,7 +122,8 @@ export abstract class KeyStore {
   }
 
   /**
-   * Does what a record says of a key whatever its type, or of the bucket; returns the key's node now, 0 = it is gone.
+   * Applies a change that does not depend on the key's type: CLEAR, DELETE, PERSIST or EXPIRE_AT. Returns the key's
+   * node afterwards, or 0 if the key is gone.
    */
   apply({op, bucket, node, at}: Change): number {
     if (op === OP_CLEAR) this.clearBucket(bucket)
@@ -128,13 +132,13 @@ export abstract class KeyStore {
     return 0
   }
 
-  /** Removes the key and frees it, a large value in steps. */
+  /** Removes the key and frees it. A large value is freed later, in steps. */
   remove(bucket: number, node: number): void {
     this.#takeOut(bucket, node)
     this.release(node)
   }
 
-  /** Removes the key and keeps its node, for `enterNode` or `dropDetached`. */
+  /** Removes the key without freeing its node. The caller later passes the node to `enterNode` or `dropDetached`. */
   detach(bucket: number, node: number): void {
     this.#takeOut(bucket, node)
     if (expireAt(this.memory, node) !== NO_EXPIRY) this.wheel.unlink(node)
@@ -148,7 +152,7 @@ export abstract class KeyStore {
     if (expireAt(this.memory, node) !== NO_EXPIRY) this.#countExpiry(bucket, node, -1)
   }
 
-  /** Sets or takes away (NO_EXPIRY) the key's expiry; the node may move. */
+  /** Sets the key's expiry, or removes it if `at` is NO_EXPIRY. Returns the key's node, which may have moved. */
   setExpiry(bucket: number, node: number, at: number): number {
     this.watcher?.willChange(bucket, node)
     const was = (nodeFlags(this.memory, node) & FLAG_EXPIRES) !== 0
@@ -160,7 +164,7 @@ export abstract class KeyStore {
     return this.#rebuild(bucket, node, at)
   }
 
-  /** Makes the change one of the key of this node. */
+  /** Points `change` at this node's key, by setting its bucket, hash, node and key. */
   aim(change: Change, bucket: number, node: number): void {
     const {memory} = this
     change.bucket = bucket
@@ -169,7 +173,7 @@ export abstract class KeyStore {
     change.setKey(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
   }
 
-  /** Gives the value of `node` to the key that the change names, whose own node must be gone; keeps the expiry. */
+  /** Moves the value and expiry of `node` to the key that `change` names. That key must not exist. */
   rename(change: Change, node: number): number {
     const {memory} = this
     const {bucket} = change
@@ -202,7 +206,7 @@ export abstract class KeyStore {
     return this.#garbage.length > 0 || this.#remains.length > 0
   }
 
-  /** For what does not hang in a table: see `#remains`. */
+  /** Queues a callback that frees, in steps, the blocks of a deleted value that are not in a table. See `#remains`. */
   collectLater(free: (blocks: number) => boolean): void {
     this.#remains.push(free)
   }
@@ -218,7 +222,7 @@ export abstract class KeyStore {
       // Releasing a key may append its own table; this one is then finished later.
       const before = this.#garbage.length
       const freed = this.#freedNodes
-      // A few at a time: each may be a hash of some fields, which count as well.
+      // Free a few nodes at a time: each may be a hash whose fields count against the budget too.
       this.dict.clear(dict, Math.min(left, CLEAR_STEP), this.#releaseVisitor)
       left -= this.#freedNodes - freed + 1
       if (this.#garbage.length !== before || this.dict.slots(dict) > 0) continue
@@ -228,7 +232,7 @@ export abstract class KeyStore {
     return Math.max(left, 0)
   }
 
-  /** Frees a node that is in no table any more, and all that hangs on it. */
+  /** Frees a node that is no longer in any table, together with the parts of its value. */
   release(node: number): void {
     if (isLarge(this.memory, node)) this.partsOf(node).release(node)
     this.#freeNode(node)
@@ -245,9 +249,9 @@ export abstract class KeyStore {
     }
   }
 
-  /** Lets go of a node that was made for a key and put nowhere. */
+  /** Frees a key's node that is not in any index, because it was detached or never entered. */
   dropDetached(node: number): void {
-    // Whoever frees it takes it for one that was in an index.
+    // `release` unlinks an expiring node from the wheel, so the node must be linked first.
     if (expireAt(this.memory, node) !== NO_EXPIRY) this.wheel.link(node)
     this.release(node)
   }
@@ -264,7 +268,7 @@ export abstract class KeyStore {
     return this.find(bucket, this.hashOf(node), bytes, keyOffset(memory, node), keyLength(memory, node)) === node
   }
 
-  /** True if the key's time has come. `now`: Unix ms. */
+  /** True if the key has expired by `now` (Unix ms). */
   isExpired(node: number, now: number): boolean {
     return expireAt(this.memory, node) <= now
   }
@@ -274,13 +278,13 @@ export abstract class KeyStore {
     return this.#groups.nextBucket(from)
   }
 
-  /** A random key, each with nearly the same chance; 0 if there is none. `random` gives numbers of 0..1. */
+  /** Picks a key almost uniformly at random, or returns 0 if there is none. `random` returns numbers in 0..1. */
   fairKey(random: () => number): number {
     if (this.keyCount === 0) return 0
     return this.fairNode(this.table(this.#groups.bucketAt(Math.floor(random() * this.keyCount))), random)
   }
 
-  /** A node of the table, each with nearly the same chance. */
+  /** Picks a node of the table almost uniformly at random. */
   fairNode(table: number, random: () => number): number {
     return this.dict.fair(table, random)
   }
@@ -291,16 +295,16 @@ export abstract class KeyStore {
   }
 
   /**
-   * A node for the key that the change names, with room for a value; it is in no index yet. An expiry among the flags
-   * is to be set.
+   * Allocates a node for the key that `change` names, with room for `valueBytes`. The node is in no index yet. If
+   * `flags` has FLAG_EXPIRES, the caller must set the expiry.
    */
   makeNode(change: Change, flags: number, valueBytes: number): number {
     return this.#allocNode(flags | FLAG_LIVE, change.key, change.keyOff, change.keyLen, valueBytes)
   }
 
   /**
-   * A node for the key of `node` with its expiry, with these flags besides and room for another value; it is in no
-   * index yet.
+   * Allocates a node with the same key and expiry as `node`, but with these flags and room for `valueBytes`. The new
+   * node is in no index yet.
    */
   remakeNode(node: number, flags: number, valueBytes: number): number {
     const {memory} = this
@@ -326,8 +330,8 @@ export abstract class KeyStore {
   }
 
   /**
-   * Enters `fresh` in the index in place of `old` (0 = new key) and links its expiry; frees `old` and what hangs on it.
-   * `hash`: of its key.
+   * Puts `fresh` into the index in place of `old` (0 for a new key) and links its expiry. Frees `old` and its parts.
+   * `hash` is the hash of the key.
    */
   enterNode(bucket: number, old: number, fresh: number, hash = this.hashOf(fresh)): void {
     const table = this.table(bucket)
@@ -349,7 +353,7 @@ export abstract class KeyStore {
     }
   }
 
-  /** The same key and value with (or, for NO_EXPIRY, without) an expiry in the header. */
+  /** Copies the key and value to a new node whose header has room for an expiry, or has none if `at` is NO_EXPIRY. */
   #rebuild(bucket: number, node: number, at: number): number {
     const memory = this.memory
     const old = nodeFlags(memory, node) & FLAGS_KEPT & ~FLAG_EXPIRES
@@ -375,14 +379,14 @@ export abstract class KeyStore {
     if ((flags & FLAG_LARGE) !== 0) this.partsOf(to).moved(to)
   }
 
-  /** The key or part, which expires, does so at another time. */
+  /** Changes the expiry time of a key or part that already has one. */
   moveExpiry(node: number, at: number): void {
     this.wheel.unlink(node)
     setExpireAt(this.memory, node, at)
     this.wheel.link(node)
   }
 
-  /** Frees the block alone, not what hangs on it. */
+  /** Frees only the node's own block, not the parts of a large value. */
   #freeNode(node: number): void {
     if ((nodeFlags(this.memory, node) & FLAG_EXPIRES) !== 0) this.wheel.unlink(node)
     this.memory.free(node)

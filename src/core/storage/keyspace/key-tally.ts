@@ -1,6 +1,6 @@
 /**
- * Sums up keys by database, prefix and type, and keeps the largest. A node and the reader of files both use it. Its
- * memory does not grow with the keys.
+ * Totals keys by database, prefix and type, and keeps the largest keys. Both a running node and the reader of files use
+ * it. Its memory does not grow with the number of keys.
  */
 import {
   emptySum,
@@ -16,24 +16,24 @@ import {totalOf} from '../../../rdb/bloom-head.ts'
 import type {Keyspace} from './keyspace.ts'
 import type {Types} from '../types/registry.ts'
 
-/** Keys with further prefixes are summed up together. */
+/** At most this many prefixes are totalled separately. Keys with any further prefix share one total. */
 export const PREFIXES_MAX = 1_000
-/** The size of a large value is estimated from so many of its parts. */
+/** The size of a large value is estimated from this many of its parts. */
 const SAMPLES = 32
-/** A step looks at about so many keys. */
+/** One step visits about this many keys. */
 const STEP_KEYS = 32
 
 export class KeyTally {
   readonly #keyspace: Keyspace
   readonly #names: KeyNames
   readonly #top: number
-  /** By database, then by prefix. */
+  /** The totals by database, then by prefix. */
   readonly #prefixes = new Map<number | null, Map<string | null, KeySum>>()
   #prefixCount = 0
   readonly #types = new Map<string, KeySum>()
-  /** The largest first. */
+  /** The largest keys so far, in descending order of size. */
   readonly #largest: LargeKey[] = []
-  /** Each key's share of the index of the bucket that is being read. */
+  /** The bytes of the current bucket's index, divided by its number of keys. */
   #indexBytes = 0
   #work = 0
 
@@ -118,7 +118,10 @@ function count(sum: KeySum, bytes: number, hasTtl: boolean): void {
   sum.bytesWithoutTtl += bytes
 }
 
-/** The parts of a document or a filter mean nothing to a user. */
+/**
+ * The number of elements to report for a key. A JSON document has none and a Bloom filter reports its items, because
+ * their internal parts mean nothing to a user.
+ */
 function elementsOf(types: Types, node: number): number | null {
   const {code, parts} = types.of(node)
   if (code !== TYPE_BLOOM) return code === TYPE_JSON ? null : (parts?.count(node) ?? null)

@@ -5,19 +5,19 @@ import {Prefetch} from './prefetch.ts'
 import {ReceiptTable} from '../receipts/receipt-table.ts'
 import type {PartsOfType} from '../types/type.ts'
 
-/** Copying a smaller value in one go takes a few ms at most. */
+/** A value above this size is copied in steps. Copying a smaller one at once takes a few ms at most. */
 const LONG_VALUE_BYTES = 4 * 1024 * 1024
 
 export class Keyspace extends KeyStore {
   readonly types: Types = new Types(this)
   readonly receipts = new ReceiptTable()
-  /** For commands with many keys. */
+  /** Warms the CPU cache for commands with many keys. */
   readonly prefetch: Prefetch = new Prefetch(this)
-  /** A larger value is copied in steps. Tests lower it. */
+  /** A value of more bytes than this is copied in steps. Tests lower it. */
   longValueBytes = LONG_VALUE_BYTES
   /**
-   * Buckets that hold only a part of a group, because a replica applies it in steps (replication/applier.ts). Their
-   * keys must not be read. The function applies about `budget` more records.
+   * The buckets in which a group of records is only partly applied, because a replica applies it in steps
+   * (replication/applier.ts). Their keys must not be read. Each bucket's function applies about `budget` more records.
    */
   readonly unfinished = new Map<number, (budget: number) => void>()
 
@@ -26,23 +26,23 @@ export class Keyspace extends KeyStore {
     return this.bucketCount(bucket) === 0 && !this.receipts.has(bucket)
   }
 
-  /** Discards this node's copy of the bucket. Unlike CLEAR, which clients cause, it takes the receipts too. */
+  /** Discards this node's copy of the bucket. Unlike a client's CLEAR, this also discards the bucket's receipts. */
   dropCopy(bucket: number): void {
     this.clearBucket(bucket)
     this.receipts.drop(bucket)
   }
 
-  /** The memory of a key, with what it takes in search indexes. A large value is estimated from so many parts. */
+  /** The memory of a key, including its share of search indexes. A large value is estimated from `samples` parts. */
   bytesWithIndexes(node: number, samples: number): number {
     return this.types.of(node).memoryBytes(node, samples) + (this.watcher?.bytesOf(node) ?? 0)
   }
 
-  /** The keys of the bucket that clients see: all but receipt keys. */
+  /** The number of keys in the bucket that clients can see: all but receipt keys. */
   visibleCount(bucket: number): number {
     return this.bucketCount(bucket) - this.tags.receiptCount(bucket)
   }
 
-  /** The same of all buckets. */
+  /** The number of keys in all buckets that clients can see. */
   get visibleKeys(): number {
     let count = this.keyCount
     for (const names of this.tags.receipts.values()) count -= names.size

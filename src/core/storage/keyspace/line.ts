@@ -19,19 +19,19 @@ export const L_NEXT = 15
 const ONES = 0x01010101
 const LOW_BITS = 0x7f7f7f7f
 
-/** The byte of a hash that stands in a line. */
+/** The tag that a line stores for a hash: its top byte, but never 0, which marks an empty place. */
 export function tagOf(hash: number): number {
   return hash >>> 24 || 1
 }
 
-/** The same four times, as `hitsOf` wants it. */
+/** The hash's tag repeated in all four bytes of a word, as `hitsOf` expects. */
 export function tagsOf(hash: number): number {
   return Math.imul(tagOf(hash), ONES)
 }
 
 /**
- * A bit for each node with this tag of the line at `words[at]`. There is no branch: it would be guessed wrong, and the
- * look-ahead wait.
+ * Returns a mask with one bit for each node whose tag matches, in the line at `words[at]`. The code has no branch,
+ * because a misprediction would stall the look-ahead.
  */
 export function hitsOf(words: Int32Array, at: number, tags: number): number {
   const first = zeroBytes(words[at + L_TAGS]! ^ tags)
@@ -40,18 +40,18 @@ export function hitsOf(words: Int32Array, at: number, tags: number): number {
   return (first >>> 7) | (second >>> 6) | (third >>> 5)
 }
 
-/** The highest bit of each byte that is 0. */
+/** Returns a mask with the top bit set in each byte of `value` that is 0. */
 function zeroBytes(value: number): number {
   return ~(((value & LOW_BITS) + LOW_BITS) | value | LOW_BITS)
 }
 
-/** Place in the line that the lowest of these bits stands for. */
+/** Converts the lowest set bit of a `hitsOf` mask to a place in the line. */
 export function placeOf(hits: number): number {
   const bit = 31 - Math.clz32(hits & -hits)
   return ((bit & 7) << 2) | (bit >> 3)
 }
 
-/** Nodes in the line. */
+/** The number of nodes in the line. */
 export function usedPlaces(memory: Memory, line: number): number {
   const words = memory.words[line >>> PAGE_SHIFT]!
   const at = ((line & GRANULE_MASK) << 1) + L_TAGS

@@ -9,19 +9,19 @@ import {fullTypeOf} from './node.ts'
 import type {Effects} from '../changes/effects.ts'
 import type {Watcher} from '../changes/watches.ts'
 
-/** Copies that were begun in vain before the bucket should stand still for one. */
+/** After writes have restarted this many copies, `needsRest` asks for the bucket's writes to be paused. */
 const TRIES = 2
 
 export class LongValue {
   readonly #effects: Effects
-  /** What is to be recorded, found again at each step. */
+  /** The key or part to be written. Each step looks its value up again. */
   readonly #change = new Change()
   readonly #type: number
   readonly #watcher: Watcher = {isDirty: true, watched: new Set()}
   #frame: LongFrame | null = null
   #tries = 0
 
-  /** Of the key, or of its part, that `change` names; `type`: of the key. */
+  /** `change` names the key, or the part of a key, whose value is copied. `type` is the key's type. */
   constructor(effects: Effects, change: Change, type: number) {
     this.#effects = effects
     this.#type = type
@@ -31,13 +31,14 @@ export class LongValue {
     own.setPart(copyOf(change.part, change.partOff, change.partLen), 0, change.partLen)
   }
 
-  /** It changes faster than it is copied. */
+  /** True if the value changes faster than it can be copied. */
   get needsRest(): boolean {
     return this.#tries > TRIES
   }
 
   /**
-   * Copies about so many bytes; true when the record is in `writer`, or the value is gone, which its own record says.
+   * Copies about `bytes` more bytes. Returns true when the record is in `writer`, or when the value no longer exists,
+   * which the bucket's live records already cover.
    */
   step(bytes: number, writer: RecordWriter): boolean {
     if (!this.#find()) {
@@ -70,7 +71,7 @@ export class LongValue {
     this.#frame = new LongFrame(this.#empty().length, valueLen)
   }
 
-  /** The record as of now, without the value. */
+  /** Encodes the record with the bucket's current epoch and seq, but with an empty value. */
   #empty(): Buffer {
     const {epoch, seq, time} = this.#effects
     const change = this.#change
@@ -85,7 +86,7 @@ export class LongValue {
     return writer.frame()
   }
 
-  /** Where the value is now; false: there is none. */
+  /** Points `#change` at the value's current location. Returns false if the value no longer exists. */
   #find(): boolean {
     const {keyspace} = this.#effects
     const {bucket, key, keyLen} = this.#change

@@ -26,13 +26,16 @@ export const GRANULE_MASK = (1 << PAGE_SHIFT) - 1
 const GRANULE_BYTES = 8
 export const PAGE_BYTES = (1 << PAGE_SHIFT) * GRANULE_BYTES
 const PAGES_MAX = 1 << (32 - PAGE_SHIFT)
-/** A request of 1 GB can fill 2,048 huge blocks. */
+/** Page numbers kept in reserve for a running request: a request of 1 GB can fill 2,048 huge blocks. */
 const PAGES_RESERVE = 4096
 const EXTENT_PAGES = 36
 const HUGE_ROUND_BYTES = 4096
-/** The C library puts 16 bytes of its own before a buffer that the system maps; so many later a cache line begins. */
+/**
+ * Aligns pages to cache lines. The C library puts a 16-byte header before a mapped buffer, so a 64-byte cache line
+ * begins 48 bytes into it.
+ */
 const LINE_OFFSET_BYTES = 48
-/** Above this a block is huge. */
+/** A block of more bytes than this is "huge": it gets a buffer of its own. */
 export const SLAB_BYTES_MAX = PAGE_BYTES / 2
 
 export const KIND_NODES = 0
@@ -42,13 +45,16 @@ const CLASS_SIZES = makeClassSizes()
 const CLASS_COUNT = CLASS_SIZES.length
 const CLASS_NONE = 0xff
 const CLASS_HUGE = 0xfe
-/** Class by granules, for blocks up to 1 KB: one load instead of a search. */
+/** Blocks up to 1 KB find their size class in a table indexed by granules: one load instead of a search. */
 const SMALL_BYTES_MAX = 1024
 const SMALL_CLASS = makeSmallClasses()
 
 assert(CLASS_COUNT * 2 < CLASS_HUGE, 'class numbers fit a byte')
 
-/** Steps of 8 bytes to 256, then eight steps a doubling to 16 KB, then whole fractions of a page. */
+/**
+ * The size classes: steps of 8 bytes up to 256, then eight steps per doubling up to 16 KB, then whole fractions of a
+ * page.
+ */
 function makeClassSizes(): readonly number[] {
   const sizes: number[] = []
   for (let size = 16; size <= 256; size += 8) sizes.push(size)
@@ -91,11 +97,11 @@ interface Extent {
 }
 
 export interface MemoryStats {
-  /** Bytes in blocks that are in use, by the size of their class. */
+  /** Bytes in allocated blocks, each counted at the full size of its class. */
   readonly usedBytes: number
   /** Bytes in pages and huge blocks that are in use. */
   readonly pageBytes: number
-  /** Bytes asked from the system. */
+  /** Bytes allocated from the operating system. */
   readonly extentBytes: number
 }
 
@@ -105,12 +111,15 @@ export class Memory {
   readonly bytes: Buffer[] = []
   readonly views: DataView[] = []
 
-  /** Page numbers that there are: pointers have room for 32 GB of pages, and each huge block takes a number as well. */
+  /** The limit on page numbers. Pointers can address 32 GB of pages, and each huge block takes a page number too. */
   pagesMax = PAGES_MAX
   usedBytes = 0
   hugeBytes = 0
   pagesInUse = 0
-  /** Extents and huge buffers dropped since `takeDropped` was last asked: only a collection gives them back. */
+  /**
+   * Bytes of extents and huge buffers dropped since the last `takeDroppedBytes`. Only a garbage collection returns them
+   * to the system.
+   */
   #droppedBytes = 0
 
   readonly #extents: Extent[] = []
@@ -118,14 +127,14 @@ export class Memory {
   readonly #freeNumbers: number[] = []
   readonly #class = new Uint8Array(PAGES_MAX).fill(CLASS_NONE)
   readonly #live = new Int32Array(PAGES_MAX)
-  /** First freed block of the page, as a granule; 0 = none (granule 0 is found through `#fresh`). */
+  /** The head of each page's list of freed blocks, as a granule, or -1 if the list is empty. */
   readonly #freed = new Int32Array(PAGES_MAX).fill(-1)
-  /** Granule of the first block never handed out. */
+  /** For each page, the granule of the first block that was never allocated. */
   readonly #fresh = new Int32Array(PAGES_MAX)
-  /** Of the engine, so far; and that in which each page that is kept became empty. */
+  /** The engine's ticks so far. `#emptiedAt` has the tick at which each retained empty page became empty. */
   ticks = 0
   readonly #emptiedAt = new Uint32Array(PAGES_MAX)
-  /** Pages with room, a doubly linked list a class; -1 ends it. */
+  /** The pages that have room, as one doubly linked list per size class. -1 ends a list. */
   readonly #partial = new Int32Array(CLASS_COUNT * 2).fill(-1)
   readonly #next = new Int32Array(PAGES_MAX).fill(-1)
   readonly #previous = new Int32Array(PAGES_MAX).fill(-1)
@@ -174,8 +183,8 @@ export class Memory {
   }
 
   /**
-   * An empty page goes back, unless it is the only one of its class with room: a key that comes and goes would map it
-   * each time.
+   * Frees a page that has become empty, unless it is the only page of its class with room. Otherwise a key that is
+   * repeatedly set and deleted would map a page each time.
    */
   #emptied(page: number, index: number, wasFull: boolean): void {
     const isLinked = !wasFull && this.#isLinked(page, index)
@@ -187,7 +196,7 @@ export class Memory {
     if (!isLinked) this.#linkPartial(page, index)
   }
 
-  /** Gives back the pages that `free` kept, if they have been empty for so many ticks. */
+  /** Frees the empty pages that `free` retained, if they have been empty for at least `idleTicks`. */
   trim(idleTicks = 0): void {
     for (let page = 1; page < this.words.length; page++) {
       const index = this.#class[page]!
@@ -204,7 +213,7 @@ export class Memory {
     return CLASS_SIZES[index < CLASS_COUNT ? index : index - CLASS_COUNT]!
   }
 
-  /** True if a block for `bytes` would be of just the size that `pointer` has. */
+  /** True if allocating `bytes` would give a block of exactly the size that `pointer` has. */
   fitsExactly(pointer: number, bytes: number): boolean {
     const index = this.#class[pointer >>> PAGE_SHIFT]!
     if (index === CLASS_HUGE) return bytes > SLAB_BYTES_MAX && hugeSize(bytes) === this.capacity(pointer)
@@ -212,7 +221,10 @@ export class Memory {
     return classOf(bytes) === (index < CLASS_COUNT ? index : index - CLASS_COUNT)
   }
 
-  /** Counts memory that a search index keeps in buffers of its own. `isDropped`: it has let go of those buffers. */
+  /**
+   * Accounts for memory that a search index keeps in its own buffers. `bytes` is negative for a decrease, and
+   * `isDropped` means that the buffers were left to the garbage collector.
+   */
   charge(bytes: number, isDropped = false): void {
     this.usedBytes += bytes
     this.hugeBytes += bytes
@@ -227,12 +239,15 @@ export class Memory {
     }
   }
 
-  /** True when page numbers run out: what one request may still take is kept in reserve. */
+  /** True when only the reserve of page numbers is left, which is kept for the request that is running. */
   get isNearlyFull(): boolean {
     return this.words.length - this.#freeNumbers.length > this.pagesMax - PAGES_RESERVE
   }
 
-  /** Bytes of buffers let go since the last call; the driver asks the collector to return them once they add up. */
+  /**
+   * Returns the bytes of buffers dropped since the last call. The driver triggers a garbage collection when they add
+   * up.
+   */
   takeDroppedBytes(): number {
     const bytes = this.#droppedBytes
     this.#droppedBytes = 0
@@ -243,7 +258,7 @@ export class Memory {
     return this.#droppedBytes
   }
 
-  // --- What defrag needs: see defrag.ts.
+  // --- Support for defrag.ts.
 
   /** Number of page numbers ever used; pages are 0..pageLimit-1. */
   get pageLimit(): number {
@@ -276,7 +291,7 @@ export class Memory {
     return this.#live[page]!
   }
 
-  /** Size of the page's blocks, and the end of the part that was ever handed out; both in granules. */
+  /** The size of the page's blocks, in granules. `freshGranule` is where the page's never-allocated part begins. */
   blockGranules(page: number): number {
     return CLASS_SIZES[this.#class[page]! % CLASS_COUNT]! >>> 3
   }
@@ -285,7 +300,7 @@ export class Memory {
     return this.#fresh[page]!
   }
 
-  /** Takes a page out of the allocator's sight, so that its blocks move to other pages and none moves in. */
+  /** Stops allocating from this page, so that defrag can move its blocks to other pages and none moves in. */
   beginEvacuation(page: number): void {
     const index = this.#class[page]!
     if (this.#isLinked(page, index)) this.#unlinkPartial(page, index)
@@ -308,8 +323,8 @@ export class Memory {
   }
 
   /**
-   * True if an extent can be emptied. A few frames are kept in hand, so that a store that breathes does not map and
-   * unmap all day.
+   * True if there are enough free frames to empty an extent. A few spare frames are required, so that a store whose
+   * size fluctuates does not keep mapping and unmapping extents.
    */
   get canCompact(): boolean {
     const frames = this.#extents.length * EXTENT_PAGES
@@ -399,7 +414,7 @@ export class Memory {
   }
 
   #clearPage(page: number): void {
-    // Its number may be given out again: the page that gets it is not being emptied.
+    // The page's number may be reused, and the new page must not count as being evacuated.
     if (page === this.#evacuating) this.#evacuating = -1
     this.#class[page] = CLASS_NONE
     this.words[page] = EMPTY_WORDS

@@ -3,8 +3,8 @@
  *
  *   byte 0     flags                                                    0 = the block is free
  *   byte 1-3   key: when or how often it was used (usage.ts); part: the table it belongs to, its lower 24 bits
- *   byte 4, 5  length of the key, of the value; LONG, 0: both are stored further down
- *   byte 6     only of a part: the table's upper 8 bits
+ *   byte 4, 5  length of the key, length of the value; LONG, 0 if both are stored further down
+ *   byte 6     only in a part: the table's upper 8 bits
  *   --- only with an expiry:
  *   word 2, 3  neighbours in the expiry wheel
  *   byte 16    expiry, Unix ms, float64
@@ -21,7 +21,7 @@ import {GRANULE_MASK, PAGE_SHIFT} from './memory.ts'
 import type {Memory} from './memory.ts'
 
 export const FLAG_EXPIRES = 1
-/** The type of a key stands in three bits. */
+/** The type codes of keys. A code takes three bits of a node's flags. */
 export const TYPE_STRING = 0
 export const TYPE_HASH = 1
 export const TYPE_LIST = 2
@@ -29,24 +29,28 @@ export const TYPE_SET = 3
 export const TYPE_SORTED_SET = 4
 export const TYPE_STREAM = 5
 export const TYPE_JSON = 6
-/** No key, but a part of a large value: a node of its own. */
+/** Marks a node that is not a key but one part of a large value. */
 export const TYPE_PART = 7
 const TYPE_SHIFT = 1
 export const FLAGS_OF_TYPE = 7 << TYPE_SHIFT
 const FLAGS_OF_PART = TYPE_PART << TYPE_SHIFT
 /**
- * The parts of the value are nodes of their own, and its bytes lead to them; without it they are packed in the value.
+ * Set if the value's parts are separate nodes, to which the value's bytes point. If clear, the parts are packed in the
+ * value itself.
  */
 export const FLAG_LARGE = 16
-/** A string that APPEND or SETRANGE wrote: `OBJECT ENCODING` says raw. */
+/** Marks a string that APPEND or SETRANGE wrote, for which `OBJECT ENCODING` returns raw. */
 export const FLAG_RAW = 64
-/** No code is left for a Bloom filter. Its node has TYPE_JSON and FLAG_RAW, which only `fullTypeOf` tells apart. */
+/**
+ * All 3-bit type codes are taken, so a Bloom filter's node has TYPE_JSON plus FLAG_RAW. Only `fullTypeOf` distinguishes
+ * it from JSON.
+ */
 export const TYPE_BLOOM = TYPE_JSON | (FLAG_RAW >> TYPE_SHIFT)
 /** Always set in a live node, so that its flags are never 0. */
 export const FLAG_LIVE = 128
 /**
- * What goes along when a node is rebuilt. The bit that is missing is the expiry wheel's (expiry-wheel.ts), which sets
- * it when it links the node.
+ * The flags that are copied when a node is rebuilt. The one bit left out belongs to the expiry wheel (expiry-wheel.ts),
+ * which sets it when it links the node.
  */
 export const FLAGS_KEPT = FLAG_EXPIRES | FLAGS_OF_TYPE | FLAG_LARGE | FLAG_RAW | FLAG_LIVE
 
@@ -59,30 +63,30 @@ export const WORD_WHEEL_PREVIOUS = 2
 export const WORD_WHEEL_NEXT = 3
 const BYTE_EXPIRE_AT = 16
 
-/** Stands for a key's length: this node has the long form. */
+/** In the key-length byte, this value marks the long form, in which both lengths are stored as words. */
 const LONG = 255
 const KEY_SHORT_MAX = LONG - 1
 const VALUE_SHORT_MAX = 255
 const LONG_LENGTHS_BYTES = 8
-/** Seconds of last use are kept modulo so many: 194 days, as in Redis. */
+/** The second of a key's last use is kept in 24 bits, so it wraps after 194 days, as in Redis. */
 const USED_MASK = 0xffffff
 /**
- * A key that was last used in the future, because the clock was set back, counts as used now: 12 days of the 194 are
- * for that.
+ * A key whose last use seems to be in the future, because the clock was set back, counts as used just now. 12 of the
+ * 194 days are reserved for that.
  */
 const USED_AHEAD_MAX = 1 << 20
 
-/** The longest idle time that can be told; after it a key counts as used again. */
+/** The longest idle time that can be represented. A key that is idle for longer looks recently used again. */
 export const IDLE_SECONDS_MAX = USED_MASK - USED_AHEAD_MAX
 
 const HEAD_EXPIRES_BYTES = 24
 
-/** Bytes before the key. */
+/** The size of a node's header, which precedes the key, in the short form. */
 function headBytes(flags: number): number {
   return (flags & FLAG_EXPIRES) !== 0 ? HEAD_EXPIRES_BYTES : isPart(flags) ? 7 : 6
 }
 
-/** The same in the long form. */
+/** The size of a node's header in the long form. */
 function longHeadBytes(flags: number): number {
   return ((flags & FLAG_EXPIRES) !== 0 ? HEAD_EXPIRES_BYTES : 8) + LONG_LENGTHS_BYTES
 }
@@ -101,8 +105,8 @@ export function blockBytes(flags: number, keyBytes: number, valueBytes: number):
 }
 
 /**
- * Writes the head of a new node, and some bytes behind it; `used`: the bits of usage.ts, of a part the descriptor of
- * its table.
+ * Writes the header of a new node, and may overwrite a few bytes after it. For a key, `used` is its usage bits
+ * (usage.ts). For a part, it is the descriptor of the part's table.
  */
 export function writeHead(
   memory: Memory,
@@ -127,8 +131,8 @@ export function writeHead(
 }
 
 /**
- * Makes the node one with a value of this length, if a block for that would be of just this size and form. Returns the
- * offset of the value, or -1 if nothing was done. `used`: the bits of usage.ts.
+ * Reuses the node in place for a value of `valueBytes`, if a new node would have the same block size and header form.
+ * Returns the offset of the value, or -1 if the node cannot be reused. `used` is the usage bits (usage.ts).
  */
 export function reuseNode(memory: Memory, pointer: number, flags: number, valueBytes: number, used: number): number {
   const granule = pointer & GRANULE_MASK
@@ -148,14 +152,14 @@ export function reuseNode(memory: Memory, pointer: number, flags: number, valueB
   return (granule << 3) + from
 }
 
-/** True if a block for a value of this length would be of just this size and form. */
+/** True if a new node for a value of this length would have the same block size and header form as this one. */
 export function fitsValue(memory: Memory, pointer: number, valueBytes: number): boolean {
   const keyBytes = keyLength(memory, pointer)
   if (isLong(memory, pointer) !== isLongForm(keyBytes, valueBytes)) return false
   return memory.fitsExactly(pointer, blockBytes(nodeFlags(memory, pointer), keyBytes, valueBytes))
 }
 
-/** Bytes that the value can have in this block. */
+/** The greatest length that the value can have without moving to another block. */
 export function valueRoom(memory: Memory, pointer: number): number {
   const room = memory.capacity(pointer) - (valueOffset(memory, pointer) - ((pointer & GRANULE_MASK) << 3))
   return isLong(memory, pointer) ? room : Math.min(room, VALUE_SHORT_MAX)
@@ -165,7 +169,7 @@ function isLong(memory: Memory, pointer: number): boolean {
   return (word(memory, pointer, WORD_LENGTHS) & 0xff) === LONG
 }
 
-/** The long form's word with the key's length; that of the value follows. */
+/** The index of the word that holds the key's length in the long form. The value's length is in the next word. */
 function lengthsIndex(flags: number): number {
   return (longHeadBytes(flags) >>> 2) - 2
 }
@@ -213,7 +217,7 @@ export function isLarge(memory: Memory, pointer: number): boolean {
   return (word(memory, pointer, WORD_FLAGS) & FLAG_LARGE) !== 0
 }
 
-/** The 24 bits in which a key remembers its use (usage.ts). */
+/** The 24 bits that record when or how often the key was used (usage.ts). */
 export function usedBits(memory: Memory, pointer: number): number {
   return word(memory, pointer, WORD_FLAGS) >>> 8
 }
@@ -257,7 +261,7 @@ export function valueLength(memory: Memory, pointer: number): number {
   return word(memory, pointer, lengthsIndex(nodeFlags(memory, pointer)) + 1)
 }
 
-/** The value becomes shorter or longer; at most `valueRoom`. */
+/** Changes the value's length in place. `bytes` must not exceed `valueRoom`. */
 export function setValueLength(memory: Memory, pointer: number, bytes: number): void {
   const lengths = word(memory, pointer, WORD_LENGTHS)
   if ((lengths & 0xff) !== LONG) setWord(memory, pointer, WORD_LENGTHS, (lengths & ~0xff00) | (bytes << 8))
@@ -275,7 +279,7 @@ export function valueOffset(memory: Memory, pointer: number): number {
   )
 }
 
-/** Bytes of a large value: the pointer to its table. */
+/** The length of a large value within its node, which holds only the pointer to its table. */
 export const TABLE_POINTER_BYTES = 4
 
 /** Descriptor of a large value's table, which stays the same for as long as the value lives. */
@@ -313,7 +317,7 @@ export function keyEquals(memory: Memory, pointer: number, view: DataView, offse
   return equalBytes(memory.views[page]!, from, view, offset, length)
 }
 
-/** True if these are not only the bytes of the node's key, but the very place where it lies. */
+/** True if `bytes` at `offset` is the node's own key in memory, and not just an equal copy. */
 export function isKeyOf(memory: Memory, pointer: number, bytes: Buffer, offset: number): boolean {
   return pointer !== 0 && bytes === pageBytes(memory, pointer) && offset === keyOffset(memory, pointer)
 }

@@ -11,16 +11,16 @@ import type {KeyStore} from './key-store.ts'
 
 export const PREFETCH_MAX = 16
 const WORDS_PER_LINE = 16
-/** Where a usual node ends, which may be in a third line. */
+/** The word at which a typical node ends. It is prefetched too, because it may be in a third cache line. */
 const NODE_WORDS = 24
 
 export class Prefetch {
-  /** What is looked for, filled by the caller: a hash in a table. */
+  /** The lookups to prefetch, each a table and a hash. The caller fills both arrays. */
   readonly tables = new Int32Array(PREFETCH_MAX)
   readonly hashes = new Int32Array(PREFETCH_MAX)
-  /** After `run`: the node that each most likely stands for, or 0. */
+  /** After `run`, the node that each lookup will most likely find, or 0. */
   readonly found = new Int32Array(PREFETCH_MAX)
-  /** What was read, so that the reads are not optimized away. */
+  /** Collects the words that were read, so that the compiler cannot optimize the reads away. */
   touched = 0
   readonly #keyspace: KeyStore
 
@@ -29,8 +29,8 @@ export class Prefetch {
   }
 
   /**
-   * Warms the cache for up to PREFETCH_MAX keys of a request: argument `first`, and each `step`-th after it. `hashes`
-   * has theirs then.
+   * Warms the cache for up to PREFETCH_MAX keys of a request: argument `first`, and each `step`-th after it. Afterwards
+   * `hashes` holds the hashes of those keys.
    */
   runOnArguments(bucket: number, {buf, off, len, argc}: Request, first: number, step: number): void {
     const table = this.#keyspace.table(bucket)
@@ -42,13 +42,16 @@ export class Prefetch {
     this.run(count)
   }
 
-  /** Reads the lines and nodes of so many. Returns the first words of the nodes, which have their flags, all in one. */
+  /**
+   * Prefetches the lines and nodes of the first `count` lookups. Returns the bitwise OR of the nodes' first words,
+   * which hold their flags.
+   */
   run(count: number): number {
     const {memory, dict} = this.#keyspace
     const {found, tables, hashes} = this
     for (let i = 0; i < count; i++) found[i] = dict.lineOf(tables[i]!, hashes[i]!)
     let touched = this.touched
-    // A loop of its own, without a branch: one that is guessed wrong waits for its line alone.
+    // A separate loop without a branch: after a mispredicted branch, the cache misses would no longer overlap.
     for (let i = 0; i < count; i++) touched |= word(memory, found[i]!, 0)
     for (let i = 0; i < count; i++) if (found[i] !== 0) found[i] = dict.likelyNode(tables[i]!, found[i]!, hashes[i]!)
     let heads = 0

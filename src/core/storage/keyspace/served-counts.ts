@@ -4,7 +4,10 @@
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 
-/** A checksum of buckets is the sum of these numbers. They are scattered, so that different sets hardly ever agree. */
+/**
+ * A bucket's share of the checksum of a set of buckets. The numbers are scattered, so that different sets hardly ever
+ * have the same sum.
+ */
 function checksumOf(bucket: number): number {
   const mixed = Math.imul(bucket + 1, 0x9e3779b1)
   return Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b) >>> 0
@@ -22,11 +25,11 @@ export const ALL_BUCKETS_CHECKSUM = checksumOfAll()
 export class ServedCounts {
   keys = 0
   expiring = 0
-  /** Identifies the served buckets. At first they are all. */
+  /** A checksum of the set of served buckets. Initially all buckets are served. */
   checksum = ALL_BUCKETS_CHECKSUM
   readonly #isServed = new Uint8Array(BUCKET_COUNT).fill(1)
 
-  /** The bucket has so many keys more, and so many more with an expiry. */
+  /** Adds a bucket's change in keys, and in keys with an expiry, to the totals if the bucket is served. */
   add(bucket: number, keys: number, expiring: number): void {
     if (this.#isServed[bucket] === 0) return
     this.keys += keys

@@ -3,7 +3,7 @@
  * hashes are noted, so that FLUSHDB finds the keys to keep without visiting millions of others. Receipts
  * (core/routing/older/receipt-keys.ts) are strangers that no client sees, and are noted by name.
  *
- * Hot path: a key that comes to or leaves a bucket without a database costs one load.
+ * Hot path: adding or removing a key in a bucket without a database costs one load.
  */
 import {NO_TAG, tagBucket, tagOf} from '../../../base/database-tag.ts'
 import {BUCKET_COUNT, DATABASES_MAX} from '../../../constants.ts'
@@ -12,7 +12,10 @@ import {isReceiptKey} from '../../../base/receipt-key.ts'
 import type {Memory} from './memory.ts'
 import type {Dict} from './dict.ts'
 
-/** Strangers are looked for when a database has grown to so many keys, and noted while they are few. */
+/**
+ * When a database reaches LARGE_KEYS, the other keys in its bucket (strangers) are found and tracked, for as long as
+ * there are at most STRANGERS_MAX.
+ */
 const LARGE_KEYS = 1024
 const STRANGERS_MAX = 65_536
 
@@ -27,7 +30,7 @@ for (let tag = 0; tag < DATABASES_MAX; tag++) {
 const NO_TAGS: readonly number[] = []
 const NO_RECEIPTS: ReadonlySet<string> = new Set()
 
-/** Only such a bucket can hold a database, or a receipt. */
+/** True if some database tag hashes to this bucket. Only such a bucket can hold a database or a receipt key. */
 export function hasTags(bucket: number): boolean {
   return HAS_TAGS[bucket] !== 0
 }
@@ -37,7 +40,7 @@ export function tagsIn(bucket: number): readonly number[] {
   return TAGS_OF_BUCKET.get(bucket) ?? NO_TAGS
 }
 
-/** What the counts read of the key store. */
+/** The part of the key store that TagCounts reads. */
 interface Keys {
   readonly memory: Memory
   readonly dict: Dict
@@ -49,38 +52,38 @@ interface Keys {
 }
 
 interface Strangers {
-  /** To which they are strangers. */
+  /** The tag of the database that these keys do not belong to. */
   readonly tag: number
-  /** How many have each hash. */
+  /** The number of strangers with each key hash. */
   readonly hashes: Map<number, number>
 }
 
 export class TagCounts {
-  /** By tag. */
+  /** The number of keys, and of keys with an expiry, indexed by database tag. */
   readonly keys = new Int32Array(DATABASES_MAX)
   readonly expiring = new Int32Array(DATABASES_MAX)
-  /** The names of the receipts, by bucket. Every receipt has an expiry. */
+  /** The names of the receipt keys, by bucket. Every receipt key has an expiry. */
   readonly receipts = new Map<number, Set<string>>()
   readonly #keyspace: Keys
-  /** By bucket. */
+  /** The tracked strangers of each bucket that has a large database. */
   readonly #strangers = new Map<number, Strangers>()
 
   constructor(keyspace: Keys) {
     this.#keyspace = keyspace
   }
 
-  /** That of the node's key, or NO_TAG. */
+  /** Returns the database tag of the node's key, or NO_TAG. */
   of(node: number): number {
     const {memory} = this.#keyspace
     return tagOf(pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
   }
 
-  /** The key has entered the bucket's index (1), or left it (-1). */
+  /** Counts a key that has entered the bucket's index (`change` is 1) or left it (-1). */
   count(bucket: number, node: number, change: number): void {
     if (HAS_TAGS[bucket] !== 0) this.#count(bucket, node, change)
   }
 
-  /** With this key one more has an expiry (1), or one less (-1). */
+  /** Adds `change` (1 or -1) to the number of expiring keys in this key's database. */
   countExpiry(bucket: number, node: number, change: number): void {
     const tag = HAS_TAGS[bucket] === 0 ? NO_TAG : this.of(node)
     if (tag !== NO_TAG) this.expiring[tag]! += change
@@ -109,12 +112,12 @@ export class TagCounts {
     })
   }
 
-  /** The keys of the tag's bucket that have it. */
+  /** Returns the nodes of the bucket's keys that have this tag. */
   nodes(bucket: number, tag: number): number[] {
     return this.keys[tag] === 0 ? [] : this.#where(bucket, (node) => this.of(node) === tag)
   }
 
-  /** The others. */
+  /** Returns the nodes of the bucket's keys that do not have this tag. */
   strangers(bucket: number, tag: number): number[] {
     const keyspace = this.#keyspace
     if (keyspace.bucketCount(bucket) === this.keys[tag]) return []

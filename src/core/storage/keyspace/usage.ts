@@ -1,6 +1,6 @@
 /**
- * What a key remembers of its use, in the 24 bits that its head has for that (node.ts). The eviction policy decides
- * what they mean, as in Redis:
+ * Tracks each key's use for eviction, in 24 bits of its header (node.ts). As in Redis, the eviction policy decides what
+ * the bits mean:
  *
  *   LFU policies   the minute of the last use (16 bits) and a counter (8 bits). The counter grows with the logarithm of
  *                  the uses (Morris 1978) and falls while the key is idle.
@@ -19,13 +19,15 @@ export const FREQUENCY_MAX = 255
 /** A new key starts above zero, so that it has time to be used before it is evicted. */
 const FREQUENCY_NEW = 5
 const MINUTE_MASK = 0xffff
-/** A key that was used in the future, because the clock was set back by at most this much, is not idle. */
+/**
+ * If the clock was set back by at most this many minutes, a key whose last use seems to be in the future is not idle.
+ */
 const MINUTES_AHEAD_MAX = 60
 
 export class Usage {
   /** Unix time in seconds. The engine keeps it up to date. */
   clock = 0
-  /** An LFU policy is selected. */
+  /** True while an LFU eviction policy is selected. */
   isCounting = false
   /** `lfu-log-factor`: the larger it is, the more uses each step of the counter takes. */
   logFactor = 10
@@ -39,27 +41,27 @@ export class Usage {
     this.#random = new Prng(seed)
   }
 
-  /** The bits of a new key. */
+  /** The usage bits of a new key. */
   get initial(): number {
     return this.isCounting ? this.#bitsOf(FREQUENCY_NEW) : this.clock
   }
 
-  /** The bits that this key is to have after it is overwritten. Node 0: it is new. */
+  /** The usage bits that a key should have after it is overwritten. `node` is 0 for a new key. */
   afterWrite(node: number): number {
     return this.isCounting && node !== 0 ? usedBits(this.#memory, node) : this.initial
   }
 
-  /** Gives a key that was deleted and made again the bits that `afterWrite` returned before. Node 0: it is gone. */
+  /** Restores the bits from `afterWrite` on a key that was deleted and created again. Does nothing if `node` is 0. */
   resume(node: number, bits: number): void {
     if (node !== 0) setUsed(this.#memory, node, bits)
   }
 
-  /** The node `fresh` takes the place of `old`. */
+  /** Copies the LFU bits from `old` to the node `fresh` that replaces it. */
   carry(old: number, fresh: number): void {
     if (this.isCounting) setUsed(this.#memory, fresh, usedBits(this.#memory, old))
   }
 
-  /** A command uses the key. */
+  /** Records that a command has used the key. */
   touch(node: number): void {
     setUsed(this.#memory, node, this.isCounting ? this.#bitsOf(this.#raised(this.frequency(node))) : this.clock)
   }
@@ -72,12 +74,12 @@ export class Usage {
     return Math.max(0, (bits & FREQUENCY_MAX) - (isIdle ? Math.floor(idleMinutes / this.decayMinutes) : 0))
   }
 
-  /** Meaningful only under the other policies. */
+  /** Seconds since the key's last use. Meaningless under an LFU policy. */
   idleSeconds(node: number): number {
     return idleSeconds(this.#memory, node, this.clock)
   }
 
-  /** Sets what RESTORE was told of the key; -1 = not given. A value that the policy does not track is ignored. */
+  /** Applies RESTORE's IDLETIME or FREQ, each -1 if not given. A value that the policy does not track is ignored. */
   restore(node: number, idle: number, frequency: number): void {
     let bits = this.initial
     if (this.isCounting && frequency >= 0) bits = this.#bitsOf(frequency)

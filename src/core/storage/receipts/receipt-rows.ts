@@ -1,6 +1,6 @@
 /**
- * The index of a node's receipts. A row says which positions of a session's batch have run in one bucket. A pipeline to
- * the spread database needs a row for nearly each request, so rows are words of one array instead of objects.
+ * The index of a node's receipts. A row records which positions of a session's batch have run in one bucket. A pipeline
+ * to the spread database needs a row for nearly each request, so rows are words of one array instead of objects.
  *
  * Each row is in two lists, its bucket's and its session's, with the newest row first. A row is named by the index of
  * its first word, and 0 is no row. Hot path: `npm run bench -- spread`.
@@ -10,7 +10,7 @@ import {NO_REPLIES, type RetrySession} from './retry-session.ts'
 
 const SLOT = 0
 const BUCKET = 1
-/** The first position, and in the upper half the one behind the last. */
+/** This word holds the row's first position in its lower 16 bits, and its exclusive end in the upper 16. */
 const POSITIONS = 2
 const REPLIES_AT = 3
 /** Each list takes two words: the next older row, and the next newer one. */
@@ -27,7 +27,7 @@ export class ReceiptRows {
   #words = NO_WORDS
   /** The newest row of each bucket. */
   #lastRows = NO_WORDS
-  /** The end of the rows that were ever used, and the first free one among them. */
+  /** `#end` is the index after the last row that was ever used. `#free` is the head of the list of freed rows. */
   #end = ROW_WORDS
   #free = 0
 
@@ -87,7 +87,7 @@ export class ReceiptRows {
     this.#free = row
   }
 
-  /** Returns the number of the session's rows. */
+  /** Marks all rows of the session as having no replies. Returns the number of those rows. */
   forgetReplies({lastRow}: RetrySession): number {
     const words = this.#words
     let count = 0
@@ -115,7 +115,7 @@ export class ReceiptRows {
     return bySession
   }
 
-  /** Gives the array back if no row is left. */
+  /** Frees the array of rows if no row is left. */
   shrink(): void {
     if (this.count > 0) return
     this.#words = NO_WORDS
@@ -149,7 +149,7 @@ export class ReceiptRows {
     words[newest + list + NEWER] = row
   }
 
-  /** Returns the list's newest row afterwards. */
+  /** Removes the row from one of its lists. Returns that list's newest row afterwards. */
   #unlink(list: number, row: number, newest: number): number {
     const words = this.#words
     const older = words[row + list]!

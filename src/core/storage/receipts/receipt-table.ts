@@ -1,15 +1,15 @@
 /**
  * The receipts of a node (record/receipt.ts). They are not keys, so clients cannot see, flush or evict them. They are
- * still part of a bucket's copy: they are in its snapshots, and they go when the copy goes. Otherwise a deposed master
+ * still part of a bucket's copy: they are in its snapshots, and are discarded with the copy. Otherwise a deposed master
  * would confirm a write that no replica got.
  *
- * A session keeps the receipts of its newest batch only. No record deletes a receipt: each node lets its own age.
- * Replies go after a minute, and the session after a day. No tick adds more than TICK_MS to an age, so a step of the
- * wall clock discards nothing early.
+ * A session keeps the receipts of its newest batch only. No record deletes a receipt: each node expires its own.
+ * Replies expire after a minute, and the session after a day. No tick adds more than TICK_MS to an age, so a jump of
+ * the wall clock discards nothing early.
  *
  * Replies, rows and sessions each have a limit. Beyond it the oldest replies or rows are discarded, and new sessions
- * are refused. A bucket remembers that it has lost rows, and its snapshots say so. A missing receipt then no longer
- * proves that a request has not run (`mayHaveLost`).
+ * are refused. A bucket remembers that it has lost rows, and its snapshots record that. A missing receipt then no
+ * longer proves that a request has not run (`mayHaveLost`).
  */
 import {latin1} from '../../../base/latin1.ts'
 import {RECEIPT_MS, RECEIPT_REPLIES_BYTES_MAX, RECEIPT_REPLY_MS, RECEIPT_ROWS_BYTES_MAX} from '../../../constants.ts'
@@ -27,18 +27,21 @@ import {SessionTable} from './session-table.ts'
 import type {Change} from '../../../record/codec.ts'
 
 const TICK_MS = 100
-/** The sessions and rows that one tick looks at, about. */
+/** One tick sweeps about this many sessions and rows. */
 const TICK_STEPS = 20_000
-/** Sweeps begin no more often than this, and the more seldom the more sessions they must look at. */
+/** The shortest interval between the starts of two sweeps. It grows by SWEEP_MS_PER_SESSION for each session. */
 const SWEEP_MS = 1_000
 const SWEEP_MS_PER_SESSION = 0.1
-/** To find the oldest takes passes over all sessions, so a full table makes room down to this share of its limit. */
+/**
+ * A full table is cut down to this share of its limit at once, because finding the oldest sessions means scanning all
+ * of them.
+ */
 const KEPT_SHARE = 7 / 8
 
 interface Loss {
   /** When the newest of the lost receipts was written, on the table's clock. */
   usedAtMs: number
-  /** This node does not know whose receipts they were. */
+  /** True if this node does not know which sessions the lost receipts belonged to. */
   isAnonymous: boolean
 }
 
@@ -47,24 +50,27 @@ export class ReceiptTable {
   /** Tests lower these limits. */
   replyBytesMax = RECEIPT_REPLIES_BYTES_MAX
   rowsMax = RECEIPT_ROWS_BYTES_MAX / ROW_BYTES - 1
-  /** False below feature level 9: an older node would not understand a loss, and could run a request twice. */
+  /**
+   * True if rows and sessions may be discarded for lack of room. False below feature level 9, because an older node
+   * would not understand a loss and could run a request twice.
+   */
   mayLose = false
   /** Injected bug `receipt-outlives-copy`. */
   dropsNothing = false
-  /** The length of all replies, and the memory that holds them. */
+  /** The total length of all replies, and the size of the buffers that hold them. */
   replyBytes = 0
   bufferBytes = 0
-  /** The receipts that were discarded or refused for lack of room. */
+  /** The number of receipts that were discarded or refused for lack of room. */
   lostCount = 0
   readonly #rows = new ReceiptRows()
-  /** By bucket. */
+  /** The buckets that have lost receipts for lack of room. */
   readonly #losses = new Map<number, Loss>()
   #clockMs = 0
-  /** Unix ms. */
+  /** The time of the last tick, in Unix ms. */
   #tickedAt = 0
   #sweep: Iterator<RetrySession, undefined> | null = null
   #sweptAtMs = 0
-  /** Nothing is old enough to go before this time. */
+  /** No reply or session expires before this time on the table's clock. */
   #dueAtMs = Infinity
 
   get bytes(): number {
@@ -75,7 +81,9 @@ export class ReceiptTable {
     return this.replyBytesMax + (this.rowsMax + 1) * ROW_BYTES + this.sessions.bytesMax
   }
 
-  /** For a master that is sent an attempt. Null: the session is new, and there is no room for it. */
+  /**
+   * Finds or creates the session when a master receives an attempt. Returns null if there is no room for a new session.
+   */
   open(key: string, batch: number, attempt: number): RetrySession | null {
     const {sessions} = this
     const session = sessions.byKey.get(key) ?? (sessions.admits(key) ? this.#create(key) : null)
@@ -91,7 +99,9 @@ export class ReceiptTable {
     this.add(latin1(key, keyOff, keyLen), bucket, readReceiptHead(value, valueOff), replies)
   }
 
-  /** Continues the batch's receipt, or replaces its last replies. Like every record, it may be applied twice. */
+  /**
+   * Extends the batch's receipt, or replaces its last replies. Like every record, a receipt may safely be added twice.
+   */
   add(key: string, bucket: number, head: ReceiptHead, replies: ByteRange): void {
     const usedAtMs = this.#clockMs - head.ageSeconds * 1000
     const session = this.sessions.byKey.get(key) ?? this.#createIfRoom(key)
@@ -122,7 +132,10 @@ export class ReceiptTable {
     return this.#rows.has(bucket) || this.#lossIn(bucket) !== null
   }
 
-  /** For a snapshot. The table may change between two steps, and each receipt is as it is at its own step. */
+  /**
+   * Yields the bucket's receipts for a snapshot. The table may change between yields, and each receipt is current when
+   * it is yielded.
+   */
   *of(bucket: number): Generator<Receipt, undefined> {
     const bySession = Map.groupBy(this.#rows.ofBucket(bucket), (row) => this.sessions.inSlot(this.#rows.slot(row)))
     const listed = Array.from(bySession, ([session, rows]) => ({session, rows, version: session.version}))
@@ -134,7 +147,10 @@ export class ReceiptTable {
     if (loss !== null) yield {key: LOSS_KEY, batch: 1, from: 0, end: 1, ageSeconds: this.#ageOf(loss), replies: ''}
   }
 
-  /** The bucket's copy is discarded. The sessions keep their batch numbers, which are true in any history. */
+  /**
+   * Drops the bucket's receipts when its copy is discarded. The sessions keep their batch numbers, which stay valid
+   * whichever copy survives.
+   */
   drop(bucket: number): void {
     if (this.dropsNothing) return
     const rows = this.#rows
@@ -167,7 +183,7 @@ export class ReceiptTable {
     this.#rows.shrink()
   }
 
-  /** Discards what is too old, and returns the number of rows that this has touched. */
+  /** Discards the session's replies, or the whole session, if too old. Returns the number of rows touched. */
   #expire(session: RetrySession): number {
     const ageMs = this.#clockMs - session.usedAtMs
     const lifetimeMs = (): number => (session.bufferBytes > 0 ? RECEIPT_REPLY_MS : RECEIPT_MS)
@@ -206,7 +222,7 @@ export class ReceiptTable {
     this.#discardReplies(session, !session.hasLongReplies)
   }
 
-  /** A record gets a row of its own, unless it directly continues the session's last one. */
+  /** Stores a receipt in a new row, or extends the session's last row if the receipt directly continues it. */
   #store(session: RetrySession, bucket: number, head: ReceiptHead, {buf, from, to}: ByteRange): void {
     const rows = this.#rows
     let row = session.lastRow
@@ -242,7 +258,7 @@ export class ReceiptTable {
     while (session.lastRow !== 0) this.#rows.remove(session, session.lastRow)
   }
 
-  /** Returns the number of the session's rows. */
+  /** Discards the session's replies but keeps its rows. Returns the number of those rows. */
   #discardReplies(session: RetrySession, keepsBuffer = false): number {
     if (!keepsBuffer) this.bufferBytes -= session.bufferBytes
     this.replyBytes -= session.replyBytes
@@ -250,7 +266,7 @@ export class ReceiptTable {
     return this.#rows.forgetReplies(session)
   }
 
-  /** Long replies go first, so that one client's large values do not cost the others their short replies. */
+  /** Discards long replies first, so that one client's large values do not push out other clients' short replies. */
   #makeRoomForReplies(): void {
     for (const onlyLong of [true, false])
       for (const session of this.#oldestFirst((one) => (onlyLong ? one.hasLongReplies : one.bufferBytes > 0))) {
@@ -272,7 +288,10 @@ export class ReceiptTable {
     }
   }
 
-  /** The order is exact only to a factor of two in age, because sorting all sessions would stall the node. */
+  /**
+   * Yields the wanted sessions, oldest first. The order is exact only to a factor of two in age, because sorting all
+   * sessions would stall the node.
+   */
   *#oldestFirst(isWanted: (session: RetrySession) => boolean): Generator<RetrySession> {
     const wanted = [...this.sessions.byKey.values()].filter(isWanted)
     const byAge = Map.groupBy(wanted, ({usedAtMs}) => Math.clz32(this.#clockMs - usedAtMs))
