@@ -1,35 +1,38 @@
-/** A retry session as a node knows it: its newest batch, and the replies of that batch in one reused buffer. */
+/** A node's state for one retry session: its newest batch, and the replies of that batch in one reused buffer. */
 import {latin1} from '../../../base/latin1.ts'
 
-/** In place of an offset: the replies were discarded. */
+/** Stored in place of the offset of a row's replies when the row has none or they were discarded. */
 export const NO_REPLIES = -1
 const LENGTH_BYTES = 4
 const BUFFER_BYTES_MIN = 64
-/** A buffer takes about this much memory beside its content. */
+/** The approximate memory that a Buffer takes on top of its contents. */
 const BUFFER_OVERHEAD_BYTES = 192
 const SHORT_BYTES_MAX = 16 * 1024
-/** Up to this length a loop is faster than a call into the runtime. */
+/** Up to this length, copying in a loop is faster than a call into the runtime. */
 const LOOP_BYTES_MAX = 40
 
 export class RetrySession {
   /** The session's id and its user's name, in Latin-1. */
   readonly key: string
-  /** The number by which its rows (receipt-rows.ts) name the session. */
+  /** The number by which rows (receipt-rows.ts) refer to this session. */
   readonly slot: number
-  /** The newest batch that this node has seen, and as its master the newest attempt. Older ones are refused. */
+  /**
+   * The newest batch that this node has seen, and the newest attempt that it has received as master. Older ones are
+   * refused.
+   */
   batch = 0
   attempt = 0
-  /** When the batch last ran, on the table's clock. */
+  /** When the batch last ran, on the receipt table's clock. */
   usedAtMs = 0
   /** The newest row of the batch, or 0. */
   lastRow = 0
-  /** Rises whenever the session gains or loses a row. */
+  /** Incremented whenever the session gains or loses a row. */
   version = 0
-  /** Receipts of the batch were discarded to make room. */
+  /** True if receipts of the current batch were discarded to make room. */
   hasLostRows = false
-  /** The length of the batch's replies, as their records have them. */
+  /** The total length of the batch's replies, as encoded in their records. */
   replyBytes = 0
-  /** Holds the replies of each row behind their length, up to `#end`. */
+  /** Holds each row's replies, prefixed with their length. The bytes up to `#end` are in use. */
   #buffer: Buffer | null = null
   #end = 0
 
@@ -54,7 +57,7 @@ export class RetrySession {
     return at
   }
 
-  /** True if `addReplies` can continue the replies at this offset. */
+  /** True if the replies at offset `at` are the last in the buffer, so that `addReplies` can append to them. */
   endsWith(at: number): boolean {
     return at !== NO_REPLIES && at + LENGTH_BYTES + this.lengthAt(at) === this.#end
   }

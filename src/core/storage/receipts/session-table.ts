@@ -3,9 +3,12 @@ import {RETRY_SESSIONS_BYTES_MAX, RETRY_SESSIONS_MAX} from '../../../constants.t
 import {SESSION_ID_BYTES, isOutside} from '../../../record/receipt.ts'
 import {RetrySession} from './retry-session.ts'
 
-/** A session takes about this much of the heap beside its key. */
+/** The approximate heap bytes of a session, not counting its key. */
 const SESSION_BYTES = 200
-/** Senders outside the cluster can do without receipts, so they leave the rest to the nodes. */
+/**
+ * Senders outside the cluster may fill only this share of the table. They can do without receipts, so the rest is
+ * reserved for nodes.
+ */
 const OUTSIDE_SHARE = 0.8
 
 export class SessionTable {
@@ -26,7 +29,7 @@ export class SessionTable {
     return this.bytes + SESSION_BYTES + key.length <= share * this.bytesMax
   }
 
-  /** True if a master takes this new session. */
+  /** True if a master may accept this new session: the table has room, and the user is below its limit. */
   admits(key: string): boolean {
     const hasRoom = this.hasRoomFor(key, isOutside(key) ? OUTSIDE_SHARE : 1)
     return hasRoom && (this.#countByUser.get(userOf(key)) ?? 0) < this.ofUserMax
@@ -56,7 +59,10 @@ export class SessionTable {
   }
 }
 
-/** A user has two shares of the table: one for the sessions of nodes, and one for those of other senders. */
+/**
+ * The name under which a session counts against its user's limit. A user has two quotas: one for the sessions of nodes,
+ * and one for those of other senders.
+ */
 function userOf(key: string): string {
   return (isOutside(key) ? 'o' : 'n') + key.slice(SESSION_ID_BYTES)
 }

@@ -1,4 +1,4 @@
-/** What a type may do through `Effects` (changes/effects.ts) when parts of a value expire. */
+/** The part of `Effects` (changes/effects.ts) that a type may use when parts of a value expire. */
 import type {Change} from '../../../record/codec.ts'
 import type {KeyEvents} from '../changes/events.ts'
 import type {Watches} from '../changes/watches.ts'

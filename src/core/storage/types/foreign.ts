@@ -6,20 +6,23 @@
  * All these writes are idempotent: writing a value again, from the start or from the middle, gives the same result.
  */
 
-/** Requests about one key, each when the one before was answered: a redirect must not bring them out of order. */
+/**
+ * A generator that yields requests about one key and receives their replies. Each request is sent only after the
+ * previous one was answered, so that a redirect cannot reorder them.
+ */
 export type Dialogue<Result> = Generator<readonly (string | number | Uint8Array)[], Result, unknown>
 
-/** Given for the reply where the key is of another type. */
+/** Passed to a dialogue in place of the reply when the key on the other server has a different type. */
 export const OTHER_TYPE = Symbol('other type')
 
 export interface ForeignServer {
-  /** HPEXPIREAT and its kin are there. */
+  /** True if the server has HPEXPIREAT and the related commands. */
   readonly hasFieldExpiry: boolean
-  /** Unix ms. */
+  /** Returns the current time in Unix ms. */
   readonly now: () => number
 }
 
-/** A key that is here; views are valid while it does not change. */
+/** A key in the local keyspace. Views of its bytes are valid while the key does not change. */
 export interface OwnKey {
   readonly key: Buffer
   readonly node: number
@@ -28,33 +31,36 @@ export interface OwnKey {
 }
 
 export interface Written {
-  /** False: nothing of it is left to write, all has expired or has no equivalent. */
+  /** False if nothing was written, because every part has expired or cannot be represented on the other server. */
   readonly isWritten: boolean
   readonly bytes: number
-  /** Parts. */
+  /** The number of fields or members that were written. */
   readonly fields: number
   readonly expiredFields: number
-  /** Parts that were left out: the target has no expiry for them. */
+  /** The names of the fields that were left out because the target does not support field expiry. */
   readonly leftOut: readonly string[]
 }
 
 export interface Compared {
-  /** What differs, in words; undefined: nothing does. */
+  /** A description of the difference, or undefined if the values are equal. */
   readonly difference?: string | undefined
-  /** False: nothing of it need be on the target. */
+  /** False if the key may be missing on the target, because none of its parts needs to exist there. */
   readonly isThere: boolean
 }
 
 export interface ForeignType {
-  /** What the report of a replay counts it as. */
+  /** The counter under which a replay's report counts keys of this type. */
   readonly countedAs: 'strings' | 'maps' | 'lists' | 'sets' | 'sortedSets' | 'streams' | 'documents' | 'filters'
-  /** Makes the key, which is not expired, with its expiry. `isFresh`: nothing of it can be there. */
+  /**
+   * Creates the key, which must not have expired, on the other server with its expiry. `isFresh` means that the key
+   * cannot exist there yet.
+   */
   write(own: OwnKey, server: ForeignServer, isFresh: boolean): Dialogue<Written>
   /**
-   * Compares the value with what the server has now, the key's expiry aside. What expires meanwhile is no difference,
-   * nor what had expired at `since`.
+   * Compares the value, but not the key's expiry, with the other server's current value. Parts that had expired at
+   * `since`, or expire during the comparison, do not count as differences.
    */
   compare(own: OwnKey, server: ForeignServer, since: number): Dialogue<Compared>
-  /** Bytes that writing the value keeps on their way, at most about. */
+  /** An estimate of the most bytes that are in flight at once while the value is written. */
   weight(node: number): number
 }

@@ -20,12 +20,14 @@ import {hashView} from '../keyspace/hash.ts'
 import {KIND_NODES} from '../keyspace/memory.ts'
 import type {KeyStore} from '../keyspace/key-store.ts'
 
-/** A block with its node's head fills one of 4 KB. Only one part alone may take more. */
+/**
+ * The size limit of a block, which with its node's header fills 4 KB. Only a block with a single part may be larger.
+ */
 export const BLOCK_BYTES_MAX = 4072
-/** A node is not rebuilt to save less. */
+/** A shrinking block is not reallocated unless that saves more than this many bytes. */
 const SAVING_BYTES_MIN = 64
 const ID_BYTES = 6
-/** More blocks are not freed in one go. */
+/** At most this many blocks are freed at once. The rest are freed later, in steps. */
 const FREE_NOW_MAX = 64
 
 export class PackedBlocks {
@@ -35,7 +37,7 @@ export class PackedBlocks {
   readonly #id = Buffer.alloc(ID_BYTES)
   readonly #idView = new DataView(this.#id.buffer)
 
-  /** `type`: TYPE_* of the keys; `bytesMin`: room of the smallest block that may grow. */
+  /** `type` is the TYPE_* code of the keys. `bytesMin` is the least capacity that a growing block is given. */
   constructor(keyspace: KeyStore, type: number, bytesMin: number) {
     this.keyspace = keyspace
     this.#type = type
@@ -50,7 +52,10 @@ export class PackedBlocks {
     return this.keyspace.dict.search(table, hashView(view, 0, ID_BYTES, this.keyspace.seed), view, 0, ID_BYTES)
   }
 
-  /** A new block, which gets this id, with so many bytes, which are to be written, and room for more. */
+  /**
+   * Adds a block with this id to the table. Its length is `bytes`, which the caller must write, and its capacity is
+   * `room`.
+   */
   make(table: number, id: number, bytes: number, room = bytes): number {
     this.#id.writeUIntLE(id, 0, ID_BYTES)
     const node = this.#alloc(table, this.#id, 0, bytes, room)
@@ -63,11 +68,11 @@ export class PackedBlocks {
     this.keyspace.release(node)
   }
 
-  /** Frees blocks that are in their value's index no more, in steps if they are many. */
+  /** Frees blocks that were already removed from their value's index, in steps if there are many. */
   removeAll(table: number, index: {readonly isGone: boolean}, ids: Float64Array): void {
     let next = 0
     const free = (blocks: number): boolean => {
-      // They went with the value.
+      // The whole value was freed meanwhile, including these blocks.
       if (index.isGone) return true
       for (const end = Math.min(ids.length, next + blocks); next < end; next++) {
         this.remove(table, this.find(table, ids[next]!))
@@ -83,8 +88,8 @@ export class PackedBlocks {
   }
 
   /**
-   * Replaces `removed` bytes at this offset of the value by a gap of `added` bytes. `table`: 0 = it is the key's own
-   * node. Returns the node now.
+   * Replaces `removed` bytes at this offset of the value by a gap of `added` bytes. `table` is 0 if the block is in the
+   * key's own node. Returns the node, which may have moved.
    */
   splice(bucket: number, table: number, node: number, offset: number, removed: number, added: number): number {
     const {memory} = this.keyspace
@@ -116,7 +121,7 @@ export class PackedBlocks {
     return fresh
   }
 
-  /** A node for a block, in no table yet. */
+  /** Allocates the node for a block. The node is in no table yet. */
   #alloc(table: number, id: Buffer, from: number, bytes: number, room: number): number {
     const {memory} = this.keyspace
     const flags = FLAG_LIVE | flagsOfType(TYPE_PART)
@@ -127,7 +132,7 @@ export class PackedBlocks {
     return node
   }
 
-  /** What a block that grows to this size gets. */
+  /** The capacity to allocate for a block that grows to `size` bytes. */
   roomFor(size: number): number {
     return size >= BLOCK_BYTES_MAX ? size : Math.min(BLOCK_BYTES_MAX, Math.max(this.#bytesMin, size * 2))
   }

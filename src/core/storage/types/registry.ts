@@ -36,7 +36,7 @@ import {JsonType} from './json/json-type.ts'
 import type {KeyType, PartVisitor} from './type.ts'
 import type {KeyStore} from '../keyspace/key-store.ts'
 
-/** Parts that are copied in one go. */
+/** A value with up to this many parts is handled in one step. One with more needs a job. */
 export const PARTS_AT_ONCE_MAX = 128
 
 export class Types {
@@ -50,7 +50,7 @@ export class Types {
   readonly filters: BloomStore
   readonly #keyspace: KeyStore
   readonly #parts = new PartsReader()
-  /** By code, and by their number in a record of parts (PART_TYPES). */
+  /** `#all` has the types by TYPE_* code. `#ofPart` has them by their number in part records (PART_TYPES). */
   readonly #all: KeyType[] = []
   readonly #ofPart: readonly KeyType[]
 
@@ -81,28 +81,28 @@ export class Types {
     return this.#all[fullTypeOf(this.#keyspace.memory, node)]!
   }
 
-  /** It has so many parts that what is done to all of them is a job. */
+  /** True if the value has so many parts that work on all of them must run in steps, as a job. */
   takesSteps(node: number): boolean {
     return isLarge(this.#keyspace.memory, node) && this.of(node).parts!.count(node) > PARTS_AT_ONCE_MAX
   }
 
-  /** The type that a record makes a value of, or a part of one; null if it does neither. */
+  /** The type of the value that a record with this op creates or adds a part to. Null for any other record. */
   madeBy(op: number, type: number): KeyType | null {
     if (op === OP_PART_SET) return this.#ofPart[type]!
     return op === OP_SET ? this.#all[TYPE_STRING]! : op === OP_MAP_SET ? this.#all[TYPE_HASH]! : null
   }
 
   /**
-   * The parts of a value, of a large one some, about `count` from the cursor on (0 at first); returns the next cursor,
-   * 0 = the end.
+   * Visits all parts of a small value, or about `count` parts of a large one starting at `cursor` (0 at first). Returns
+   * the next cursor, or 0 at the end.
    */
   scan(node: number, cursor: number, count: number, visit: PartVisitor): number {
     return scanParts(this.#keyspace.memory, this.of(node), node, cursor, count, visit)
   }
 
   /**
-   * Does what the change says; returns the key's node now, 0 = it is gone. The only way into the keyspace, on the
-   * master as in a copy.
+   * Applies a change to the keyspace. Masters and replicas both use this entry point. Returns the key's node
+   * afterwards, or 0 if the key is gone.
    */
   apply(change: Change): number {
     const {op} = change
@@ -118,7 +118,7 @@ export class Types {
     return this.hashes.apply(change)
   }
 
-  /** It uses `change` for each part in turn. */
+  /** Applies a PARTS record. `change` is overwritten with each of its parts in turn. */
   #applyParts(change: Change): number {
     const built = change.node === 0 && change.type === PARTS_OF_HASH ? this.hashes.build(change) : 0
     if (built !== 0) return built

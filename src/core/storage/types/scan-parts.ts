@@ -4,7 +4,7 @@ import {isLarge} from '../keyspace/node.ts'
 import type {Memory} from '../keyspace/memory.ts'
 import type {KeyType, PartVisitor} from './type.ts'
 
-/** Slots of a table that one call looks at, for each part that was asked for. */
+/** One call visits at most this many table slots for each part that was asked for. */
 const SLOTS_PER_PART = 10
 
 /**

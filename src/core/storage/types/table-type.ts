@@ -1,6 +1,6 @@
 /**
- * What the `KeyType`s of hashes, sets and sorted sets share: their parts have no order in memory, and those of a large
- * value are the nodes of a table.
+ * The shared base of the `KeyType`s of hashes, sets, sorted sets and Bloom filters. Their parts are visited in no
+ * particular order, and those of a large value are the nodes of a table.
  *
  * Hot path: each type has its own `apply`, so that V8 sees one store there and inlines it.
  */
@@ -19,7 +19,7 @@ export abstract class TableType<Store extends PartStore> implements PartsOfType 
   protected readonly keyspace: KeyStore
   protected readonly store: Store
   readonly #large: LargeStore
-  /** Any number will do; not 0, which stands for no key. */
+  /** The digest's initial value. Any number will do except 0, which is the digest of a missing key. */
   protected abstract readonly digestStart: number
 
   constructor(keyspace: KeyStore, store: Store, large: LargeStore) {
@@ -30,7 +30,7 @@ export abstract class TableType<Store extends PartStore> implements PartsOfType 
 
   protected abstract digestOf(part: Change, seed: number): number
 
-  /** A sum, so that the order of the parts does not matter. */
+  /** Sums the digests of the parts, so that their order does not matter. */
   digest(node: number, seed: number): number {
     let sum = this.digestStart
     this.store.each(node, new Change(), (part) => void (sum = (sum + this.digestOf(part, seed)) | 0))
@@ -49,7 +49,10 @@ export abstract class TableType<Store extends PartStore> implements PartsOfType 
     return this.store.count(node)
   }
 
-  /** Of the key's node, and of its table with the parts if it is large. */
+  /**
+   * The memory of the key's node, plus, for a large value, its table and an estimate of its parts from `samples` of
+   * them.
+   */
   memoryBytes(node: number, samples: number): number {
     const {memory, dict} = this.keyspace
     const own = memory.capacity(node)
@@ -68,7 +71,7 @@ export abstract class TableType<Store extends PartStore> implements PartsOfType 
     return own + DESCRIPTOR_BYTES + dict.tableBytes(table) + ofParts
   }
 
-  /** Only the fields of a hash expire. */
+  /** Returns 0 by default, because only the fields of a hash can expire. */
   expiring(_node: number): number {
     return 0
   }

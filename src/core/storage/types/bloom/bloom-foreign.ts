@@ -1,4 +1,7 @@
-/** A Bloom filter on another server: `DEL key`, `BF.LOADCHUNK key cursor chunk` ..., `PEXPIREAT key ms`. */
+/**
+ * Writes a Bloom filter to another server, and compares it there. The commands are `DEL key`, `BF.LOADCHUNK key cursor
+ * chunk` ..., `PEXPIREAT key ms`.
+ */
 import {REPLAY_CHUNK_BYTES_MAX} from '../../../../constants.ts'
 import {encodeHead, totalOf} from '../../../../rdb/bloom-head.ts'
 import {NO_EXPIRY} from '../../../../record/layout.ts'
@@ -17,7 +20,7 @@ export class ForeignBloom implements ForeignType {
   *write({key, node, expireAt}: OwnKey): Dialogue<Written> {
     const head = this.#store.head(node)
     const written = {isWritten: head !== null, bytes: key.length, fields: 0, expiredFields: 0, leftOut: []}
-    // A server without Bloom filters refuses this read, and so keeps its key.
+    // Probe first: a server without Bloom filters rejects this read, before the DEL can delete its key.
     yield ['BF.EXISTS', key, '']
     yield ['DEL', key]
     if (head === null) return written

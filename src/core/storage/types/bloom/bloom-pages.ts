@@ -1,6 +1,6 @@
 /**
- * The nodes in the tables of Bloom filters: their heads and pages. Each bit of an item is in another page, so the pages
- * that were found lately are remembered.
+ * Manages the nodes in a Bloom filter's table: its head and its pages. Each bit of an item is in a different page, so
+ * recent page lookups are cached.
  *
  * Hot path: `npm run bench -- json`.
  */
@@ -22,7 +22,7 @@ import {LAYER_SHIFT, ID_BYTES} from './bloom-parts.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
 const CACHE_SLOTS = 8192
-/** The fields of a slot. */
+/** The word offsets of the fields in a cache slot. */
 const TABLE = 0
 const ID = 1
 const AGE = 2
@@ -33,21 +33,21 @@ const SLOT_SHIFT = 3
 const PART_FLAGS = FLAG_LIVE | flagsOfType(TYPE_PART)
 
 export class BloomPages {
-  /** The value of the node that `find` or `resize` gave last is at `[from, from + length)` of its page of memory. */
+  /** The value of the node that `find` or `resize` returned last is at `[from, from + length)` in its memory page. */
   from = 0
   length = 0
   readonly #keyspace: KeyStore
   readonly #id = new DataView(new ArrayBuffer(ID_BYTES))
-  /** A node without filters pays no memory for the cache. */
+  /** Allocated on first use, so that a server without Bloom filters pays no memory for it. */
   #cache: Int32Array | null = null
-  /** Only the slots of this age count. */
+  /** The cache's generation. Only slots stamped with this age are valid. */
   #age = 1
 
   constructor(keyspace: KeyStore) {
     this.#keyspace = keyspace
   }
 
-  /** Call it when a table is freed or one of its nodes has moved. */
+  /** Invalidates the whole cache. Call it when a table is freed or one of its nodes has moved. */
   forget(): void {
     this.#age = (this.#age + 1) & 0x3fffffff
     if (this.#age === 0) this.#cache = null
@@ -78,7 +78,7 @@ export class BloomPages {
     return (cache[at + NODE] = node)
   }
 
-  /** The node's value in place; empty if there is no such node. */
+  /** Returns a view of the value of the node with this id, or an empty buffer if there is no such node. */
   view(table: number, id: number): Buffer {
     const node = this.find(table, id)
     return node === 0
@@ -86,7 +86,7 @@ export class BloomPages {
       : pageBytes(this.#keyspace.memory, node).subarray(this.from, this.from + this.length)
   }
 
-  /** Gives the node this length, or makes it. New bytes are zeros. */
+  /** Resizes the value of the node with this id, creating the node if needed. New bytes are zeros. */
   resize(table: number, id: number, length: number): number {
     const {memory, dict} = this.#keyspace
     const old = this.find(table, id)
@@ -114,7 +114,7 @@ export class BloomPages {
   }
 }
 
-/** The pages of one layer get consecutive slots. */
+/** The cache slot for a page. The pages of one layer get consecutive slots. */
 function slotOf(table: number, id: number): number {
   return ((id + (Math.imul(table ^ (id >> LAYER_SHIFT), 0x9e3779b1) >>> 16)) & (CACHE_SLOTS - 1)) << SLOT_SHIFT
 }

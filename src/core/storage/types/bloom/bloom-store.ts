@@ -1,8 +1,8 @@
 /**
- * Stores Bloom filters: a head and pages of bits in a table (bloom-parts.ts). A page gets its memory with its first
- * bit, so a new filter or layer of any size is one short record.
+ * Stores Bloom filters: a head and pages of bits in a table (bloom-parts.ts). A page is allocated when its first bit is
+ * set, so a new filter or layer of any size is one short record.
  *
- * A filter always has a head. That is empty until a snapshot or an import has brought the real one.
+ * A filter always has a head node. The head is empty until a snapshot or an import delivers the real one.
  */
 import {
   ITEMS_AT,
@@ -51,9 +51,9 @@ import type {Change} from '../../../../record/change.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 import type {PartVisitor} from '../type.ts'
 
-/** BF.SCANDUMP gives at most this much at once, so that neither it nor BF.LOADCHUNK holds up other clients. */
+/** BF.SCANDUMP returns at most this many bytes at once, so that neither it nor BF.LOADCHUNK stalls other clients. */
 const CHUNK_BYTES = 256 * BLOOM_PAGE_BYTES
-/** A layer's first page grows by such steps, because many filters are smaller than a page. */
+/** A layer's first page grows in steps of this many bytes, because many filters are smaller than a page. */
 const GROWTH_BYTES = 32
 
 export class BloomStore {
@@ -73,7 +73,7 @@ export class BloomStore {
     return this.#keyspace.dict.count(this.#tableOf(node))
   }
 
-  /** Null while the filter is incomplete. */
+  /** Decodes the filter's head. Returns null while the filter is incomplete and has no head yet. */
   head(node: number): BloomHead | null {
     return decodeHead(this.pages.view(this.#tableOf(node), HEAD_ID))
   }
@@ -85,7 +85,7 @@ export class BloomStore {
     return at < pages.length ? pageBytes(this.#keyspace.memory, page)[pages.from + at]! : 0
   }
 
-  /** A copy of a layer's bytes from `from` on, up to `to` but at most one chunk. */
+  /** Returns a copy of a layer's bytes `[from, to)`, cut to at most CHUNK_BYTES. */
   chunk(node: number, layer: number, from: number, to: number): Buffer {
     const chunk = Buffer.alloc(Math.min(to - from, CHUNK_BYTES))
     for (let at = from; at < from + chunk.length; at += BLOOM_PAGE_BYTES - (at % BLOOM_PAGE_BYTES))
@@ -96,7 +96,7 @@ export class BloomStore {
     return chunk
   }
 
-  /** See KeyType. */
+  /** Applies a Bloom filter's record. See `KeyType.apply`. */
   apply(change: Change): number {
     let {node} = change
     if (change.op !== OP_PART_SET) return node
@@ -121,7 +121,10 @@ export class BloomStore {
     return node
   }
 
-  /** RESTORE takes records from anywhere. A malformed one changes nothing, so readers can trust the stored parts. */
+  /**
+   * Stores one part. RESTORE can supply arbitrary records, so a malformed one is ignored and readers can trust the
+   * stored parts.
+   */
   add(node: number, change: Change): void {
     const {pages} = this
     const table = this.#tableOf(node)
@@ -157,11 +160,11 @@ export class BloomStore {
     if (at >= pages.length)
       page = pages.resize(table, id, at === offset ? (at | (GROWTH_BYTES - 1)) + 1 : BLOOM_PAGE_BYTES)
     pageBytes(this.#keyspace.memory, page)[pages.from + at] = byte
-    // Only an undo writes a zero. The replicas never had the page that it empties.
+    // Only an undo writes a zero. Drop a page that it empties, because the replicas never had that page.
     if (byte === 0 && pages.view(table, id).every((other) => other === 0)) pages.remove(table, id)
   }
 
-  /** See KeyType. Every part can be read, because a missing page is one of zeros. */
+  /** See `KeyType.read`. Always returns true, because a missing page reads as zeros. */
   read(node: number, change: Change): boolean {
     const table = this.#tableOf(node)
     const {part, partOff, partLen} = change
@@ -209,7 +212,10 @@ function wordIn(bytes: Buffer, at: number): number {
   return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
 }
 
-/** This mask and the next one keep a page's id from becoming that of the head. */
+/**
+ * Reads an item's layer. The masks here and in `offsetIn` keep a malformed record from producing the head's id as a
+ * page id.
+ */
 function layerIn(part: Buffer, at: number): number {
   return (part[at]! | (part[at + 1]! << 8)) & 0x7ff
 }

@@ -5,9 +5,9 @@ import type {ExpiryEffects} from '../expiry-effects.ts'
 import type {HashStore} from './hash-store.ts'
 
 /**
- * Field of the hash, which must be there, is gone, and the hash with its last field. Returns the hash's node, or 0 if
- * it went: then the record says that the key is deleted, so that a hash that is created again begins without an expiry
- * wherever it is replayed.
+ * Deletes a field, which must exist. Returns the hash's node, or 0 if that was the last field. In that case the record
+ * is a DELETE of the key, so that a hash that is created again starts without an expiry wherever the records are
+ * replayed.
  */
 export function deleteField(
   effects: ExpiryEffects,
@@ -31,7 +31,7 @@ export function deleteField(
   return hash
 }
 
-/** The time of a field has come. Returns the hash's node, or 0 if it went with the field. */
+/** Deletes an expired field, if this node may do so. Returns the hash's node, or 0 if that was its last field. */
 export function expireField(
   effects: ExpiryEffects,
   hashes: HashStore,
@@ -51,7 +51,7 @@ export function expireField(
   return hash
 }
 
-/** The time of all fields of a hash has come. */
+/** Deletes a hash whose fields have all expired, if this node may do so. */
 export function expireHash(effects: ExpiryEffects, hashes: HashStore, bucket: number, node: number): void {
   if (!effects.mayExpire(bucket, node)) return
   effects.expiredFields += hashes.count(node)

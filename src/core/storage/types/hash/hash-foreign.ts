@@ -1,6 +1,6 @@
 /**
- * A hash on another server: `DEL key`, `HSET key field value ...`, `HPEXPIREAT key ms FIELDS ...` for each time,
- * `PEXPIREAT key ms`.
+ * Writes a hash to another server, and compares it there. The commands are `DEL key`, `HSET key field value ...`,
+ * `HPEXPIREAT key ms FIELDS ...` for each expiry time, `PEXPIREAT key ms`.
  *
  * Expired fields are not written. If the server lacks HPEXPIREAT, fields with an expiry are left out, because they
  * would never expire there. They are counted and reported by name.
@@ -13,7 +13,7 @@ import type {Compared, Dialogue, ForeignServer, ForeignType, OwnKey, Written} fr
 import type {Memory} from '../../keyspace/memory.ts'
 import type {KeyType} from '../type.ts'
 
-/** What a field weighs while nobody has looked at it. */
+/** The assumed size of a field, so that `weight` need not read the hash. */
 const FIELD_BYTES = 64
 
 interface Field {
@@ -81,7 +81,7 @@ export class ForeignHash implements ForeignType {
     return Math.min(REPLAY_CHUNK_BYTES_MAX, FIELD_BYTES * this.#type.parts!.count(node))
   }
 
-  /** The fields in portions that make requests of a bounded size (unless one field alone is larger). */
+  /** Yields the fields in chunks that keep each request bounded in size, unless one field alone exceeds the bound. */
   *#chunks(node: number): Generator<Field[]> {
     let chunk: Field[] = []
     let bytes = 0

@@ -10,7 +10,7 @@ import {MORE} from '../../../../record/pairs.ts'
 export const PACKED_HEADER = 2
 export const PACKED_FIELD_HEADER = 2
 
-/** Makes `part` the record of the packed field that begins at `at`; returns where the next one begins. */
+/** Fills `part` with the record of the packed field at offset `at`. Returns the offset of the next field. */
 export function readPackedField(bytes: Buffer, at: number, part: Change): number {
   const fieldLength = bytes[at]!
   const length = bytes[at + 1]!
@@ -23,13 +23,13 @@ export function readPackedField(bytes: Buffer, at: number, part: Change): number
 }
 
 /**
- * Pairs of a record (record/pairs.ts) are packed fields as they stand if each length is one byte and no name comes
- * twice. Returns their number then, and 0 if not or if a length exceeds `bytesMax`.
+ * Checks whether a record's pairs (record/pairs.ts) can be copied unchanged as packed fields: each length fits in one
+ * byte and is at most `bytesMax`, and no name occurs twice. Returns the number of pairs if so, otherwise 0.
  */
 export function countPackable(pairs: Buffer, from: number, end: number, bytesMax: number): number {
   const lengthMax = Math.min(bytesMax, MORE - 1)
   let count = 0
-  // One bit for each name so far. Names are compared only if their bits are the same.
+  // A 32-bit filter of the names so far. A name is compared with earlier ones only if its bit is already set.
   let seen = 0
   for (let at = from; at < end; count++) {
     const length = pairs[at]!
@@ -43,7 +43,7 @@ export function countPackable(pairs: Buffer, from: number, end: number, bytesMax
   return count
 }
 
-/** True if a pair from `from` on, before the one at `at`, has its name. */
+/** True if the pair at `at` has the same name as an earlier pair, from `from` on. */
 function isRepeated(pairs: Buffer, from: number, at: number): boolean {
   const length = pairs[at]!
   for (let other = from; other < at; other += PACKED_FIELD_HEADER + pairs[other]! + pairs[other + 1]!) {

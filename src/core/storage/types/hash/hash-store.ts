@@ -51,7 +51,9 @@ import type {KeyStore} from '../../keyspace/key-store.ts'
 
 export const PACKED_FIELDS_MAX = 128
 export const PACKED_BYTES_MAX = 64
-/** More is not packed, whatever is set: every look at a field goes past all others, and a length is one byte. */
+/**
+ * Hard caps on the packing settings: a lookup in a packed hash is a linear scan, and each length is stored in one byte.
+ */
 const FIELDS_LIMIT = 512
 const BYTES_LIMIT = 255
 
@@ -68,9 +70,11 @@ export class HashStore {
   length = 0
   /** When that field expires, Unix ms, or NO_EXPIRY. */
   expireAt = NO_EXPIRY
-  /** When the value that the last `set` replaced would have expired; 0 if there was none. */
+  /**
+   * The expiry of the field value that the last write replaced (NO_EXPIRY if it had none), or 0 if the field was new.
+   */
   replacedUntil = 0
-  /** Fields of a hash that becomes large, on their way. */
+  /** Scratch change for a field that is being copied to a new node, as when a hash becomes large. */
   readonly #moved = new Change()
   #packedFieldsMax = PACKED_FIELDS_MAX
   #packedBytesMax = PACKED_BYTES_MAX
@@ -81,7 +85,7 @@ export class HashStore {
     this.#dict = keyspace.dict
   }
 
-  /** A hash with more fields becomes large; those that are there stay as they are. */
+  /** A hash that grows beyond this many fields becomes large. Changing the limit does not convert existing hashes. */
   get packedFieldsMax(): number {
     return this.#packedFieldsMax
   }
@@ -90,7 +94,7 @@ export class HashStore {
     this.#packedFieldsMax = Math.min(count, FIELDS_LIMIT)
   }
 
-  /** The same for the length of a field or value. */
+  /** A hash becomes large when it gets a field or value of more bytes than this. */
   get packedBytesMax(): number {
     return this.#packedBytesMax
   }
@@ -106,14 +110,14 @@ export class HashStore {
     return bytes[at]! | (bytes[at + 1]! << 8)
   }
 
-  /** Fields that expire. */
+  /** The number of the hash's fields that have an expiry. */
   expiring(node: number): number {
     return isLarge(this.#memory, node) ? this.#dict.expiring(tableOf(this.#memory, node)) : 0
   }
 
   /**
-   * Looks the field up; true if it is there (expired or not), and then `bytes, offset, length, expireAt` say what it
-   * holds.
+   * Looks the field up. If it exists, even if expired, returns true and leaves its value in `bytes`, `offset` and
+   * `length`, and its expiry in `expireAt`.
    */
   get(node: number, field: Buffer, from: number, length: number): boolean {
     if (isLarge(this.#memory, node)) {
@@ -133,12 +137,12 @@ export class HashStore {
     return true
   }
 
-  /** Does what a record of a hash says: see KeyType. */
+  /** Applies a hash's record. See `KeyType.apply`. */
   apply(change: Change): number {
     const {op} = change
     let {node} = change
     if (node !== 0 && typeOf(this.#memory, node) !== TYPE_HASH) {
-      // The master wrote a field, so the key is a hash there: what is here is left from a lost record.
+      // The key is a hash on the master, so the value of another type here is stale: a record was lost.
       if (op !== OP_MAP_SET) return node
       this.#keyspace.remove(change.bucket, node)
       node = 0
@@ -153,8 +157,8 @@ export class HashStore {
   }
 
   /**
-   * Makes the missing key of a PARTS record with one allocation, and returns its node; 0 if the fields must be set one
-   * by one.
+   * Creates a packed hash from a PARTS record with one allocation. The key must not exist. Returns the new node, or 0
+   * if the fields must be set one by one.
    */
   build(change: Change): number {
     const {value, valueOff, valueLen, at} = change
@@ -172,8 +176,8 @@ export class HashStore {
   }
 
   /**
-   * Field becomes value, with this expiry or none. `node` = 0 makes the hash. The value must not be a view of this
-   * hash.
+   * Sets a field's value and expiry, creating the hash if `node` is 0. The value must not be a view of this hash's
+   * memory.
    */
   #set(change: Change, node: number): number {
     this.replacedUntil = 0
@@ -195,7 +199,7 @@ export class HashStore {
     return hash
   }
 
-  /** Removes the field, if it is there; the hash stays, even without fields. Returns the hash's node. */
+  /** Removes the field if it exists, but keeps the hash even if it is now empty. Returns the hash's node. */
   #delete({bucket, node, part, partOff, partLen}: Change): number {
     if (isLarge(this.#memory, node)) {
       const found = this.#findField(node, part, partOff, partLen)
@@ -210,7 +214,10 @@ export class HashStore {
     return this.#splicePacked(bucket, node, at, size, 0, -1)
   }
 
-  /** Gives the field, if it is there, an expiry, or takes it away (NO_EXPIRY); the hash becomes large if need be. */
+  /**
+   * Sets an existing field's expiry, or removes it if `at` is NO_EXPIRY. A packed hash becomes large when a field gets
+   * an expiry.
+   */
   #setFieldExpiry({bucket, node, part, partOff, partLen}: Change, at: number): number {
     const memory = this.#memory
     let hash = node
@@ -228,14 +235,16 @@ export class HashStore {
     return hash
   }
 
-  /** Every field, in the order of the table. */
+  /** Visits every field. A large hash is visited in the order of its table. */
   each(node: number, part: Change, visit: PartVisitor): void {
     if (!isLarge(this.#memory, node)) return this.#eachPacked(node, part, visit)
     const slots = this.#dict.slots(tableOf(this.#memory, node))
     for (let slot = 0; slot < slots; slot++) this.eachInSlot(node, slot, part, visit)
   }
 
-  /** The fields of one slot of a large hash's table, for walks in steps while nothing changes. */
+  /**
+   * Visits the fields in one slot of a large hash's table. For walks in steps during which the hash does not change.
+   */
   eachInSlot(node: number, slot: number, part: Change, visit: PartVisitor): void {
     this.#dict.visit(tableOf(this.#memory, node), slot, (field) => {
       this.readField(field, part)
@@ -243,7 +252,10 @@ export class HashStore {
     })
   }
 
-  /** As `each`, of one slot of a large hash, which may change between calls; returns the next cursor, 0 = the end. */
+  /**
+   * Visits the fields in one slot of a large hash, which may change between calls. Returns the next cursor, or 0 at the
+   * end.
+   */
   scan(node: number, cursor: number, part: Change, visit: PartVisitor): number {
     return this.#dict.scan(tableOf(this.#memory, node), cursor, (field) => {
       this.readField(field, part)
@@ -251,7 +263,7 @@ export class HashStore {
     })
   }
 
-  /** Makes `part`, which names a field, the record of it; false if there is none. */
+  /** Fills `part` with the record of the field that it names. Returns false if there is no such field. */
   read(node: number, part: Change): boolean {
     if (!this.get(node, part.part, part.partOff, part.partLen)) return false
     part.op = OP_MAP_SET
@@ -260,12 +272,12 @@ export class HashStore {
     return true
   }
 
-  /** A field of a large hash, each with nearly the same chance. `random` gives numbers of 0..1. */
+  /** Reads an almost uniformly random field of a large hash into `part`. `random` returns numbers in 0..1. */
   readRandom(node: number, random: () => number, part: Change): void {
     this.readField(this.#keyspace.fairNode(tableOf(this.#memory, node), random), part)
   }
 
-  /** The n-th field (0-based) of a packed hash, in the order they came. */
+  /** Reads the n-th field (0-based, in insertion order) of a packed hash into `part`. */
   readPacked(node: number, n: number, part: Change): void {
     const memory = this.#memory
     const bytes = pageBytes(memory, node)
@@ -284,7 +296,9 @@ export class HashStore {
     return fresh
   }
 
-  /** A large hash without fields for the key that the change names, in no index yet: for jobs that build one. */
+  /**
+   * Allocates an empty large hash for the change's key, not yet in any index. Used by jobs that build a hash in steps.
+   */
   make(change: Change): number {
     const {at} = change
     const flags = flagsOfType(TYPE_HASH) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
@@ -301,7 +315,7 @@ export class HashStore {
     this.#dict.setOwner(table, hash)
   }
 
-  /** A packed hash without fields. */
+  /** Creates an empty packed hash and enters it in the bucket's index. */
   #make(change: Change): number {
     const fresh = this.#keyspace.makeNode(change, flagsOfType(TYPE_HASH), PACKED_HEADER)
     const at = valueOffset(this.#memory, fresh)
@@ -325,7 +339,7 @@ export class HashStore {
     return this.#dict.find(tableOf(this.#memory, node), this.#keyspace.hash(field, from, length), field, from, length)
   }
 
-  /** Where the packed field begins (its length byte), or -1. */
+  /** Returns the page offset of the packed field's length byte, or -1 if there is no such field. */
   #findPacked(node: number, field: Buffer, from: number, length: number): number {
     const memory = this.#memory
     const bytes = pageBytes(memory, node)
@@ -416,7 +430,7 @@ export class HashStore {
     return hash
   }
 
-  /** Field of a large hash becomes value; the hash's node stays where it is. */
+  /** Sets a field of a large hash. The hash's own node does not move. */
   add(hash: number, change: Change): void {
     const memory = this.#memory
     const {valueLen, at} = change
@@ -445,7 +459,7 @@ export class HashStore {
     if (expireAt(this.#memory, fresh) !== NO_EXPIRY) this.#keyspace.wheel.link(fresh)
   }
 
-  /** A node with the field's name, value and expiry, in no table yet. */
+  /** Allocates a node with the field's name, value and expiry. The node is in no table yet. */
   #allocField(hash: number, {part, partOff, partLen, value, valueOff, valueLen, at}: Change): number {
     const memory = this.#memory
     const flags = FLAG_LIVE | flagsOfType(TYPE_PART) | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
@@ -457,7 +471,7 @@ export class HashStore {
     return node
   }
 
-  /** Makes `part` the record of a large hash's field. */
+  /** Fills `part` with the record of a large hash's field, given the field's node. */
   readField(field: number, part: Change): void {
     const memory = this.#memory
     const bytes = pageBytes(memory, field)

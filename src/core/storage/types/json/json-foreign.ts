@@ -1,4 +1,7 @@
-/** A document on another server: `DEL key`, `JSON.SET key $ text`, `PEXPIREAT key ms`. */
+/**
+ * Writes a JSON document to another server, and compares it there. The commands are `DEL key`, `JSON.SET key $ text`,
+ * `PEXPIREAT key ms`.
+ */
 import {JSON_TYPE_NAME} from '../../../../base/modules.ts'
 import {Meter, finish} from '../../../../json/meter.ts'
 import {compact} from '../../../../json/text/compact.ts'
@@ -20,7 +23,7 @@ export class ForeignJson implements ForeignType {
   *write({key, node, expireAt}: OwnKey, _server: ForeignServer, isFresh: boolean): Dialogue<Written> {
     const text = this.#textOf(node)
     if (!isFresh) {
-      // A server without JSON refuses this read, and so keeps its key.
+      // Probe first: a server without JSON rejects this read, before the DEL can delete its key.
       yield ['JSON.MGET', key, '$[0:0]']
       yield ['DEL', key]
     }

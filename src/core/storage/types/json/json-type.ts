@@ -1,7 +1,7 @@
 /**
  * The `KeyType` of JSON documents. The pieces of a document (json/text/pieces.ts) are the elements of a list, so
- * snapshots, undo and COPY treat it as one. `apply` never looks beyond one piece: a replica in the middle of a snapshot
- * holds text that is no JSON.
+ * snapshots, undo and COPY treat it as one. `apply` never looks beyond one piece, because a replica that has received
+ * only part of a snapshot holds text that is not valid JSON.
  */
 import {JSON_TYPE_NAME} from '../../../../base/modules.ts'
 import {PieceIndex, summaryOf} from '../../../../json/text/piece-index.ts'
@@ -20,7 +20,9 @@ import type {BlockIndex} from '../list/block-index.ts'
 import type {Block} from '../list/list-block.ts'
 import type {KeyType} from '../type.ts'
 
-/** A document with more pieces keeps its index between commands. */
+/**
+ * A document with more pieces than this keeps its piece index between commands. A smaller one rebuilds it each time.
+ */
 const UNKEPT_PIECES_MAX = 32
 const name = Buffer.alloc(LABEL_BYTES)
 const end = Buffer.alloc(LABEL_BYTES)
@@ -29,10 +31,12 @@ export class JsonType extends LabelledType implements KeyType {
   readonly code = TYPE_JSON
   readonly name = JSON_TYPE_NAME
   readonly foreign: ForeignJson = new ForeignJson(this)
-  /** The most text that a new piece gets. Tests lower it. */
+  /** The most bytes of text in a new piece. Tests lower it. */
   pieceBytes = PIECE_BYTES
   readonly #keyspace: KeyStore
-  /** An index is made when a command first needs it, and goes with the blocks of its document. */
+  /**
+   * The cached piece indexes. Each is built when a command first needs it, and is collected with its document's blocks.
+   */
   readonly #indexes = new WeakMap<BlockIndex, PieceIndex>()
 
   constructor(keyspace: KeyStore) {
@@ -50,7 +54,7 @@ export class JsonType extends LabelledType implements KeyType {
     return 'raw'
   }
 
-  /** Valid until the document changes. */
+  /** Returns the index of the document's pieces, which is valid until the document changes. */
   indexOf(node: number): PieceIndex {
     const kept = this.#keptIndex(node)
     if (kept !== undefined) return kept
@@ -78,7 +82,7 @@ export class JsonType extends LabelledType implements KeyType {
     return this.cursor.at
   }
 
-  /** As `piece`, if the document has only one. */
+  /** Like `piece`, for a small document that consists of a single piece. Returns null for any other document. */
   onlyPiece(node: number): Block | null {
     const {memory} = this.#keyspace
     if (isLarge(memory, node)) return null
@@ -96,7 +100,7 @@ function follow(index: PieceIndex, {op, part, partOff, partLen, value, valueOff,
   else index.cut(label, valueLen === 0 ? Infinity : readLabel(value, valueOff, valueLen))
 }
 
-/** Makes the change one that sets a piece to the first `length` bytes. */
+/** Fills `change` with the record that sets the piece with this label to the first `length` bytes of `piece`. */
 export function aimAtPiece(change: Change, label: number, piece: Buffer, length = piece.length): Change {
   writeLabel(name, label)
   change.op = OP_PART_SET
@@ -107,7 +111,7 @@ export function aimAtPiece(change: Change, label: number, piece: Buffer, length 
   return change
 }
 
-/** Makes the change the record of a draft's write. */
+/** Fills `change` with the record for one write of a draft: setting a piece, or cutting a range of pieces. */
 export function aimAtWrite(change: Change, write: PieceWrite): Change {
   if ('piece' in write) return aimAtPiece(change, write.label, write.piece)
   writeLabel(end, write.below)

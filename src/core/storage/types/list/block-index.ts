@@ -7,26 +7,26 @@
 const ROOM_MIN = 8
 
 export class BlockIndex {
-  /** Elements of all blocks. */
+  /** The number of elements in all blocks. */
   total = 0
-  /** The list is gone. */
+  /** True once the list has been freed. */
   isGone = false
   #ids = new Float64Array(ROOM_MIN)
   #nodes = new Int32Array(ROOM_MIN)
   #labels = new Float64Array(ROOM_MIN)
   #counts = new Int32Array(ROOM_MIN)
-  /** The blocks are `[from, to)` of the arrays. */
+  /** The blocks occupy the range `[#from, #to)` of the arrays. */
   #from = ROOM_MIN / 2
   #to = ROOM_MIN / 2
   #lastId = 0
-  /** Of the elements before the block that `atPosition` found. */
+  /** The number of elements before the block that `atPosition` found last. */
   before = 0
 
   get length(): number {
     return this.#to - this.#from
   }
 
-  /** On the JavaScript heap. */
+  /** The bytes of this index's arrays, which are JavaScript memory and not part of the keyspace's pages. */
   get bytes(): number {
     return this.#ids.byteLength + this.#nodes.byteLength + this.#labels.byteLength + this.#counts.byteLength
   }
@@ -35,17 +35,17 @@ export class BlockIndex {
     return this.#nodes[this.#from + i]!
   }
 
-  /** The names of `count` blocks in the list's table, from the i-th on. */
+  /** Returns the ids, in the list's table, of `count` blocks starting at the i-th. */
   ids(i: number, count: number): Float64Array {
     return this.#ids.slice(this.#from + i, this.#from + i + count)
   }
 
-  /** A name for a new block in the list's table. */
+  /** Returns an unused id for a new block in the list's table. */
   freshId(): number {
     return ++this.#lastId
   }
 
-  /** Of its first element; behind the last block infinite. */
+  /** The label of the i-th block's first element, or Infinity if `i` is past the last block. */
   label(i: number): number {
     return i < this.length ? this.#labels[this.#from + i]! : Number.POSITIVE_INFINITY
   }
@@ -62,7 +62,7 @@ export class BlockIndex {
     this.#counts[at] = count
   }
 
-  /** A new block at this place, which has the last `freshId`. */
+  /** Inserts a block at position `i`. The block gets the id that `freshId` returned last. */
   insert(i: number, node: number, label: number, count: number): void {
     if (i === 0 ? this.#from === 0 : this.#to === this.#nodes.length) this.#resize()
     if (i === 0) this.#from--
@@ -87,7 +87,7 @@ export class BlockIndex {
     if (this.#nodes.length > ROOM_MIN && this.length * 8 < this.#nodes.length) this.#resize()
   }
 
-  /** The last block whose first label is not higher, or the first one. */
+  /** Returns the position of the last block whose first label is at most `label`, or 0 if there is none. */
   atLabel(label: number): number {
     let low = this.#from
     let high = this.#to - 1
@@ -100,7 +100,10 @@ export class BlockIndex {
     return low - this.#from
   }
 
-  /** The block that has the n-th element, which must be there; `before` says how many come before it. */
+  /**
+   * Returns the block that holds the element at `position`, which must exist. Sets `before` to the number of elements
+   * in earlier blocks.
+   */
   atPosition(position: number): number {
     const counts = this.#counts
     if (position * 2 < this.total) {
@@ -121,7 +124,7 @@ export class BlockIndex {
     for (const array of [this.#ids, this.#nodes, this.#labels, this.#counts]) array.copyWithin(to, from, this.#to)
   }
 
-  /** Room for half as many blocks at either end. */
+  /** Reallocates the arrays with spare room for half the current number of blocks at each end. */
   #resize(): void {
     const {length} = this
     const margin = Math.max(ROOM_MIN / 2, length >>> 1)

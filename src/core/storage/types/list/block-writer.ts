@@ -18,9 +18,9 @@ export class BlockWriter extends PackedBlocks {
   }
 
   /**
-   * The elements from `from` up to, but without, `to` go; the value of the change, if there is one, comes in their
-   * place under this label. `from` must know what is `before` it. `table`: 0 = the block is in the list's own node.
-   * Returns the block's node now.
+   * Removes the elements from `from` up to but excluding `to`. If `change` is given, its value is inserted in their
+   * place with this label. `from.before` must be set, as `seekLabel` does. `table` is 0 if the block is in the list's
+   * own node. Returns the block's node, which may have moved.
    */
   edit(
     bucket: number,
@@ -37,7 +37,7 @@ export class BlockWriter extends PackedBlocks {
     const hasNext = to.index < to.count
     const isNextJump =
       hasNext && (change !== null ? to.label !== label + STEP : !isFirst && to.label !== from.before + STEP)
-    // The label of the next element is written, or need not be any more.
+    // The next element must be rewritten if it now needs a stored label, or no longer needs one.
     const isNextMade = hasNext && isNextJump !== to.isJump
     const next = isNextMade ? Buffer.from(to.bytes.subarray(to.valueOff, to.valueOff + to.valueLen)) : null
     const removed = (next === null ? to.at : to.next) - from.at
@@ -58,7 +58,7 @@ export class BlockWriter extends PackedBlocks {
     return fresh
   }
 
-  /** As `edit`, for an element whose label `isNext` in this block. */
+  /** A fast path of `edit` that appends an element. `block.isNext` must be true for its label. */
   append(bucket: number, table: number, node: number, block: Block, {value, valueOff, valueLen}: Change): number {
     const {memory} = this.keyspace
     const used = block.end - block.start
@@ -68,7 +68,7 @@ export class BlockWriter extends PackedBlocks {
     return fresh
   }
 
-  /** As `append`, for an element whose label `isBefore` this block. */
+  /** A fast path of `edit` that prepends an element. `block.isBefore` must be true for its label. */
   prepend(bucket: number, table: number, node: number, block: Block, {value, valueOff, valueLen}: Change): number {
     const {memory} = this.keyspace
     const fresh = this.splice(bucket, table, node, BLOCK_HEAD_BYTES, 0, elementBytes(valueLen, false))
@@ -79,8 +79,8 @@ export class BlockWriter extends PackedBlocks {
   }
 
   /**
-   * A new block, which gets this id, with the elements from `from` on, which is not the first. They stay where they
-   * are, too: see `cut`.
+   * Copies the elements from `from` on, which must not be the block's first, to a new block with this id. Call `cut` to
+   * remove the originals.
    */
   copyRest(table: number, from: Block, id: number): number {
     const {memory} = this.keyspace
@@ -94,14 +94,14 @@ export class BlockWriter extends PackedBlocks {
     return fresh
   }
 
-  /** The elements from `from` on go; returns the block's node now. */
+  /** Removes the block's elements from `from` on. Returns the block's node, which may have moved. */
   cut(table: number, node: number, from: Block): number {
     const left = this.splice(0, table, node, from.at - from.start, from.end - from.at, 0)
     writeBlockHead(this.keyspace.memory, left, from.firstLabel, from.index, from.hasJumps)
     return left
   }
 
-  /** The elements of `second` go behind those of `first`, and its node goes; returns that of both. */
+  /** Appends the elements of block `second` to block `first`, and frees `second`. Returns the merged block's node. */
   merge(table: number, first: number, second: number): number {
     const {memory} = this.keyspace
     const left = this.#first

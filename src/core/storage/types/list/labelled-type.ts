@@ -13,9 +13,9 @@ import type {ListStore} from './list-store.ts'
 import type {ExpiryEffects} from '../expiry-effects.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
-/** Any number will do; not 0, which stands for no key. */
+/** The digest's initial value. Any number will do except 0, which is the digest of a missing key. */
 const DIGEST_START = 7
-/** Elements that one step of a scan gives. */
+/** The number of elements that one call of `scan` visits. */
 const SCAN_STEP = 16
 
 export abstract class LabelledType implements PartsOfType {
@@ -39,7 +39,7 @@ export abstract class LabelledType implements PartsOfType {
   }
 
   each(node: number, part: Change, visit: PartVisitor): void {
-    // Whoever is called may go over another list.
+    // Use a new cursor, because `visit` may iterate over another list.
     const cursor = new ListCursor(this.#keyspace.memory, this.store)
     cursor.seek(node, 0)
     do {

@@ -1,10 +1,10 @@
 /**
- * A block: some elements of a list, packed one after the other. A small list is one, in its key's node; a large one is
- * a chain of them.
+ * A block holds some elements of a list, packed one after the other. A small list is a single block in its key's node.
+ * A large list is a sequence of blocks.
  *
- *   first label float64 | count u16, its upper bit: there are jumps | element ...
- *   element = head varint: length * 2 + is it a jump | label float64, only of a jump | value | size of all that, a
- *   varint that is read backwards
+ *   block   = first label float64 | count u16, whose top bit is set if there are jumps | element ...
+ *   element = head varint: length * 2, + 1 for a jump | label float64, only in a jump | value
+ *             | size of the fields before, as a varint that is read backwards
  *
  * Each element has a label, which orders it (list-labels.ts). A pushed element's label is one STEP from its
  * neighbour's, so most labels are not stored. Only a *jump*, whose label does not follow from the previous element,
@@ -26,8 +26,8 @@ import type {Change} from '../../../../record/codec.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 
 /**
- * Between the labels of two elements that were pushed one after the other: room for those that are inserted between
- * them.
+ * The distance between the labels of two elements that were pushed one after the other. It leaves room for inserts
+ * between them.
  */
 export const STEP = 32
 export const BLOCK_HEAD_BYTES = 10
@@ -48,10 +48,16 @@ export class Block {
   hasJumps = false
   firstLabel = 0
 
-  /** The element: where it begins, its place in the block; behind the last one `index` is `count`. */
+  /**
+   * The current element's offset in the page, and its index in the block. Past the last element, `index` equals
+   * `count`.
+   */
   at = 0
   index = 0
-  /** NaN: it was come to from behind, past a jump; `seekLabel` and steps forward always know it. */
+  /**
+   * The current element's label. NaN if `back` reached the element across a jump. It is always known after `seekLabel`
+   * and forward steps.
+   */
   label = 0
   isJump = false
   valueOff = 0
@@ -74,25 +80,25 @@ export class Block {
     this.firstLabel = this.view.getFloat64(this.start, true)
   }
 
-  /** An element with this label would be the last, and no jump: as after a push. */
+  /** True if `label` is one STEP after the last element of a block without jumps, as for a push to the right. */
   isNext(label: number): boolean {
     return !this.hasJumps && label === this.firstLabel + STEP * this.count
   }
 
-  /** An element with this label would be the first, and no jump follows it. */
+  /** True if `label` is one STEP before the first element, as for a push to the left, so that no jump is needed. */
   isBefore(label: number): boolean {
     return label === this.firstLabel - STEP
   }
 
-  /** Of the last element; it stands anywhere afterwards. */
+  /** The label of the block's last element. Reading it may change the current element. */
   get lastLabel(): number {
     if (this.hasJumps) this.last()
     return this.hasJumps ? this.label : this.firstLabel + STEP * (this.count - 1)
   }
 
   /**
-   * Adds the change's value at an end of this block, which has no jumps, if its node has room. Only `count` and
-   * `firstLabel` hold afterwards.
+   * Adds the change's value in place at one end of a block without jumps. Returns false if the node has no room.
+   * Afterwards only `count` and `firstLabel` are valid.
    */
   push(memory: Memory, node: number, isLeft: boolean, {value, valueOff, valueLen}: Change): boolean {
     const size = elementBytes(valueLen, false)
@@ -107,7 +113,8 @@ export class Block {
   }
 
   /**
-   * The reverse, unless it is the only element. The node keeps its room: a block at an end soon goes, or fills again.
+   * Removes the element at one end in place. Returns false if it is the only one. The node is not shrunk, because a
+   * block at the end of a list is soon emptied or refilled.
    */
   pop(memory: Memory, node: number, isLeft: boolean): boolean {
     if (this.count === 1) return false
@@ -128,7 +135,7 @@ export class Block {
     this.view.setFloat64(this.start, this.firstLabel, true)
   }
 
-  /** Stands where the other one does. */
+  /** Points this Block at the same block and element as `other`. */
   copy(other: Block): void {
     this.bytes = other.bytes
     this.view = other.view
@@ -162,18 +169,18 @@ export class Block {
       hasJumps ||= this.isJump
     }
     if (hasJumps) return
-    // The last of them is gone.
+    // The block's last jump has been removed, so clear its flag.
     this.hasJumps = false
     this.view.setUint16(this.start + COUNT_AT, this.count, true)
   }
 
-  /** To the next element, or behind the last one. */
+  /** Moves to the next element, or past the last one. */
   forward(): void {
     if (this.index + 1 < this.count) this.#read(this.next, this.index + 1, this.label + STEP)
     else this.#behind(Number.POSITIVE_INFINITY)
   }
 
-  /** To the element before, which must be there. */
+  /** Moves to the previous element, which must exist. */
   back(): void {
     const {bytes} = this
     let from = this.at - 1
@@ -184,7 +191,7 @@ export class Block {
     this.#read(from - size, index, label)
   }
 
-  /** To the n-th element, which must be there. */
+  /** Moves to the element at `index`, which must exist. */
   seek(index: number): void {
     if (this.hasJumps || index * 2 < this.count) {
       this.first()
@@ -196,8 +203,8 @@ export class Block {
   }
 
   /**
-   * To the first element with this label or a higher one, or behind the last; true if it has just this one. Sets
-   * `before`.
+   * Moves to the first element whose label is at least `label`, or past the last one, and sets `before`. Returns true
+   * on an exact match.
    */
   seekLabel(label: number): boolean {
     const {count, firstLabel} = this
@@ -253,7 +260,7 @@ export class Block {
   }
 }
 
-/** Elements of the block that is this node's value. */
+/** The number of elements in the block that this node holds. */
 export function countInBlock(memory: Memory, node: number): number {
   return pageView(memory, node).getUint16(valueOffset(memory, node) + COUNT_AT, true) & ~HAS_JUMPS
 }
@@ -277,7 +284,9 @@ export function writeBlockHead(
   view.setUint16(at + COUNT_AT, count | (hasJumps ? HAS_JUMPS : 0), true)
 }
 
-/** Writes an element at this offset of the node's page; returns where the next one begins. `isJump`: with its label. */
+/**
+ * Writes an element at offset `at` of the node's page, including its label if `isJump`. Returns the offset after it.
+ */
 export function writeElement(
   memory: Memory,
   node: number,

@@ -10,7 +10,7 @@ interface ListIndexes {
 }
 
 export class ListCursor {
-  /** The element. */
+  /** Points at the current element. */
   readonly at = new Block()
   readonly #memory: Memory
   readonly #store: ListIndexes
@@ -22,7 +22,7 @@ export class ListCursor {
     this.#store = store
   }
 
-  /** To the element at this place, which must be there. */
+  /** Moves to the element at `position`, which must exist. */
   seek(node: number, position: number): void {
     this.#index = isLarge(this.#memory, node) ? this.#store.index(node) : null
     if (this.#index === null) {
@@ -33,7 +33,7 @@ export class ListCursor {
     this.at.seek(position - this.#index.before)
   }
 
-  /** To the first element with this label or a higher one; false if there is none. */
+  /** Moves to the first element whose label is at least `label`. Returns false if there is none. */
   seekLabel(node: number, label: number): boolean {
     this.#index = isLarge(this.#memory, node) ? this.#store.index(node) : null
     if (this.#index === null) this.at.open(this.#memory, node)
@@ -42,7 +42,7 @@ export class ListCursor {
     return this.at.index < this.at.count || this.#nextBlock()
   }
 
-  /** To the next element; false if there is none. */
+  /** Moves to the next element. Returns false if there is none. */
   forward(): boolean {
     if (this.at.index + 1 === this.at.count) return this.#nextBlock()
     this.at.forward()
@@ -56,7 +56,7 @@ export class ListCursor {
     return true
   }
 
-  /** To the element before; false if there is none. */
+  /** Moves to the previous element. Returns false if there is none. */
   back(): boolean {
     if (this.at.index > 0) {
       this.at.back()
@@ -68,9 +68,9 @@ export class ListCursor {
     return true
   }
 
-  /** Of the element. */
+  /** The label of the current element. */
   get label(): number {
-    // Come to from behind it may not be known.
+    // After a backward step the label may be unknown. Recompute it from the start of the block.
     if (Number.isNaN(this.at.label)) {
       const {index} = this.at
       this.at.first()

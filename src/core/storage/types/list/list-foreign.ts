@@ -1,5 +1,6 @@
 /**
- * A list on another server: `DEL key`, `RPUSH key value ...`, `PEXPIREAT key ms`.
+ * Writes a list to another server, and compares it there. The commands are `DEL key`, `RPUSH key value ...`, `PEXPIREAT
+ * key ms`.
  *
  * A push is not idempotent, and may be sent again if its reply was lost. So each push is followed by an `LTRIM` to the
  * expected length.
@@ -12,7 +13,7 @@ import type {Compared, Dialogue, ForeignType, OwnKey, Written} from '../foreign.
 import type {ListStore} from './list-store.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
-/** What an element weighs while nobody has looked at it. */
+/** The assumed size of an element, so that `weight` need not read the list. */
 const ELEMENT_BYTES = 64
 
 export class ForeignList implements ForeignType {
@@ -63,7 +64,9 @@ export class ForeignList implements ForeignType {
     return Math.min(REPLAY_CHUNK_BYTES_MAX, ELEMENT_BYTES * this.#store.count(node))
   }
 
-  /** The elements in portions that make requests of a bounded size (unless one alone is larger). */
+  /**
+   * Yields the elements in chunks that keep each request bounded in size, unless one element alone exceeds the bound.
+   */
   *#chunks(node: number): Generator<Buffer[]> {
     const cursor = new ListCursor(this.#keyspace.memory, this.#store)
     let chunk: Buffer[] = []

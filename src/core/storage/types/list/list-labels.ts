@@ -6,20 +6,20 @@
  * 100,000 pushes a second to one end of a list that is never empty, the labels last 44 years.
  */
 export const LABEL_BYTES = 8
-/** Lists among PART_TYPES of records. */
+/** The type number of lists in part records (PART_TYPES). */
 export const PART_OF_LIST = 1
 export const LABEL_MIDDLE = 2 ** 52
 const LABEL_MAX = Number.MAX_SAFE_INTEGER
 const WORD = 2 ** 32
 
-/** False: there is no room at this end of the list any more. */
+/** True if the label is in the valid range. False means that the labels have run out at one end of the list. */
 export function isLabel(label: number): boolean {
   return label >= 0 && label <= LABEL_MAX
 }
 
 /**
- * Of a part whose name is longer or shorter, which no list of ours has, the first bytes count; a label that is too high
- * is the highest.
+ * Decodes a label from a part's name. kv always writes 8 bytes, but a name of another length is truncated or padded
+ * with zeros. A label that is too high is capped at LABEL_MAX.
  */
 export function readLabel(bytes: Buffer, from: number, length: number): number {
   if (length === LABEL_BYTES) {
@@ -35,7 +35,7 @@ export function writeLabel(bytes: Buffer, label: number): void {
   writeWord(bytes, 4, label | 0)
 }
 
-/** Buffer's own methods check their arguments, which takes longer than the work. */
+/** Reads a big-endian u32 by hand, because the argument checks of Buffer's methods take longer than the read. */
 function readWord(bytes: Buffer, at: number): number {
   return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0
 }

@@ -34,16 +34,16 @@ import type {Change} from '../../../../record/codec.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
-/** A larger list is not packed in its key's node. */
+/** A list of more bytes than this is not packed in its key's node. */
 export const PACKED_BYTES_MAX = 8192
-/** Smaller blocks look for a neighbour that has room for them. */
+/** A block that shrinks below MERGE_BYTES_MAX is merged with a neighbour, if both fit in MERGED_BYTES_MAX. */
 const MERGE_BYTES_MAX = BLOCK_BYTES_MAX / 4
 const MERGED_BYTES_MAX = BLOCK_BYTES_MAX / 2
 
 export class ListStore {
   /**
-   * Up to which size OBJECT ENCODING calls a list a listpack, as Redis would. How kv keeps the list depends on neither
-   * setting.
+   * The size up to which OBJECT ENCODING reports a list as a listpack, as Redis would. Neither this setting nor
+   * `compressDepth` affects how kv stores a list.
    */
   listpackSize = -2
   compressDepth = '0'
@@ -51,17 +51,17 @@ export class ListStore {
   readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #writer: BlockWriter
-  /** For the command that runs. */
+  /** A shared cursor for the running command. */
   readonly cursor: ListCursor
-  /** Of large lists, by their table. */
+  /** The block index of each large list, by the list's table. */
   readonly #indexes = new Map<number, BlockIndex>()
-  /** The one that was asked for last, and its list: many calls in a row are about one list. */
+  /** Caches the last result of `index` and its list's node, because consecutive calls are usually about one list. */
   #index: BlockIndex | null = null
   #node = 0
   readonly #from = new Block()
   readonly #to = new Block()
 
-  /** `type`: TYPE_* of the keys. The pieces of a JSON document are a list too. */
+  /** `type` is the TYPE_* code of the keys. JSON documents use a ListStore too, for their pieces. */
   constructor(keyspace: KeyStore, type: number) {
     this.#type = type
     this.#keyspace = keyspace
@@ -87,7 +87,7 @@ export class ListStore {
     return isLeft ? this.#from.firstLabel : this.#from.lastLabel
   }
 
-  /** Of a large list. */
+  /** Returns the block index of a large list. */
   index(node: number): BlockIndex {
     if (node !== this.#node) {
       this.#index = this.#indexOf(tableOf(this.#memory, node))
@@ -96,7 +96,7 @@ export class ListStore {
     return this.#index!
   }
 
-  /** The node of this large list was copied to here. */
+  /** Called after a large list's key node was copied to the new address `node`. */
   moved(node: number): void {
     this.#keyspace.dict.setOwner(tableOf(this.#memory, node), node)
     this.#node = 0
@@ -106,22 +106,22 @@ export class ListStore {
     return this.#indexes.get(table)!
   }
 
-  /** A block of this large list was copied to here. */
+  /** Updates the index after one of a large list's blocks was copied to the new address `block`. */
   blockMoved(node: number, block: number): void {
     const index = this.index(node)
     this.#from.open(this.#memory, block)
     const {firstLabel, count} = this.#from
     const i = index.atLabel(firstLabel)
-    // It may be one that was cut off and waits to be freed.
+    // Compare ids, because the block may have been cut from the list and only be waiting to be freed.
     if (index.ids(i, 1)[0] === this.#writer.idOf(block)) index.set(i, block, firstLabel, count)
   }
 
-  /** Does what a record of a list says: see KeyType. */
+  /** Applies a list's record. See `KeyType.apply`. */
   apply(change: Change): number {
     const {op, bucket} = change
     let {node} = change
     if (node !== 0 && fullTypeOf(this.#memory, node) !== this.#type) {
-      // The master wrote an element, so the key is a list there: what is here is left from a lost record.
+      // The key is a list on the master, so the value of another type here is stale: a record was lost.
       if (op !== OP_PART_SET) return node
       this.#keyspace.remove(bucket, node)
       node = 0
@@ -143,8 +143,8 @@ export class ListStore {
   }
 
   /**
-   * Hot path: a push or a pop that the first or the last block of several takes where it lies. False: it is something
-   * else, and nothing was done.
+   * Hot path: applies a push or pop in place, in the first or last block of a list that has several. Returns false, and
+   * changes nothing, for any other change.
    */
   #applyAtEnd(index: BlockIndex, change: Change): boolean {
     const {op} = change
@@ -166,8 +166,8 @@ export class ListStore {
   }
 
   /**
-   * The element with this label becomes the value, or comes into being. `node` = 0 makes the list. The value must not
-   * be a view of this list.
+   * Sets or inserts the element with the change's label, creating the list if `node` is 0. The value must not be a view
+   * of this list's memory.
    */
   #set(change: Change, node: number): number {
     const {bucket, valueLen} = change
@@ -192,7 +192,10 @@ export class ListStore {
     return list
   }
 
-  /** `#from` and `#to` stand at the first elements of the block with these labels or higher ones. */
+  /**
+   * Points `#from` at the block's first element with a label of at least `label`, and `#to` at the first with at least
+   * `end`.
+   */
   #aim(block: number, label: number, end: number): void {
     const from = this.#from
     const to = this.#to
@@ -216,7 +219,7 @@ export class ListStore {
     return node
   }
 
-  /** A large list without elements for the key that the change names, in no index yet. */
+  /** Allocates an empty large list for the change's key, not yet in any index. */
   make(change: Change): number {
     return this.#makeLarge(change, change.at)
   }
@@ -254,7 +257,7 @@ export class ListStore {
     return fresh
   }
 
-  /** The node of a large list stays where it is. */
+  /** Sets or inserts an element of a large list. The list's own node does not move. */
   add(list: number, change: Change): void {
     this.#setLarge(list, change, readLabel(change.part, change.partOff, change.partLen))
   }
@@ -294,7 +297,10 @@ export class ListStore {
     this.#setLarge(list, change, label)
   }
 
-  /** What stands between `#from` and `#to` of the i-th block goes, and the change's value comes. */
+  /**
+   * Replaces the elements from `#from` up to `#to` in the i-th block with the change's value, or removes them if
+   * `change` is null.
+   */
   #edit(table: number, index: BlockIndex, i: number, block: number, change: Change | null, label: number): number {
     const fresh = this.#writer.edit(0, table, block, this.#from, this.#to, change, label)
     this.#from.open(this.#memory, fresh)
@@ -312,7 +318,7 @@ export class ListStore {
     writeElement(this.#memory, block, at, label, false, value, valueOff, valueLen)
   }
 
-  /** The elements from `#from` on get a block of their own. */
+  /** Splits the i-th block: the elements from `#from` on move to a new block. */
   #split(table: number, index: BlockIndex, i: number, block: number): void {
     const {label, count, index: place, firstLabel} = this.#from
     index.insert(i + 1, this.#writer.copyRest(table, this.#from, index.freshId()), label, count - place)
@@ -320,7 +326,7 @@ export class ListStore {
   }
 
   /**
-   * The elements with labels from `label` up to, but without, `end` go; the list stays, even without any. Returns its
+   * Removes the elements with labels in `[label, end)`, but keeps the list even if it is now empty. Returns the list's
    * node.
    */
   #remove(bucket: number, node: number, label: number, end: number): number {
@@ -348,7 +354,10 @@ export class ListStore {
     return index.total === before ? node : this.#shrink(bucket, node, index)
   }
 
-  /** The same of one block, which goes with its last element; true if it is small now. */
+  /**
+   * Removes the elements with labels in `[label, end)` from the i-th block, and frees the block if it becomes empty.
+   * Returns true if the block remains and is now small enough to merge.
+   */
   #removeWithin(table: number, index: BlockIndex, i: number, label: number, end: number): boolean {
     const block = index.node(i)
     this.#aim(block, label, end)
@@ -373,7 +382,7 @@ export class ListStore {
     index.set(first, fresh, index.label(first), count)
   }
 
-  /** A large list that has become small is packed. */
+  /** Packs a large list back into its key's node if it has become small enough. Returns the list's node. */
   #shrink(bucket: number, node: number, index: BlockIndex): number {
     if (index.length !== 1) return node
     const memory = this.#memory
@@ -386,7 +395,7 @@ export class ListStore {
     return fresh
   }
 
-  /** The key of this large list is freed: so are its blocks. */
+  /** Frees the blocks and the index of a large list whose key is being freed. */
   release(node: number): void {
     const table = tableOf(this.#memory, node)
     this.#indexOf(table).isGone = true

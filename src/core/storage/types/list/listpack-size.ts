@@ -1,11 +1,11 @@
 /** Whether Redis would keep a list as a listpack, for OBJECT ENCODING. */
 import type {ListCursor} from './list-cursor.ts'
 
-/** By the sizes -1 to -5. */
+/** The byte limits for the `list-max-listpack-size` values -1 to -5. */
 const BYTES_OF_SIZE = [4096, 8192, 16_384, 32_768, 65_536]
-/** A size that is not negative counts elements, up to so many bytes. */
+/** A `list-max-listpack-size` of 0 or more limits the number of elements. This byte limit then applies as well. */
 const COUNTED_BYTES_MAX = 8192
-/** What a listpack takes at least beside its elements' bytes. */
+/** The minimum overhead of a listpack, and of each element in it, in bytes. */
 const LISTPACK_BYTES = 7
 const ELEMENT_BYTES = 2
 

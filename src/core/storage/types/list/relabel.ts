@@ -11,9 +11,9 @@ import type {Change} from '../../../../record/codec.ts'
 import type {Effects} from '../../changes/effects.ts'
 import type {ListStore} from './list-store.ts'
 
-/** Neighbours on either side that are looked at first. */
+/** The number of neighbours on each side that relabelling tries first. It doubles until the range is sparse enough. */
 const REACH_MIN = 4
-/** Room that each element of a relabelled stretch has at least. */
+/** The minimum distance between labels in a relabelled range. */
 const GAP_MIN = 8
 
 interface Element {
@@ -23,8 +23,8 @@ interface Element {
 }
 
 /**
- * For an element that is to stand at this place of the list that the change names; `change.node` is its node, then and
- * now.
+ * Returns an unused label for an element to be inserted at index `place` of the change's list, relabelling others if
+ * needed. `change.node` must be the list's node, and is updated if the list moves.
  */
 export function freeLabel(effects: Effects, change: Change, place: number): number {
   const {lists} = effects.keyspace.types
@@ -40,8 +40,8 @@ export function freeLabel(effects: Effects, change: Change, place: number): numb
 }
 
 /**
- * All elements get labels around the middle: there is no room left at an end. That takes decades of pushes, or a
- * payload of RESTORE that somebody has made up; so it is done in one go.
+ * Relabels all elements around the middle label, when the labels have run out at one end. That takes decades of pushes
+ * or a crafted RESTORE payload, so it is not split into steps.
  */
 function centre(effects: Effects, change: Change): void {
   const {lists} = effects.keyspace.types
@@ -49,7 +49,7 @@ function centre(effects: Effects, change: Change): void {
   move(effects, change, elements(lists, change.node, 0, total, spread(-Infinity, Infinity, total)))
 }
 
-/** Infinite outside of the list. */
+/** The label of the element at `place`. -Infinity before the list's start, and Infinity past its end. */
 function labelAt(lists: ListStore, node: number, place: number): number {
   if (place < 0) return -Infinity
   if (place >= lists.count(node)) return Infinity
@@ -65,7 +65,7 @@ function relabel(effects: Effects, change: Change, place: number): number {
     const to = Math.min(total, place + reach)
     const low = labelAt(lists, change.node, from - 1)
     const high = labelAt(lists, change.node, to)
-    // The new element is one of them.
+    // The count includes the new element.
     const count = to - from + 1
     if (high - low < (count + 1) * GAP_MIN) continue
     const labelOf = spread(low, high, count)
@@ -78,7 +78,9 @@ function relabel(effects: Effects, change: Change, place: number): number {
   }
 }
 
-/** Labels for so many elements between two. */
+/**
+ * Returns a function that gives `count` evenly spaced labels between `low` and `high`, either of which may be infinite.
+ */
 function spread(low: number, high: number, count: number): (i: number) => number {
   if (low === -Infinity && high === Infinity) return (i) => LABEL_MIDDLE + (i - (count >>> 1)) * STEP
   if (high === Infinity) return (i) => low + (i + 1) * STEP
@@ -106,8 +108,8 @@ function elements(
 }
 
 /**
- * Those that go up begin with the last, those that go down with the first: so nobody comes to a label that is still
- * taken.
+ * Moves elements to their new labels. Elements that move up go last first, and those that move down go first to last,
+ * so that no element lands on a label that is still in use.
  */
 function move(effects: Effects, change: Change, moved: readonly Element[]): void {
   const name = Buffer.alloc(LABEL_BYTES)
@@ -121,7 +123,7 @@ function move(effects: Effects, change: Change, moved: readonly Element[]): void
     change.setPart(name, 0, LABEL_BYTES)
     change.setValue(value, 0, value.length)
     change.node = effects.apply(change)
-    // Last, so that the list never is without elements: it would lose its expiry.
+    // Delete the old element after setting the new one. An empty list would be deleted and lose its expiry.
     writeLabel(name, from)
     change.op = OP_PART_DELETE
     change.node = effects.apply(change)

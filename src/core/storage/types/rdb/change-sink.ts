@@ -46,13 +46,16 @@ export class ChangeSink implements rdb.ValueSink {
   #elements = 0
   #stream: {readonly groups: Numbers; consumers: Numbers; group: number; consumer: number} | null = null
 
-  /** `visit` gets `change` with each part in turn. Its key is the caller's, and the key's expiry is not in it. */
+  /**
+   * `visit` is called with `change` for each part in turn. The caller sets the change's key, and handles the key's
+   * expiry.
+   */
   constructor(change: Change, visit: PartVisitor) {
     this.#change = change
     this.#visit = visit
   }
 
-  /** Another value follows. */
+  /** Prepares the sink for the next value. */
   reset(): void {
     this.#elements = 0
     this.#stream = null
@@ -125,7 +128,9 @@ export class ChangeSink implements rdb.ValueSink {
     this.#giveOfStream(NAME.entry(id), fieldsValue(fieldsAndValues))
   }
 
-  /** It comes after the entries, and so replaces what they have counted. */
+  /**
+   * Writes the stream's head. It comes after the entries, and so overwrites the last id and count that they implied.
+   */
   streamFacts({lastId, deletedId, added}: rdb.StreamFacts): void {
     this.#stream = {groups: new Numbers(), consumers: new Numbers(), group: 0, consumer: 0}
     this.#giveOfStream(NAME.head(), recordedHead(lastId, deletedId, added))

@@ -15,7 +15,7 @@ import type {RdbOutput} from '../../../../rdb/output.ts'
 import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {PartVisitor} from '../type.ts'
 
-/** Redis refuses a field that expires later. */
+/** The latest field expiry that Redis accepts, in Unix ms. */
 const REDIS_FIELD_EXPIRY_MAX = 2 ** 46 - 1
 
 const RDB_TYPES: Readonly<Record<number, number>> = {
@@ -32,12 +32,14 @@ const RDB_TYPES: Readonly<Record<number, number>> = {
 export interface WriteOptions {
   /** Fields that expire at this time or before are left out. */
   readonly expiredAt: number
-  /** Null: fields lose their expiries. */
+  /** The RDB dialect in which field expiries are written. If null, fields are written without their expiries. */
   readonly dialect: rdb.Dialect | null
 }
 
 export class ValueWriter {
-  /** Known after `survey`: the type byte, the parts that will be written, and when the first of them expires. */
+  /**
+   * Set by `survey`: the RDB type byte, the number of parts that will be written, and the earliest expiry among them.
+   */
   type = 0
   count = 0
   earliestExpiry = NO_EXPIRY
@@ -45,7 +47,7 @@ export class ValueWriter {
   readonly #find: () => number
   readonly #options: WriteOptions
 
-  /** `find` gives the key's node. */
+  /** `find` returns the key's current node, which may move between steps. */
   constructor(keyspace: Keyspace, find: () => number, options: WriteOptions) {
     this.#keyspace = keyspace
     this.#find = find
@@ -73,7 +75,7 @@ export class ValueWriter {
     this.type = dialect === 'redis' ? rdb.TYPE_HASH_EXPIRING : rdb.TYPE_HASH_EXPIRING_22
   }
 
-  /** What follows the type byte and, in a file, the key. */
+  /** Writes the value's body, which follows the type byte and, in an RDB file, the key. */
   *write(out: RdbOutput): Reading {
     if (this.type === rdb.TYPE_STRING) return yield* this.#writeString(out)
     if (this.type === rdb.TYPE_MODULE) return yield* writeModuleValue(this.#keyspace.types, this.#find, out)
@@ -94,7 +96,7 @@ export class ValueWriter {
     if (type === rdb.TYPE_HASH_EXPIRING)
       out.length(at === NO_EXPIRY ? 0 : Math.min(at, REDIS_FIELD_EXPIRY_MAX) - this.#earliestForRedis + 1)
     if (type !== rdb.TYPE_LIST) out.string(part, partOff, partLen)
-    // A score is a little-endian double in both.
+    // kv and RDB both store a score as a little-endian double, so its bytes are copied unchanged.
     if (type === rdb.TYPE_ZSET) out.raw(value, valueOff, valueLen)
     else if (type !== rdb.TYPE_SET) out.string(value, valueOff, valueLen)
     if (type === rdb.TYPE_HASH_EXPIRING_22) out.int64(at === NO_EXPIRY ? -1 : at)

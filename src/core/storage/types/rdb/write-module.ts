@@ -1,4 +1,4 @@
-/** Writes a JSON document or a Bloom filter as its module of Redis does (rdb/read-module.ts), in steps. */
+/** Writes a JSON document or a Bloom filter in the RDB format of its Redis module (rdb/read-module.ts), in steps. */
 import {BLOOM_TYPE_NAME, JSON_TYPE_NAME} from '../../../../base/modules.ts'
 import {HEAD_BYTES} from '../../../../json/text/pieces.ts'
 import {totalOf} from '../../../../rdb/bloom-head.ts'
@@ -12,7 +12,7 @@ const JSON_ID = moduleId(JSON_TYPE_NAME, JSON_AS_TEXT)
 const BLOOM_ID = moduleId(BLOOM_TYPE_NAME, BLOOM_VERSION)
 const BYTES_PER_COST = 1024
 
-/** `find` gives the key's node. */
+/** `find` returns the key's current node, which may move between steps. */
 export function* writeModuleValue(types: Types, find: () => number, out: RdbOutput): Reading {
   yield* (types.of(find()) === types.documents ? writeDocument : writeFilter)(types, find, out)
   out.byte(ITEMS_END)

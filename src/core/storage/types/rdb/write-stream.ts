@@ -14,7 +14,7 @@ import type {Keyspace} from '../../keyspace/keyspace.ts'
 import type {Consumer, Group, Pending} from '../stream/part-value.ts'
 import type {StreamStore} from '../stream/stream-store.ts'
 
-/** Redis' defaults for one listpack. */
+/** Redis' default limits for one listpack of a stream. */
 const LISTPACK_ENTRIES_MAX = 100
 const LISTPACK_BYTES_MAX = 4096
 
@@ -34,7 +34,10 @@ export function* writeStream({types: {streams}}: Keyspace, find: () => number, o
     yield* writeGroup(streams, find, group, out)
 }
 
-/** Calls `done` after the entries of each listpack, which it has added to `entries`. */
+/**
+ * Splits the stream's entries into listpacks. For each listpack, appends its entries to `entries` (unless null) and
+ * then calls `done`.
+ */
 function* eachListpack(
   streams: StreamStore,
   find: () => number,

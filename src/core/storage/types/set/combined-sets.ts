@@ -20,13 +20,16 @@ export const DIFFERENCE = 2
 
 const SLOT_COST = 0.25
 const BYTES_PER_COST = 1024
-/** With more sets to look into, a packed one is not walked in one go. */
+/**
+ * With more source sets than this, even a packed set is walked one member at a time, because each member needs many
+ * lookups.
+ */
 const OTHERS_MAX = 16
 
 export interface Source {
   readonly key: Buffer
   readonly hash: number
-  /** 0: there is no such key. */
+  /** The set's node, or 0 if the key does not exist. */
   node: number
   /** The step in which `node` was looked up; the first step is 0. */
   foundIn: number
@@ -39,16 +42,16 @@ export class CombinedSets {
   readonly #bucket: number
   readonly #how: number
   readonly #sources: readonly Source[]
-  /** So many of them are walked, from the first one on. */
+  /** The number of sources that are walked, starting with the first. The others are only used for lookups. */
   readonly #walked: number
   readonly #excludes: boolean
   readonly #keep: Change | null
-  /** What was found, if it is to be kept; else 0. */
+  /** A large set that collects the result's members, or 0 if they are not kept. */
   #found = 0
-  /** Of a difference that walks all sets: the excluded members, as a large set in no index; else 0. */
+  /** For a difference that walks all sets, the members to exclude, as a large set outside the index. Otherwise 0. */
   #excluded = 0
   #at = 0
-  /** Of the set that is walked: a slot, or a place in `#names`. */
+  /** The position in the set being walked: a slot of its table, or an index into `#names`. */
   #place = 0
   #names: Buffer[] | null = null
   #cost = 0
@@ -56,7 +59,10 @@ export class CombinedSets {
   readonly #member = new Change()
   #visit: PartVisitor = () => undefined
 
-  /** `keep`: names the key that the members are to be kept for, as a large set; null: they need not be. */
+  /**
+   * If `keep` is given, the result is collected in a large set for the key that it names. Pass null if the result need
+   * not be stored.
+   */
   constructor(keyspace: Keyspace, bucket: number, how: number, sources: readonly Source[], keep: Change | null) {
     this.#keyspace = keyspace
     this.#bucket = bucket
@@ -75,7 +81,7 @@ export class CombinedSets {
     return this.#keyspace.types.sets.make(change)
   }
 
-  /** About what it takes to go over all of it. */
+  /** An estimate of the budget that the whole operation takes. */
   get cost(): number {
     const others = this.#how === UNION ? 0 : this.#excludes ? 1 : this.#sources.length - 1
     let members = 0
@@ -83,17 +89,17 @@ export class CombinedSets {
     return members * (1 + others)
   }
 
-  /** From its first step until `drop`, it has large sets of its own. */
+  /** True if this object allocates temporary large sets, which live from the first step until `drop`. */
   get isKeeping(): boolean {
     return this.#keep !== null || this.#excludes
   }
 
-  /** The large set of what was found; 0 if there is none. */
+  /** The large set with the result so far, or 0 if the result is not kept. */
   get found(): number {
     return this.#found
   }
 
-  /** Does about `budget` nodes of work; returns what it took. */
+  /** Does about `budget` nodes of work. Returns the budget spent. */
   step(budget: number, visit: PartVisitor): number {
     if (this.#step === 0 && this.#excludes) this.#excluded = this.#makeSet(new Change())
     if (this.#step === 0 && this.#keep !== null) this.#found = this.#makeSet(this.#keep)
@@ -105,19 +111,19 @@ export class CombinedSets {
     return this.#cost
   }
 
-  /** No more members are wanted. */
+  /** Ends the iteration early, when the caller needs no more members. */
   stop(): void {
     this.isDone = true
   }
 
-  /** Gives the large set of what was found away; 0 if there is none. */
+  /** Returns the large set with the result, which the caller then owns, or 0 if there is none. */
   takeFound(): number {
     const found = this.#found
     this.#found = 0
     return found
   }
 
-  /** Lets go of what was kept. */
+  /** Frees the temporary sets, including the result unless `takeFound` took it. */
   drop(): void {
     this.#dropExcluded()
     const found = this.takeFound()
@@ -129,7 +135,10 @@ export class CombinedSets {
     this.#excluded = 0
   }
 
-  /** Nodes move between steps. A step looks up only the sets that it uses: there may be a million. */
+  /**
+   * Returns the i-th source's node. Nodes move between steps, so each step looks it up again, but only on demand,
+   * because there may be a million sources.
+   */
   #nodeOf(i: number): number {
     const source = this.#sources[i]!
     if (source.foundIn !== this.#step) {
@@ -139,7 +148,7 @@ export class CombinedSets {
     return source.node
   }
 
-  /** Walks a slot, a member, or a small set. */
+  /** Walks the next unit of the current source: one slot of a large set, or one member or all of a packed set. */
   #advance(): void {
     const {memory, dict, types} = this.#keyspace
     const node = this.#nodeOf(this.#at)
@@ -189,7 +198,10 @@ export class CombinedSets {
     return true
   }
 
-  /** The set that the others are taken from is walked last. */
+  /**
+   * For a difference by exclusion: collects the members to exclude, and returns true for the remaining members of the
+   * base set, which is walked last.
+   */
   #isLeft(member: Change): boolean {
     const {sets} = this.#keyspace.types
     const {part, partOff, partLen} = member
@@ -201,15 +213,18 @@ export class CombinedSets {
   }
 }
 
-/** For a difference: walking all sets takes fewer lookups than looking for each member of the first in all others. */
+/**
+ * True if a difference takes fewer lookups by walking all sets than by looking up each member of the first in all
+ * others.
+ */
 export function isCheaperToExclude(sets: readonly {readonly count: number}[]): boolean {
   if (sets.length <= OTHERS_MAX) return false
   return sets[0]!.count * (sets.length - 1) > 2 * sets.reduce((sum, {count}) => sum + count, 0)
 }
 
 /**
- * Those that are walked first, then those that decide soonest; without keys that are not there, where these change
- * nothing.
+ * Orders the sources: first the sets to walk, then the others with the likeliest to reject a member first. Missing keys
+ * are dropped where they cannot affect the result.
  */
 function inOrder(how: number, sources: readonly Source[]): readonly Source[] {
   if (how === UNION) return sources.filter(({node}) => node !== 0)

@@ -1,4 +1,7 @@
-/** A set on another server: `DEL key`, `SADD key member ...`, `PEXPIREAT key ms`. */
+/**
+ * Writes a set to another server, and compares it there. The commands are `DEL key`, `SADD key member ...`, `PEXPIREAT
+ * key ms`.
+ */
 import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../../constants.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {OTHER_TYPE} from '../foreign.ts'
@@ -7,7 +10,7 @@ import type {Compared, Dialogue, ForeignServer, ForeignType, OwnKey, Written} fr
 import type {Memory} from '../../keyspace/memory.ts'
 import type {KeyType} from '../type.ts'
 
-/** What a member weighs while nobody has looked at it. */
+/** The assumed size of a member, so that `weight` need not read the set. */
 const MEMBER_BYTES = 32
 
 export class ForeignSet implements ForeignType {
@@ -50,7 +53,7 @@ export class ForeignSet implements ForeignType {
     return Math.min(REPLAY_CHUNK_BYTES_MAX, MEMBER_BYTES * this.#type.parts!.count(node))
   }
 
-  /** The members in portions that make requests of a bounded size (unless one alone is larger). */
+  /** Yields the members in chunks that keep each request bounded in size, unless one member alone exceeds the bound. */
   *#chunks(node: number): Generator<Buffer[]> {
     let chunk: Buffer[] = []
     let bytes = 0

@@ -9,19 +9,19 @@ const INT16_MAX = 0x7fff
 const INT32_MAX = 0x7fffffff
 const MINUS = 45
 const ZERO = 48
-/** `-9223372036854775808` */
+/** The length of the longest 64-bit integer as text, `-9223372036854775808`. */
 export const DIGITS_MAX = 20
 const SAFE_DIGITS = 15
 
-/** One integer of 64 bits, in halves: a number cannot hold all of them. */
+/** A 64-bit integer, kept as two halves because a JavaScript number cannot hold every such value. */
 export class MemberInteger {
   /** The upper 32 bits, signed, and the lower, unsigned. */
   high = 0
   low = 0
-  /** Bytes that it needs: 2, 4 or 8. */
+  /** The bytes needed to store this integer: 2, 4 or 8. */
   width = 2
 
-  /** Becomes the integer that is written here; false if it is none. */
+  /** Sets this integer from its text. Returns false if the text is not a canonical 64-bit integer. */
   parse(bytes: Buffer, from: number, length: number): boolean {
     const first = bytes[from]!
     if (length === 0 || length > DIGITS_MAX || (first !== MINUS && (first < ZERO || first > ZERO + 9))) return false
@@ -51,14 +51,14 @@ export class MemberInteger {
     this.#set(small >> 31, small >>> 0)
   }
 
-  /** `width`: at least what it needs. */
+  /** Stores this integer in `width` bytes, which must be at least `this.width`. */
   write(view: DataView, at: number, width: number): void {
     if (width === 2) return view.setInt16(at, this.low, true)
     view.setInt32(at, this.low, true)
     if (width === 8) view.setInt32(at + 4, this.high, true)
   }
 
-  /** Writes it in digits; returns where they end. */
+  /** Writes this integer as decimal text. Returns the offset after it. */
   spell(bytes: Buffer, at: number): number {
     if (this.width < 8 && (this.low | 0) !== -INT32_MAX - 1) return spellSmall(bytes, at, this.low | 0)
     const value = this.high * TWO_32 + this.low
@@ -67,8 +67,8 @@ export class MemberInteger {
   }
 
   /**
-   * Its place among `count` sorted integers of this width from `at` on; if it is not there, -1 - the place where it
-   * belongs.
+   * Binary search for this integer among `count` sorted integers of `width` bytes that start at `at`. Returns its
+   * index, or -1 minus the insertion index if it is absent.
    */
   placeIn(view: DataView, at: number, width: number, count: number): number {
     if (this.width > width) return this.high < 0 ? -1 : -1 - count
@@ -84,7 +84,7 @@ export class MemberInteger {
     return -1 - from
   }
 
-  /** Above 0: it is greater than the one that is kept here. */
+  /** Compares this integer with the one stored at `at`. The result is positive if this one is greater. */
   #compare(view: DataView, at: number, width: number): number {
     if (width === 2) return (this.low | 0) - view.getInt16(at, true)
     if (width === 4) return (this.low | 0) - view.getInt32(at, true)

@@ -2,11 +2,11 @@
  * Small sets, packed in their key's own node:
  *
  *   value = u16: count * 4 + form, then
- *     form 0        { length u8, member } ... in the order the members came
+ *     form 0        { length u8, member } ... in insertion order
  *     form 1, 2, 3  integers of 2, 4 or 8 bytes, sorted (set-integer.ts)
  *
- * A set holds integers until another member comes. Limits are those of Redis' intset and listpack encodings, and CONFIG
- * SET moves them.
+ * A set uses an integer form until it gets a member that is not an integer. The limits are those of Redis' intset and
+ * listpack encodings, and CONFIG SET changes them.
  */
 import {equalBytes, viewOf} from '../../../../base/bytes.ts'
 import {
@@ -27,7 +27,10 @@ import type {Memory} from '../../keyspace/memory.ts'
 import type {PartVisitor} from '../type.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
-/** More is not packed, whatever is set: every look at a member goes past others, and a length is one byte. */
+/**
+ * Hard caps on the packing settings: operations on a packed set take linear time, and each length is stored in one
+ * byte.
+ */
 const INTEGERS_LIMIT = 8192
 const MEMBERS_LIMIT = 512
 const BYTES_LIMIT = 255
@@ -51,7 +54,7 @@ export class PackedSets {
     this.#memory = keyspace.memory
   }
 
-  /** A set of more integers becomes large; those that are there stay as they are. */
+  /** A set of integers that grows beyond this many becomes large. Changing the limit does not convert existing sets. */
   get integersMax(): number {
     return this.#integersMax
   }
@@ -60,7 +63,7 @@ export class PackedSets {
     this.#integersMax = Math.min(count, INTEGERS_LIMIT)
   }
 
-  /** The same where there are others than integers. */
+  /** A set with non-integer members becomes large when it grows beyond this many members. */
   get membersMax(): number {
     return this.#membersMax
   }
@@ -69,7 +72,7 @@ export class PackedSets {
     this.#membersMax = Math.min(count, MEMBERS_LIMIT)
   }
 
-  /** The same for the length of a member. */
+  /** A set becomes large when it gets a member of more bytes than this. */
   get bytesMax(): number {
     return this.#bytesMax
   }
@@ -78,7 +81,7 @@ export class PackedSets {
     this.#bytesMax = Math.min(bytes, BYTES_LIMIT)
   }
 
-  /** A set without members. */
+  /** Creates an empty packed set and enters it in the bucket's index. */
   make(change: Change): number {
     const fresh = this.#keyspace.makeNode(change, flagsOfType(TYPE_SET), HEAD_BYTES)
     this.#setHead(fresh, 0, FORM_INT16)
@@ -101,7 +104,8 @@ export class PackedSets {
   }
 
   /**
-   * Adds the member, if it is not there (`isNew`: it is not). Returns the set's node, or 0: it must become large first.
+   * Adds the member unless it exists. `isNew` skips that check. Returns the set's node, or 0 if the member does not fit
+   * and the set must become large first.
    */
   add(change: Change, node: number, isNew: boolean): number {
     const {bucket, part, partOff, partLen} = change
@@ -111,7 +115,7 @@ export class PackedSets {
       if (!isNew && this.#findMember(node, part, partOff, partLen) >= 0) return node
       return count < this.#membersMax && partLen <= this.#bytesMax ? this.#append(change, node) : 0
     }
-    // Where integers have no room of their own, the first one is a member like others.
+    // If `integersMax` is 0, the integer forms are off and even a first integer is stored as text.
     if (this.#wanted.parse(part, partOff, partLen) && (count > 0 || this.#integersMax > 0)) {
       const place = this.#findInteger(node, form)
       if (place >= 0) return node
@@ -121,7 +125,7 @@ export class PackedSets {
     return count < this.#membersMax && isShort ? this.#append(change, this.#spellOut(bucket, node)) : 0
   }
 
-  /** Removes the member, if it is there; the set stays, even without members. Returns its node. */
+  /** Removes the member if it exists, but keeps the set even if it is now empty. Returns the set's node. */
   remove({bucket, part, partOff, partLen}: Change, node: number): number {
     const form = this.#form(node)
     const head = this.#head(node) - 4
@@ -135,7 +139,7 @@ export class PackedSets {
     return place < 0 ? node : this.#splice(bucket, node, HEAD_BYTES + place * width, width, 0, head)
   }
 
-  /** Every member; what is visited stays readable after the call. */
+  /** Visits every member. A member's bytes stay valid after `visit` returns. */
   each(node: number, part: Change, visit: PartVisitor): void {
     const memory = this.#memory
     const form = this.#form(node)
@@ -166,7 +170,7 @@ export class PackedSets {
     }
   }
 
-  /** Makes `part` the n-th member (0-based), until the next call. */
+  /** Fills `part` with the n-th member (0-based). Its bytes are valid until the next call. */
   readNth(node: number, n: number, part: Change): void {
     const memory = this.#memory
     const form = this.#form(node)
@@ -198,7 +202,7 @@ export class PackedSets {
     return this.#wanted.placeIn(pageView(this.#memory, node), at, widthOf(form), this.count(node))
   }
 
-  /** Where in the value the member begins (its length byte), or -1. */
+  /** Returns the offset of the member's length byte within the value, or -1 if there is no such member. */
   #findMember(node: number, member: Buffer, from: number, length: number): number {
     const memory = this.#memory
     const bytes = pageBytes(memory, node)
@@ -222,7 +226,7 @@ export class PackedSets {
     return set
   }
 
-  /** Puts the wanted integer at this place; all of them become wider if it needs that. */
+  /** Inserts the integer in `#wanted` at index `place`, first widening all stored integers if it needs more bytes. */
   #insertInteger(bucket: number, node: number, place: number): number {
     const memory = this.#memory
     const form = Math.max(this.#form(node), formOf(this.#wanted.width))
@@ -250,7 +254,7 @@ export class PackedSets {
     return fresh
   }
 
-  /** Integers become members like others. */
+  /** Converts a set of integers to the text form, in which any member can be stored. */
   #spellOut(bucket: number, node: number): number {
     const memory = this.#memory
     const count = this.count(node)
@@ -271,7 +275,10 @@ export class PackedSets {
     return fresh
   }
 
-  /** Replaces `removed` bytes at `at` in the value by a gap of `added` bytes, and its head; the node may move. */
+  /**
+   * Replaces `removed` bytes at `at` in the value by a gap of `added` bytes, and writes the new `head`. Returns the
+   * node, which may have moved.
+   */
   #splice(bucket: number, node: number, at: number, removed: number, added: number, head: number): number {
     const memory = this.#memory
     const old = pageBytes(memory, node)

@@ -1,12 +1,12 @@
-/** A set's part is the member; it has no value, and does not expire. */
+/** The record of a set's member: the part's name is the member, and it has no value and no expiry. */
 import {NO_EXPIRY} from '../../keyspace/node.ts'
 import {OP_PART_SET} from '../../../../record/op.ts'
 import type {Change} from '../../../../record/codec.ts'
 
-/** As records number types (PART_TYPES). */
+/** The type number of sets in part records (PART_TYPES). */
 export const PART_OF_SET = 2
 
-/** Makes `part` the record of this member. */
+/** Fills `part` with the record of this member. */
 export function readMember(part: Change, bytes: Buffer, from: number, length: number): void {
   part.op = OP_PART_SET
   part.type = PART_OF_SET

@@ -42,16 +42,19 @@ import type {KeyStore} from '../../keyspace/key-store.ts'
 export class SetStore {
   readonly packed: PackedSets
   /**
-   * Set for the next change by who has just asked `has` for the member that it adds, and was told no: nobody looks for
-   * it again.
+   * A caller sets this when `has` has just returned false for the member that its next change adds. That change then
+   * skips the lookup.
    */
   isNew = false
   readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #dict: Dict
-  /** Of the member that was looked for last in a large set. */
+  /** The hash of the member that was last looked up in a large set. */
   #hash = 0
-  /** The member that `readRandom` gave last: named by its own bytes, it need not be looked for. */
+  /**
+   * The node of the member that `readRandom` returned last. A delete that points at that node's own bytes skips the
+   * lookup.
+   */
   #picked = 0
 
   constructor(keyspace: KeyStore) {
@@ -71,7 +74,7 @@ export class SetStore {
     return this.#find(node, member, from, length) !== 0
   }
 
-  /** See KeyType. */
+  /** See `KeyType.read`. */
   read(node: number, part: Change): boolean {
     const {part: member, partOff, partLen} = part
     if (!this.has(node, member, partOff, partLen)) return false
@@ -79,12 +82,12 @@ export class SetStore {
     return true
   }
 
-  /** Does what a record of a set says: see KeyType. */
+  /** Applies a set's record. See `KeyType.apply`. */
   apply(change: Change): number {
     const {op, bucket} = change
     let {node} = change
     if (node !== 0 && typeOf(this.#memory, node) !== TYPE_SET) {
-      // The master added a member, so the key is a set there: what is here is left from a lost record.
+      // The key is a set on the master, so the value of another type here is stale: a record was lost.
       if (op !== OP_PART_SET) return node
       this.#keyspace.remove(bucket, node)
       node = 0
@@ -126,7 +129,7 @@ export class SetStore {
     return node
   }
 
-  /** No command of ours cuts a set, but a record may say it. */
+  /** Removes a range of members by byte order. No kv command cuts a set, but the record format allows it. */
   #cut({bucket, part, partOff, partLen, value, valueOff, valueLen}: Change, node: number): number {
     const first = part.subarray(partOff, partOff + partLen)
     const end = value.subarray(valueOff, valueOff + valueLen)
@@ -146,14 +149,14 @@ export class SetStore {
     return set
   }
 
-  /** Every member, of a large set in the order of the table. */
+  /** Visits every member. A large set is visited in the order of its table. */
   each(node: number, part: Change, visit: PartVisitor): void {
     if (!isLarge(this.#memory, node)) return this.packed.each(node, part, visit)
     const slots = this.#dict.slots(tableOf(this.#memory, node))
     for (let slot = 0; slot < slots; slot++) this.eachInSlot(node, slot, part, visit)
   }
 
-  /** The members of one slot of a large set's table, for walks in steps while nothing changes. */
+  /** Visits the members in one slot of a large set's table. For walks in steps during which the set does not change. */
   eachInSlot(node: number, slot: number, part: Change, visit: PartVisitor): void {
     this.#dict.visit(tableOf(this.#memory, node), slot, (member) => {
       this.#readNode(member, part)
@@ -161,7 +164,10 @@ export class SetStore {
     })
   }
 
-  /** As `each`, of one slot of a large set, which may change between calls; returns the next cursor, 0 = the end. */
+  /**
+   * Visits the members in one slot of a large set, which may change between calls. Returns the next cursor, or 0 at the
+   * end.
+   */
   scan(node: number, cursor: number, part: Change, visit: PartVisitor): number {
     return this.#dict.scan(tableOf(this.#memory, node), cursor, (member) => {
       this.#readNode(member, part)
@@ -170,8 +176,8 @@ export class SetStore {
   }
 
   /**
-   * Makes `part` a random member: of a large set each has nearly the same chance, else just the same. `random` gives
-   * numbers of 0..1.
+   * Fills `part` with a random member. The choice is uniform in a packed set, and almost uniform in a large one.
+   * `random` returns numbers in 0..1.
    */
   readRandom(node: number, random: () => number, part: Change): void {
     if (isLarge(this.#memory, node)) {
@@ -189,7 +195,9 @@ export class SetStore {
     return fresh
   }
 
-  /** A large set without members for the key that the change names, in no index yet: for jobs that build one. */
+  /**
+   * Allocates an empty large set for the change's key, not yet in any index. Used by jobs that build a set in steps.
+   */
   make(change: Change): number {
     const {at} = change
     const flags = flagsOfType(TYPE_SET) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
@@ -206,7 +214,7 @@ export class SetStore {
     this.#dict.setOwner(table, set)
   }
 
-  /** Adds a member to a large set, whose node stays where it is; false if it was there. */
+  /** Adds a member to a large set, whose own node does not move. Returns false if the member already existed. */
   add(set: number, change: Change): boolean {
     if (this.#find(set, change.part, change.partOff, change.partLen) !== 0) return false
     this.#insert(set, change, this.#hash)

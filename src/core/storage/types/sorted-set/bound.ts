@@ -8,10 +8,10 @@ import {keyLength, keyOffset, pageBytes} from '../../keyspace/node.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 
 const NOTHING = Buffer.alloc(0)
-/** A longer member is compared by a call into the runtime. */
+/** Members of up to this many bytes are compared in a loop, and longer ones by a call into the runtime. */
 const LOOP_MAX = 64
 
-/** Before all members with the score, at a certain one, or behind all. */
+/** Where a bound lies among the members with its score: before all of them, at a given member, or after all of them. */
 const FIRST = -1
 const MEMBER = 0
 const LAST = 1
@@ -19,15 +19,15 @@ const LAST = 1
 export class Bound {
   score = 0
   #side = FIRST
-  /** Only members count, as for BYLEX. */
+  /** True if scores are ignored and only the members' bytes are compared, as for BYLEX. */
   isOfMembers = false
-  /** It lies behind the member, not before it. */
+  /** True if the bound is just after the given member, false if just before it. */
   #isBehind = false
   #bytes: Buffer = NOTHING
   #off = 0
   #len = 0
 
-  /** Before all with this score, or behind them. */
+  /** Places the bound before all members with this score, or after them if `isBehind`. */
   atScore(score: number, isBehind: boolean): this {
     this.score = score
     this.#side = isBehind ? LAST : FIRST
@@ -35,7 +35,7 @@ export class Bound {
     return this
   }
 
-  /** Before the member with this score, or behind it. */
+  /** Places the bound just before the member that has this score and name, or just after it if `isBehind`. */
   atMember(score: number, bytes: Buffer, off: number, len: number, isBehind: boolean): this {
     this.atName(bytes, off, len, isBehind)
     this.score = score
@@ -43,7 +43,7 @@ export class Bound {
     return this
   }
 
-  /** Before the member, or behind it, whatever the scores. */
+  /** Places the bound just before the member with this name, or just after it if `isBehind`. Scores are ignored. */
   atName(bytes: Buffer, off: number, len: number, isBehind: boolean): this {
     this.#side = MEMBER
     this.isOfMembers = true
@@ -54,14 +54,14 @@ export class Bound {
     return this
   }
 
-  /** Before all members, or behind them. */
+  /** Places the bound before all members of the set, or after them if `isBehind`. */
   atEnd(isBehind: boolean): this {
     this.#side = isBehind ? LAST : FIRST
     this.isOfMembers = true
     return this
   }
 
-  /** True if this member lies before the place. */
+  /** True if this bound comes after the given member. */
   isAfter(score: number, bytes: Buffer, off: number, len: number): boolean {
     if (!this.isOfMembers && score !== this.score) return score < this.score
     if (this.#side !== MEMBER) return this.#side === LAST
@@ -69,19 +69,21 @@ export class Bound {
     return order < 0 || (order === 0 && this.#isBehind)
   }
 
-  /** The same for a member that is a node of its own, where its score does not decide. */
+  /** Like `isAfter`, for a member's node in a large set. Call it only when the scores are equal or ignored. */
   isAfterNode(memory: Memory, node: number): boolean {
     if (this.#side !== MEMBER) return this.#side === LAST
     return this.isAfter(this.score, pageBytes(memory, node), keyOffset(memory, node), keyLength(memory, node))
   }
 
-  /** Forgets the bytes, which may be those of a large request. */
+  /** Drops the reference to the member's bytes, which could otherwise keep a large request's buffer alive. */
   letGo(): void {
     this.#bytes = NOTHING
   }
 }
 
-/** Below 0, 0 or above: as memcmp, the shorter one first. */
+/**
+ * Compares like memcmp, returning a negative number, 0 or a positive number. A prefix sorts before the longer member.
+ */
 function compareMembers(a: Buffer, aOff: number, aLen: number, b: Buffer, bOff: number, bLen: number): number {
   const length = Math.min(aLen, bLen)
   if (length > LOOP_MAX) return a.compare(b, bOff, bOff + bLen, aOff, aOff + aLen)

@@ -40,7 +40,7 @@ import type {MemberVisitor} from './member-record.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
 const VALUE_BYTES = 2 * TABLE_POINTER_BYTES
-/** Blocks of a tree that are freed on the spot. */
+/** At most this many of a tree's blocks are freed at once. The rest are freed later, in steps. */
 const FREE_NOW_MAX = 64
 
 export class LargeSortedSets {
@@ -49,7 +49,7 @@ export class LargeSortedSets {
   readonly #dict: Dict
   readonly #tree: OrderTree
   readonly #bound = new Bound()
-  /** What `pick` gave last. */
+  /** The node and the rank of the member that `pick` returned last. */
   #picked = 0
   #pickedRank = 0
 
@@ -97,7 +97,7 @@ export class LargeSortedSets {
     }
   }
 
-  /** As `walk`, straight into a reply: the names alone. */
+  /** Like `walk`, but writes the members' names, without scores, straight into a reply. */
   replyNames(set: number, rank: number, count: number, step: number, out: ReplyWriter): void {
     const memory = this.#memory
     for (let done = 0; done < count;) {
@@ -111,8 +111,8 @@ export class LargeSortedSets {
   }
 
   /**
-   * The node of the member with this rank. If the next change deletes it, named by its own bytes, it need not be looked
-   * for.
+   * Returns the node of the member with this rank. If the next `delete` points at that node's own bytes, it skips the
+   * lookup.
    */
   pick(set: number, rank: number): number {
     const i = this.#tree.seek(this.#root(set), rank)
@@ -125,10 +125,10 @@ export class LargeSortedSets {
     this.set(set, member.part, member.partOff, member.partLen, scoreIn(member))
   }
 
-  /** The member has this score; the set's node stays where it is. */
+  /** Sets the member's score, adding the member if needed. The set's own node does not move. */
   set(set: number, bytes: Buffer, off: number, len: number, wanted: number): void {
     const memory = this.#memory
-    // -0 becomes 0: they are one score.
+    // Adding 0 turns -0 into 0, because the two are the same score.
     const score = wanted + 0
     const hash = this.#keyspace.hash(bytes, off, len)
     const table = tableOf(memory, set)
@@ -161,7 +161,7 @@ export class LargeSortedSets {
     this.#keyspace.release(found)
   }
 
-  /** In the order of the table. */
+  /** Visits every member in the order of the hash table, not in score order. */
   each(set: number, part: Change, visit: PartVisitor): void {
     const table = tableOf(this.#memory, set)
     const slots = this.#dict.slots(table)
@@ -173,7 +173,10 @@ export class LargeSortedSets {
     }
   }
 
-  /** As `each`, of one slot; the set may change between calls. Returns the next cursor, 0 = the end. */
+  /**
+   * Visits the members in one slot of the table. The set may change between calls. Returns the next cursor, or 0 at the
+   * end.
+   */
   scan(set: number, cursor: number, part: Change, visit: PartVisitor): number {
     return this.#dict.scan(tableOf(this.#memory, set), cursor, (member) => {
       this.read(member, part)
@@ -181,7 +184,7 @@ export class LargeSortedSets {
     })
   }
 
-  /** Makes `part` the record of this member's node. */
+  /** Fills `part` with the record of a member, given the member's node. */
   read(member: number, part: Change): void {
     const memory = this.#memory
     const bytes = pageBytes(memory, member)
@@ -189,7 +192,7 @@ export class LargeSortedSets {
     part.setValue(bytes, valueOffset(memory, member), SCORE_BYTES)
   }
 
-  /** One without members for the key that the change names, in no index yet. */
+  /** Allocates an empty large sorted set for the change's key, not yet in any index. */
   make(change: Change): number {
     const {at} = change
     const flags = flagsOfType(TYPE_SORTED_SET) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
@@ -198,7 +201,7 @@ export class LargeSortedSets {
     return this.#begin(set)
   }
 
-  /** The same for the key of a packed set, with its expiry. */
+  /** Like `make`, but takes the key and the expiry from the packed set `node`. */
   remake(node: number): number {
     return this.#begin(this.#keyspace.remakeNode(node, flagsOfType(TYPE_SORTED_SET) | FLAG_LARGE, VALUE_BYTES))
   }
@@ -212,7 +215,7 @@ export class LargeSortedSets {
     return set
   }
 
-  /** The key is freed: so is all that hangs on it, in steps if it is much. */
+  /** Frees the tree, the table and the members of a set whose key is being freed, in steps if they are many. */
   release(set: number): void {
     let root = this.#tree.free(this.#root(set), FREE_NOW_MAX)
     if (root !== 0) {
@@ -224,7 +227,7 @@ export class LargeSortedSets {
     this.#keyspace.releaseTable(tableOf(this.#memory, set))
   }
 
-  /** A member's node was copied to here; the old one is still there. */
+  /** Updates the tree after a member's node was copied to the new address `member`. The old node must still exist. */
   partMoved(set: number, member: number): void {
     this.#tree.replace(this.#root(set), this.#behind(member), member)
   }
@@ -241,7 +244,7 @@ export class LargeSortedSets {
     this.#setRoot(set, this.#tree.insert(this.#root(set), bound, member))
   }
 
-  /** The place just behind this member. */
+  /** Returns the bound just after this member. */
   #behind(member: number): Bound {
     const memory = this.#memory
     const bytes = pageBytes(memory, member)

@@ -3,14 +3,16 @@ import {NO_EXPIRY} from '../../../../record/codec.ts'
 import {OP_PART_SET} from '../../../../record/op.ts'
 import type {Change} from '../../../../record/codec.ts'
 
-/** Records number the types of parts (PART_TYPES). */
+/** The type number of sorted sets in part records (PART_TYPES). */
 export const PART_TYPE = 3
 export const SCORE_BYTES = 8
 
-/** Called for a member; its bytes are valid during the call only. `view`: of `bytes`, if one is at hand. */
+/**
+ * Called for each member, whose bytes are valid only during the call. `view` is a DataView of `bytes`, if available.
+ */
 export type MemberVisitor = (bytes: Buffer, off: number, len: number, score: number, view?: DataView) => void
 
-/** Makes `part` the record of this member; the score is still to come. */
+/** Fills `part` with the record of this member, except for the score, which the caller sets. */
 export function aimAtMember(part: Change, bytes: Buffer, off: number, len: number): void {
   part.op = OP_PART_SET
   part.type = PART_TYPE
@@ -19,8 +21,7 @@ export function aimAtMember(part: Change, bytes: Buffer, off: number, len: numbe
 }
 
 /**
- * The score that a record says. One from elsewhere (RESTORE) may hold anything: what is no score counts as 0, and so
- * does -0.
+ * Reads the score from a record. RESTORE can supply arbitrary records, so a malformed score, NaN and -0 all read as 0.
  */
 export function scoreIn({value, valueOff, valueLen}: Change): number {
   const score = valueLen === SCORE_BYTES ? value.readDoubleLE(valueOff) : 0

@@ -30,21 +30,21 @@ import {pageView} from '../../keyspace/node.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {Bound} from './bound.ts'
 
-/** There are never more levels. */
+/** An upper bound on the tree's height. */
 const LEVELS_MAX = 12
-/** A block with fewer of its entries joins a neighbour, if both together leave some room. */
+/** A block that is at most FILL_MIN full is merged with a neighbour, if the result is at most FILL_JOINED full. */
 const FILL_MIN = 0.3
 const FILL_JOINED = 0.8
 
 export class OrderTree {
   readonly #memory: Memory
-  /** The way to the last place that was looked for: blocks from the root on, and the entry taken in each. */
+  /** The path of the last search: the blocks from the root down, and the entry taken in each. */
   readonly #blocks = new Int32Array(LEVELS_MAX)
   readonly #entries = new Int32Array(LEVELS_MAX)
   #leaf = 0
-  /** The way was always the last entry. */
+  /** True if the last search went past the last entry at every level, so an insert there appends to the tree. */
   #isLast = false
-  /** Where the last gap was made. */
+  /** The block and the entry index of the gap that `#open` made last. */
   #target = 0
   #place = 0
 
@@ -56,7 +56,7 @@ export class OrderTree {
     return makeBlock(this.#memory, 0)
   }
 
-  /** Members before the place. */
+  /** Returns the number of members before the bound. */
   rank(root: number, bound: Bound): number {
     const memory = this.#memory
     let rank = 0
@@ -69,12 +69,12 @@ export class OrderTree {
     return rank + this.#entriesBefore(block, bound)
   }
 
-  /** The block that `seek` went to. */
+  /** The leaf block that the last `seek` reached. */
   get leaf(): number {
     return this.#blocks[this.#leaf]!
   }
 
-  /** Puts the node at this place; returns the root. */
+  /** Inserts the member's node at the bound. Returns the root, which may have changed. */
   insert(root: number, bound: Bound, node: number): number {
     const memory = this.#memory
     const at = this.#descend(root, bound)
@@ -95,12 +95,12 @@ export class OrderTree {
     return added === 0 ? root : this.#addLevel(root, added)
   }
 
-  /** Takes out the member that lies just before this place; returns the root. */
+  /** Removes the member just before the bound. Returns the root, which may have changed. */
   remove(root: number, bound: Bound): number {
     return this.#removeFound(root, this.#descend(root, bound) - 1)
   }
 
-  /** The same for the member of this rank. */
+  /** Removes the member with this rank. Returns the root, which may have changed. */
   removeAt(root: number, rank: number): number {
     return this.#removeFound(root, this.seek(root, rank))
   }
@@ -118,12 +118,13 @@ export class OrderTree {
     return top
   }
 
-  /** The member just before this place is another node now. */
+  /** Points the entry just before the bound at `node`, the member's new address. */
   replace(root: number, bound: Bound, node: number): void {
     const memory = this.#memory
     const at = this.#descend(root, bound) - 1
     setNode(memory, this.#blocks[this.#leaf]!, at, node)
-    // Each block above has a copy, as long as it is the first below.
+    // An inner entry holds a copy of its subtree's first member, so update the ancestors for which this member is
+    // first.
     let isFirst = at === 0
     for (let depth = this.#leaf - 1; depth >= 0 && isFirst; depth--) {
       setNode(memory, this.#blocks[depth]!, this.#entries[depth]!, node)
@@ -131,7 +132,7 @@ export class OrderTree {
     }
   }
 
-  /** Frees up to so many blocks, the last ones first; returns the root, 0 = nothing is left. */
+  /** Frees up to `blocks` blocks, starting from the tree's end. Returns the root, or 0 once the whole tree is freed. */
   free(root: number, blocks: number): number {
     const memory = this.#memory
     for (let i = 0; i < blocks; i++) {
@@ -159,7 +160,9 @@ export class OrderTree {
     return bytes
   }
 
-  /** Entries of a block whose first member lies before the place. */
+  /**
+   * Counts the block's entries that come before the bound. An inner entry is compared by its subtree's first member.
+   */
   #entriesBefore(block: number, bound: Bound): number {
     const memory = this.#memory
     const view = pageView(memory, block)
@@ -172,7 +175,7 @@ export class OrderTree {
       const middle = (low + high) >>> 1
       const score = view.getFloat64(scores + middle * width, true)
       const isDecided = !isOfMembers && score !== wanted
-      // Members lie anywhere in memory: they are looked at only if they must be.
+      // Reading a member's node is likely a cache miss, so do it only when the scores do not decide.
       const isBefore = isDecided ? score < wanted : bound.isAfterNode(memory, nodeAt(memory, block, middle))
       if (isBefore) low = middle + 1
       else high = middle
@@ -180,7 +183,7 @@ export class OrderTree {
     return low
   }
 
-  /** Goes to the leaf of this place; returns the place in it. */
+  /** Descends to the leaf that contains the bound, recording the path. Returns the bound's index in that leaf. */
   #descend(root: number, bound: Bound): number {
     const memory = this.#memory
     let block = root
@@ -199,7 +202,7 @@ export class OrderTree {
     }
   }
 
-  /** Goes to the leaf with the member of this rank; returns its place there. */
+  /** Descends to the leaf that holds the member with this rank. Returns the member's index in that leaf. */
   seek(root: number, rank: number): number {
     const memory = this.#memory
     let block = root
@@ -221,8 +224,8 @@ export class OrderTree {
   }
 
   /**
-   * Splits a full block, in front of or behind an entry that is to come at `at`; returns the block that follows it now,
-   * 0 = there was room.
+   * Splits the block if it is full, to make room for a new entry at `at`. Returns the new block that follows it, or 0
+   * if no split was needed.
    */
   #makeRoom(block: number, at: number): number {
     const memory = this.#memory
@@ -230,7 +233,7 @@ export class OrderTree {
     const count = entryCount(memory, block)
     if (count < entriesMax(level)) return 0
     const added = makeBlock(memory, level)
-    // What grows at one end only has full blocks.
+    // Split unevenly at either end, so that a set that grows only at one end keeps its blocks full.
     const kept = at === count && this.#isLast ? count : at === 0 ? 1 : count >>> 1
     copyEntries(memory, block, kept, added, 0, count - kept)
     setEntryCount(memory, added, count - kept)
@@ -248,8 +251,8 @@ export class OrderTree {
   }
 
   /**
-   * Makes a gap for an entry at `at`, whose place is in `#target` and `#place` then; returns the block that was added
-   * for it, or 0.
+   * Opens a gap for a new entry at `at`, and leaves the gap's location in `#target` and `#place`. Returns the block
+   * that a split added, or 0.
    */
   #open(block: number, at: number): number {
     const memory = this.#memory
@@ -273,7 +276,10 @@ export class OrderTree {
     setEntryCount(memory, block, count)
   }
 
-  /** Something was taken out below entry `i`: that block may go, or join a neighbour. */
+  /**
+   * Updates entry `i` after a member was removed below it. Frees the child if it is empty, or merges it with a
+   * neighbour if it is underfull.
+   */
   #settle(block: number, i: number): void {
     const memory = this.#memory
     const child = childAt(memory, block, i)

@@ -3,8 +3,8 @@
  *
  *   value = count u16 | { member length u8, score length u8, score, member } ...
  *
- * A score is an integer of 1, 2 or 4 bytes if it is one, else a float64. These functions are the only ones that know
- * that.
+ * A score is stored as an integer of 1, 2 or 4 bytes if it fits one, otherwise as a float64. Only these functions know
+ * the layout.
  */
 import type {Bound} from './bound.ts'
 
@@ -12,13 +12,13 @@ export const PACKED_HEADER = 2
 const ENTRY_HEADER = 2
 const SCORE_BYTES = 8
 
-/** Bytes of a score. */
+/** The bytes needed to store this score: 1, 2, 4 or 8. */
 function scoreBytes(score: number): number {
   if (score !== (score | 0)) return SCORE_BYTES
   return score >= -0x80 && score < 0x80 ? 1 : score >= -0x8000 && score < 0x8000 ? 2 : 4
 }
 
-/** Bytes of an entry that is to come. */
+/** The bytes that a new entry with this score and member length will take. */
 export function entryBytes(score: number, memberLength: number): number {
   return ENTRY_HEADER + scoreBytes(score) + memberLength
 }
@@ -44,7 +44,7 @@ export function packedScore(view: DataView, at: number): number {
   return length === 4 ? view.getInt32(from, true) : view.getFloat64(from, true)
 }
 
-/** Writes the head and score of an entry; returns where its member goes. */
+/** Writes an entry's header and score. Returns the offset at which the caller writes the member. */
 export function writeEntry(view: DataView, at: number, score: number, memberBytes: number): number {
   const length = scoreBytes(score)
   const from = at + ENTRY_HEADER
@@ -67,7 +67,7 @@ export function addToCount(bytes: Buffer, start: number, change: number): void {
   bytes[start + 1] = count >>> 8
 }
 
-/** Members before the place, of a value that lies in `bytes[start, end)`. */
+/** Returns the number of members before the bound, in the packed set at `bytes[start, end)`. */
 export function packedRank(bytes: Buffer, view: DataView, start: number, end: number, bound: Bound): number {
   let rank = 0
   for (let at = start + PACKED_HEADER; at < end; at += entryLength(bytes, at)) {

@@ -1,4 +1,7 @@
-/** A sorted set on another server: `DEL key`, `ZADD key score member ...`, `PEXPIREAT key ms`. */
+/**
+ * Writes a sorted set to another server, and compares it there. The commands are `DEL key`, `ZADD key score member
+ * ...`, `PEXPIREAT key ms`.
+ */
 import {REPLAY_CHUNK_BYTES_MAX, REPLAY_CHUNK_FIELDS_MAX} from '../../../../constants.ts'
 import {formatDouble} from '../../../../resp/reply-writer.ts'
 import {NO_EXPIRY} from '../../keyspace/node.ts'
@@ -9,7 +12,7 @@ import type {Compared, Dialogue, ForeignServer, ForeignType, OwnKey, Written} fr
 import type {Memory} from '../../keyspace/memory.ts'
 import type {KeyType} from '../type.ts'
 
-/** What a member weighs while nobody has looked at it. */
+/** The assumed size of a member, so that `weight` need not read the set. */
 const MEMBER_BYTES = 48
 
 interface Member {
@@ -60,7 +63,7 @@ export class ForeignSortedSet implements ForeignType {
     return Math.min(REPLAY_CHUNK_BYTES_MAX, MEMBER_BYTES * this.#type.parts!.count(node))
   }
 
-  /** The members in portions that make requests of a bounded size (unless one member alone is larger). */
+  /** Yields the members in chunks that keep each request bounded in size, unless one member alone exceeds the bound. */
   *#chunks(node: number): Generator<Member[]> {
     let chunk: Member[] = []
     let bytes = 0
@@ -85,7 +88,10 @@ export class ForeignSortedSet implements ForeignType {
   }
 }
 
-/** A score as a server says it: text, or in RESP3 a double, which the client wraps so that it is not an integer. */
+/**
+ * Parses a score from a reply. It is text, or in RESP3 a double, which the client wraps to distinguish it from an
+ * integer.
+ */
 function scoreOf(reply: unknown): number {
   if (!Buffer.isBuffer(reply)) return (reply as {value?: number}).value ?? Number.NaN
   const text = reply.toString('latin1')

@@ -46,13 +46,15 @@ import type {KeyStore} from '../../keyspace/key-store.ts'
 
 const PACKED_MEMBERS_MAX = 128
 const PACKED_BYTES_MAX = 64
-/** More is not packed, whatever is set: every look at a member goes past all others, and a length is one byte. */
+/**
+ * Hard caps on the packing settings: a lookup in a packed set is a linear scan, and each length is stored in one byte.
+ */
 const MEMBERS_LIMIT = 512
 const BYTES_LIMIT = 255
 
 export class SortedSetStore {
   readonly large: LargeSortedSets
-  /** Of the member that the last `get` found. */
+  /** The score of the member that the last `get` found. */
   score = 0
   readonly #keyspace: KeyStore
   readonly #memory: Memory
@@ -66,7 +68,9 @@ export class SortedSetStore {
     this.large = new LargeSortedSets(keyspace)
   }
 
-  /** A set with more members becomes large; those that are there stay as they are. */
+  /**
+   * A sorted set that grows beyond this many members becomes large. Changing the limit does not convert existing sets.
+   */
   get packedMembersMax(): number {
     return this.#packedMembersMax
   }
@@ -75,7 +79,7 @@ export class SortedSetStore {
     this.#packedMembersMax = Math.min(count, MEMBERS_LIMIT)
   }
 
-  /** The same for the length of a member. */
+  /** A sorted set becomes large when it gets a member of more bytes than this. */
   get packedBytesMax(): number {
     return this.#packedBytesMax
   }
@@ -89,7 +93,7 @@ export class SortedSetStore {
     return packedCount(pageBytes(this.#memory, node), valueOffset(this.#memory, node))
   }
 
-  /** Looks the member up; true if it is there, and then `score` is its score. */
+  /** Looks the member up. If it exists, returns true and leaves its score in `score`. */
   get(node: number, bytes: Buffer, off: number, len: number): boolean {
     const memory = this.#memory
     if (isLarge(memory, node)) {
@@ -102,7 +106,7 @@ export class SortedSetStore {
     return at >= 0
   }
 
-  /** Members before the place. */
+  /** Returns the number of members before the bound. */
   rank(node: number, bound: Bound): number {
     const memory = this.#memory
     if (isLarge(memory, node)) return this.large.rank(node, bound)
@@ -111,7 +115,7 @@ export class SortedSetStore {
     return packedRank(pageBytes(memory, node), pageView(memory, node), start, end, bound)
   }
 
-  /** Visits so many members from this rank on, which are all there; backwards if `step` is -1. */
+  /** Visits `count` members starting at `rank`, backwards if `step` is -1. All of them must exist. */
   walk(node: number, rank: number, count: number, step: number, visit: MemberVisitor): void {
     if (count <= 0) return
     const memory = this.#memory
@@ -128,12 +132,12 @@ export class SortedSetStore {
     }
   }
 
-  /** Does what a record of a sorted set says: see KeyType. */
+  /** Applies a sorted set's record. See `KeyType.apply`. */
   apply(change: Change): number {
     const {op} = change
     let {node} = change
     if (node !== 0 && typeOf(this.#memory, node) !== TYPE_SORTED_SET) {
-      // The master wrote a member, so the key is a sorted set there: what is here is left from a lost record.
+      // The key is a sorted set on the master, so the value of another type here is stale: a record was lost.
       if (op !== OP_PART_SET) return node
       this.#keyspace.remove(change.bucket, node)
       node = 0
@@ -146,7 +150,7 @@ export class SortedSetStore {
     return 0
   }
 
-  /** The member has this score. `node` = 0 makes the set. */
+  /** Sets the member's score, adding the member if needed. Creates the set if `node` is 0. */
   #set(change: Change, node: number): number {
     const score = scoreIn(change)
     const {part, partOff, partLen} = change
@@ -178,7 +182,7 @@ export class SortedSetStore {
     return set
   }
 
-  /** Removes the member, if it is there; the set stays, even without members. */
+  /** Removes the member if it exists, but keeps the set even if it is now empty. */
   #delete({bucket, part, partOff, partLen}: Change, node: number): number {
     if (isLarge(this.#memory, node)) {
       this.large.delete(node, part, partOff, partLen)
@@ -190,8 +194,8 @@ export class SortedSetStore {
   }
 
   /**
-   * Removes the members from `part` up to but without `value`, by their bytes; nothing of either: from the first, to
-   * the last.
+   * Removes the members whose bytes sort from the change's `part` up to but excluding its `value`. An empty `part`
+   * means from the first member, and an empty `value` means through the last.
    */
   #cut(change: Change, node: number): number {
     const {part, partOff, partLen, value, valueOff, valueLen, bucket} = change
@@ -212,7 +216,7 @@ export class SortedSetStore {
     return set
   }
 
-  /** Makes `part` the record of each member and visits it. */
+  /** Fills `part` with the record of each member in turn, and calls `visit` with it. */
   each(node: number, part: Change, visit: PartVisitor): void {
     if (isLarge(this.#memory, node)) return this.large.each(node, part, visit)
     const count = this.count(node)
@@ -227,7 +231,7 @@ export class SortedSetStore {
     })
   }
 
-  /** Makes `part`, which names a member, the record of it; false if there is none. */
+  /** Fills `part` with the record of the member that it names. Returns false if there is no such member. */
   read(node: number, part: Change): boolean {
     if (!this.get(node, part.part, part.partOff, part.partLen)) return false
     aimAtMember(part, part.part, part.partOff, part.partLen)
@@ -243,7 +247,7 @@ export class SortedSetStore {
     return fresh
   }
 
-  /** A packed set without members. */
+  /** Creates an empty packed sorted set and enters it in the bucket's index. */
   #make(change: Change): number {
     const fresh = this.#keyspace.makeNode(change, flagsOfType(TYPE_SORTED_SET), PACKED_HEADER)
     const at = valueOffset(this.#memory, fresh)

@@ -13,7 +13,7 @@ import type {Memory} from '../../keyspace/memory.ts'
 const LEAF_ENTRIES = 63
 const INNER_ENTRIES = 153
 const HEAD_WORDS = 2
-/** Of an entry. */
+/** The size of one entry in words, in a leaf and in an inner block. */
 const LEAF_WORDS = 3
 const INNER_WORDS = 5
 const NODE = HEAD_WORDS + 2
@@ -45,7 +45,7 @@ export function levelOf(memory: Memory, block: number): number {
   return word(memory, block, 1)
 }
 
-/** Where the first score lies in the page. */
+/** The byte offset of the block's first score within its page. */
 export function scoresAt(block: number): number {
   return ((block & GRANULE_MASK) << 3) + HEAD_WORDS * 4
 }
@@ -62,7 +62,7 @@ export function nodeAt(memory: Memory, block: number, i: number): number {
   return word(memory, block, NODE + i * entryWords(memory, block))
 }
 
-/** As `nodeAt`, of a leaf. */
+/** A faster `nodeAt` for a block that is known to be a leaf. */
 export function memberAt(memory: Memory, leaf: number, i: number): number {
   return word(memory, leaf, NODE + i * LEAF_WORDS)
 }
@@ -75,19 +75,19 @@ export function childAt(memory: Memory, block: number, i: number): number {
   return word(memory, block, CHILD + i * INNER_WORDS)
 }
 
-/** Members below entry `i` of an inner block. */
+/** The number of members in the subtree of entry `i` of an inner block. */
 export function sizeAt(memory: Memory, block: number, i: number): number {
   return word(memory, block, SIZE + i * INNER_WORDS)
 }
 
-/** Members below the first `count` entries of an inner block. */
+/** The number of members in the subtrees of the first `count` entries of an inner block. */
 export function sizeBefore(memory: Memory, block: number, count: number): number {
   let size = 0
   for (let i = 0; i < count; i++) size += sizeAt(memory, block, i)
   return size
 }
 
-/** Members in or below the block. */
+/** The number of members in the block's subtree. */
 export function sizeOf(memory: Memory, block: number): number {
   const count = entryCount(memory, block)
   return levelOf(memory, block) === 0 ? count : sizeBefore(memory, block, count)
@@ -98,7 +98,7 @@ export function setMember(memory: Memory, block: number, i: number, score: numbe
   setNode(memory, block, i, node)
 }
 
-/** Entry `i` of an inner block leads to `child`. */
+/** Points entry `i` of an inner block at `child`, and recomputes the entry's member count and first member. */
 export function setChild(memory: Memory, block: number, i: number, child: number): void {
   setWord(memory, block, CHILD + i * INNER_WORDS, child)
   setWord(memory, block, SIZE + i * INNER_WORDS, 0)
@@ -106,8 +106,8 @@ export function setChild(memory: Memory, block: number, i: number, child: number
 }
 
 /**
- * Entry `i` of an inner block leads to the same child as before, in or below which so many members came or went; maybe
- * the first one.
+ * Adds `by` to the member count of entry `i` of an inner block, and refreshes the entry's copy of its child's first
+ * member, which may have changed.
  */
 export function adjustChild(memory: Memory, block: number, i: number, by: number): void {
   const words = memory.words[block >>> PAGE_SHIFT]!
@@ -119,7 +119,7 @@ export function adjustChild(memory: Memory, block: number, i: number, by: number
   words[at + SIZE]! += by
 }
 
-/** Copies entries to a block of the same level, or within one; their places may overlap. */
+/** Copies entries to another block of the same level, or within one block. The ranges may overlap. */
 export function copyEntries(memory: Memory, from: number, i: number, to: number, at: number, count: number): void {
   if (count <= 0) return
   const width = entryWords(memory, from)

@@ -10,25 +10,28 @@ const ROOM_MIN = 8
 const WORDS = NAME_BYTES_MAX / 4
 
 export class BlockIndex {
-  /** The stream is gone. */
+  /** True once the stream has been freed. */
   isGone = false
   #ids = new Float64Array(ROOM_MIN)
   #counts = new Int32Array(ROOM_MIN)
-  /** Names, filled up with zeros: no name of a part is the beginning of another. */
+  /**
+   * Each block's lower-bound name, padded with zeros. The padding is safe because no part's name is a prefix of
+   * another.
+   */
   #names = new Uint32Array(ROOM_MIN * WORDS)
   readonly #wanted = new Uint32Array(WORDS)
-  /** The blocks are `[from, to)` of the arrays. */
+  /** The blocks occupy the range `[#from, #to)` of the arrays. */
   #from = ROOM_MIN / 2
   #to = ROOM_MIN / 2
   #lastId = 0
-  /** Parts before the block that `atPosition` found. */
+  /** The number of parts before the block that `atPosition` found last. */
   before = 0
 
   get length(): number {
     return this.#to - this.#from
   }
 
-  /** On the JavaScript heap. */
+  /** The bytes of this index's arrays, which are JavaScript memory and not part of the keyspace's pages. */
   get bytes(): number {
     return this.#ids.byteLength + this.#counts.byteLength + this.#names.byteLength
   }
@@ -45,7 +48,7 @@ export class BlockIndex {
     this.#counts[this.#from + i] = count
   }
 
-  /** First byte of the block's names, which all of them share. */
+  /** The kind of the i-th block: the first byte of its parts' names, which is the same for all of them. */
   kind(i: number): number {
     return this.#names[(this.#from + i) * WORDS]! >>> 24
   }
@@ -54,7 +57,7 @@ export class BlockIndex {
   lastOfKind(kind: number): number {
     let low = -1
     let high = this.length - 1
-    // The last of all is tried first.
+    // A binary search whose first probe is the very last block.
     for (let middle = high; low < high; middle = (low + high + 1) >> 1) {
       if (this.kind(middle) > kind) high = middle - 1
       else low = middle
@@ -62,7 +65,7 @@ export class BlockIndex {
     return low >= 0 && this.kind(low) === kind ? low : -1
   }
 
-  /** The last block whose name is not higher, or the first one. */
+  /** Returns the position of the last block whose lower-bound name is at most `name`, or 0 if there is none. */
   find(name: PartName): number {
     this.#want(name)
     let low = this.#from
@@ -75,13 +78,16 @@ export class BlockIndex {
     return low - this.#from
   }
 
-  /** Of the block that was found last: it may have a part with the name that was looked for. */
+  /**
+   * Lowers the i-th block's lower-bound name, if needed, to the name that was last passed to `find`, so that the block
+   * can hold that part.
+   */
   lower(i: number): void {
     const at = this.#from + i
     if (this.#isHigher(at)) this.#names.set(this.#wanted, at * WORDS)
   }
 
-  /** True if the name of the i-th block, which is there, is this one or higher. */
+  /** True if the lower-bound name of the i-th block, which must exist, is at least `name`. */
   isAtOrBehind(i: number, name: PartName): boolean {
     this.#want(name)
     const at = (this.#from + i) * WORDS
@@ -109,7 +115,7 @@ export class BlockIndex {
     return false
   }
 
-  /** A new block at this place; returns its id. */
+  /** Inserts a new block at position `i`. Returns the block's id. */
   insert(i: number, name: PartName, count: number): number {
     if (i === 0 ? this.#from === 0 : this.#to === this.#ids.length) this.#resize()
     if (i === 0) this.#from--
@@ -144,14 +150,17 @@ export class BlockIndex {
     return this.#ids.slice(this.#from + i, this.#from + i + count)
   }
 
-  /** Parts in so many blocks, from the i-th on. */
+  /** The total number of parts in `blocks` blocks, starting at the i-th. */
   countOf(i: number, blocks: number): number {
     let count = 0
     for (let at = this.#from + i; at < this.#from + i + blocks; at++) count += this.#counts[at]!
     return count
   }
 
-  /** The block that has the n-th part, which must be there; `before` says how many come before it. */
+  /**
+   * Returns the block that holds the part at `position`, which must exist. Sets `before` to the number of parts in
+   * earlier blocks.
+   */
   atPosition(position: number): number {
     let at = this.#from
     let before = 0
@@ -166,7 +175,7 @@ export class BlockIndex {
     this.#names.copyWithin(to * WORDS, from * WORDS, this.#to * WORDS)
   }
 
-  /** Room for half as many blocks at either end. */
+  /** Reallocates the arrays with spare room for half the current number of blocks at each end. */
   #resize(): void {
     const {length} = this
     const margin = Math.max(ROOM_MIN / 2, length >>> 1)

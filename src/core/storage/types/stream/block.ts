@@ -20,11 +20,11 @@ export class Block {
   bytes: Buffer = Buffer.alloc(0)
   view: DataView = new DataView(new ArrayBuffer(0))
   node = 0
-  /** Where the value of the node begins, the parts, and where they end. */
+  /** Page offsets: where the node's value begins, where its first part begins, and where its parts end. */
   start = 0
   from = 0
   end = 0
-  /** Of the part: where it begins, how many are before it, and where the next one begins. */
+  /** The current part's offset, its index in the block, and the offset of the next part. */
   at = 0
   index = 0
   next = 0
@@ -36,7 +36,9 @@ export class Block {
   #restAt = 0
   #restLen = 0
 
-  /** Stands at the first part. `skip`: bytes of the value before the block. */
+  /**
+   * Opens the block in `node` and moves to its first part. `skip` is the number of the value's bytes before the block.
+   */
   open(memory: Memory, node: number, skip: number): void {
     if (this.bytes !== pageBytes(memory, node)) {
       this.bytes = pageBytes(memory, node)
@@ -55,7 +57,7 @@ export class Block {
     return this.at < this.end
   }
 
-  /** Stands at the part that begins here. */
+  /** Moves to the part at offset `at`, whose index in the block is `index`. */
   goTo(at: number, index: number): void {
     this.at = at
     this.index = index
@@ -74,8 +76,8 @@ export class Block {
   }
 
   /**
-   * Goes on to the first part with this name or a higher one. What the name has in common with the base says at once
-   * how most parts compare. Hot path: all of a block is looked at for each entry that is pending.
+   * Advances to the first part whose name is at least `name`. The prefix that `name` shares with the base decides most
+   * comparisons without reading the part's name. Hot path: a whole block is scanned for each pending entry.
    */
   seek(name: PartName): void {
     const {bytes, end} = this
@@ -94,7 +96,7 @@ export class Block {
     this.goTo(at, index)
   }
 
-  /** Below 0: the part's name is lower than this one. */
+  /** Compares the current part's name with the given one. The result is negative if the part's name is lower. */
   compare({bytes: name, length}: PartName): number {
     const {bytes} = this
     const shared = this.#shared
@@ -107,7 +109,7 @@ export class Block {
     return this.at < this.end && this.compare(name) === 0
   }
 
-  /** The first four bytes of the value; 0: it has fewer. */
+  /** The first four bytes of the current part's value as a u32, or 0 if the value is shorter. */
   get number(): number {
     return this.valueLen < 4 ? 0 : this.view.getUint32(this.valueOff)
   }
@@ -119,7 +121,7 @@ export class Block {
     name.length = this.#shared + this.#restLen
   }
 
-  /** Bytes of the base that this name begins with. */
+  /** The length of the common prefix of this name and the block's base. */
   sharedWith({bytes, length}: PartName): number {
     let i = 0
     while (i < this.#baseLen && i < length && this.bytes[this.#baseAt + i] === bytes[i]) i++
@@ -142,19 +144,19 @@ export class NewPart {
   }
 }
 
-/** Compares `length` bytes of a name, from `from` on, with the end of another one. */
+/** Compares `bytes[from, from + length)` with `name[at, end)`, like memcmp. */
 function compareRest(bytes: Buffer, from: number, length: number, name: Buffer, at: number, end: number): number {
   const count = Math.min(length, end - at)
   for (let i = 0; i < count; i++) if (bytes[from + i] !== name[at + i]) return bytes[from + i]! - name[at + i]!
   return length - (end - at)
 }
 
-/** Bytes of a part that shares so many with its block's base. */
+/** The encoded size of a part whose name has `length` bytes, of which `shared` are in common with the block's base. */
 export function partBytes(shared: number, length: number, valueLen: number): number {
   return ENTRY_HEAD_BYTES + sizeBytes(valueLen) + length - shared + valueLen
 }
 
-/** Writes all of a part but its value; returns where that goes. */
+/** Writes a part's header and name. Returns the offset at which the caller writes the value. */
 export function writePart(bytes: Buffer, at: number, shared: number, name: PartName, valueLen: number): number {
   const {length} = name
   bytes[at] = shared
@@ -164,7 +166,7 @@ export function writePart(bytes: Buffer, at: number, shared: number, name: PartN
   return next
 }
 
-/** Bytes of a block with this base and no part. */
+/** The size of an empty block whose base has this length. */
 export function baseBytes(length: number): number {
   return 1 + length
 }
@@ -174,7 +176,7 @@ export function writeBase(bytes: Buffer, at: number, name: PartName): void {
   for (let i = 0; i < name.length; i++) bytes[at + 1 + i] = name.bytes[i]!
 }
 
-/** Parts that are put together in a buffer, to be a block or the end of one. */
+/** Assembles parts in a buffer, to form a new block or to be appended to an existing one. */
 export class PartsBuilder {
   bytes = Buffer.allocUnsafe(8192)
   size = 0
@@ -186,7 +188,10 @@ export class PartsBuilder {
     this.count = 0
   }
 
-  /** Adds the part at which `from` stands, for a block with the base of `to`, or with its own name as the base. */
+  /**
+   * Adds the current part of `from`, encoded against the base of `to`. If `to` is null, the first part added becomes
+   * the base of a new block.
+   */
   add(from: Block, to: Block | null): void {
     const name = this.#name
     from.readName(name)

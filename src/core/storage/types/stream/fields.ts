@@ -12,7 +12,7 @@ const SMALL_BYTES = 4096
 const small = Buffer.alloc(SMALL_BYTES)
 const smallView = new DataView(small.buffer)
 
-/** The arguments from the `first` on become the value of the change, which is valid until the next one is made. */
+/** Encodes the request's arguments from index `first` on as the change's value, which is valid until the next call. */
 export function setFields(change: Change, {buf, off, len, argc}: Request, first: number): void {
   const count = argc - first
   let size = sizeBytes(count)
@@ -28,7 +28,7 @@ export function setFields(change: Change, {buf, off, len, argc}: Request, first:
   change.setValue(value, 0, size)
 }
 
-/** The value of an entry with these fields and values. */
+/** Encodes an entry's alternating field names and values as a part's value. */
 export function fieldsValue(strings: readonly Buffer[]): Buffer {
   const size = strings.reduce((sum, {length}) => sum + sizeBytes(length) + length, sizeBytes(strings.length))
   const value = Buffer.allocUnsafe(size)
@@ -40,7 +40,7 @@ export function fieldsValue(strings: readonly Buffer[]): Buffer {
   return value
 }
 
-/** Replies with the strings of the value that begins here. */
+/** Replies with the field names and values of the entry whose encoded value begins at `from`. */
 export function replyFields(out: ReplyWriter, bytes: Buffer, from: number, view: DataView): void {
   const count = readSize(bytes, from)
   let at = from + sizeBytes(count)
@@ -53,7 +53,7 @@ export function replyFields(out: ReplyWriter, bytes: Buffer, from: number, view:
   }
 }
 
-/** The strings of a value. */
+/** Visits each field name and value of the entry whose encoded value begins at `from`. */
 export function eachField(bytes: Buffer, from: number, visit: (off: number, length: number) => void): void {
   const count = readSize(bytes, from)
   let at = from + sizeBytes(count)
@@ -65,7 +65,7 @@ export function eachField(bytes: Buffer, from: number, visit: (off: number, leng
   }
 }
 
-/** True if the value is one of an entry: from elsewhere (RESTORE) anything may come. */
+/** True if the bytes are a well-formed entry value. RESTORE can supply arbitrary bytes. */
 export function areFields(bytes: Buffer, from: number, length: number): boolean {
   const end = from + length
   let at = from

@@ -44,7 +44,7 @@ export class GroupReader {
     return this.groupFrom(node, number)?.number === number
   }
 
-  /** All groups, by their names. */
+  /** Returns all groups, sorted by name. */
   groups(node: number): Group[] {
     const groups: Group[] = []
     for (let group = this.groupFrom(node, 0); group !== null; group = this.groupFrom(node, group.number + 1)) {
@@ -85,7 +85,7 @@ export class GroupReader {
     return null
   }
 
-  /** All consumers of a group, by their names. */
+  /** Returns all consumers of a group, sorted by name. */
   consumers(node: number, group: number): Consumer[] {
     return [...this.#consumersFrom(node, group, 0)].sort((a, b) => a.name.compare(b.name))
   }
@@ -97,7 +97,7 @@ export class GroupReader {
     return consumer ?? null
   }
 
-  /** The consumers of a group that have pending entries, by their names, and how many each has. */
+  /** Returns the group's consumers that have pending entries, sorted by name, each with its number of them. */
   pendingByConsumer(node: number, group: number): {readonly name: Buffer; readonly count: number}[] {
     const found: {name: Buffer; count: number}[] = []
     const {bytes} = this.#name
@@ -116,7 +116,10 @@ export class GroupReader {
     return this.#cursor.countUntil(this.#name.kind(group, OF_CONSUMER + 1), Infinity)
   }
 
-  /** The name of the consumer with this number; empty if it is gone, which only a log with a gap can bring about. */
+  /**
+   * The name of the consumer with this number. Empty if the consumer is missing, which can happen only after a gap in a
+   * log.
+   */
   nameOf(node: number, group: number, number: number): Buffer {
     const consumer = this.consumerFrom(node, group, number)
     return consumer?.number === number ? consumer.name : Buffer.alloc(0)
@@ -139,7 +142,7 @@ export class GroupReader {
     }
   }
 
-  /** How many entries are pending of a group, or of one of its consumers. */
+  /** The number of pending entries of a group, or of one of its consumers if `consumer` is given. */
   countPending(node: number, group: number, consumer = -1): number {
     const name = this.#name
     if (consumer < 0) name.kind(group, OF_CONSUMER_PENDING)
@@ -150,7 +153,7 @@ export class GroupReader {
     return this.#cursor.countUntil(name, Infinity)
   }
 
-  /** A number that no group of the stream has, for a new one of this name; -1: there is none left. */
+  /** Returns an unused number for a new group of this name, or -1 if all numbers for the name's hash are taken. */
   freeGroup(node: number, name: Buffer): number {
     const first = firstNumber(name)
     let free = first
@@ -159,7 +162,10 @@ export class GroupReader {
     return free < first + NUMBERS_OF_HASH ? free : -1
   }
 
-  /** The same for a consumer of the group. */
+  /**
+   * Returns an unused number for a new consumer of this name in the group, or -1 if all numbers for the name's hash are
+   * taken.
+   */
   freeConsumer(node: number, group: number, name: Buffer): number {
     const first = firstNumber(name)
     let free = first

@@ -1,11 +1,11 @@
 /**
  * The head of a stream, which is in its key's node whether the stream is small or large.
  *
- *   table i32, 0 = the parts are packed behind the head | entries u32 | parts u32 | parts that follow from others u32
+ *   table i32, 0 = the parts are packed after the head | entries u32 | parts u32 | derived parts u32
  *   last id 16 | highest id that was deleted 16 | entries that were ever added u64
  *   highest id of an entry that was ever here 16 | groups u32
  *
- * The second line is what records store of the stream itself, as the value of its part HEAD.
+ * Only the second line is stored in records, as the value of the part HEAD.
  */
 import {viewOf} from '../../../../base/bytes.ts'
 import {pageView, valueOffset} from '../../keyspace/node.ts'
@@ -23,7 +23,7 @@ const DELETED_ID_AT = 32
 const ADDED_AT = 48
 const TOP_ID_AT = 56
 const GROUPS_AT = 72
-/** Where the recorded part begins, and its length. */
+/** The offset and length of the piece of the head that records store as the part HEAD. */
 export const RECORDED_AT = 16
 export const RECORDED_BYTES = 40
 
@@ -54,7 +54,7 @@ export class StreamHead {
     this.#addCount(node, ENTRIES_AT, change)
   }
 
-  /** All that are kept. */
+  /** The number of stored parts, including derived ones. */
   parts(node: number): number {
     return this.#count(node, PARTS_AT)
   }
@@ -63,7 +63,7 @@ export class StreamHead {
     this.#addCount(node, PARTS_AT, change)
   }
 
-  /** Those that are in no record. */
+  /** The number of derived parts: the per-consumer copies of pending entries, which are in no record. */
   derived(node: number): number {
     return this.#count(node, DERIVED_AT)
   }
@@ -85,9 +85,9 @@ export class StreamHead {
   }
 
   /**
-   * The entry with this name is there, a new one if it is above the last: then that is set, and one more counts as
-   * added. Returns true if no entry can be above it. Where records are applied a second time the last id is one of long
-   * ago, and entries above it are there already.
+   * Updates the head for the entry with this name. If its id is above the last id, it becomes the last id and counts as
+   * added. Returns true if the id is above every entry that was ever stored here. The two can differ when records are
+   * applied a second time, because the last id is then an old one and higher entries already exist.
    */
   enter(node: number, name: PartName): boolean {
     const view = pageView(this.#memory, node)
@@ -107,7 +107,10 @@ export class StreamHead {
     return isBelowEntered(pageView(this.#memory, node), valueOffset(this.#memory, node) + TOP_ID_AT)
   }
 
-  /** Makes `name` that of the entry which `*` stands for at `now`; false where `writeNextId` cannot. */
+  /**
+   * Sets `name` to the entry name that XADD's `*` generates at `now`. Returns false if the last id is too high for
+   * `writeNextId`.
+   */
   nameNext(node: number, now: number, name: PartName): boolean {
     const last = valueOffset(this.#memory, node) + LAST_ID_AT
     name.bytes[0] = ENTRY
@@ -115,7 +118,7 @@ export class StreamHead {
     return name.length > 0
   }
 
-  /** The highest that was deleted one by one; 0: none was. */
+  /** The highest id that was deleted individually, as by XDEL, or 0 if none was. */
   deletedId(node: number): Id {
     return readWideId(pageView(this.#memory, node), valueOffset(this.#memory, node) + DELETED_ID_AT)
   }
@@ -129,7 +132,7 @@ export class StreamHead {
   }
 }
 
-/** The id at this place becomes the one that is being entered, if that is higher: true. */
+/** Raises the id stored at `at` to the id in `entered`. Returns true if that id was higher. */
 function raise(view: DataView, at: number): boolean {
   if (!isBelowEntered(view, at)) return false
   for (let i = 0; i < 4; i++) view.setUint32(at + i * 4, entered[i]!)
@@ -142,7 +145,7 @@ function isBelowEntered(view: DataView, at: number): boolean {
   return i < 4 && view.getUint32(at + i * 4) < entered[i]!
 }
 
-/** The value of the part HEAD. */
+/** Encodes the value of the part HEAD. */
 export function recordedHead(lastId: Id, deletedId: Id, added: bigint): Buffer {
   const value = Buffer.allocUnsafe(RECORDED_BYTES)
   const view = viewOf(value)

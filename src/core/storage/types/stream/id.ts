@@ -1,7 +1,7 @@
 /**
- * Ids of entries: two 64-bit numbers, `<ms>-<seq>`, here as one of 128 bits, so that the next id is one more.
+ * An entry's id is two 64-bit numbers, `<ms>-<seq>`. Here it is one 128-bit number, so that the next id is id + 1.
  *
- * In the names of parts each half is its length and its bytes, the highest first: short, and in the order of the ids.
+ * In a part's name, each half is a length byte followed by its big-endian bytes. That is short, and sorts in id order.
  */
 import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 
@@ -9,9 +9,9 @@ export type Id = bigint
 
 export const SEQ_MAX = 0xffff_ffff_ffff_ffffn
 export const ID_MAX: Id = (SEQ_MAX << 64n) | SEQ_MAX
-/** As lenient as Redis. */
+/** The syntax of half an id. Like Redis, it accepts a plus sign and leading zeros. */
 const UINT64 = /^\+?[0-9]{1,40}$/
-/** A number of so many bytes is a safe integer. */
+/** A number of up to this many bytes is a safe JavaScript integer. */
 const SAFE_BYTES = 6
 const SAFE_MAX = 2 ** 48
 const WORD = 2 ** 32
@@ -24,7 +24,7 @@ export function formatId(id: Id): string {
   return `${id >> 64n}-${BigInt.asUintN(64, id)}`
 }
 
-/** Both halves are 64-bit numbers; `seq` may be missing. Null: it is no id. */
+/** Parses `<ms>-<seq>`, or `<ms>` alone, which gets `missingSeq`. Returns null if the text is not a valid id. */
 export function parseId(text: string, missingSeq: bigint): Id | null {
   const dash = text.indexOf('-')
   const ms = parseUint64(dash < 0 ? text : text.slice(0, dash))
@@ -38,12 +38,12 @@ export function parseUint64(text: string): bigint | null {
   return value > SEQ_MAX ? null : value
 }
 
-/** Writes the half of an id; returns where the next one goes. */
+/** Writes one half of an id as a length byte and its bytes. Returns the offset after it. */
 function writeHalf(bytes: Buffer, at: number, half: bigint): number {
   return writeWords(bytes, at, Number(half >> 32n) | 0, Number(BigInt.asIntN(32, half)))
 }
 
-/** The same of its upper and lower 32 bits. */
+/** Like `writeHalf`, for a half that is given as its upper and lower 32 bits. */
 function writeWords(bytes: Buffer, at: number, high: number, low: number): number {
   const length = high === 0 ? 4 - (Math.clz32(low) >> 3) : 8 - (Math.clz32(high) >> 3)
   bytes[at] = length
@@ -52,8 +52,8 @@ function writeWords(bytes: Buffer, at: number, high: number, low: number): numbe
 }
 
 /**
- * Writes the id that `*` stands for at `now`, after the wide one at `last`, without a BigInt; returns where it ends.
- * -1: the last one is too high for that.
+ * Writes the id that XADD's `*` generates at `now`, without using a BigInt. The stream's last id is the 16-byte id at
+ * offset `last` of `view`. Returns the offset after the new id, or -1 if the last id is too high for this fast path.
  */
 export function writeNextId(bytes: Buffer, at: number, view: DataView, last: number, now: number): number {
   const lastMs = view.getUint32(last) * WORD + view.getUint32(last + 4)
@@ -63,7 +63,7 @@ export function writeNextId(bytes: Buffer, at: number, view: DataView, last: num
   return writeWords(bytes, writeWords(bytes, at, (ms / WORD) | 0, ms | 0), 0, ms > lastMs ? 0 : (lastSeq + 1) | 0)
 }
 
-/** Writes the id as it stands in a name; returns where it ends. */
+/** Writes the id in the form used in parts' names. Returns the offset after it. */
 export function writeId(bytes: Buffer, at: number, id: Id): number {
   return writeHalf(bytes, writeHalf(bytes, at, id >> 64n), BigInt.asUintN(64, id))
 }
@@ -80,7 +80,10 @@ export function readId(bytes: Buffer, at: number): Id {
   return idOf(readHalf(bytes, at), readHalf(bytes, at + 1 + bytes[at]!))
 }
 
-/** Where the id ends that begins at `at`, -1 if there is none that `writeId` could have written before `end`. */
+/**
+ * Returns the offset after the id that begins at `at`, or -1 if the bytes before `end` are not a valid encoding by
+ * `writeId`.
+ */
 export function idEnd(bytes: Buffer, at: number, end: number): number {
   let next = at
   for (let half = 0; half < 2; half++) {
@@ -97,7 +100,7 @@ function readSmallHalf(bytes: Buffer, at: number): number {
   return half
 }
 
-/** The id that stands at this place of a name as the four words of `writeWideId`. */
+/** Converts the id at offset `at` of a part's name to the four 32-bit words that `writeWideId` would write. */
 export function widenId(bytes: Buffer, at: number, words: Uint32Array): void {
   for (let half = 0, i = at; half < 4; half += 2) {
     let high = 0
@@ -111,7 +114,7 @@ export function widenId(bytes: Buffer, at: number, words: Uint32Array): void {
   }
 }
 
-/** Replies with the id that stands at this place of a name. */
+/** Replies with the id that is encoded at offset `at` of a part's name. */
 export function replyIdAt(out: ReplyWriter, bytes: Buffer, at: number): void {
   const second = at + 1 + bytes[at]!
   if (bytes[at]! > SAFE_BYTES || bytes[second]! > SAFE_BYTES) replyId(out, readId(bytes, at))
@@ -122,10 +125,10 @@ export function replyId(out: ReplyWriter, id: Id): void {
   out.bulkString(formatId(id))
 }
 
-/** 16 bytes, for places of a fixed size. */
+/** Writes the id as a fixed 16 bytes, the "wide" form. */
 export function writeWideId(view: DataView, at: number, id: Id): void {
   view.setBigUint64(at, id >> 64n)
-  // It takes the lower 64 bits.
+  // setBigUint64 keeps only the lower 64 bits, which are the seq.
   view.setBigUint64(at + 8, id)
 }
 

@@ -1,6 +1,6 @@
 /**
- * The parts of large streams: blocks of up to 4 KB, which are the parts of the stream's table, and an index
- * (block-index.ts) that has their order. The stream's node stays where it is.
+ * Stores the parts of large streams in blocks of up to 4 KB. The blocks are the nodes of the stream's table, and an
+ * index (block-index.ts) has their order. No operation here moves the stream's own node.
  */
 import {Block, PartsBuilder, baseBytes, partBytes, writeBase, writePart} from './block.ts'
 import {BlockIndex} from './block-index.ts'
@@ -14,21 +14,23 @@ import type {NewPart} from './block.ts'
 import type {PartBlocks} from './part-blocks.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
-/** Smaller blocks look for a neighbour that has room for them. */
+/** A block that shrinks below MERGE_BYTES_MAX is merged with a neighbour, if both fit in MERGED_BYTES_MAX. */
 const MERGE_BYTES_MAX = BLOCK_BYTES_MAX / 4
 const MERGED_BYTES_MAX = BLOCK_BYTES_MAX / 2
 
 export class LargeParts {
-  /** What the last `set` or `remove` was about was there before. */
+  /** True if the part of the last `set` or `remove` existed before that call. */
   wasThere = false
-  /** The first four bytes of what it was, as a number. */
+  /**
+   * If `wasThere`, the first four bytes of the part's old value as a u32. For a pending entry, that is its consumer.
+   */
   before = 0
-  /** Parts that the last `cut` has removed. */
+  /** The number of parts that the last `cut` removed. */
   removed = 0
   readonly #keyspace: KeyStore
   readonly #memory: Memory
   readonly #blocks: PartBlocks
-  /** By the stream's table. */
+  /** The block index of each large stream, by the stream's table. */
   readonly #indexes = new Map<number, BlockIndex>()
   readonly #at = new Block()
   readonly #other = new Block()
@@ -59,7 +61,7 @@ export class LargeParts {
     this.#indexes.set(table, new BlockIndex())
   }
 
-  /** The part becomes the value, or comes into being. `isLast`: no part of its kind is higher. */
+  /** Inserts the part, or replaces its value. `isLast` promises that no part of its kind has a higher name. */
   set(node: number, part: NewPart, isLast: boolean): void {
     const table = tableOf(this.#memory, node)
     const index = this.#indexes.get(table)!
@@ -67,8 +69,8 @@ export class LargeParts {
   }
 
   /**
-   * XADD's way: the part goes to the end of the last block of its kind, without a search; false if there is none with
-   * room.
+   * XADD's fast path: appends the part to the last block of its kind, without a search. Returns false if there is no
+   * such block or it is full.
    */
   #append(table: number, index: BlockIndex, part: NewPart): boolean {
     const i = index.lastOfKind(part.name.bytes[0]!)
@@ -135,7 +137,7 @@ export class LargeParts {
     writeBytes(this.#memory, node, to, part.value, part.valueOff, part.valueLen)
   }
 
-  /** The parts of the i-th block from `#at` on, which are not all, get a block of their own. */
+  /** Splits the i-th block: the parts from `#at` on move to a new block. `#at` must not be at the first part. */
   #split(table: number, index: BlockIndex, i: number): void {
     const at = this.#at
     const builder = this.#builder
@@ -172,7 +174,10 @@ export class LargeParts {
     }
   }
 
-  /** So many parts were taken out of the i-th block, which goes with its last one: false. */
+  /**
+   * Updates the index after `count` parts were removed from the i-th block. If the block is now empty, frees it and
+   * returns false.
+   */
   #taken(table: number, index: BlockIndex, i: number, node: number, count: number): boolean {
     const left = index.count(i) - count
     if (left > 0) {
@@ -204,7 +209,7 @@ export class LargeParts {
     index.remove(first + 1, 1)
   }
 
-  /** Removes the parts from this name up to, but without, that one. */
+  /** Removes the parts whose names are in `[from, to)`. */
   cut(node: number, from: PartName, to: PartName): void {
     const table = tableOf(this.#memory, node)
     this.removed = 0
@@ -212,7 +217,7 @@ export class LargeParts {
     if (index.length === 0) return
     const first = index.find(from)
     const last = index.find(to)
-    // From the end on, so that places stay right.
+    // Work from the last block to the first, so that removing a block does not shift the positions still to be used.
     this.#cutWithin(table, index, last, from, to)
     if (last <= first) return
     const begin = index.isAtOrBehind(first, from) ? first : first + 1
@@ -237,7 +242,7 @@ export class LargeParts {
     this.#taken(table, index, i, this.#blocks.splice(0, table, at.node, begin - at.start, at.at - begin, 0), count)
   }
 
-  /** The key of this stream is freed: so are its blocks. */
+  /** Frees the blocks and the index of a large stream whose key is being freed. */
   release(node: number): void {
     const table = tableOf(this.#memory, node)
     this.#indexes.get(table)!.isGone = true

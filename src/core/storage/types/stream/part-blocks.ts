@@ -12,7 +12,10 @@ export class PartBlocks extends PackedBlocks {
     super(keyspace, TYPE_STREAM, BLOCK_BYTES_MIN)
   }
 
-  /** Writes the part in the place where `at` stands, instead of so many bytes; returns the block's node now. */
+  /**
+   * Writes the part at the current position of `at`, replacing `removed` bytes. Returns the block's node, which may
+   * have moved.
+   */
   write(bucket: number, table: number, at: Block, part: NewPart, removed: number): number {
     const {memory} = this.keyspace
     const {name} = part

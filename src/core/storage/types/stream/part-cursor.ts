@@ -12,10 +12,10 @@ export class PartCursor {
   readonly #memory: Memory
   readonly #parts: PartStore
   #stream = 0
-  /** Of a large stream, and the place of the block. */
+  /** The block index of a large stream (null for a packed one), and the current block's position in it. */
   #index: BlockIndex | null = null
   #i = 0
-  /** Where the parts of the block begin, as far as they were looked for: to go back. */
+  /** The offsets of the current block's parts, collected on demand so that `back` can step backwards. */
   #places: number[] = []
 
   constructor(memory: Memory, parts: PartStore) {
@@ -24,7 +24,8 @@ export class PartCursor {
   }
 
   /**
-   * Goes to the first part with this name or a higher one; false: there is none, and the cursor stands behind the last.
+   * Moves to the first part whose name is at least `name`. If there is none, returns false and ends up past the last
+   * part.
    */
   seek(stream: number, name: PartName): boolean {
     this.#stream = stream
@@ -39,13 +40,13 @@ export class PartCursor {
     return this.at.isThere || this.#openNext()
   }
 
-  /** As `seek`, but goes to the last part before that. */
+  /** Moves to the last part whose name is below `name`. Returns false if there is none. */
   seekBefore(stream: number, name: PartName): boolean {
     this.seek(stream, name)
     return this.back()
   }
 
-  /** Goes to the part with so many before it, which is there. */
+  /** Moves to the part at the 0-based `position`, which must exist. */
   seekPosition(stream: number, position: number): void {
     this.#stream = stream
     this.#index = isLarge(this.#memory, stream) ? this.#parts.index(stream) : null
@@ -53,13 +54,13 @@ export class PartCursor {
     for (let left = position - (this.#index?.before ?? 0); left > 0; left--) this.at.forward()
   }
 
-  /** False: it was the last. */
+  /** Moves to the next part. Returns false if there is none. */
   forward(): boolean {
     this.at.forward()
     return this.at.isThere || this.#openNext()
   }
 
-  /** False: it was the first. */
+  /** Moves to the previous part. Returns false if there is none. */
   back(): boolean {
     const {at} = this
     let place = at.index
@@ -78,8 +79,8 @@ export class PartCursor {
   }
 
   /**
-   * Parts from here up to the first one with this name or a higher one, or `max` if there are more; the cursor ends
-   * somewhere.
+   * Counts the parts from the current one up to but excluding the first whose name is at least `name`. The result is
+   * capped at `max`. The cursor's position is undefined afterwards.
    */
   countUntil(name: PartName, max: number): number {
     const index = this.#index

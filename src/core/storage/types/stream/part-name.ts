@@ -1,16 +1,15 @@
 /**
- * Names of the parts of a stream. The order of their bytes is the order in which they are kept:
+ * The names of a stream's parts. Parts are stored in the byte order of their names:
  *
- *   0                           the stream itself: its last id, the highest that was deleted, how many were ever added
- *   1 id                        an entry
- *   2 group 0                   a group
- *   2 group 1 consumer          one of its consumers
- *   2 group 2 id                an entry that is pending in it
- *   2 group 3 consumer id       the same once more by its consumer: kept, but in no record, since it follows from the
- *                               one before
+ *   0                       the stream itself: its last id, highest deleted id, and count of entries ever added
+ *   1 id                    an entry
+ *   2 group 0               a group
+ *   2 group 1 consumer      one of the group's consumers
+ *   2 group 2 id            a pending entry of the group
+ *   2 group 3 consumer id   that pending entry again, listed by consumer. It is derived, and so in no record
  *
- * Groups and consumers have numbers of four bytes, the upper half of which is a hash of their name: so a name is found
- * among few.
+ * Groups and consumers are identified by four-byte numbers. The upper half is a hash of the name, so a lookup by name
+ * checks only a few candidates.
  */
 import {crc16} from '../../../../base/crc16.ts'
 import {idEnd, writeId} from './id.ts'
@@ -21,13 +20,13 @@ export const NAME_BYTES_MAX = 32
 export const HEAD = 0
 export const ENTRY = 1
 export const GROUPS = 2
-/** What stands behind a group's number. */
+/** The values of the kind byte, which follows the group's number in a name. */
 export const OF_GROUP = 0
 export const OF_CONSUMER = 1
 export const OF_PENDING = 2
 export const OF_CONSUMER_PENDING = 3
 
-/** Of a group's number, what it is of, a consumer's number, an id. */
+/** The offsets within a name of the group's number, the kind byte, the consumer's number and the ids. */
 export const GROUP_AT = 1
 export const KIND_AT = 5
 export const ENTRY_ID_AT = 1
@@ -35,14 +34,14 @@ export const PENDING_ID_AT = 6
 export const CONSUMER_AT = 6
 export const CONSUMER_PENDING_ID_AT = 10
 
-/** Numbers of names with the same hash. */
+/** The number of distinct group or consumer numbers that are available to names with the same hash. */
 export const NUMBERS_OF_HASH = 0x10000
 
 export class PartName {
   readonly bytes = Buffer.alloc(NAME_BYTES_MAX)
   length = 0
 
-  /** Becomes the name that lies here. */
+  /** Sets this name to a copy of `bytes[off, off + length)`. */
   read(bytes: Buffer, off: number, length: number): this {
     for (let i = 0; i < length; i++) this.bytes[i] = bytes[off + i]!
     this.length = length
@@ -61,14 +60,14 @@ export class PartName {
     return this
   }
 
-  /** Before all groups, and behind all entries. */
+  /** Sets this name to a bound that sorts after all entries and before all groups. */
   groups(): this {
     this.bytes[0] = GROUPS
     this.length = 1
     return this
   }
 
-  /** Before all that belongs to the group; one behind the last number: behind all groups. */
+  /** Sets this name to a bound that sorts before all parts of the group. For `group` 2^32 it sorts after all groups. */
   allOfGroup(group: number): this {
     this.bytes[0] = GROUPS + Math.floor(group / 2 ** 32)
     this.bytes.writeUInt32BE(group % 2 ** 32, GROUP_AT)
@@ -76,7 +75,7 @@ export class PartName {
     return this
   }
 
-  /** Before all of this kind that belongs to the group. */
+  /** Sets this name to a bound that sorts before all of the group's parts of this kind. */
   kind(group: number, kind: number): this {
     this.allOfGroup(group)
     this.bytes[KIND_AT] = kind
@@ -94,14 +93,14 @@ export class PartName {
     return this
   }
 
-  /** Before all that is pending of the consumer. */
+  /** Sets this name to a bound that sorts before all pending entries of the consumer. */
   allOfConsumer(group: number, consumer: number): this {
     this.kind(group, OF_CONSUMER_PENDING + Math.floor(consumer / 2 ** 32))
     this.length = this.bytes.writeUInt32BE(consumer % 2 ** 32, CONSUMER_AT)
     return this
   }
 
-  /** Behind all that is pending of the group. */
+  /** Sets this name to a bound that sorts after all pending entries of the group. */
   behindPending(group: number): this {
     return this.kind(group, OF_PENDING + 1)
   }
@@ -125,7 +124,7 @@ export function firstNumber(name: Buffer): number {
   return crc16(name, 0, name.length) * NUMBERS_OF_HASH
 }
 
-/** True if these bytes are the name of a part that is recorded. */
+/** True if these bytes are a well-formed name of a part that may appear in a record. */
 export function isPartName(bytes: Buffer, off: number, length: number): boolean {
   const end = off + length
   if (length === 0 || length > NAME_BYTES_MAX) return false

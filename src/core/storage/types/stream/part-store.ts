@@ -27,15 +27,17 @@ import type {BlockIndex} from './block-index.ts'
 import type {PartName} from './part-name.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
-/** A larger stream is not packed in its key's node. */
+/** A stream of more bytes than this is not packed in its key's node. */
 const PACKED_BYTES_MAX = 2048
 export class PartStore {
   readonly head: StreamHead
-  /** What the last `set` or `remove` was about was there before. */
+  /** True if the part of the last `set` or `remove` existed before that call. */
   wasThere = false
-  /** The first four bytes of what it was, as a number. */
+  /**
+   * If `wasThere`, the first four bytes of the part's old value as a u32. For a pending entry, that is its consumer.
+   */
   before = 0
-  /** Parts that the last `cut` has removed. */
+  /** The number of parts that the last `cut` removed. */
   removed = 0
   readonly #keyspace: KeyStore
   readonly #memory: Memory
@@ -51,7 +53,7 @@ export class PartStore {
     this.head = new StreamHead(keyspace.memory)
   }
 
-  /** Of a large stream. */
+  /** Returns the block index of a large stream. */
   index(node: number): BlockIndex {
     return this.#large.index(node)
   }
@@ -61,7 +63,7 @@ export class PartStore {
     return this.#large.blockNode(node, i)
   }
 
-  /** A stream without parts for the key that the change names; it is in the index. */
+  /** Creates an empty packed stream for the change's key, and enters it in the bucket's index. */
   make(change: Change): number {
     const node = this.#keyspace.makeNode(change, flagsOfType(TYPE_STREAM), HEAD_BYTES + 1)
     const at = valueOffset(this.#memory, node)
@@ -70,7 +72,7 @@ export class PartStore {
     return node
   }
 
-  /** A large one, in no index yet. */
+  /** Allocates an empty large stream for the change's key, not yet in any index. */
   makeLarge(change: Change): number {
     const {at} = change
     const flags = flagsOfType(TYPE_STREAM) | FLAG_LARGE | (at === NO_EXPIRY ? 0 : FLAG_EXPIRES)
@@ -107,8 +109,8 @@ export class PartStore {
   }
 
   /**
-   * The part becomes the value, or comes into being. `isLast`: no part of its kind is higher. The value must not be one
-   * of this stream.
+   * Inserts the part, or replaces its value. `isLast` promises that no part of its kind has a higher name. The value
+   * must not be a view of this stream's memory.
    */
   set(bucket: number, node: number, part: NewPart, isLast = false): number {
     const memory = this.#memory
@@ -138,7 +140,9 @@ export class PartStore {
     return stream
   }
 
-  /** The first part of a packed stream gives the base of its names. */
+  /**
+   * Stores the first part of a packed stream. Its name becomes the block's base, against which names are compressed.
+   */
   #begin(bucket: number, node: number, part: NewPart): number {
     const fresh = this.#blocks.splice(bucket, 0, node, HEAD_BYTES, 1, baseBytes(part.name.length))
     writeBase(pageBytes(this.#memory, fresh), valueOffset(this.#memory, fresh) + HEAD_BYTES, part.name)
@@ -164,7 +168,7 @@ export class PartStore {
     return stream
   }
 
-  /** Removes the parts from this name up to, but without, that one. */
+  /** Removes the parts whose names are in `[from, to)`. */
   cut(bucket: number, node: number, from: PartName, to: PartName): number {
     let stream = node
     if (isLarge(this.#memory, node)) {
@@ -183,7 +187,7 @@ export class PartStore {
     return stream
   }
 
-  /** The key of this large stream is freed: so are its blocks. */
+  /** Frees the blocks of a large stream whose key is being freed. */
   release(node: number): void {
     this.#large.release(node)
   }

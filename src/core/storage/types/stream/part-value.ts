@@ -19,28 +19,33 @@ import type {Id} from './id.ts'
 import type {PartName} from './part-name.ts'
 import type {Block} from './block.ts'
 
-/** Records number the types of parts (PART_TYPES). */
+/** The type number of streams in part records (PART_TYPES). */
 export const PART_OF_STREAM = 4
 export const GROUP_BYTES = 24
 export const CONSUMER_BYTES = 16
 export const PENDING_BYTES = 10
 const PENDING_BYTES_MAX = PENDING_BYTES + 8
 
-/** Of entries read: nobody knows. */
+/** The value of a group's `entriesRead` when the count is unknown. */
 export const NOT_KNOWN = -1n
 
 export interface Group {
   readonly number: number
   readonly name: Buffer
   lastId: Id
-  /** How many entries of all that were ever added were there when the last one was delivered; or NOT_KNOWN. */
+  /**
+   * Redis' `entries-read`: how many entries were ever added up to and including the last delivered one, or NOT_KNOWN.
+   */
   entriesRead: bigint
 }
 
 export interface Consumer {
   readonly number: number
   readonly name: Buffer
-  /** Unix ms: when it last asked, and when it last got something, -1 = never. */
+  /**
+   * Unix ms. `seen` is the consumer's last attempt to read or claim. `active` is its last successful one, or -1 if
+   * there was none.
+   */
   seen: number
   active: number
 }
@@ -48,7 +53,7 @@ export interface Consumer {
 export interface Pending {
   readonly id: Id
   readonly consumer: number
-  /** Unix ms. */
+  /** The time of the last delivery, in Unix ms. */
   readonly time: number
   readonly deliveries: bigint
 }
@@ -81,7 +86,7 @@ export function pendingValue({consumer, time, deliveries}: Omit<Pending, 'id'>):
   return value
 }
 
-/** The pending entry at which the cursor stands; null: it stands at something else, or at another group's. */
+/** Decodes the cursor's current part as a pending entry of this group. Returns null if it is any other part. */
 export function pendingAt({at}: {readonly at: Block}, name: PartName, group: number): Pending | null {
   at.readName(name)
   const {bytes} = name
@@ -96,7 +101,9 @@ export function pendingAt({at}: {readonly at: Block}, name: PartName, group: num
   }
 }
 
-/** True if the record is one that a master could have written: from elsewhere (RESTORE) anything may come. */
+/**
+ * True if the record is a well-formed stream part, as a master would write it. RESTORE can supply arbitrary records.
+ */
 export function isPart({part, partOff, partLen, value, valueOff, valueLen}: Change): boolean {
   if (!isPartName(part, partOff, partLen)) return false
   const kind = part[partOff]

@@ -8,12 +8,12 @@ import type {StreamStore} from './stream-store.ts'
 
 export interface PendingRange {
   readonly group: number
-  /** Null: of all. */
+  /** The consumer whose pending entries are wanted, or null for those of the whole group. */
   readonly consumer: Consumer | null
   readonly first: Id
   readonly last: Id
   readonly count: number
-  /** Unix ms: what was delivered later is left out. */
+  /** Entries that were delivered after this time (Unix ms) are skipped. */
   readonly until: number
 }
 
@@ -22,7 +22,7 @@ export class PendingWalk {
   readonly #store: StreamStore
   readonly #range: PendingRange
   readonly #visit: (pending: Pending) => void
-  /** Where it goes on, and where it ends. */
+  /** The name at which the next step continues, and the last name in the range. */
   readonly #next = new PartName()
   readonly #end = new PartName()
   readonly #name = new PartName()
@@ -41,7 +41,7 @@ export class PendingWalk {
     }
   }
 
-  /** Visits some for about `budget`; returns what is left of it, 0 or less if there may be more. */
+  /** Visits about `budget` pending entries. Returns the remaining budget, which is 0 or less if there may be more. */
   step(node: number, budget: number): number {
     const {cursor} = this.#store
     const {count, until} = this.#range
@@ -60,7 +60,9 @@ export class PendingWalk {
     return Math.max(left, 1)
   }
 
-  /** The pending entry at which the cursor stands; what a consumer's own list names stands in its group's. */
+  /**
+   * Reads the pending entry at the cursor. A consumer's list holds only ids, so the details come from the group's list.
+   */
   #read(node: number): Pending | null {
     const {cursor} = this.#store
     const {group, consumer} = this.#range

@@ -1,4 +1,4 @@
-/** Lengths and counts as streams keep them: one byte, or 255 and four more. */
+/** Encodes lengths and counts in streams: one byte if below 255, otherwise the byte 255 followed by a u32. */
 
 const LONG = 255
 const LONG_BYTES = 5
@@ -12,7 +12,7 @@ export function readSize(bytes: Buffer, at: number): number {
   return short < LONG ? short : bytes.readUInt32LE(at + 1)
 }
 
-/** Returns where the next thing goes. */
+/** Writes the size at `at`. Returns the offset after it. */
 export function writeSize(bytes: Buffer, at: number, size: number): number {
   if (size < LONG) {
     bytes[at] = size

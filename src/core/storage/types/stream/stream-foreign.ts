@@ -1,6 +1,7 @@
 /**
- * A stream on another server: `DEL key`, `XADD key id field value ...` for each entry, `XSETID`, then its groups:
- * `XGROUP CREATE`, their consumers, and the pending entries with `XCLAIM ... FORCE JUSTID`, `PEXPIREAT key ms`.
+ * Writes a stream to another server, and compares it there. The commands are `DEL key`, `XADD key id field value ...`
+ * for each entry, and `XSETID`. Each group then gets `XGROUP CREATE`, its consumers, and its pending entries with
+ * `XCLAIM ... FORCE JUSTID`. `PEXPIREAT key ms` comes last.
  *
  * A request whose reply was lost is sent again, so an error that the entry or group already exists counts as success.
  * XCLAIM accepts only existing entries, so a deleted entry that is still pending gets a placeholder until the groups
@@ -20,7 +21,7 @@ import type {Consumer, Group, Pending} from './part-value.ts'
 import type {StreamStore} from './stream-store.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
-/** What an entry weighs while nobody has looked at it. */
+/** The assumed size of an entry, so that `weight` need not read the stream. */
 const ENTRY_BYTES = 128
 const PLACEHOLDER = [Buffer.alloc(0), Buffer.alloc(0)]
 
@@ -52,12 +53,12 @@ export class ForeignStream implements ForeignType {
     }
     const lastId = formatId(head.lastId(node))
     if (head.entries(node) === 0) {
-      // So it comes into being without an entry.
+      // Create an empty stream by making a temporary group with MKSTREAM.
       yield* sendOnce(['XGROUP', 'CREATE', key, 'kv', 0, 'MKSTREAM'], 'BUSYGROUP')
       yield ['XGROUP', 'DESTROY', key, 'kv']
     }
     const facts = ['ENTRIESADDED', String(head.added(node)), 'MAXDELETEDID', formatId(head.deletedId(node))]
-    // Before Redis 7 there are no such counts.
+    // Fall back to a plain XSETID, because servers before Redis 7 lack these options.
     yield* either(['XSETID', key, lastId, ...facts], ['XSETID', key, lastId])
     for (const group of groups) yield* this.#writeGroup(key, node, group)
     if (gone.length > 0) yield* this.#deletePlaceholders(key, node, gone)
@@ -65,13 +66,16 @@ export class ForeignStream implements ForeignType {
     return {isWritten: true, bytes, fields: 0, expiredFields: 0, leftOut: []}
   }
 
-  /** In their order. */
+  /** Returns the ids of deleted entries that are still pending in some group, in ascending order. */
   #goneButPending(node: number, groups: readonly Group[]): Id[] {
     const ids = groups.flatMap((group) => this.#pending(node, group, null).map(({id}) => id))
     return [...new Set(ids.filter((id) => !this.#store.hasEntry(node, id)))].sort((a, b) => (a < b ? -1 : 1))
   }
 
-  /** Those before the first entry are trimmed: XDEL would raise the highest deleted id. */
+  /**
+   * Removes the placeholders. Those before the first real entry are trimmed away, because XDEL would raise the stream's
+   * highest deleted id.
+   */
   *#deletePlaceholders(key: Buffer, node: number, gone: readonly Id[]): Dialogue<void> {
     const entries = this.#store.parts.head.entries(node)
     const firstId = entries === 0 ? ID_MAX : this.#store.firstId(node)
@@ -121,11 +125,11 @@ export class ForeignStream implements ForeignType {
     return Math.min(REPLAY_CHUNK_BYTES_MAX, ENTRY_BYTES * this.#store.parts.head.entries(node))
   }
 
-  /** With a placeholder for each id of `gone` among them. */
+  /** Yields the stream's entries in order, with a placeholder entry for each id in `gone`. */
   *#entries(node: number, gone: readonly Id[] = []): Generator<Entry> {
     const placeholder = (id: Id): Entry => ({id: formatId(id), fields: PLACEHOLDER})
     let next = 0
-    // Others ask the store meanwhile.
+    // Use a new cursor, because other code uses the store's cursors between yields.
     const cursor = new PartCursor(this.#keyspace.memory, this.#store.parts)
     const name = new PartName().entry(0n)
     for (let isThere = cursor.seek(node, name); isThere; isThere = cursor.forward()) {
@@ -141,7 +145,7 @@ export class ForeignStream implements ForeignType {
     yield* gone.slice(next).map(placeholder)
   }
 
-  /** The entries in portions that make replies of a bounded size (unless one alone is larger). */
+  /** Yields the entries in chunks that keep each reply bounded in size, unless one entry alone exceeds the bound. */
   *#chunks(node: number): Generator<Entry[]> {
     let chunk: Entry[] = []
     let bytes = 0
@@ -158,7 +162,10 @@ export class ForeignStream implements ForeignType {
     if (chunk.length > 0) yield chunk
   }
 
-  /** What is pending, but not above the last id, which XSETID may have lowered: no placeholder can stand there. */
+  /**
+   * Returns the pending entries up to the stream's last id. XSETID may have lowered that id, and no placeholder can be
+   * added above it.
+   */
   #pending(node: number, {number}: Group, consumer: Consumer | null): Pending[] {
     const found: Pending[] = []
     const range = {
@@ -175,8 +182,8 @@ export class ForeignStream implements ForeignType {
 }
 
 /**
- * Sends the request; an error with these words says that it was carried out before. `older`: what it is for a server
- * that does not know it.
+ * Sends the request. An error that contains the text `done` counts as success, because an earlier attempt has already
+ * run. After any other error, `older` is tried: the same request in a form for older servers.
  */
 function* sendOnce(request: Request, done: string, older: Request | null = null): Dialogue<void> {
   try {
@@ -196,7 +203,7 @@ function* either(request: Request, older: Request): Dialogue<void> {
   }
 }
 
-/** The reply; null if it is an error. */
+/** Sends the request and returns its reply, or null if the reply is an error. */
 function* maybe(request: Request): Dialogue<unknown> {
   try {
     return yield request

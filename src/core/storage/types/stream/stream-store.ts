@@ -41,16 +41,19 @@ import type {KeyStore} from '../../keyspace/key-store.ts'
 
 export class StreamStore {
   readonly parts: PartStore
-  /** Entries of a node in Redis: with `~` a trim takes out a multiple of them. */
+  /** Redis' `stream-node-max-entries`. A trim with `~` removes a multiple of this many entries. */
   nodeEntries = 100
-  /** ... or so many bytes of entries, if those are fewer; 0: any number of bytes. */
+  /**
+   * Redis' `stream-node-max-bytes`. A trim with `~` may also remove fewer entries if they have this many bytes. 0 turns
+   * that off.
+   */
   nodeBytes = 4096
-  /** For the command that runs. */
+  /** A shared cursor for the running command. */
   readonly cursor: PartCursor
   readonly groups: GroupReader
   readonly #keyspace: KeyStore
   readonly memory: Memory
-  /** For what follows from a change. */
+  /** The store's own cursor, so that its lookups do not move the command's `cursor`. */
   readonly #found: PartCursor
   readonly #part = new NewPart()
   readonly #derived = new NewPart()
@@ -66,12 +69,12 @@ export class StreamStore {
     this.#found = new PartCursor(keyspace.memory, this.parts)
   }
 
-  /** Of the first entry; 0: there is none. */
+  /** The id of the first entry, or 0 if the stream has no entries. */
   firstId(node: number): Id {
     return this.#entryId(this.#found.seek(node, this.#name.entry(0n)))
   }
 
-  /** Of the last one that is there. */
+  /** The id of the last entry that still exists, or 0 if the stream has no entries. */
   topId(node: number): Id {
     return this.#entryId(this.#found.seekBefore(node, this.#name.groups()))
   }
@@ -82,20 +85,20 @@ export class StreamStore {
     return this.#name.bytes[0] === ENTRY ? readId(this.#name.bytes, ENTRY_ID_AT) : 0n
   }
 
-  /** Of the entry with so many before it, which is there. */
+  /** The id of the entry at the 0-based `position`, which must exist. */
   idAt(node: number, position: number): Id {
     this.#found.seekPosition(node, position)
     return this.#entryId(true)
   }
 
-  /** Entries with lower ids. */
+  /** The number of entries whose id is below `id`. */
   countBelow(node: number, id: Id): number {
     return this.#found.seek(node, this.#name.entry(0n)) ? this.#found.countUntil(this.#name.entry(id), Infinity) : 0
   }
 
   /**
-   * Of the entries from position `from` up to `to`, which is there: if they have about `nodeBytes` or more, the
-   * position behind their last whole block; else `from`.
+   * For a trim with `~` of the entries at positions `[from, to)`. If they take about `nodeBytes` or more, returns the
+   * position after the last block that ends within them. Otherwise returns `from`. An entry must exist at `to`.
    */
   endOfFullBlocks(node: number, from: number, to: number): number {
     if (this.nodeBytes === 0 || !isLarge(this.memory, node)) return from
@@ -121,12 +124,12 @@ export class StreamStore {
     return this.#found.seek(node, name) && this.#found.at.isAt(name) ? pendingAt(this.#found, name, group) : null
   }
 
-  /** Does what a record of a stream says: see KeyType. */
+  /** Applies a stream's record. See `KeyType.apply`. */
   apply(change: Change): number {
     const {op, bucket} = change
     let {node} = change
     if (node !== 0 && typeOf(this.memory, node) !== TYPE_STREAM) {
-      // The master wrote a part, so the key is a stream there: what is here is left from a lost record.
+      // The key is a stream on the master, so the value of another type here is stale: a record was lost.
       if (op !== OP_PART_SET) return node
       this.#keyspace.remove(bucket, node)
       node = 0
@@ -214,7 +217,7 @@ export class StreamStore {
     return stream
   }
 
-  /** Entries are cut from some id to another, groups whole: that is all that commands do. */
+  /** Applies a cut. Only the two kinds that commands produce are supported: a range of entries, or one whole group. */
   #cut({bucket, part, partOff, partLen, value, valueOff, valueLen}: Change, node: number): number {
     const {head} = this.parts
     const from = this.#name.read(part, partOff, Math.min(partLen, this.#name.bytes.length))

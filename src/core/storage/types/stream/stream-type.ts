@@ -14,11 +14,14 @@ import type {StreamStore} from './stream-store.ts'
 import type {ExpiryEffects} from '../expiry-effects.ts'
 import type {KeyStore} from '../../keyspace/key-store.ts'
 
-/** Any number will do; not 0, which stands for no key. */
+/** The digest's initial value. Any number will do except 0, which is the digest of a missing key. */
 const DIGEST_START = 13
-/** Parts that one step of a scan gives. */
+/** The number of parts that one call of `scan` visits. */
 const SCAN_STEP = 16
-/** Scans that are under way and remembered; the place of one more is forgotten, and it begins again. */
+/**
+ * The positions of at most this many running scans are remembered. Beyond that, the least recently used is forgotten
+ * and its scan restarts.
+ */
 const MARKS_MAX = 64
 const HEAD_NAME = new PartName().head()
 
@@ -29,10 +32,12 @@ export class StreamType implements KeyType, PartsOfType {
   readonly foreign: ForeignStream
   readonly #keyspace: KeyStore
   readonly #store: StreamStore
-  /** Where scans go on, by their cursor: a name does not fit into a number. */
+  /**
+   * The name at which each running scan continues, by its cursor. A name is too long to be the numeric cursor itself.
+   */
   readonly #marks = new Map<number, PartName>()
   #lastMark = 0
-  /** For `read` and `affected`. */
+  /** The cursor that `read` and `affected` use. */
   readonly #cursor: PartCursor
   readonly #name = new PartName()
 
@@ -50,7 +55,7 @@ export class StreamType implements KeyType, PartsOfType {
   each(node: number, part: Change, visit: PartVisitor): void {
     this.#readHead(node, part)
     visit(part)
-    // Whoever is called may go over another stream.
+    // Use a new cursor, because `visit` may iterate over another stream.
     const cursor = new PartCursor(this.#keyspace.memory, this.#store.parts)
     const name = new PartName().head()
     for (let isThere = cursor.seek(node, name); isThere; isThere = cursor.forward()) {
@@ -79,7 +84,9 @@ export class StreamType implements KeyType, PartsOfType {
     part.at = NO_EXPIRY
   }
 
-  /** Makes `part` the record of where the cursor stands; false: there is none. */
+  /**
+   * Fills `part` with the record of the cursor's current part. Returns false for a derived part, which has no record.
+   */
   #fill(part: Change, {at}: PartCursor, name: PartName): boolean {
     at.readName(name)
     const {bytes, length} = name
@@ -118,7 +125,7 @@ export class StreamType implements KeyType, PartsOfType {
     return sum
   }
 
-  /** All that are recorded: those that are kept but for what follows from others, and the head. */
+  /** The number of parts that have records: the stored parts minus the derived ones, plus the head. */
   count(node: number): number {
     const {head} = this.#store.parts
     return head.parts(node) - head.derived(node) + 1
@@ -158,7 +165,7 @@ export class StreamType implements KeyType, PartsOfType {
     return mark
   }
 
-  /** The head follows from every change. */
+  /** Visits the head, which any change may alter, and for a cut also the parts that it removes. */
   affected(change: Change, part: Change, visit: PartVisitor): void {
     this.#readHead(change.node, part)
     visit(part)

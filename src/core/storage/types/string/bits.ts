@@ -1,9 +1,12 @@
 /**
- * Bits of a string: counted, found and joined four bytes at a time. Bit 0 is the highest one of the first byte, as in
- * Redis.
+ * Counts, finds and combines the bits of strings, four bytes at a time. Bit 0 is the highest bit of the first byte, as
+ * in Redis.
  */
 
-/** Words whose counts fit in the four bytes of one number: each adds 8 at most. */
+/**
+ * `countBits` sums this many words in the four bytes of one number. Each word adds at most 8 to a byte, so no byte
+ * overflows.
+ */
 const WORDS_AT_ONCE = 31
 
 export const AND = 0
@@ -19,12 +22,12 @@ export const ANDOR = 6
 /** Bits that exactly one string has. */
 export const ONE = 7
 
-/** The operation compares the first string with the union of the others. */
+/** True if the BITOP operation combines the first string with the union of the others. */
 export function setsFirstApart(how: number): boolean {
   return how === DIFF || how === DIFF1 || how === ANDOR
 }
 
-/** Set bits in `length` bytes from `from` on. */
+/** Counts the set bits in the `length` bytes that start at `from`. */
 export function countBits(view: DataView, from: number, length: number): number {
   const end = from + length
   const wordsEnd = end - (length & 3)
@@ -39,7 +42,7 @@ export function countBits(view: DataView, from: number, length: number): number 
       word = (word & 0x33333333) + ((word >>> 2) & 0x33333333)
       sums = (sums + ((word + (word >>> 4)) & 0x0f0f0f0f)) | 0
     }
-    // Each byte of it may be as much as 248, and all four together more than one byte holds.
+    // Add the four bytes separately: each may be as high as 248, so their total does not fit in one byte.
     count += (sums & 0xff) + ((sums >>> 8) & 0xff) + ((sums >>> 16) & 0xff) + (sums >>> 24)
   }
   for (; at < end; at++) count += bitsOfByte(view.getUint8(at))
@@ -52,12 +55,12 @@ export function bitsOfByte(byte: number): number {
   return count
 }
 
-/** Which of the bits of a byte is the first one that is `bit`; 8 if none is. */
+/** The position of the byte's first bit that equals `bit`, counted from the highest bit, or 8 if there is none. */
 export function firstBit(byte: number, bit: number): number {
   return Math.clz32(bit === 1 ? byte : ~byte & 0xff) - 24
 }
 
-/** Offset of the first byte from `from` on that has a bit like this; `end` if there is none. */
+/** The offset of the first byte in `[from, end)` that contains a bit equal to `bit`, or `end` if there is none. */
 export function findByte(view: DataView, from: number, end: number, bit: number): number {
   const without = bit === 1 ? 0 : -1
   let at = from
@@ -66,7 +69,7 @@ export function findByte(view: DataView, from: number, end: number, bit: number)
   return at
 }
 
-/** `to[at, at + length)` becomes what it is joined with `length` bytes from `from` on. */
+/** Combines `view[from, from + length)` into `to[at, at + length)` with AND, OR or XOR. */
 export function joinBits(how: number, to: DataView, at: number, view: DataView, from: number, length: number): void {
   const words = length - (length & 3)
   if (how === AND) for (let i = 0; i < words; i += 4) to.setInt32(at + i, to.getInt32(at + i) & view.getInt32(from + i))
@@ -79,7 +82,7 @@ export function joinBits(how: number, to: DataView, at: number, view: DataView, 
   }
 }
 
-/** Sets those bits of `shared`, from its beginning, that both `length` bytes of `a` and of `b` have. */
+/** Computes `shared |= a & b` over `length` bytes, starting at offset 0 of `shared`. */
 export function addSharedBits(
   shared: DataView,
   a: DataView,

@@ -15,7 +15,7 @@ export class LongString {
   readonly #node: number
   #copied = 0
 
-  /** `change`: a SET. It and its bytes must not change until `enter` or `drop`. */
+  /** `change` must be a SET. Neither it nor its bytes may change until `enter` or `drop`. */
   constructor(keyspace: KeyStore, change: Change) {
     this.#keyspace = keyspace
     this.#change = change

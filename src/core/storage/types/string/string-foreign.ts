@@ -1,4 +1,4 @@
-/** A string on another server: `SET key value [PXAT ms]`. */
+/** Writes a string to another server with `SET key value [PXAT ms]`, and compares it there. */
 import {NO_EXPIRY, pageBytes, valueLength, valueOffset} from '../../keyspace/node.ts'
 import {OTHER_TYPE} from '../foreign.ts'
 import type {Compared, Dialogue, ForeignServer, ForeignType, OwnKey, Written} from '../foreign.ts'

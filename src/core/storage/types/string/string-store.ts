@@ -32,8 +32,8 @@ import type {KeyStore} from '../../keyspace/key-store.ts'
 const EMBSTR_BYTES_MAX = 44
 const SPARSE_BYTES_DEFAULT = 3000
 /**
- * A string that grows gets as much room again, up to this; a long one gets a share of its length, so that it is seldom
- * copied.
+ * A growing string doubles its capacity, adding at most this many spare bytes. A long one gets SLACK_SHARE of its
+ * length if that is more, so that it is seldom copied.
  */
 const DOUBLED_BYTES_MAX = 1 << 20
 const SLACK_SHARE = 1 / 8
@@ -43,7 +43,7 @@ export class StringStore implements KeyType {
   readonly name = 'string'
   readonly parts = null
   readonly foreign: ForeignString
-  /** A HyperLogLog that would get longer becomes dense. */
+  /** A sparse HyperLogLog that would exceed this many bytes is converted to the dense encoding. */
   sparseBytesMax = SPARSE_BYTES_DEFAULT
   readonly #keyspace: KeyStore
   readonly #memory: Memory
@@ -55,8 +55,8 @@ export class StringStore implements KeyType {
   }
 
   /**
-   * The key becomes this string. The value must not be a view of the keyspace's own memory that the call could free: it
-   * is a copy then.
+   * Sets the key to the change's string. The value must not be a view of keyspace memory that this call could free, so
+   * the caller must copy such a value first.
    */
   apply(change: Change): number {
     const keyspace = this.#keyspace
@@ -78,7 +78,7 @@ export class StringStore implements KeyType {
     return fresh
   }
 
-  /** Does what a record of SET_RANGE says. */
+  /** Applies a SET_RANGE record, creating or growing the string as needed. */
   applyRange(change: Change): number {
     const memory = this.#memory
     if (change.node !== 0 && typeOf(memory, change.node) !== TYPE_STRING) {
@@ -93,8 +93,8 @@ export class StringStore implements KeyType {
   }
 
   /**
-   * Gives the string this length: what of the old value fits, then zeros. `change` names the key; its node may be 0.
-   * Keeps the expiry.
+   * Truncates the string, or pads it with zeros, to `valueBytes`, and keeps its expiry. `change` names the key, which
+   * is created if `change.node` is 0.
    */
   resize(change: Change, valueBytes: number): number {
     const memory = this.#memory
@@ -114,8 +114,8 @@ export class StringStore implements KeyType {
   }
 
   /**
-   * A node with the key, expiry and length of `node` and room for more than `valueBytes`. It is in no index, and its
-   * bytes are yet to be copied.
+   * Allocates a node with the key, expiry and length of `node`, and room for `valueBytes` plus slack. The node is in no
+   * index, and the caller must copy the value.
    */
   makeLarger(node: number, valueBytes: number): number {
     const slack = Math.max(Math.min(valueBytes, DOUBLED_BYTES_MAX), Math.floor(valueBytes * SLACK_SHARE))
@@ -163,8 +163,9 @@ export class StringStore implements KeyType {
   }
 
   /**
-   * Old bytes lie at most SLAB_BYTES_MAX behind a value: a larger block is a new buffer, and no value shrinks by so
-   * much in its block. The rest is left untouched, so the system need not provide it.
+   * Zeroes the value's bytes `[from, to)`, but at most SLAB_BYTES_MAX of them. Stale bytes cannot lie further past a
+   * value's end: a larger block is a new, zeroed buffer, and no value shrinks that much in place. Leaving the rest
+   * untouched saves the system from committing those pages.
    */
   #zero(node: number, from: number, to: number): void {
     if (to <= from) return
