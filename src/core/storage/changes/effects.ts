@@ -63,7 +63,7 @@ export class Effects extends BatchFeed {
   readonly #parts = new PartsReader()
   /** The records of the hold (long script or transaction) that is running a step now, or null. */
   uncommitted: UncommittedRecords | null = null
-  /** Injected bug `script-twice`. */
+  /** Set by the injected bug `script-twice`: an aborted script's changes are kept instead of rolled back. */
   undoesNothing = false
 
   constructor(keyspace: Keyspace, owner: EffectsOwner) {

@@ -93,7 +93,9 @@ export function reportsWrites(bits: number): boolean {
 }
 
 export interface KeyEventListener {
-  /** Publishes to the subscribers of standalone ports, or to those of this node's cluster port. */
+  /**
+   * Publishes to the subscribers of standalone ports if `isOfDatabase`, otherwise to those of this node's cluster port.
+   */
   publish(channel: Buffer, message: Buffer, isOfDatabase: boolean): void
   /** The index of the database that has this tag. */
   indexOf(tag: number): number

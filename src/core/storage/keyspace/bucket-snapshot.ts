@@ -31,7 +31,7 @@ const PIECE_COST = (2 * PIECE_BYTES) / BYTES_PER_RECORD
 /** A large value whose parts are being written. Each step looks it up by key, because nodes can move. */
 interface OpenValue {
   readonly key: Buffer
-  /** TYPE_* of node.ts. */
+  /** The value's type, one of the TYPE_* codes of node.ts. */
   readonly type: number
   readonly table: number
   cursor: number
@@ -154,7 +154,7 @@ export class BucketSnapshot {
     }
     let cost = 0
     type.each(node, change, () => {
-      // Packed parts are small, and must come before the key's expiry.
+      // Packed parts are written at once and never queued: they are small, and must come before the key's expiry.
       cost += type.parts === null ? this.#writePart(type.code) : this.#writeNow()
     })
     if (type.parts !== null) this.#writeExpiry(node)

@@ -171,7 +171,7 @@ export class Defrag {
     this.movedNodes++
   }
 
-  /** The table that the node is in, or 0 if it waits to be freed. */
+  /** Returns the table that the node is in, or 0 if the node is unreachable and waiting to be freed. */
   #tableOf(node: number): number {
     const keyspace = this.#keyspace
     const {memory} = keyspace

@@ -43,7 +43,7 @@ import type {Change} from '../../../record/codec.ts'
 import type {KeyWatcher} from './key-watcher.ts'
 
 const DESCRIPTOR_GRANULES = DESCRIPTOR_BYTES / 8
-/** A value or bucket with fewer nodes is freed on the spot. */
+/** A large value with at most this many parts is freed at once. A bigger one is freed later, in steps. */
 const FREE_NOW_MAX = 16
 /** `collect` frees this many nodes at a time, and then charges its budget for them and for their parts. */
 const CLEAR_STEP = 64
@@ -211,7 +211,7 @@ export abstract class KeyStore {
     this.#remains.push(free)
   }
 
-  /** Frees up to about `budget` nodes of what was removed in bulk; returns what is left of the budget. */
+  /** Frees about `budget` nodes of cleared buckets and deleted large values. Returns the remaining budget. */
   collect(budget: number): number {
     let left = budget
     for (; left > 0 && this.#remains.length > 0; left -= CLEAR_STEP) {
@@ -219,7 +219,7 @@ export abstract class KeyStore {
     }
     while (left > 0 && this.#garbage.length > 0) {
       const dict = this.#garbage[this.#garbage.length - 1]!
-      // Releasing a key may append its own table; this one is then finished later.
+      // Freeing a key may push its value's table onto `#garbage`. The current table is then finished later.
       const before = this.#garbage.length
       const freed = this.#freedNodes
       // Free a few nodes at a time: each may be a hash whose fields count against the budget too.

@@ -91,7 +91,7 @@ function classOf(bytes: number): number {
 /** 36 frames of 1 MB in one buffer that the system maps on its own. */
 interface Extent {
   readonly buffer: ArrayBuffer
-  /** Page number in each frame, -1 = free. */
+  /** The number of the page that occupies each frame, or -1 for a free frame. */
   readonly pages: Int16Array
   used: number
 }
@@ -275,7 +275,7 @@ export class Memory {
     return this.#live[page]! / Math.floor(PAGE_BYTES / size)
   }
 
-  /** Free blocks in the other pages of this page's class: what an evacuation could fill. */
+  /** The number of free blocks in the other pages of this page's class, to which an evacuation could move its nodes. */
   roomBeside(page: number): number {
     const index = this.#class[page]!
     const perPage = Math.floor(PAGE_BYTES / CLASS_SIZES[index % CLASS_COUNT]!)

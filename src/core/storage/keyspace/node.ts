@@ -1,8 +1,8 @@
 /**
  * A node is one block that holds one key with its value, or one part of a large value, such as a field of a hash.
  *
- *   byte 0     flags                                                    0 = the block is free
- *   byte 1-3   key: when or how often it was used (usage.ts); part: the table it belongs to, its lower 24 bits
+ *   byte 0     flags; 0 = the block is free
+ *   byte 1-3   in a key: when or how often it was used (usage.ts); in a part: the lower 24 bits of its table
  *   byte 4, 5  length of the key, length of the value; LONG, 0 if both are stored further down
  *   byte 6     only in a part: the table's upper 8 bits
  *   --- only with an expiry:
@@ -198,7 +198,7 @@ export function setFlags(memory: Memory, pointer: number, flags: number): void {
   setWord(memory, pointer, WORD_FLAGS, (word(memory, pointer, WORD_FLAGS) & ~0xff) | flags)
 }
 
-/** One of TYPE_*. */
+/** The node's type, one of the TYPE_* codes. */
 export function typeOf(memory: Memory, pointer: number): number {
   return (word(memory, pointer, WORD_FLAGS) & FLAGS_OF_TYPE) >> TYPE_SHIFT
 }

@@ -35,7 +35,7 @@ export function hasTags(bucket: number): boolean {
   return HAS_TAGS[bucket] !== 0
 }
 
-/** The tags whose keys are in this bucket. */
+/** The database tags that hash to this bucket. */
 export function tagsIn(bucket: number): readonly number[] {
   return TAGS_OF_BUCKET.get(bucket) ?? NO_TAGS
 }

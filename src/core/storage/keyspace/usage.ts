@@ -16,7 +16,7 @@ import {IDLE_SECONDS_MAX, idleSeconds, setUsed, usedBits} from './node.ts'
 import type {Memory} from './memory.ts'
 
 export const FREQUENCY_MAX = 255
-/** A new key starts above zero, so that it has time to be used before it is evicted. */
+/** A new key's LFU counter starts above zero, so that the key has time to be used before it is evicted. */
 const FREQUENCY_NEW = 5
 const MINUTE_MASK = 0xffff
 /**

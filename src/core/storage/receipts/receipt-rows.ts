@@ -141,7 +141,9 @@ export class ReceiptRows {
     if (this.#lastRows === NO_WORDS) this.#lastRows = new Int32Array(BUCKET_COUNT)
   }
 
-  /** Writes to row 0 do no harm, which saves the checks for the ends of a list. */
+  /**
+   * Adds the row to a list as its newest. Writes to the unused row 0 are harmless, so the list's ends need no checks.
+   */
   #link(list: number, row: number, newest: number): void {
     const words = this.#words
     words[row + list] = newest

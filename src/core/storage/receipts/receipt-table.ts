@@ -55,7 +55,7 @@ export class ReceiptTable {
    * would not understand a loss and could run a request twice.
    */
   mayLose = false
-  /** Injected bug `receipt-outlives-copy`. */
+  /** Set by the injected bug `receipt-outlives-copy`: `drop` then keeps the bucket's receipts. */
   dropsNothing = false
   /** The total length of all replies, and the size of the buffers that hold them. */
   replyBytes = 0

@@ -17,7 +17,7 @@ export const SAMPLES_DEFAULT = 5
 export type PartVisitor = (part: Change) => void
 
 export interface KeyType {
-  /** TYPE_* of node.ts. */
+  /** The type's code, one of the TYPE_* constants of node.ts. */
   readonly code: number
   /** The type's name in the commands TYPE and SCAN. */
   readonly name: string
@@ -81,7 +81,7 @@ export interface PartsOfType {
   affected?(change: Change, part: Change, visit: PartVisitor): void
   /** Allocates an empty large value for the change's key, with the expiry `change.at`. The node is in no index yet. */
   make(change: Change): number
-  /** Adds a part to a large value, whose node stays where it is. */
+  /** Adds a part to a large value. The value's own node does not move. */
   add(node: number, part: Change): void
   /** Frees the parts of a large value whose key is being freed. */
   release(node: number): void

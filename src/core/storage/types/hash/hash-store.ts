@@ -68,7 +68,7 @@ export class HashStore {
   view = new DataView(this.bytes.buffer)
   offset = 0
   length = 0
-  /** When that field expires, Unix ms, or NO_EXPIRY. */
+  /** The expiry of the field that the last `get` found, in Unix ms, or NO_EXPIRY. */
   expireAt = NO_EXPIRY
   /**
    * The expiry of the field value that the last write replaced (NO_EXPIRY if it had none), or 0 if the field was new.

@@ -110,7 +110,7 @@ export abstract class LabelledType implements PartsOfType {
     effects.expire(bucket, node)
   }
 
-  /** The cursor is a label, so that blocks may be split and joined between calls. */
+  /** The scan's cursor is an element's label, so it stays valid when blocks are split or merged between calls. */
   scan(node: number, cursor: number, part: Change, visit: PartVisitor): number {
     if (this.store.count(node) === 0) return 0
     const at = new ListCursor(this.#keyspace.memory, this.store)

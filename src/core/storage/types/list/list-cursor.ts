@@ -4,7 +4,7 @@ import {isLarge} from '../../keyspace/node.ts'
 import type {Memory} from '../../keyspace/memory.ts'
 import type {BlockIndex} from './block-index.ts'
 
-/** What a cursor needs from the list store. */
+/** The part of the list store that a cursor needs. */
 interface ListIndexes {
   index(node: number): BlockIndex
 }

@@ -54,7 +54,7 @@ export class ValueWriter {
     this.#options = options
   }
 
-  /** The lowest RDB version that has the type. */
+  /** The lowest RDB version that supports the type in which this value is written. */
   get version(): number {
     const {dialect} = this.#options
     return dialect === null || this.earliestExpiry === NO_EXPIRY ? rdb.VERSION_PORTABLE : rdb.versionOfDialect(dialect)

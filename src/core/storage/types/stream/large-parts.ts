@@ -92,7 +92,7 @@ export class LargeParts {
     if (index.length === 0) return add(0)
     const kind = name.bytes[0]!
     let i = index.find(name)
-    // Blocks have parts of one kind, so that entries are always added to the end of one.
+    // A block holds parts of only one kind, so that a new entry always goes at the end of a block.
     if (index.kind(i) < kind && i + 1 < index.length && index.kind(i + 1) === kind) i++
     if (index.kind(i) !== kind) return add(index.kind(i) < kind ? i + 1 : i)
     index.lower(i)

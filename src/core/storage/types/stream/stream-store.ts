@@ -143,7 +143,7 @@ export class StreamStore {
     return op === OP_PART_CUT ? this.#cut(change, node) : node
   }
 
-  /** Adds a part to a large stream, whose node stays where it is. */
+  /** Adds a part to a large stream. The stream's own node does not move. */
   add(node: number, change: Change): void {
     if (isPart(change)) this.#set(0, node, change)
   }

@@ -13,13 +13,13 @@ export const AND = 0
 export const OR = 1
 export const XOR = 2
 export const NOT = 3
-/** Bits of the first string that none of the others has. */
+/** BITOP DIFF: the bits that are set in the first string and in none of the others. */
 export const DIFF = 4
-/** Bits of the others that the first does not have. */
+/** BITOP DIFF1: the bits that are set in any of the other strings but not in the first. */
 export const DIFF1 = 5
-/** Bits of the first that one of the others has, too. */
+/** BITOP ANDOR: the bits that are set in the first string and in at least one of the others. */
 export const ANDOR = 6
-/** Bits that exactly one string has. */
+/** BITOP ONE: the bits that are set in exactly one string. */
 export const ONE = 7
 
 /** True if the BITOP operation combines the first string with the union of the others. */
