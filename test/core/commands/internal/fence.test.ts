@@ -127,3 +127,13 @@ test('a function that the cluster defines differently, and a user who may not ch
   kv.run('AUTH', 'loader', 'any')
   expect(finish({})).toEqual({error: expect.stringMatching(/^NOPERM .*acl\|setuser/)})
 })
+
+test('a hundred checksums of a long stream that take turns all end, with the same result', () => {
+  const kv = new TestEngine()
+  for (let i = 0; i < 2_000; i++) kv.run('XADD', '{3}s', '*', 'f', 'v'.repeat(500))
+  const digests = Array.from({length: 101}, () => new BucketDigest(kv.engine.keyspace, tagBucket(3)))
+  const alone = digests.pop()!
+  alone.step(Infinity)
+  for (let round = 0; round < 1_000; round++) for (const digest of digests) digest.step(1)
+  expect(new Set(digests.map(({isDone, text}) => isDone && text))).toEqual(new Set([alone.text]))
+})

@@ -1,4 +1,5 @@
 /** The `KeyType` of streams. Their parts are described in part-name.ts, and stored by part-store.ts. */
+import {BUCKET_COUNT} from '../../../../constants.ts'
 import {Change, NO_EXPIRY} from '../../../../record/codec.ts'
 import {OP_PART_CUT, OP_PART_SET} from '../../../../record/op.ts'
 import {DESCRIPTOR_BYTES} from '../../keyspace/dict.ts'
@@ -20,9 +21,9 @@ const DIGEST_START = 13
 const SCAN_STEP = 16
 /**
  * The positions of at most this many running scans are remembered. Beyond that, the least recently used is forgotten
- * and its scan restarts.
+ * and its scan restarts. A restore may compute the checksums of all buckets at once, and a restart would spoil one.
  */
-const MARKS_MAX = 64
+const MARKS_MAX = BUCKET_COUNT
 const HEAD_NAME = new PartName().head()
 
 export class StreamType implements KeyType, PartsOfType {
