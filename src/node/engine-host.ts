@@ -41,19 +41,19 @@ import type {Ticker} from './runtime/ticker.ts'
 const NO_SAVEFILE = 'ERR this node has no place to save to: start it with --data-dir or --save-file'
 const NO_LOG = 'ERR this node would not read a savefile at its next start: first type kv cluster fsync everysec'
 
-/** The parts that exist only once the engine does. */
+/** The parts of the node that can be created only after the engine. */
 export interface HostParts {
   readonly server: ClientServer
   readonly ticker: Ticker
-  /** Of --save-file. */
+  /** Writes the file named by --save-file. Null without that flag. */
   readonly saver: Saver | null
-  /** For SAVE and BGSAVE: the same, or one for the data dir. */
+  /** The saver for SAVE and BGSAVE: `saver` if there is one, otherwise one that writes to the data dir. */
   readonly dumper: Saver | null
   /** Joins the cluster of the node at this address. Errors: E_JOIN. */
   readonly meet: (address: Address) => Promise<void>
   readonly dataLog: DataLog | null
   readonly journal: JournalFolder | null
-  /** A client sent SHUTDOWN. Resolves with an error text if the node goes on. */
+  /** Handles a client's SHUTDOWN. Resolves with an error text if the node keeps running. */
   readonly shutdown: (options: ShutdownOptions) => Promise<ShutdownResult>
 }
 
@@ -88,7 +88,7 @@ export class EngineHost implements Host {
     this.usersFile = usersFileOf(options)
   }
 
-  /** Somebody set the wall clock forward by so many ms, or back if below 0. */
+  /** Called when the wall clock was set. `stepMs` is positive for a jump forward, and negative for a jump back. */
   readonly clockSet = (stepMs: number): void => {
     this.#startedAt += stepMs
     const way = stepMs > 0 ? 'forward: keys expire that much earlier' : 'back: keys expire that much later'
@@ -113,7 +113,7 @@ export class EngineHost implements Host {
   }
 
   wake(session: Session): void {
-    // Not at once: the engine is in the middle of something.
+    // Defer the wake-up, because the engine is still executing and must not be re-entered.
     setImmediate(() => this.#live.server.find(session)?.wake())
   }
 
@@ -212,7 +212,7 @@ export class EngineHost implements Host {
     this.#live.server.find(session)?.kill()
   }
 
-  /** Where clients and peers find this node, and where others of its cluster are or were. */
+  /** Sets this node's client address and peer port. `past` supplies the last known addresses of the other nodes. */
   place(address: Address, peerPort: number, past: ClusterPast): void {
     this.address = address
     this.peerPort = peerPort

@@ -7,13 +7,13 @@ import {KvError} from '../errors.ts'
 import type {ListenOptions, Server} from 'node:net'
 
 export interface Purpose {
-  /** What the port is called in messages: `port`, `peer port`. */
+  /** The port's name in error messages, such as `port` or `peer port`. */
   readonly name: string
-  /** The flag that chooses another. */
+  /** The flag that sets this port, for error hints. */
   readonly flag: string
-  /** The flag that chooses another address; `--host` if it is not said. */
+  /** The flag that sets this port's address, for error hints. The default is `--host`. */
   readonly hostFlag?: string
-  /** The cores of a machine all listen on it, and take turns. */
+  /** True if all cores of a machine listen on this port, and accept its connections in turn. */
   readonly isShared?: boolean
 }
 
@@ -24,12 +24,12 @@ export const REPLICA_PORT: Purpose = {name: 'replica port', flag: '--replica-por
 export const STANDALONE_TLS_PORT: Purpose = {name: 'TLS port', flag: '--standalone-tls-port', isShared: true}
 export const TLS_PORT: Purpose = {name: 'TLS port', flag: '--tls-port'}
 
-/** Of the systems that kv runs on, the least. A longer one is cut without a word. */
+/** The lowest limit for a Unix socket's path on the supported systems. A longer path would be silently truncated. */
 const SOCKET_PATH_BYTES_MAX = 103
-/** Its user and its group. */
+/** By default, the owner and the group may use the Unix socket. */
 const SOCKET_MODE = 0o660
 
-/** Takes away the socket of a process that was killed. Errors: E_PORT_IN_USE, E_USAGE. */
+/** Removes a Unix socket that a killed process has left behind. Errors: E_PORT_IN_USE, E_USAGE. */
 export async function clearSocketPath(path: string): Promise<void> {
   const other = 'choose another with --unix-socket'
   if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX)
@@ -49,8 +49,8 @@ export async function clearSocketPath(path: string): Promise<void> {
 }
 
 /**
- * `isShared`: the cores of a machine all listen on it, and their supervisor has cleared it. Errors: E_PORT_IN_USE,
- * E_ADDRESS, E_USAGE.
+ * `isShared` is true if all cores of a machine listen on the path. Their supervisor has then already removed any old
+ * socket. Errors: E_PORT_IN_USE, E_ADDRESS, E_USAGE.
  */
 export async function listenOnPath(server: Server, path: string, isShared: boolean, mode = SOCKET_MODE): Promise<void> {
   if (!isShared) await clearSocketPath(path)
@@ -64,8 +64,8 @@ export async function listenOnPath(server: Server, path: string, isShared: boole
 }
 
 /**
- * Whether the port can be had, before a start that may take long. It is free again when this resolves. Errors:
- * E_PORT_IN_USE, E_ADDRESS.
+ * Checks that the port can be bound, before a start that may take long. The port is free again when this resolves.
+ * Errors: E_PORT_IN_USE, E_ADDRESS.
  */
 export async function tryPort(host: string, port: number): Promise<void> {
   const server = createServer((socket) => socket.destroy())
@@ -73,7 +73,7 @@ export async function tryPort(host: string, port: number): Promise<void> {
   await new Promise((resolve) => server.close(resolve))
 }
 
-/** Port 0: any free one. Resolves with the port. Errors: E_PORT_IN_USE, E_ADDRESS. */
+/** Resolves with the bound port. Port 0 picks any free one. Errors: E_PORT_IN_USE, E_ADDRESS. */
 export function listenOn(
   server: Server,
   options: ListenOptions & {host: string; port: number},
@@ -130,7 +130,7 @@ function listenError(
   return new KvError('E_ADDRESS', `cannot listen on ${name} ${port} of ${host}: ${error.message}`)
 }
 
-/** What clients are told: `host`, `host:port`, `[::1]:port`, or an IPv6 address as it is. */
+/** Parses the address to announce to clients: `host`, `host:port`, `[::1]:port`, or a bare IPv6 address. */
 export function announced(text: string, port: number): {host: string; port: number} {
   const match = /^(?:\[(.+)\](?::(\d+))?|([^:]*):(\d+))$/.exec(text)
   const host = match ? (match[1] ?? match[3]!) : text

@@ -4,7 +4,7 @@ import {printable} from '../base/monitoring/printable.ts'
 type Fields = Readonly<Record<string, unknown>>
 
 const SENTENCE_CHARS_MAX = 2_000
-/** The events of the cluster's history already tell a person about these. */
+/** Messages that are hidden on a terminal, because the events of the cluster's history already cover them. */
 const DETAILS = /^(cluster: (leader|admitted|removed|cluster-stop)|peer (dis)?connected|tunnel (opened|closed))$/
 const SENTENCES: Readonly<Record<string, (fields: Fields) => string>> = {
   serving: ({host, port}) => `listening on ${shown(host)}:${shown(port)}`,
@@ -17,7 +17,7 @@ const SENTENCES: Readonly<Record<string, (fields: Fields) => string>> = {
   'stopped for a restart': () => 'stopped for a restart. Its replicas serve its buckets until it returns',
 }
 
-/** Null: a person does not need the line. */
+/** Returns null for a line that is not shown on a terminal. */
 export function logSentence(fields: Fields, message: string): string | null {
   if (DETAILS.test(message)) return null
   const text = Object.hasOwn(SENTENCES, message) ? SENTENCES[message]!(fields) : message + detailsOf(fields)
@@ -30,7 +30,9 @@ export function logSentence(fields: Fields, message: string): string | null {
   return `${line.replace(/\.?$/, '.')}${typeof stack === 'string' ? `\n${stack}` : ''}`
 }
 
-/** An event's message has all its facts, and a field that is false tells nothing. */
+/**
+ * Formats the fields as a suffix. Omits false and empty values, and `event`, whose facts are already in the message.
+ */
 function detailsOf({event: _event, stack: _stack, ...fields}: Fields): string {
   const details = Object.entries(fields).flatMap(([name, value]) => {
     const words = name.replace(/(?<=[a-z])[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)

@@ -3,7 +3,7 @@
  * logged.
  */
 export interface NodeLog {
-  /** How much is logged, in pino's words; absent: that is not up to the node. */
+  /** The log level, by pino's name for it. Absent if the node does not control the level. */
   level?: string
   debug(fields: object, message: string): void
   info(fields: object, message: string): void

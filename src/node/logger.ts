@@ -9,7 +9,7 @@ import {logSentence} from './log-sentence.ts'
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]
 
-/** Loads pino only here: no other command should pay for it. */
+/** Imports pino lazily, so that commands without a log do not pay for loading it. */
 export async function makeLogger(level: LogLevel, isJson = false): Promise<Logger> {
   const {pino} = await import('pino')
   const options = {level, base: {pid: process.pid}}
@@ -22,7 +22,7 @@ export async function makeLogger(level: LogLevel, isJson = false): Promise<Logge
   return pino({...options, hooks: {logMethod: asSentence}}, pretty({...looks, ignore: 'pid,core', messageFormat}))
 }
 
-/** At the level debug, a person gets every line with its fields. */
+/** Rewrites a log line as a sentence. At the debug level, every line is shown unchanged, with its fields. */
 function asSentence(this: Logger, args: Parameters<LogFn>, write: LogFn): void {
   if (this.isLevelEnabled('debug')) return write.apply(this, args)
   const sentence = logSentence(args[0] as Record<string, unknown>, args[1] ?? '')

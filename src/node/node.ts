@@ -2,9 +2,9 @@
  * A running node: connects the engine to sockets, the clock and the disk. This file makes no decisions. It wires the
  * parts together, and starts them in this order:
  *
- *   data dir (lock, id) -> engine -> configuration -> ports taken -> the wait of --bootstrap-expect -> data read: the
- *   node's own log, --load or a savefile
- *   -> cluster -> what was loaded is in the log -> savefile marked used -> clients served
+ *   data dir (lock, id) -> engine -> configuration -> ports bound -> the wait of --bootstrap-expect
+ *   -> data loaded from the node's own log, --load or a savefile -> cluster created or joined
+ *   -> loaded data written to the log -> savefile marked used -> clients served
  *
  * The savefile is marked only after the port is open, so that a failed start leaves it for the next one. While data is
  * loading, clients and other nodes are told so and try elsewhere, and the admin port reports that the node is starting.
@@ -60,17 +60,17 @@ import type {NodeAddress, NodeOptions, RunningNode} from './options.ts'
 
 export {checkOptions, knownSettings} from './lifecycle/configuration.ts'
 
-/** In the folder of a data log: the data dir of the node that writes it. */
+/** The subfolder of a data log that is the data dir of the node that writes the log. */
 const LOG_NODE_DIR = 'node'
-/** In the data dir: what SAVE and BGSAVE write without --save-file. No start reads it by itself. */
+/** The file in the data dir that SAVE and BGSAVE write without --save-file. It is never loaded automatically. */
 const DUMP_FILE = 'dump.save'
 const LOOPBACK = '127.0.0.1'
 const CLUSTER_STOP: ShutdownOptions = {mode: 'default', isNow: false, isForced: false, kind: 'cluster'}
 const ERR_STARTING = 'ERR the node is still starting and has nothing to hand over or save: end its process with SIGTERM'
 
 /**
- * Starts a node; resolves when it serves. `supervisor`: of one that is a core. Errors: KvError of the data dir, the
- * savefile, the port.
+ * Starts a node, and resolves when it serves. `supervisor` is given if the node is one core of `--cores`. Errors:
+ * KvError for the data dir, the savefile or a port.
  */
 export async function startNode(
   options: NodeOptions,
@@ -84,7 +84,7 @@ export async function startNode(
   const path = dataLog ? join(dataLog.dir, LOG_NODE_DIR) : options.dataDir
   const dataDir = path === undefined ? null : await DataDir.open(path, dataLog ? '--dir' : '--data-dir', log)
   try {
-    // Before much is loaded for nothing.
+    // Check the port first, so that a port conflict does not show only after a long load.
     if (dataDir || (await hasContent(options))) await tryPort(options.host, options.port)
     if (dataDir) await discardUnfinishedLoad(dataDir, options, log)
     certificates?.watch()
@@ -187,7 +187,7 @@ async function loadAndJoin(parts: Parts, {stored, options, isShut, host, disks, 
   return keysLoaded
 }
 
-/** The start has failed. */
+/** Stops the parts after a failed start. */
 function abandon({server, ticker, admin, driver}: Parts): Promise<void> {
   server.abandon()
   ticker.stop()
@@ -195,7 +195,7 @@ function abandon({server, ticker, admin, driver}: Parts): Promise<void> {
   return driver.end(false)
 }
 
-/** Resolves with the client port. The admin port of a core is its supervisor's. Errors: E_PORT_IN_USE, E_ADDRESS. */
+/** Resolves with the client port. A core binds no admin port: its supervisor does. Errors: E_PORT_IN_USE, E_ADDRESS. */
 async function takePorts(options: NodeOptions, {server, admin}: Parts): Promise<number> {
   const {core} = options
   if (core) admin?.watch()
@@ -219,7 +219,7 @@ function portsOf(
   }
 }
 
-/** Where it writes: the changes of its whole cluster, or what it holds itself. */
+/** Creates the node's log, if any: a data log of the whole cluster, or a journal of the node's own buckets. */
 function disksOf(
   {dataLog, isVoterOnly, core}: NodeOptions,
   nodeId: string,
@@ -231,7 +231,7 @@ function disksOf(
   return {dataLog: null, journal: dataDir && keepsData ? new JournalFolder(dataDir.path, nodeId, log) : null}
 }
 
-/** What the node begins with. Errors: those of its log, of what --load names, of the savefile. */
+/** Loads the node's initial data. Errors: those of the journal, of the files of --load, and of the savefile. */
 async function loadAll(
   engine: Engine,
   options: NodeOptions,
@@ -241,13 +241,13 @@ async function loadAll(
   await journal?.load(engine, driver.past)
   if (journal && journal.whole.length > 0) requireNoLoad(options)
   const content = await loadContent(engine, options, driver.isFounder, log)
-  // What the node wrote down all along is newer than what it saved at a stop.
+  // The journal takes precedence, because it is newer than the savefile of an earlier stop.
   const isBack = journal !== null && journal.whole.length > 0
   if (isBack || !saver) return {loaded: null, content}
   return {loaded: await loadSaved(saver, driver.rejoin.length === 0, driver.isNewcomer), content}
 }
 
-/** For SHUTDOWN, and for a cluster stop. Resolves to an error if the node goes on. */
+/** Stops the node for SHUTDOWN or a cluster stop. Resolves to an error if the node keeps running. */
 async function shutDownFor(
   {engine, supervisor}: Parts,
   shutdown: Shutdown,
@@ -278,7 +278,7 @@ function makeEngine(options: NodeOptions, nodeId: string, host: EngineHost): Eng
   return engine
 }
 
-/** `dataDir`: of a node that keeps data there. */
+/** `dataDir` is null unless the node keeps a journal there. */
 function makeSavers(
   {saveFile}: NodeOptions,
   dataDir: DataDir | null,
@@ -291,7 +291,10 @@ function makeSavers(
   return {saver: saveFile === undefined ? null : dumper, dumper}
 }
 
-/** What was loaded is in the log. In this order: a crash in between must leave the savefile, or a log that counts. */
+/**
+ * Called when the loaded data is in the journal. Marks the load as ended before it marks the savefile as used, so that
+ * a crash in between leaves either the savefile or a valid journal.
+ */
 async function endLoad(loaded: LoadResult | null, {dataDir, saver}: Parts, log: NodeLog): Promise<void> {
   if (dataDir) await noteLoadEnded(dataDir)
   if (!loaded) return
@@ -306,12 +309,15 @@ async function endLoad(loaded: LoadResult | null, {dataDir, saver}: Parts, log: 
 interface Past {
   readonly stored: Stored
   readonly options: NodeOptions & {join: readonly NodeAddress[]}
-  /** Nobody may connect before its cluster lets it in. */
+  /** True if no client may be served until the cluster admits the node, because its users are not known before. */
   readonly isShut: boolean
   readonly edits: UsersFileEdits
 }
 
-/** What the node's last life knew, and whom it therefore joins. Errors: E_RAFT_STORE, E_SAVEFILE, E_JOIN. */
+/**
+ * Opens the state that the previous incarnation stored, and decides which nodes to join. Errors: E_RAFT_STORE,
+ * E_SAVEFILE, E_JOIN.
+ */
 async function openPast(
   wanted: NodeOptions,
   engine: Engine,
@@ -324,7 +330,7 @@ async function openPast(
     const join = await whomToJoin(wanted, engine.nodeId, stored, {users: engine.users, certificates})
     const lacks = lacksPassword(stored.facts, wanted.password)
     const isShut = lacks || (engine.users.stored.length === 0 && (await bringsUsers(wanted)))
-    // It would found a cluster with the content of one that had a password.
+    // Do not create a cluster without a password from the data of a cluster that required one.
     if (lacks && stored.state === null && join.length === 0) throw notLetIn(NEEDS_PASSWORD)
     return {stored, options: {...wanted, join}, isShut, edits}
   } catch (error) {

@@ -9,108 +9,118 @@ type RequiredSetting = 'maxMemoryBytes' | 'maxMemoryPolicy' | 'maxClients' | 'cl
 type SettingOptions = Partial<SettingValues> & Pick<SettingValues, RequiredSetting>
 
 export interface NodeOptions extends SettingOptions {
-  /** Address to listen on for clients; also what clients are told, unless `announce` is given. */
+  /** The address to listen on for clients. It is also the announced address, unless `announce` is given. */
   readonly host: string
   /** More addresses on which the ports for clients listen. */
   readonly moreHosts?: readonly string[]
   /** Client port; 0 picks a free one. */
   readonly port: number
-  /** Port for clients that know no cluster; 0 picks a free one, absent: there is none. */
+  /** The port for clients without cluster support. 0 picks a free one. If absent, there is no such port. */
   readonly standalonePort?: number
-  /** The same as a Unix socket, by its whole path. */
+  /** The full path of a Unix socket that works like the standalone port. */
   readonly unixSocket?: string
-  /** Its permission bits; default 0o660. */
+  /** The Unix socket's permission bits. The default is 0o660. */
   readonly unixSocketMode?: number
-  /** A second standalone port, for TLS alone. */
+  /** A second standalone port, which accepts only TLS. */
   readonly standaloneTlsPort?: number
-  /** What the configuration file adds, and where the values came from. */
+  /** The settings and users from the configuration file, and the origin of each value. */
   readonly configuration?: Configuration
-  /** Absent: it speaks no TLS. */
+  /** If absent, the node does not use TLS. */
   readonly tls?: TlsSettings
-  /** A second client port, for TLS alone; 0 picks a free one. */
+  /** A second client port, which accepts only TLS. 0 picks a free one. */
   readonly tlsPort?: number
-  /** What ACL LOAD reads and ACL SAVE writes; a cluster that this node founds begins with its users. */
+  /** The file that ACL LOAD reads and ACL SAVE writes. A cluster that this node creates starts with the users in it. */
   readonly aclFile?: string
-  /** With it RESCUE_USER may do everything on this node. */
+  /** Enables RESCUE_USER with this password. That user has all permissions on this node. */
   readonly rescuePassword?: string
-  /** How many databases they may select; default 16. */
+  /** The number of databases that standalone clients can select. The default is 16. */
   readonly databases?: number
   /** The database that is spread, if this node creates the cluster. */
   readonly spread?: number
-  /** Port on which the node is a sentinel; 0 picks a free one, absent: there is none. It needs a standalone port. */
+  /**
+   * The port on which the node acts as a Sentinel. 0 picks a free one, and absent means none. Needs a standalone port.
+   */
   readonly sentinelPort?: number
-  /** The only password of that port; absent: it needs none. */
+  /** The only password of the Sentinel port. If absent, that port needs none. */
   readonly sentinelPassword?: string
-  /** A second standalone port, which calls itself a replica and which sentinels list as one; 0 picks a free one. */
+  /**
+   * A second standalone port, which reports the role of a replica and which Sentinel lists as one. 0 picks a free one.
+   */
   readonly replicaPort?: number
-  /** Master names besides `mymaster`. */
+  /** The master names that Sentinel accepts besides `mymaster`. */
   readonly sentinelNames?: readonly string[]
-  /** On the standalone port, what clients say to a sentinel needs no password. */
+  /** If true, Sentinel commands on the standalone port need no password. */
   readonly isSentinelOpen?: boolean
-  /** Host (or host:port) that clients and peers are told instead of the listening address. */
+  /** The host (or host:port) that is announced to clients and peers instead of the listening address. */
   readonly announce?: string
   /**
-   * Folder that keeps the node id and a lock; made if missing. Without it the node keeps nothing on disk and draws a
-   * new id.
+   * The folder for the node's id, lock and logs. It is created if missing. Without it, the node keeps nothing on disk
+   * and gets a new id at each start.
    */
   readonly dataDir?: string
-  /** Injected at start if it exists, written on a graceful stop. */
+  /** The savefile, which is loaded at startup if it exists, and written on a graceful stop. */
   readonly saveFile?: string
-  /**
-   * Backups, logs, data dirs or savefiles of one cluster, whose content the node begins with. They stay as they are.
-   */
+  /** Backups, logs, data dirs or savefiles of one cluster, which the node loads at startup. They are not modified. */
   readonly load?: readonly string[]
-  /** For files of Redis among those: keys keep their names; what kv cannot hold is left out. */
+  /**
+   * For Redis' files in `load`: `hasClusterKeys` keeps the keys' names, and `skipsUnsupported` omits what kv cannot
+   * store.
+   */
   readonly hasClusterKeys?: boolean
   readonly skipsUnsupported?: boolean
-  /** That content may be served without a password, although it had one or does not say. */
+  /**
+   * Allows serving the loaded data without a password, even if its cluster required one or the file does not record
+   * that.
+   */
   readonly allowsOpen?: boolean
   /** Password that clients must send with AUTH, if set. */
   readonly password?: string
-  /** How long it answers MOVED after the handover of a stop, ms; default REDIRECT_MS. */
+  /** How long a stopping node answers MOVED after its handover, in ms. The default is REDIRECT_MS. */
   readonly redirectMs?: number
-  /** Port for other nodes; default the client port + 10,000, or any free one if that is taken or there is none. */
+  /** The port for other nodes. The default is the client port + 10,000, or any free port if that is unavailable. */
   readonly peerPort?: number
   /**
-   * Client addresses of nodes of a cluster to join; without it the node founds one, or returns to the one it was in.
+   * Client addresses of nodes in the cluster to join. Without them the node creates a cluster, or returns to its own.
    */
   readonly join?: readonly NodeAddress[]
   /**
-   * A node that is no member waits for a cluster among `join`, or creates one once so many nodes wait
-   * (bootstrap-rule.ts).
+   * A node that is not a member waits for a cluster at the addresses in `join`, or creates one when this many nodes are
+   * waiting (bootstrap-rule.ts).
    */
   readonly bootstrapExpect?: number
-  /** Copies besides the master, in a cluster that is founded; default 1. */
+  /** The number of replicas of each bucket, if this node creates the cluster. The default is 1. */
   readonly replicas?: number
-  /** When changes are safe on disks, in a cluster that is founded; default `everysec`. */
+  /** The cluster's fsync mode, if this node creates the cluster. The default is `everysec`. */
   readonly fsync?: FsyncMode
-  /** Votes, but holds no buckets. */
+  /** If true, the node votes in Raft but holds no buckets. */
   readonly isVoterOnly?: boolean
-  /** Name of what fails together with it: copies lie in different zones. Default: its host. */
+  /** The node's failure domain. A bucket's copies are placed in different zones. The default is the node's host. */
   readonly zone?: string
   /** Keeps a data log of the whole cluster; such a node holds no buckets, and keeps its id in the log's folder. */
   readonly dataLog?: DataLogOptions
-  /** Port of the HTTP server for those who watch the node; 0 picks a free one, absent: there is none. */
+  /** The port of the HTTP server for monitoring. 0 picks a free one. If absent, there is no admin port. */
   readonly adminPort?: number
-  /** Address that it listens on; default 127.0.0.1. */
+  /** The address that the admin port listens on. The default is 127.0.0.1. */
   readonly adminHost?: string
-  /** What nodes of a cluster must share to talk to each other. */
+  /** The cluster secret, with which nodes authenticate to each other. */
   readonly secret?: string
-  /** Buckets whose only copy went with the last process of this node begin empty. */
+  /** If true, buckets whose only copy was lost with this node's previous process start again empty. */
   readonly acceptsLoss?: boolean
   /** A thread tells other nodes when this one is busy, so that they wait for it; default true. */
   readonly hasWatchdog?: boolean
-  /** The script that makes an RDB for SYNC; absent: that is refused. */
+  /** The script that produces an RDB for SYNC. If absent, SYNC is refused. */
   readonly rdbProgram?: string
-  /** It is one of the cores of `kv node start --cores`. */
+  /** Present if the node is one of the cores of `kv node start --cores`. */
   readonly core?: CoreOptions
-  /** Faults on purpose (KV_PLANT). */
+  /** Bugs that are injected on purpose, to show that the tester finds them (KV_PLANT). */
   readonly injectedBugs?: ReadonlySet<string>
-  /** Where to dial peers instead of their own address (host:port), so that a tester can stand between (KV_PEER_VIA). */
+  /**
+   * Maps a peer's address (host:port) to the one to dial instead, so that a tester can insert a proxy (KV_PEER_VIA).
+   */
   readonly peerVia?: ReadonlyMap<string, NodeAddress>
 }
 
-/** An origin is a text for people: `--max-memory`, `KV_MAX_MEMORY` or `/etc/kv.conf line 3`. */
+/** An origin names the source of a value in messages: `--max-memory`, `KV_MAX_MEMORY` or `/etc/kv.conf line 3`. */
 export interface Configuration {
   readonly hasFile: boolean
   /** Values for CONFIG SET, in the order in which they apply. */
@@ -122,7 +132,10 @@ export interface Configuration {
   readonly protection?: Protection
 }
 
-/** What the file protects (security/protection.ts). Each text is the origin of the directive that asks for it. */
+/**
+ * The protections that the configuration file requests (security/protection.ts). Each of the first three fields is the
+ * origin of the directive that requests it.
+ */
 export interface Protection {
   readonly password: string | undefined
   readonly closedTcp: string | undefined
@@ -130,45 +143,47 @@ export interface Protection {
   readonly disabledCommands: readonly string[]
 }
 
-/** The names that CONFIG SET knows. */
+/** The names of the settings that CONFIG SET recognizes. */
 export interface KnownSettings {
   readonly changeable: readonly string[]
-  /** They have no effect in kv. */
+  /** Settings of Redis that have no effect in kv. */
   readonly fixed: readonly string[]
 }
 
 export interface TlsSettings {
-  /** Paths of files in PEM. */
+  /** `cert`, `key` and `ca` are paths of PEM files. */
   readonly cert: string
   readonly key: string
   readonly ca: string
-  /** No port takes plain text. */
+  /** If true, all ports refuse connections without TLS. */
   readonly isOnly: boolean
-  /** Whether clients must show a certificate; `optional`: one that is shown must be good. */
+  /**
+   * Whether clients must present a certificate. With `optional` they need not, but one that they present must be valid.
+   */
   readonly authClients: 'no' | 'optional' | 'yes'
-  /** A client is the user that the common name of its certificate names. */
+  /** If true, a client is logged in as the user that its certificate's common name names. */
   readonly isNameUser: boolean
 }
 
 export interface CoreOptions {
   readonly place: CorePlace
-  /** False: its data dir is only for its id and its votes. */
+  /** If false, the core writes no journal, and its data dir has only its id and Raft state. */
   readonly keepsData: boolean
-  /** Other cores serve the standalone port already: it takes none of those clients before it serves, too. */
+  /** True if other cores already serve the standalone port. This core then listens on it only once it can serve. */
   readonly isLate: boolean
 }
 
 export interface DataLogOptions {
-  /** Made if missing. */
+  /** The log's folder, which is created if missing. */
   readonly dir: string
-  /** Whether masters wait for its disk. */
+  /** With `sync`, masters wait until a change is on this log's disk. */
   readonly ack: 'async' | 'sync'
-  /** A new file after so many bytes. */
+  /** A new segment file is started after this many bytes. */
   readonly segmentBytes: number
-  /** A new file each day (UTC), too. */
+  /** If true, a new segment file is also started each day (UTC). */
   readonly isDaily: boolean
   readonly isCompressed: boolean
-  /** What is older is deleted, if the present can be built without it. */
+  /** Retention limits. Segments beyond them are deleted, if the current data can be rebuilt without them. */
   readonly keepBytes?: number
   readonly keepDays?: number
 }
@@ -178,7 +193,7 @@ export interface NodeAddress {
   readonly port: number
 }
 
-/** Why a node stopped; `exitCode` is what its process should exit with. */
+/** Why a node stopped, and the code that its process should exit with. */
 export interface NodeExit {
   readonly exitCode: number
   readonly reason: string
@@ -186,7 +201,7 @@ export interface NodeExit {
 
 export interface RunningNode {
   readonly nodeId: string
-  /** Where it listens (the port that was picked, if 0 was asked for). */
+  /** The address that the node listens on. If port 0 was requested, this has the port that was picked. */
   readonly address: NodeAddress
   /** Absent without --standalone-port. */
   readonly standalone?: NodeAddress
@@ -197,18 +212,18 @@ export interface RunningNode {
   /** Absent without --tls-port. */
   readonly tlsPort?: number
   readonly keysLoaded: number
-  /** With --cores: each as it was at the start. `nodeId` and `address` are those of the first. */
+  /** With --cores, each core as it was at startup. `nodeId` and `address` are then those of the first core. */
   readonly cores?: readonly {readonly nodeId: string; readonly port: number; readonly pid: number}[]
-  /** Where those who watch it ask; absent without --admin-port. */
+  /** The address of the admin port. Absent without --admin-port. */
   readonly admin?: NodeAddress
   /**
-   * Fires the one shutdown event; a second call skips the handover. Resolves when everything has stopped. In such a
-   * forced stop the savefile is not written (unless it is nearly done) and clients are cut off; `reason` says what was
-   * lost.
+   * Starts the shutdown, and resolves when everything has stopped. A second call forces the stop: it skips the
+   * handover, disconnects the clients, and does not write the savefile unless that is nearly done. `reason` then
+   * describes what was lost.
    */
   stop(cause: string): Promise<NodeExit>
-  /** Names the nodes that this one still waits for after its start, and says why. Null: it is ready. */
+  /** Describes which nodes this one still waits for after its start, and why. Resolves to null if the node is ready. */
   waitReason(): Promise<string | null>
-  /** Settles when the node has stopped, whoever asked for it (a signal, SHUTDOWN, stop()). */
+  /** Settles when the node has stopped, whatever the cause (a signal, SHUTDOWN, stop()). */
   readonly stopped: Promise<NodeExit>
 }

@@ -12,7 +12,7 @@ import type {ClientServer} from './clients/server.ts'
 import type {NodeAddress, NodeOptions} from './options.ts'
 import type {NodeLog} from './log.ts'
 
-/** Redis' words for how much is logged, and pino's. */
+/** Maps Redis' log levels to pino's. */
 const LOG_LEVELS: Readonly<Record<string, string>> = {
   debug: 'debug',
   verbose: 'info',
@@ -41,7 +41,10 @@ function logLevel(log: NodeLog): Setting {
   }
 }
 
-/** What a signal means. The supervisor of several cores receives their signals, and has only its flag. */
+/**
+ * The setting `on-stop`, which selects the kind of stop for a signal. It is fixed for a core, because the supervisor
+ * receives the signals and knows only its own flag.
+ */
 function onStop({onStop = DEFAULTS.onStop, core}: NodeOptions): Record<string, Setting> {
   return core ? atStart('on-stop', () => onStop) : named('onStop', fieldOf('onStop', {onStop}, 'onStop'))
 }

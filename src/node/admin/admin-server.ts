@@ -17,13 +17,12 @@ import {listenOn} from '../listen.ts'
 import {certificateOf, TlsAcceptor, isEncrypted} from '../tls/tls-acceptor.ts'
 import type {Certificates} from '../tls/certificates.ts'
 
-/** Header of a request to the admin port. */
+/** Limit for the headers of a request to the admin port. */
 export const ADMIN_HEADER_BYTES_MAX = 8 * 1024
-/** Who may watch a node at a time. */
 const ADMIN_CONNECTIONS_MAX = 64
-/** The time that a whole request to the admin port may take, and that a silent connection is kept. */
+/** The time limit for receiving a whole request. An idle keep-alive connection is closed after the same time. */
 const ADMIN_REQUEST_TIMEOUT_MS = 5_000
-/** ... and for so long a client may read nothing of its answer. */
+/** A client that reads none of its response for this long is disconnected. */
 const ADMIN_RESPONSE_TIMEOUT_MS = 10_000
 
 export interface Answer {
@@ -32,7 +31,7 @@ export interface Answer {
   readonly body: string
 }
 
-/** What is there for each path; `query`: what stands behind the `?`. */
+/** The handler for each URL path. `query` is the URL's query string. */
 export type Routes = Readonly<Record<string, (query: URLSearchParams) => Answer | Promise<Answer>>>
 
 export function textAnswer(status: number, body: string): Answer {
@@ -62,28 +61,28 @@ export class AdminServer {
       (request, response) => void this.#answer(request, response),
     )
     this.#server.maxConnections = ADMIN_CONNECTIONS_MAX
-    // Nothing moved on the socket for so long, in either direction: also one that reads nothing of its answer.
+    // This timeout fires when no byte moves in either direction, so it also catches a client that stops reading.
     this.#server.setTimeout(ADMIN_RESPONSE_TIMEOUT_MS, (socket) => socket.destroy())
-    // The server keeps its limits only if it listens itself; so the TLS acceptor comes between that and what it does
-    // with a connection.
+    // The HTTP server enforces its limits only if it listens itself. So the TLS acceptor is inserted between the
+    // server's listening socket and its connection handler.
     const [speakHttp] = this.#server.listeners('connection') as ((socket: Socket) => void)[]
     this.#acceptor = new TlsAcceptor(certificates, {
       asksForCertificate: this.#wantsCertificate,
       refusal: `HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n${ONLY_TLS}: write https://\n`,
       waitingMax: () => ADMIN_CONNECTIONS_MAX,
       enter: (socket) => speakHttp!.call(this.#server, socket),
-      // Who asks is told, and nothing is lost.
+      // Refusals are not logged: the client gets an error, and no data is at stake.
       refused: () => undefined,
     })
     this.#server.removeAllListeners('connection').on('connection', (socket) => this.#acceptor.take(socket))
   }
 
-  /** Resolves with the port. Errors: E_PORT_IN_USE, E_ADDRESS. */
+  /** Resolves with the bound port. Errors: E_PORT_IN_USE, E_ADDRESS. */
   listen(host: string, port: number): Promise<number> {
     return listenOn(this.#server, {host, port}, LISTEN)
   }
 
-  /** Who asks gets no answer any more. */
+  /** Closes the port and all connections. Requests in progress get no response. */
   stop(): void {
     this.#server.close()
     this.#server.closeAllConnections()
@@ -92,7 +91,7 @@ export class AdminServer {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const {status, type, body} = await this.#answerTo(request)
-    // Nobody here wants a body: what else comes on this connection is not waited for.
+    // No route reads a request body. If there is one, close the connection after the response instead of draining it.
     const hasBody =
       request.headers['transfer-encoding'] !== undefined || Number(request.headers['content-length'] ?? 0) > 0
     response.writeHead(status, {

@@ -15,7 +15,7 @@ const READINESS_MS = 250
 export interface AdminParts {
   readonly engine: Engine
   readonly phase: () => NodePhase
-  /** Those that are connected. */
+  /** The connected clients. */
   readonly clients: {readonly size: number}
 }
 
@@ -26,7 +26,7 @@ export class Admin {
   readonly #readiness: Readiness
   #timer: NodeJS.Timeout | undefined
   readonly routes: Readonly<Record<string, (query: URLSearchParams) => Answer>>
-  /** Where it listens. */
+  /** The address that the admin port is bound to. */
   address: Address = {host: '', port: 0}
 
   constructor(parts: AdminParts, certificates: Certificates | null = null) {
@@ -43,13 +43,13 @@ export class Admin {
     this.#server = new AdminServer(this.routes, certificates)
   }
 
-  /** Port 0: any free one. Errors: E_PORT_IN_USE, E_ADDRESS. */
+  /** Port 0 picks any free port. Errors: E_PORT_IN_USE, E_ADDRESS. */
   async listen(host: string, port: number): Promise<void> {
     this.address = {host, port: await this.#server.listen(host, port)}
     this.watch()
   }
 
-  /** Instead of `listen`, where another process serves the routes. */
+  /** Starts the periodic readiness check. Call this instead of `listen` if another process serves the routes. */
   watch(): void {
     this.#timer = setInterval(() => void this.#readiness.look(), READINESS_MS)
   }

@@ -14,18 +14,18 @@ import {viewOf} from '../../core/execution/topology/view.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {Engine} from '../../core/engine.ts'
 
-/** A leader that died is replaced by then, whatever the machine is busy with. */
+/** A node stays ready for this long after its lease ends. That is enough to replace a dead leader on a busy machine. */
 const FAILOVER_MS = 3_000
 
 export interface Check {
   readonly name: string
   readonly isOk: boolean
-  /** Why not, or what is so. */
+  /** The reason for a failed check, or the current state for a passed one. */
   readonly text: string
 }
 
 export interface NodePhase {
-  /** Clients are served. */
+  /** True once the node serves clients. */
   readonly isServing: boolean
   readonly isStopping: boolean
 }
@@ -33,7 +33,7 @@ export interface NodePhase {
 export class Readiness {
   readonly #engine: Engine
   readonly #phase: () => NodePhase
-  /** In which the node was ready once; undefined: in none yet. */
+  /** The cluster in which this node has been ready (null without a cluster). Undefined if it has never been ready. */
   #wasReadyIn: Cluster | null | undefined = undefined
 
   constructor(engine: Engine, phase: () => NodePhase) {
@@ -42,8 +42,8 @@ export class Readiness {
   }
 
   /**
-   * To be called now and then as well: a node that nobody asked while its cluster was whole has been ready all the
-   * same.
+   * Runs the checks. Call it periodically too, so that the node counts as having been ready even if no probe came while
+   * the cluster was healthy.
    */
   look(): Check[] {
     const checks = this.#checks()
@@ -55,8 +55,7 @@ export class Readiness {
     const {cluster, diskProblem} = this.#engine
     const {isServing, isStopping} = this.#phase()
     const isJoined = cluster === null || (cluster.isAdmitted && !cluster.isGone)
-    // While a leader fails over nobody has a lease for a moment. That is no reason to send all clients away from all
-    // nodes.
+    // During a leader failover all nodes briefly lack a lease. The grace period keeps them from all becoming unready.
     const hasLease = cluster === null || cluster.now < cluster.gate.leaseUntil + FAILOVER_MS
     const whyNotJoined = cluster?.joinProblem || 'it is not let in yet, or was removed'
     return [
@@ -71,8 +70,8 @@ export class Readiness {
   }
 
   /**
-   * A disk that takes nothing any more: clients are sent elsewhere if there is somebody who can take over the buckets.
-   * Where there is nobody this node goes on reading, and to call it unready would take that from them, too.
+   * A node whose disk refuses writes is unready if other nodes can take over its buckets. Otherwise it stays ready,
+   * because it still serves reads, and being unready would cost clients those too.
    */
   #ownDiskCheck(): Check[] {
     const {cluster} = this.#engine
@@ -115,13 +114,13 @@ export function isReady(checks: readonly Check[]): boolean {
   return checks.every(({isOk}) => isOk)
 }
 
-/** A line for each, and one for all. */
+/** Formats one line for each check, and a last line with the overall result. */
 export function checksText(checks: readonly Check[]): string {
   const lines = checks.map(({name, isOk, text}) => `[${isOk ? '+' : '-'}] ${name}: ${text}\n`)
   return `${lines.join('')}${isReady(checks) ? 'ready' : 'not ready'}\n`
 }
 
-/** The same in one line. */
+/** Formats the overall result and the failed checks as one line. */
 export function verdictText(checks: readonly Check[]): string {
   const reasons = checks.filter(({isOk}) => !isOk).map(({name, text}) => `${name}: ${text}`)
   return reasons.length === 0 ? 'ready\n' : `not ready (${reasons.join('; ')})\n`

@@ -5,13 +5,13 @@ import type {HostFacts} from '../../core/execution/host.ts'
 import type {Family, Point} from './metrics-text.ts'
 import type {ProcessMeter} from './process-meter.ts'
 
-/** Where numbers come from: gathered once for each answer. */
+/** The inputs of all metrics, gathered once for each scrape. */
 export interface Sources {
   readonly engine: Engine
   readonly facts: HostFacts
   readonly view: ClusterView
   readonly meter: ProcessMeter
-  /** Connected clients. */
+  /** The number of connected clients. */
   readonly clients: number
 }
 
@@ -19,9 +19,9 @@ export interface Metric {
   readonly name: string
   readonly type: Family['type']
   readonly help: string
-  /** Names of its labels, for the documentation. */
+  /** The names of the metric's labels, for the documentation. */
   readonly labels?: string
-  /** Null, or no points: it cannot be said here. */
+  /** Returns null or an empty list if the metric does not apply to this node. The metric is then omitted. */
   readonly read: (sources: Sources) => number | readonly Point[] | null
 }
 

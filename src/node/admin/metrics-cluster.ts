@@ -211,8 +211,8 @@ function perLog({engine, view}: Sources, read: (lag: MemberLag) => number): Poin
 }
 
 /**
- * A node with a new disk may have the address of a dead member. The first of two points with the same labels counts
- * (metrics-text.ts).
+ * Sorts live members first. A node with a new disk may have the address of a dead member, and of two points with the
+ * same labels only the first is written (metrics-text.ts).
  */
 function livingFirst(a: Member | null, b: Member | null): number {
   return Number(a?.isDown ?? true) - Number(b?.isDown ?? true)

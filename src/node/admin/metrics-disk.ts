@@ -4,7 +4,7 @@ import type {OwnDisk} from '../../core/cluster/recovery/own-disk.ts'
 
 const gauge = (name: string, help: string, read: Metric['read']): Metric => ({name, type: 'gauge', help, read})
 
-/** Null: nothing is written. */
+/** Returns null if the node writes no journal. */
 function diskOf({engine}: Sources): OwnDisk | null {
   const disk = engine.cluster?.disk
   return disk?.journal.isOn ? disk : null

@@ -2,7 +2,7 @@
 
 export type Labels = Readonly<Record<string, string>>
 
-/** One number, and what tells it from its neighbours. `suffix`: of the parts of a histogram or summary. */
+/** One sample of a metric, with its labels. `suffix` names the part of a histogram or summary. */
 export interface Point {
   readonly value: number
   readonly labels?: Labels
@@ -12,7 +12,7 @@ export interface Point {
 export interface Family {
   readonly name: string
   readonly type: 'counter' | 'gauge' | 'histogram' | 'summary'
-  /** A sentence. */
+  /** The HELP text: one sentence. */
   readonly help: string
   readonly points: readonly Point[]
 }
@@ -20,8 +20,8 @@ export interface Family {
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 /**
- * Families without points are left out: what cannot be said here is not zero. The format forbids a series twice, so
- * only its first point is written.
+ * Omits families without points, because a metric that does not apply is not zero. The format forbids duplicate series,
+ * so only the first point of each series is written.
  */
 export function metricsText(families: readonly Family[]): string {
   return families

@@ -229,7 +229,7 @@ export const METRICS: readonly Metric[] = [
   ...PROCESS_METRICS,
 ]
 
-/** All that can be said at this moment. */
+/** Reads the current value of every metric. */
 export function readMetrics(sources: Sources): Family[] {
   return METRICS.map(({name, type, help, read}) => {
     const value = read(sources)
@@ -238,7 +238,7 @@ export function readMetrics(sources: Sources): Family[] {
   })
 }
 
-/** The list as a table, for src/docs/metrics.md. */
+/** Formats the metrics as a Markdown table, for src/docs/metrics.md. */
 export function metricsTable(metrics: readonly MetricNote[] = METRICS): string {
   const rows = metrics.map(({name, type, labels, help}) => `| \`${name}\` | ${type} | ${labels ?? ''} | ${help} |\n`)
   return `| metric | type | labels | what it is |\n|---|---|---|---|\n${rows.join('')}`
@@ -248,14 +248,14 @@ function onlyWithFile(file: string, value: number): number | null {
   return file === '' ? null : value
 }
 
-/** Of those that were ever called. */
+/** Returns one point for each command that has been called or rejected at least once. */
 function perCommand({engine}: Sources, read: (command: Command) => number): Point[] {
   return engine.table.all
     .filter(({calls, rejectedCalls}) => calls + rejectedCalls > 0)
     .map((command) => ({value: read(command), labels: {command: command.fullName}}))
 }
 
-/** Of all commands together, at steps that are always the same. */
+/** Returns the latency histogram of all commands together. Its bucket boundaries are fixed. */
 function requestDurations({engine}: Sources): Point[] {
   const all = engine.table.all.flatMap(({latency}) => latency ?? [])
   const points = LatencyHistogram.merge(all).map(([us, count]): Point => ({

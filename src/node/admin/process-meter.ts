@@ -7,7 +7,7 @@ import {constants, monitorEventLoopDelay, performance, PerformanceObserver} from
 import type {PerformanceEntry} from 'node:perf_hooks'
 
 const RESOLUTION_MS = 10
-/** Quantiles of the delay are those of the last whole window, or of the first while it lasts. */
+/** The delay's quantiles cover the last complete window, or the time so far during the first window. */
 const WINDOW_MS = 60_000
 const NS = 1e-9
 
@@ -23,7 +23,7 @@ export interface Pauses {
   seconds: number
 }
 
-/** Seconds. */
+/** Quantiles of the event loop's delay, in seconds. */
 export interface LoopDelay {
   readonly p50: number
   readonly p99: number
@@ -37,7 +37,7 @@ export class ProcessMeter {
   #lastWindow: LoopDelay | null = null
   readonly collections = new Map<string, Pauses>(Object.values(GC_KINDS).map((kind) => [kind, {count: 0, seconds: 0}]))
 
-  /** `onPause`: a garbage collection took so many ms. */
+  /** `onPause` is called after each garbage collection, with its duration in ms. */
   constructor(onPause: (ms: number) => void) {
     this.#delay = monitorEventLoopDelay({resolution: RESOLUTION_MS})
     this.#delay.enable()
@@ -65,7 +65,7 @@ export class ProcessMeter {
     return this.#lastWindow ?? this.#read()
   }
 
-  /** Since the start, seconds. */
+  /** The event loop's active and idle time since the process started, in seconds. */
   get loopTime(): {readonly active: number; readonly idle: number} {
     const {active, idle} = performance.eventLoopUtilization()
     return {active: active / 1000, idle: idle / 1000}
@@ -74,7 +74,7 @@ export class ProcessMeter {
   #read(): LoopDelay {
     const {count, max} = this.#delay
     if (count === 0) return {p50: 0, p99: 0, max: 0}
-    // The timer's own interval is in what it measures.
+    // Each sample includes the sampling timer's own interval, so subtract that.
     const late = (ns: number): number => Math.max(0, ns * NS - RESOLUTION_MS / 1000)
     return {p50: late(this.#delay.percentile(50)), p99: late(this.#delay.percentile(99)), max: late(max)}
   }
@@ -88,7 +88,7 @@ export class ProcessMeter {
   }
 }
 
-/** Open file descriptors and how many there may be; null where the system does not say. */
+/** Returns the number of open file descriptors and their limit, or null if /proc is not available. */
 export function fileDescriptors(): {readonly open: number; readonly max: number} | null {
   try {
     const open = readdirSync('/proc/self/fd').length

@@ -18,11 +18,12 @@ import type {Session} from '../../core/execution/session/session.ts'
 import type {BlockedRequest} from '../../core/execution/waiting/blocking.ts'
 import type {Request} from '../../resp/request.ts'
 
-/** A request has no more bytes before its name and behind its last argument. */
+/** Upper bound for the RESP framing bytes before a request's command name and after its last argument. */
 const FRAME_BYTES_MAX = 32
 
 /**
- * `count`: commands that were executed, at least one; `last`: the request of the last one, null: it was answered later.
+ * `count` is the number of commands executed, at least one. `last` is the last request, or null if the chunk only
+ * completed an earlier request that was waiting.
  */
 export function meterChunk(
   engine: Engine,
@@ -51,10 +52,12 @@ export function meterChunk(
   }
 }
 
-/** A request that is answered later: the one that is blocked, or the arguments of another. */
+/**
+ * The data kept to log a request that is answered later: the blocked request itself, or else a copy of its arguments.
+ */
 export type LateRequest = BlockedRequest | Buffer[]
 
-/** The request was executed, and its reply has so many bytes. Hot path: few get past the first lines. */
+/** Adds an executed request to COMMANDLOG if it or its reply is large. Hot path: most calls only compare sizes. */
 export function meterSizes(engine: Engine, session: Session, request: Request, replyBytes: number): void {
   const {argc, off, len} = request
   if (!isCommand(request)) return
@@ -66,7 +69,7 @@ export function meterSizes(engine: Engine, session: Session, request: Request, r
 
 function meterRequest(engine: Engine, session: Session, request: Request): void {
   const bytes = requestBytes(request)
-  // The entry node has logged what a forwarded transaction queues.
+  // Skip the commands that a forwarded transaction queues: the entry node has already logged them.
   if (engine.stats.largeRequests.takes(bytes) && !(session.inTransaction && session.entryNode !== ''))
     engine.stats.largeRequests.add(session, engine.now, bytes, shown(engine, request))
 }
@@ -90,12 +93,12 @@ export function meterLateReply(engine: Engine, session: Session, late: LateReque
   if (isLarge) largeReplies.add(session, now, bytes, args)
 }
 
-/** A dashboard that stays open would push the applications' commands out of the slow log. */
+/** True for kv's own monitoring commands. Logging them would let an open dashboard fill the slow log. */
 function isOwnPoll({name}: Session, command: string): boolean {
   return name === POLLER_NAME || /^(cluster\|(state|events|settings)|dbcount|dbsizes)$/.test(command)
 }
 
-/** Without a name it is a control request of a tunnel. */
+/** A request with an empty command name is a tunnel's control request, not a command. */
 function isCommand({argc, len}: Request): boolean {
   return argc > 0 && len[0] !== 0
 }

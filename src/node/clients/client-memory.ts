@@ -3,33 +3,33 @@
  * are disconnected, except those that sent CLIENT NO-EVICT ON. A client's memory is its unread replies, its incomplete
  * or waiting requests, its open transaction, and the names that it watches, tracks or subscribes to.
  *
- * A connection says when it may have grown, and is measured at the end of that turn. It does not say when it shrinks,
- * so all are measured again before one is disconnected. Without a limit nothing is measured.
+ * A connection reports when it may have grown, and is measured at the end of that turn. It does not report shrinking,
+ * so all clients are measured again before any is disconnected. Without a limit nothing is measured.
  */
 import {parseBytes} from '../../core/commands/server/config/setting-value.ts'
 import type {Session} from '../../core/execution/session/session.ts'
 
-/** As in Redis, a smaller limit counts as this one. Otherwise no client could connect to raise it. */
+/** As in Redis, a smaller limit is raised to this value. Otherwise no client could connect to fix it. */
 const LIMIT_BYTES_MIN = 128 * 1024
-/** What a name takes beside its bytes. */
+/** The memory overhead of each watched key, tracked prefix or subscribed channel, on top of its length. */
 const NAME_BYTES = 64
 /**
- * A client's names are added up again when their number has changed by this share, so subscribing one by one stays
- * linear.
+ * The sizes of a client's watched, tracked and subscribed names are summed again only when their number has changed by
+ * this fraction. So subscribing to channels one by one takes linear time.
  */
 const NAMES_CHANGE = 1 / 16
 
 export interface MeasuredClient {
   readonly session: Session
-  /** Its input and output. */
+  /** The size of the client's buffered input and output. */
   readonly bufferedBytes: number
   cutOff(reason: string): void
 }
 
 export interface ClientMemoryHost {
-  /** Those that are still connected. */
+  /** Returns the clients that are still connected. */
   clients(): Iterable<MeasuredClient>
-  /** `maxmemory`. */
+  /** Returns the value of `maxmemory`. */
   dataLimitBytes(): number
   evicted(session: Session, bytes: number): void
 }
@@ -48,7 +48,7 @@ export class ClientMemory {
   readonly #host: ClientMemoryHost
   readonly #sizes = new WeakMap<MeasuredClient, Size>()
   readonly #changed = new Set<MeasuredClient>()
-  /** Never less than the truth. */
+  /** An estimate of all clients' memory. It may be too high, but never too low. */
   #totalBytes = 0
 
   constructor(host: ClientMemoryHost) {
@@ -59,7 +59,7 @@ export class ClientMemory {
     return this.#isPercent ? `${this.#limit}%` : String(this.#limit)
   }
 
-  /** Takes a size or a percentage. Returns what is wrong with it, in Redis' words, or null. */
+  /** Sets the limit from a size or a percentage. Returns Redis' error text for an invalid value, otherwise null. */
   set(value: string): string | null {
     const isPercent = /^\d+%$/.test(value)
     const limit = isPercent ? parseInt(value, 10) : parseBytes(value)
@@ -67,12 +67,12 @@ export class ClientMemory {
     if (!Number.isSafeInteger(limit)) return 'argument must be a memory or percent value'
     this.#limit = limit
     this.#isPercent = isPercent && limit > 0
-    // Not at once: the CONFIG SET may still be taken back.
+    // Enforce the limit later, because this CONFIG SET may still be rolled back.
     setImmediate(() => this.enforce())
     return null
   }
 
-  /** The client may have grown. On the request path. */
+  /** Schedules a measurement of a client whose memory may have grown. Runs on the request path. */
   note(client: MeasuredClient): void {
     // A forwarded session counts on the node that its client is connected to.
     if (this.#limit === 0 || client.session.entryNode !== '') return
@@ -97,7 +97,7 @@ export class ClientMemory {
     }
   }
 
-  /** 0: no limit. */
+  /** The effective limit, or 0 if there is none. */
   get limitBytes(): number {
     const bytes = this.#isPercent ? (this.#host.dataLimitBytes() * this.#limit) / 100 : this.#limit
     return bytes === 0 ? 0 : Math.max(bytes, LIMIT_BYTES_MIN)

@@ -26,10 +26,10 @@ export const BACKLOG = 511
 const SOCKET_OPTIONS = {pauseOnConnect: true, noDelay: true}
 
 export interface Entrance {
-  /** The one that its clients begin in. */
+  /** The database that clients of this port start in. */
   readonly database: number
   readonly isOnlyTls?: boolean
-  /** What the port calls itself, if not a master. */
+  /** The role that the port reports to clients. Absent for a master. */
   readonly role?: 'sentinel' | 'replica'
   /** The path of a Unix socket. */
   readonly path?: string
@@ -58,7 +58,9 @@ type Wanted = Pick<
 >
 
 export class ClientPorts {
-  /** Where it listens, or did last; 0 and undefined: not yet, or not at all. */
+  /**
+   * The ports that are bound, or were bound last. A port is 0 or undefined if it is not bound yet, or not configured.
+   */
   port = 0
   standalonePort: number | undefined
   sentinelPort: number | undefined
@@ -75,9 +77,9 @@ export class ClientPorts {
   readonly #sentinel: Server
   readonly #replica: Server
   readonly #local: Server
-  /** For each server, those that listen on the other addresses and pass their connections to it. */
+  /** For each server, the listeners on the additional addresses, which pass their connections to that server. */
   readonly #twins = new Map<Server, Server[]>()
-  /** Clients that connected before `open`; null = it is open. */
+  /** Clients that connected before `open` was called. Null after `open`. */
   #early: Map<Socket, TlsAcceptor> | null = new Map()
 
   constructor(wanted: Wanted, certificates: Certificates | null, reception: Reception, trouble: ClientTrouble) {
@@ -101,7 +103,7 @@ export class ClientPorts {
   #makeServer(certificates: Certificates | null, entrance: Entrance): Server {
     const acceptor = new TlsAcceptor(certificates, {
       ...entrance,
-      // Other nodes show theirs.
+      // Always request a client certificate, because other nodes present theirs on this port.
       asksForCertificate: true,
       refusal: `-ERR ${ONLY_TLS}: connect with rediss:// or --tls\r\n`,
       patience: this.#reception,
@@ -116,15 +118,15 @@ export class ClientPorts {
       socket.on('error', () => socket.destroy())
       this.#early.set(socket, acceptor)
     })
-    // A client that gave up before it was accepted, no descriptor left: that one is lost, not the node.
+    // A failed accept (the client gave up, or no descriptor is left) loses that connection, and must not end the node.
     return server.on('error', (error) => {
       if (server.listening) this.#trouble.notAccepted(error)
     })
   }
 
   /**
-   * Takes the ports of cluster clients, again the same ones; they may connect but are not served before `open`. Errors:
-   * E_PORT_IN_USE, E_ADDRESS.
+   * Binds the ports for cluster clients. A repeated call binds the same port numbers. Clients may connect, but are not
+   * served before `open`. Errors: E_PORT_IN_USE, E_ADDRESS.
    */
   async listen(): Promise<void> {
     const {port, tlsPort} = this.#wanted
@@ -150,7 +152,7 @@ export class ClientPorts {
     for (const server of servers) for (const one of [server, ...(this.#twins.get(server) ?? [])]) one.close()
   }
 
-  /** The same for clients that know no cluster. */
+  /** Like `listen`, for the standalone, Sentinel and replica ports and the Unix socket. */
   async listenStandalone(isShared: boolean): Promise<void> {
     const {standaloneTlsPort, unixSocket, unixSocketMode} = this.#wanted
     const take = async (server: Server, port: number | undefined, purpose: Purpose): Promise<number | undefined> =>

@@ -8,9 +8,9 @@ import type {NodeLog} from '../log.ts'
 const QUIET_MS = 10_000
 
 interface Told {
-  /** Monotonic ms. */
+  /** When this kind of problem was last logged, in monotonic ms. */
   at: number
-  /** Since then. */
+  /** How often the problem has occurred since it was last logged. */
   count: number
 }
 
@@ -22,7 +22,7 @@ export class ClientTrouble {
     this.#log = log
   }
 
-  /** The client did not read `bytes` that it was sent. */
+  /** Logs a client that was disconnected because it had `bytes` of unread output. */
   tooSlow({address, name, subscriptions}: Session, bytes: number): void {
     const kind = subscriptions === null ? 'normal' : 'pubsub'
     const cure = `let it read faster, or raise its limit: CONFIG SET client-output-buffer-limit "${kind} <bytes> 0 0"`
@@ -33,7 +33,7 @@ export class ClientTrouble {
     )
   }
 
-  /** All clients together took too much memory, and this one took `bytes`. */
+  /** Logs a client that was evicted at `maxmemory-clients`. `bytes` is the memory that it used. */
   evicted({address, name}: Session, bytes: number): void {
     const cure = 'raise maxmemory-clients, or exempt the client with CLIENT NO-EVICT ON'
     this.#say(
@@ -48,12 +48,12 @@ export class ClientTrouble {
     this.#say('many', {maxClients}, `a client was rejected, because the client limit is reached: ${cure}`)
   }
 
-  /** It did not come as the port wants it. */
+  /** Logs a client that was rejected by the port's rules for TLS, certificates or protected mode. */
   refused(address: string, why: string): void {
     this.#say(why, {client: address}, `a client was rejected: ${why}`)
   }
 
-  /** A connection could not be accepted. */
+  /** Logs a failure to accept a connection. */
   notAccepted({code, message}: NodeJS.ErrnoException): void {
     if (code === 'EMFILE' || code === 'ENFILE') {
       const cure = 'raise the limit before the node starts: ulimit -n 65536, or LimitNOFILE=65536 in its systemd unit'

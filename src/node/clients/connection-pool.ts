@@ -12,19 +12,21 @@ export interface Pool<Connection> {
   readonly engine: Engine
   readonly clock: NodeClock
   readonly turn: Turn
-  /** Room for the requests that are read ahead, and where each ends in the chunk. */
+  /**
+   * Reusable objects for the requests that are decoded ahead. `ends` has the offset in the chunk where each one ends.
+   */
   readonly requests: Request[]
   readonly ends: number[]
   bytesIn: number
   bytesOut: number
-  /** How far behind a client may be with reading. */
+  /** The limits for a client's unread output. */
   readonly outputLimits: OutputLimits
   readonly clientMemory: ClientMemory
-  /** The connection is cut off because its client is further behind. */
+  /** Counts and logs a connection that is being closed for exceeding its output limit. */
   cutOff(connection: Connection, unreadBytes: number): void
-  /** Bytes of large buffers that were let go: see garbage-collection.ts. */
+  /** Bytes of large buffers that were released and await garbage collection (see garbage-collection.ts). */
   droppedBytes: number
-  /** All input is read into it. */
+  /** The buffer that all sockets are read into. */
   readonly readBuffer: Buffer
   /** This node's own clients, by id. */
   readonly connections: ReadonlyMap<number, Connection>
@@ -33,6 +35,6 @@ export interface Pool<Connection> {
   newSession(address: string, localAddress: string, database: number): Session
   find(session: Session): Connection | undefined
   closed(connection: Connection): void
-  /** Its first bytes were a handshake, which a node without a certificate cannot answer. */
+  /** Called when a client starts a TLS handshake, and this node has no certificate to answer it with. */
   spokeTls(session: Session): void
 }

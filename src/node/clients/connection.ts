@@ -38,13 +38,13 @@ import type {Request} from '../../resp/request.ts'
 
 export type ConnectionPool = Pool<Connection>
 
-/** Replies of one chunk are handed over in pieces of about this size. */
+/** The replies to one chunk of input are passed to the turn in pieces of about this size. */
 const REPLY_PIECE_BYTES = 256 * 1024
-/** A request's buffer that is worth a collection when it is let go. */
+/** A request buffer above this size counts towards a forced garbage collection when it is released. */
 const LARGE_BYTES = 1024 * 1024
 /**
- * When its requests have taken so long in one turn of the loop, the rest wait for the next, so that other clients are
- * served.
+ * A connection's time budget for one turn of the loop. Its remaining requests wait for the next turn, so that other
+ * clients are served.
  */
 const TURN_MS = 5
 const monotonicMs = (): number => performance.now()
@@ -52,13 +52,13 @@ const monotonicMs = (): number => performance.now()
 export class Connection implements ClientConnection, Recipient {
   readonly session: Session
   readonly transport: Transport
-  /** Null on the cluster port, until its client asks for batches. */
+  /** Routes requests to their master. Null on the cluster port, until the client asks for batches. */
   router: Router | null = null
   readonly #pool: ConnectionPool
   readonly #output: Output
   readonly #limiter = new OutputLimiter(monotonicMs)
   readonly #decoder = new RequestDecoder()
-  /** The session's request waits (parked or being answered later); no other may start, and the client is not idle. */
+  /** True while a request is parked or awaits a late reply. No other request may start, and the client is not idle. */
   isWaiting = false
   #parkedRequest: Request | null = null
   readonly #backlog = new Backlog()
@@ -68,7 +68,7 @@ export class Connection implements ClientConnection, Recipient {
   #replyStart = 0
   #isClosed = false
   #isEnding = false
-  /** It will end in a moment, and executes nothing more. */
+  /** The connection is about to close, and executes no more requests. */
   #isKilled = false
   #endsWithReply = false
   /** The request that was executed last in this turn. */
@@ -76,17 +76,19 @@ export class Connection implements ClientConnection, Recipient {
   /** The request that is WAITING, for the command logs. */
   #late: LateRequest | null = null
   #commandsBefore = 0
-  /** When it began to be served, monotonic ms, and what it has taken before in this turn. */
+  /**
+   * `#began` is when the current serving started, in monotonic ms. `#takenMs` is the time already used in this turn.
+   */
   #began = 0
   #takenMs = 0
   #turnNumber = -1
-  /** Replies of this turn wait for a barrier that may open before they leave. */
+  /** True while replies of this turn are behind a barrier that may still open before the turn sends them. */
   #isPassing = false
-  /** Its requests are being executed, and their replies written. */
+  /** True while this connection's requests are being executed, and their replies written. */
   #isServing = false
-  /** The request that waits is SHUTDOWN. */
+  /** True if the waiting request is SHUTDOWN. */
   awaitsStop = false
-  /** The client has passed a limit. */
+  /** True if the connection is being closed for exceeding a limit. */
   isCutOff = false
 
   constructor(pool: ConnectionPool, session: Session, transport: Transport) {
@@ -98,14 +100,14 @@ export class Connection implements ClientConnection, Recipient {
     if (session.entryNode === '') this.#decoder.limits = pool.engine.restrictions
   }
 
-  /** True while a request that was taken is not answered; SHUTDOWN is not waited for by the stop that it asked for. */
+  /** True while an accepted request is unanswered. SHUTDOWN does not count, or the stop would wait for itself. */
   get isBusy(): boolean {
     if (this.awaitsStop || this.#isEnding) return false
     if (this.router?.isWaiting) return !this.router.isBlocked
     return this.#owesAnswer || this.#output.isDelaying || this.#isPassing
   }
 
-  /** What it keeps of its client's input, and of the output that the client has not read. */
+  /** The size of the client's buffered input, plus the output that the client has not read. */
   get bufferedBytes(): number {
     const parkedBytes = this.#parkedRequest?.buf.length ?? 0
     const outputBytes = this.#output.owedBytes + (this.router?.heldBytes ?? 0)
@@ -113,13 +115,14 @@ export class Connection implements ClientConnection, Recipient {
   }
 
   /**
-   * A request was taken, and is answered later. One that waits for a key has done nothing yet, and may do so for ever.
+   * True if a request has started and its reply comes later. A request that is blocked on a key does not count: it has
+   * done nothing yet, and may wait for ever.
    */
   get #owesAnswer(): boolean {
     return this.isWaiting && this.#parkedRequest === null && !this.#pool.engine.blocking.has(this.session)
   }
 
-  /** Bytes came. `bytes` is shared: what is kept is copied. Returns false to stop reading for now. */
+  /** Handles input. `bytes` is a shared buffer, so anything kept is copied. Returns false to pause reading. */
   receive(bytes: Buffer, length: number): boolean {
     if (this.#isEnding || this.#isKilled) return true
     this.#pool.bytesIn += length
@@ -139,7 +142,9 @@ export class Connection implements ClientConnection, Recipient {
     return true
   }
 
-  /** The backlog is full. True if the node must read on, to notice when a blocked client leaves. */
+  /**
+   * Called when the backlog is full. True if the node must keep reading, to notice when a blocked client disconnects.
+   */
   #readsOnBlocked(): boolean {
     const {router, session} = this
     const {blocking, restrictions} = this.#pool.engine
@@ -148,23 +153,23 @@ export class Connection implements ClientConnection, Recipient {
     return true
   }
 
-  /** By way of the buffer that sockets are read into, for which the decoder has a view at hand. */
+  /** Handles input from a tunnel. Copies it into the shared read buffer, for which the decoder has a cached view. */
   receiveForwarded(bytes: Buffer, from: number, to: number): boolean {
     const {readBuffer} = this.#pool
     return this.receive(readBuffer, bytes.copy(readBuffer, 0, from, to))
   }
 
-  /** The connection runs no further request: the node has closed it, or its tunnel has. */
+  /** True if the connection runs no more requests, because the node or the connection's tunnel has closed it. */
   get #isStopped(): boolean {
     return this.#isKilled || (this.transport.isDestroyed && this.session.entryNode !== '')
   }
 
-  /** Nothing more can be sent to the client. */
+  /** True if nothing more can be sent to the client. */
   get #isMute(): boolean {
     return this.#isEnding || (this.#leaving !== null && this.#leaving.isGone)
   }
 
-  /** A parked request may be tried again. */
+  /** Retries the parked request, if there is one. */
   wake(): void {
     if (!this.#parkedRequest || this.#isClosed || this.#isEnding) return
     const request = this.#parkedRequest
@@ -217,8 +222,8 @@ export class Connection implements ClientConnection, Recipient {
   }
 
   /**
-   * Sends whole replies that were made elsewhere, and before them the messages that wait. Not while any connection is
-   * served.
+   * Sends complete replies that were produced elsewhere, after any pending pushes. Must not be called while any
+   * connection is being served.
    */
   relay(bytes: Buffer, from: number, to: number): void {
     if (this.#isMute) return
@@ -230,10 +235,10 @@ export class Connection implements ClientConnection, Recipient {
     this.#queue(null, this.session.tracking === null)
   }
 
-  /** The same for one that is too large to be copied. */
+  /** Like `relay`, for a reply that is too large to copy. */
   relayPieces(pieces: readonly Buffer[]): void {
     if (this.#isMute || this.#isTooSlow(this.#output.owedBytes)) return
-    // What was answered before comes first, be it held.
+    // Flush first, so that earlier replies stay ahead of this one, even if they are delayed.
     this.#pool.turn.flush()
     const barrier = this.#pool.engine.gate?.seal(this.session, this.#pool.clock.now()) ?? null
     for (const piece of pieces) this.#pool.bytesOut += piece.length
@@ -242,19 +247,19 @@ export class Connection implements ClientConnection, Recipient {
     if (barrier !== null) this.#pool.turn.endSoon()
   }
 
-  /** Barriers were opened. Not while another connection writes its replies. */
+  /** Sends the delayed replies whose barriers have opened. Must not be called while a connection writes its replies. */
   releaseDelayed(): void {
     if (!this.#isEnding) this.#output.release()
   }
 
-  /** Sends an out-of-band message, behind all that this session was answered so far. */
+  /** Sends a push. It follows all replies that this session has been given so far. */
   push(write: (out: ReplyWriter) => void): void {
     if (this.#isMute || this.transport.isDestroyed) return
     if (this.#isTooSlow(this.#output.owedBytes)) return
     this.#output.push(this.session.proto, write, this.#isServing || this.#owesAnswer)
   }
 
-  /** Before it is sent more: true, and cut off, if it is too far behind with reading. */
+  /** Checks the output limit before more is sent. If `bytes` exceeds it, closes the connection and returns true. */
   #isTooSlow(bytes: number): boolean {
     this.#pool.clientMemory.note(this)
     return this.#limiter.isExceeded(this.#pool.outputLimits.of(this.session), bytes) && this.#cutOffSlow()
@@ -276,7 +281,8 @@ export class Connection implements ClientConnection, Recipient {
   }
 
   /**
-   * Closes the connection at a limit, without the replies that wait. A proxy is told why, or it would hide the close.
+   * Closes a connection that has exceeded a limit, and discards its pending replies. A proxy gets a notice with the
+   * reason, or it would reconnect and hide the close from its client.
    */
   cutOff(reason: string): void {
     if (this.isCutOff) return
@@ -287,12 +293,12 @@ export class Connection implements ClientConnection, Recipient {
     this.#output.endWith(noticeOf('closed', reason))
   }
 
-  /** Called by the turn when all replies were sent: messages follow. */
+  /** Sends the pending pushes. The turn calls this after it has sent all replies. */
   sendPosted(): void {
     if (this.#output.hasMessages && !this.#isServing && !this.#owesAnswer) this.#output.sendMessages()
   }
 
-  /** The client has closed its sending side, and may still read. */
+  /** Called when the client has closed its sending side. The client may still read replies. */
   endWhenAnswered(): void {
     this.#leaving ??= new LeavingClient(this, this.#pool.engine.blocking)
     this.#endIfDone()
@@ -326,7 +332,10 @@ export class Connection implements ClientConnection, Recipient {
     if (!this.#output.isDelaying) this.end()
   }
 
-  /** No further request runs. A blocked one ends, because a client that may be gone must not be given a job. */
+  /**
+   * Stops executing requests. A blocked request is cancelled, so that no element is popped for a client that may be
+   * gone.
+   */
   #dropWaiting(): void {
     this.#isKilled = true
     this.#pool.engine.blocking.forget(this.session)
@@ -334,7 +343,7 @@ export class Connection implements ClientConnection, Recipient {
     this.#backlog.clear()
   }
 
-  /** Sends what may leave now, then closes. A request that waits is dropped. */
+  /** Sends the replies that are not delayed, then closes the connection. A waiting request is dropped. */
   end(): void {
     if (this.#isEnding || this.#isClosed) return
     if (this.router?.isWaiting) return this.#endAfter(this.router, null)
@@ -353,7 +362,7 @@ export class Connection implements ClientConnection, Recipient {
     return this.#isEnding || this.#isKilled
   }
 
-  /** Ends it with the next reply after which its client is in the middle of nothing. */
+  /** Closes the connection after the next reply that leaves no request, transaction or WATCH in progress. */
   endWithReply(): void {
     this.#endsWithReply = true
     if (this.session.proxyToken === null) this.transport.prepareEnd?.()
@@ -365,7 +374,7 @@ export class Connection implements ClientConnection, Recipient {
     return !this.#isServing && !this.isWaiting && !this.router?.isWaiting && this.#backlog.isEmpty
   }
 
-  /** Executes nothing more, and ends when the other node has answered. An error follows all earlier replies. */
+  /** Stops executing requests, and closes when the forwarded ones are answered. `error` is sent after their replies. */
   #endAfter(router: Router, error: string | null): void {
     this.#dropWaiting()
     router.drain(() => {
@@ -376,12 +385,12 @@ export class Connection implements ClientConnection, Recipient {
   }
 
   /**
-   * CLIENT KILL: ends it soon, whatever it asks until then. Not at once: another's replies may be half written in the
-   * turn's buffer.
+   * CLIENT KILL: stops executing requests now, and closes the connection soon. It cannot close at once, because another
+   * connection's replies may be half written in the turn's buffer.
    */
   kill(): void {
     const {closeReason} = this.session
-    // To wait for a forwarded request that is paused would let it run when the pause ends.
+    // Do not wait for a forwarded request that CLIENT PAUSE is holding: it would run when the pause ends.
     const isPaused = this.#pool.engine.pause.isOfClient && this.router?.isWaiting && !this.router.isBlocked
     this.#dropWaiting()
     setImmediate(() => (isPaused && closeReason !== null ? this.cutOff(closeReason) : this.end()))
@@ -403,7 +412,7 @@ export class Connection implements ClientConnection, Recipient {
     this.#pool.closed(this)
   }
 
-  /** Its part of a turn begins. */
+  /** Prepares to serve this connection in the current turn. */
   #begin(): void {
     const {number} = this.#pool.turn
     if (number !== this.#turnNumber) this.#takenMs = 0
@@ -417,7 +426,7 @@ export class Connection implements ClientConnection, Recipient {
     this.#began = performance.now()
   }
 
-  /** Its part of a turn ends: hands over its replies, tells the meter, lets go of what one huge request took. */
+  /** Ends serving: passes the replies to the turn, records the time taken, and releases the last request's buffer. */
   #finish(): void {
     const {engine} = this.#pool
     const now = this.#pool.clock.now()
@@ -433,7 +442,7 @@ export class Connection implements ClientConnection, Recipient {
     this.progressed()
   }
 
-  /** A reply that is larger than any may be costs the client its connection; other errors are our bugs. */
+  /** Closes the connection if a reply exceeded the maximum size. Any other error is a bug in kv, and is rethrown. */
   #giveUp(error: unknown): void {
     if (!(error instanceof ReplyTooLargeError)) throw error
     this.router?.beforeSeal?.()
@@ -441,17 +450,18 @@ export class Connection implements ClientConnection, Recipient {
     this.cutOff('a reply that is too large')
   }
 
-  /** Serves the requests in `bytes[from, end)`, some at a time. */
+  /** Decodes and executes the requests in `bytes[from, end)`, in small groups. */
   #serve(bytes: Buffer, from: number, end: number): void {
     const decoder = this.#decoder
     const {engine, requests, ends, turn} = this.#pool
     let at = from
     while (at < end) {
-      // Read a few, warm the cache for them, then execute them one by one.
+      // Decode a few requests, warm the CPU cache for their keys, then execute them one by one.
       const hasHadShare = this.#hasHadShare(at === from && this.#lastRequest === null)
       let count = 0
       let result = NEED_MORE
-      // A second request would be read into the object of the last one that ran, which the slow log still needs.
+      // Once the time budget is used up, decode only one request. A second would overwrite the object of the last
+      // executed request, which the slow log still needs.
       const limit = decoder.isRestricted || hasHadShare ? 1 : LOOK_AHEAD_REQUESTS
       while (count < limit && at < end) {
         result = decoder.next(bytes, at, end)
@@ -463,7 +473,7 @@ export class Connection implements ClientConnection, Recipient {
       if (count > 1) this.#warm(count)
       const done = hasHadShare && count > 0 && this.#putOff(requests[0]!) ? 0 : this.#execute(requests, count)
       if (done < count) {
-        // This one waits, or was the last: those behind it are kept as bytes and read again.
+        // Request `done` is waiting, or ended the session. If it waits, the input after it is decoded again later.
         decoder.dropHeld()
         if (this.isWaiting && ends[done]! < end) this.#backlog.putBack(bytes.subarray(ends[done], end))
         return
@@ -484,7 +494,7 @@ export class Connection implements ClientConnection, Recipient {
     return (isFirst ? this.#takenMs : this.#takenMs + performance.now() - this.#began) >= TURN_MS
   }
 
-  /** Parks the request until the next turn. False: it is to run now; a huge one is not worth the copy. */
+  /** Parks the request until the next turn. Returns false if it should run now: a huge request is not worth copying. */
   #putOff(request: Request): boolean {
     if (request.argc === 0 || request.buf.length > LARGE_BYTES) return false
     this.#after(PARKED, request)
@@ -499,12 +509,14 @@ export class Connection implements ClientConnection, Recipient {
     const {engine, requests} = this.#pool
     if (this.session.database === NO_DATABASE) return engine.lookAhead.warm(requests, count)
     const database = engine.databases.of(this.session.database)
-    // At the client's node most keys of the spread database are for other nodes.
+    // Warm the spread database's keys only for forwarded sessions: on the entry node most belong to other nodes.
     if (database.isSpread && this.session.entryNode !== '') engine.lookAhead.warm(requests, count)
     else if (engine.roles.isServing(database.bucket)) engine.lookAhead.warm(requests, count, database)
   }
 
-  /** Executes requests until one waits or is the last of the session; returns that one's index, or `count`. */
+  /**
+   * Executes requests until one waits or ends the session. Returns that request's index, or `count` if all are done.
+   */
   #execute(requests: readonly Request[], count: number): number {
     const {turn} = this.#pool
     const {session} = this
@@ -518,14 +530,14 @@ export class Connection implements ClientConnection, Recipient {
         return i
       }
       if (turn.writer.pos - this.#replyStart > REPLY_PIECE_BYTES) this.#handOver(this.#pool.clock.now())
-      // Cut off because it reads nothing: the rest is not worth the work.
+      // Skip the remaining requests if the connection is closing, for example because it exceeded its output limit.
       if (session.closesAfterReply || this.#isStopped) return i
     }
     if (this.#decoder.isRestricted) this.#decoder.isRestricted = !session.isAuthenticated
     return count
   }
 
-  /** Executes a request; messages that it brought about for its own session follow the reply. */
+  /** Executes a request. Pushes that the request causes for its own session are written after its reply. */
   #run(request: Request): number {
     const {engine, turn} = this.#pool
     const {router, session} = this
@@ -545,7 +557,7 @@ export class Connection implements ClientConnection, Recipient {
     if (verdict === PARKED) this.#parkedRequest = copyRequest(request)
   }
 
-  /** Goes on with the input that gathered while the session waited. */
+  /** Serves the input that arrived while a request was waiting. */
   #resume(): void {
     while (!this.isWaiting && !this.#backlog.isEmpty && !this.session.closesAfterReply && !this.#isStopped) {
       const bytes = this.#backlog.take()
@@ -555,7 +567,8 @@ export class Connection implements ClientConnection, Recipient {
   }
 
   /**
-   * Hands over the replies written since the last time. `now`: monotonic ms, read after their commands were executed.
+   * Passes the replies written since the last call to the turn. `now` is in monotonic ms, and must be read after their
+   * commands were executed.
    */
   #handOver(now: number): void {
     const {gate} = this.#pool.engine
@@ -580,16 +593,16 @@ export class Connection implements ClientConnection, Recipient {
       }
       turn.add(this, start, barrier, mayFlush)
     }
-    // Behind the turn's replies: most of them need not be held then.
+    // Flush the cluster core before the turn sends its replies. Most barriers open then, so few replies are delayed.
     if (barrier !== null) this.#pool.turn.endSoon()
     this.#replyStart = turn.writer.pos
   }
 
-  /** Called by the turn. True if the socket goes on reading from `bytes`. */
+  /** Called by the turn. Returns true if the socket still references `bytes`, so that the buffer must not be reused. */
   send(bytes: Buffer, barrier: Barrier | null): boolean {
     if (this.#isMute) return false
     if (this.#output.mustKeep(barrier)) {
-      // What counts is what it owes without this reply, however large that is.
+      // The output limit applies to the bytes pending before this reply, so one reply may be of any size.
       this.#isTooSlow(this.#output.owedBytes)
       this.#output.keep(bytes, barrier)
       return false
@@ -598,7 +611,7 @@ export class Connection implements ClientConnection, Recipient {
     return !this.#isTooSlow(this.#output.unreadBytes) && this.#output.send(bytes)
   }
 
-  /** Called by the turn when all of its replies were sent. */
+  /** Called by the turn after it has sent all of its replies. */
   sent(): void {
     this.#isPassing = false
     this.#output.endTurn()

@@ -4,10 +4,10 @@
  */
 import {readdirSync, readFileSync} from 'node:fs'
 
-/** For the disk, other nodes, and those who are told why they are turned away. */
+/** Descriptors kept free for files, for peers, and for sending an error to rejected clients. */
 const RESERVED = 64
 
-/** Clients that there are descriptors for; Infinity where the system does not say. */
+/** Returns how many clients the free file descriptors allow, or Infinity if the limit is unknown. */
 export function clientsThatFit(): number {
   try {
     const limits = readFileSync('/proc/self/limits', 'latin1')

@@ -21,7 +21,7 @@ const SILENT_MS = 500
 /** After this time the remaining connections end as soon as their replies are sent. */
 const DISMISS_MS_MAX = 2_500
 
-/** Resolves when all of these connections are ending. Their requests are still served meanwhile. */
+/** Resolves when all standalone and Sentinel connections are closing. Their requests are still served until then. */
 export async function dismissStandalone(server: ClientServer, isForced: () => boolean): Promise<void> {
   const {engine, ports, connections, forwarding} = server
   const remaining = (): Connection[] =>
@@ -30,7 +30,7 @@ export async function dismissStandalone(server: ClientServer, isForced: () => bo
     const deadline = performance.now() + DISMISS_MS_MAX
     while (!isForced() && goesOn() && performance.now() < deadline) await sleep(POLL_MS)
   }
-  // The sentinels name the new master before a client has a reason to ask them.
+  // Update Sentinel first, so that it names the new master before a disconnected client asks for it.
   engine.sentinel.tick()
   await waitWhile(() => forwarding.switchPause.isOn && server.dismissible.length > 0)
   ports.closeStandalone()

@@ -5,9 +5,9 @@
 import type {Session} from '../../core/execution/session/session.ts'
 
 export class IdleTime {
-  /** Ms between two looks at a session. */
+  /** The interval at which each session is checked, in ms. */
   readonly #everyMs: number
-  /** The last request that was seen of each: Unix ms, and when that was by the monotonic clock. */
+  /** The time of each session's last seen request, as Unix ms (`activeAt`) and as monotonic ms (`since`). */
   readonly #seen = new WeakMap<Session, {readonly activeAt: number; readonly since: number}>()
 
   constructor(everyMs: number) {
@@ -15,8 +15,8 @@ export class IdleTime {
   }
 
   /**
-   * Ms since the last request of the session, `now` being monotonic ms. What was asked before the first look does not
-   * count.
+   * Returns the ms since the session's last request. `now` is in monotonic ms. A request that this call sees for the
+   * first time counts as at most one interval old.
    */
   of(session: Session, now: number): number {
     const {activeAt} = session

@@ -4,7 +4,7 @@ import {GOODBYE} from '../../resp/goodbye.ts'
 import type {PubSub} from '../../core/execution/pubsub/pubsub.ts'
 import type {Session} from '../../core/execution/session/session.ts'
 
-/** `owesReply`: a request has run, or may have, and its reply will not be sent. */
+/** `owesReply` is true if a request has run, or may have, and its reply will not be sent. */
 export function lastWords(session: Session, pubsub: PubSub, owesReply: boolean): Buffer[] {
   const {proxyToken, closeReason, closesAfterReply, subscriptions, proto, capabilities} = session
   if (proxyToken !== null && closeReason !== null) return [noticeOf('closed', closeReason)]

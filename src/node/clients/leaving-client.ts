@@ -7,9 +7,9 @@ import type {Router} from '../../core/routing/host.ts'
 import type {Session} from '../../core/execution/session/session.ts'
 import type {Blocking} from '../../core/execution/waiting/blocking.ts'
 
-/** WAIT and WAITAOF may never end. After so many seconds they count as blocked. */
+/** WAIT and WAITAOF may never end. After this many seconds they count as blocked, and the connection is closed. */
 const WAIT_S = 2
-/** The node forgets a closed connection whose request has not finished in so many seconds. */
+/** The node drops a closed connection whose request has not finished after this many seconds. */
 const STUCK_S = 60
 
 interface Served {

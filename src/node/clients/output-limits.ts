@@ -8,7 +8,7 @@ import {DEFAULT_CLIENT_LIMITS, type OutputLimit} from '../../protocol/client-lim
 import {parseBytes} from '../../core/commands/server/config/setting-value.ts'
 import type {Session} from '../../core/execution/session/session.ts'
 
-/** `slave`, `replica` and `master` are taken and mean nothing: peers have a port of their own. */
+/** `slave`, `replica` and `master` are accepted and ignored, because peers use a separate port. */
 const CLASSES = ['normal', 'pubsub', 'slave', 'replica', 'master']
 
 export class OutputLimits {
@@ -24,8 +24,8 @@ export class OutputLimits {
   }
 
   /**
-   * `<class> <hard limit> <soft limit> <soft seconds>`, one group or several. Says what is wrong with it, in Redis'
-   * words, or null.
+   * Parses one or more groups of `<class> <hard limit> <soft limit> <soft seconds>`. Returns Redis' error text for an
+   * invalid value, otherwise null.
    */
   set(value: string): string | null {
     const parts = value.trim().split(/\s+/)
@@ -38,7 +38,7 @@ export class OutputLimits {
       if (Number.isNaN(hardBytes) || Number.isNaN(softBytes) || !/^[0-9]{1,9}$/.test(seconds)) {
         return 'Error in hard, soft or soft_seconds setting in buffer limit configuration.'
       }
-      // "No limit" is ours: one client must not take the memory of all.
+      // A hard limit of 0 is unlimited in Redis. kv applies its own maximum, so one client cannot use all memory.
       const limit = {hardBytes: hardBytes || UNREAD_REPLY_BYTES_MAX, softBytes, softMs: Number(seconds) * 1000}
       limits.set(name.toLowerCase(), limit)
     }

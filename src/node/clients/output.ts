@@ -18,9 +18,9 @@ import type {Outlet} from './transport.ts'
 import type {Recipient, Turn} from './turn.ts'
 
 interface Delayed {
-  /** A list: the pieces of one large reply. */
+  /** An array holds the pieces of one large reply. */
   readonly bytes: Buffer | readonly Buffer[]
-  /** Null: it only waits for those before it. */
+  /** Null if these bytes wait only for the delayed replies before them. */
   readonly barrier: Barrier | null
 }
 
@@ -30,9 +30,9 @@ export class Output {
   readonly #sender: Outlet
   #delayed: Delayed[] = []
   #delayedBytes = 0
-  /** A piece of this turn was held: those after it are as well. */
+  /** True once a piece of this turn was delayed. All later pieces of the turn must then be delayed too. */
   #isBehind = false
-  /** Messages that have not found their place yet. */
+  /** Pushes that are not yet ordered among the replies. */
   #messages: Buffer[] = []
   #messageBytes = 0
 
@@ -42,12 +42,12 @@ export class Output {
     this.#sender = sender
   }
 
-  /** Reply bytes that the client has not read, as far as we know. */
+  /** Bytes that were sent to the client, and that the kernel has not accepted yet. */
   get unreadBytes(): number {
     return this.#sender.unreadBytes
   }
 
-  /** What is owed to the client and kept here, bytes. */
+  /** All output bytes buffered for the client: delayed replies, pending pushes and unread bytes. */
   get owedBytes(): number {
     return this.#delayedBytes + this.#messageBytes + this.#sender.unreadBytes
   }
@@ -60,31 +60,31 @@ export class Output {
     return this.#messages.length > 0
   }
 
-  /** Keeps the replies written since `start` until the barrier opens and those before them are sent. */
+  /** Delays the replies written since `start`, until the barrier opens and all earlier replies are sent. */
   delay(start: number, barrier: Barrier | null): void {
     const {writer} = this.#turn
     this.#keep(Buffer.from(writer.buf.subarray(start, writer.pos)), barrier)
     writer.rewind(start)
   }
 
-  /** True if the turn's next piece must wait, for its barrier or behind one before it that does. */
+  /** True if the turn's next piece must be delayed, because its barrier is closed or an earlier piece is delayed. */
   mustKeep(barrier: Barrier | null): boolean {
     return this.#isBehind || (barrier !== null && !barrier.isOpen)
   }
 
-  /** Keeps a copy of the turn's next piece until it may leave. */
+  /** Copies the turn's next piece, and delays it until it may be sent. */
   keep(bytes: Buffer, barrier: Barrier | null): void {
     if (barrier !== null) barrier.isDelayed = true
     this.#isBehind = true
     this.#keep(Buffer.from(bytes), barrier)
   }
 
-  /** All of the turn's pieces were sent or kept. */
+  /** Called when all of the turn's pieces have been sent or delayed. */
   endTurn(): void {
     this.#isBehind = false
   }
 
-  /** Bytes of a reply that may not leave yet; they are ours now. */
+  /** Delays the pieces of one reply without copying them. The caller must not reuse the buffers. */
   delayAll(pieces: readonly Buffer[], barrier: Barrier | null): void {
     this.#delayed.push({bytes: pieces, barrier})
     for (const {length} of pieces) this.#delayedBytes += length
@@ -95,7 +95,7 @@ export class Output {
     this.#delayedBytes += bytes.length
   }
 
-  /** Barriers were opened: sends what no longer waits. Not while a piece is being written. */
+  /** Sends the delayed replies whose barriers have opened. Must not be called while a piece is being written. */
   release(): void {
     while (this.#delayed.length > 0 && this.#delayed[0]!.barrier?.isOpen !== false) {
       const {bytes} = this.#delayed[0]!
@@ -110,11 +110,11 @@ export class Output {
   }
 
   /**
-   * Its pieces leave together and without a copy. One by one they would count against the client's limit, which a
-   * single reply may exceed.
+   * Sends all pieces of a large reply together, without copying. Sent one by one, they would count against the client's
+   * output limit, which a single reply may exceed.
    */
   #releaseLarge(pieces: readonly Buffer[]): void {
-    // It stays in the list meanwhile, so that a connection that closes after its replies waits for it.
+    // The reply stays in `#delayed` during the flush, so a connection that closes after its replies waits for it.
     this.#turn.flush()
     if (this.#delayed[0]?.bytes !== pieces) return
     this.#delayed.shift()
@@ -123,7 +123,7 @@ export class Output {
     this.#recipient.sent()
   }
 
-  /** Takes a message; `isBehind`: a reply is being written, or still owed, that comes before it. */
+  /** Queues a push. `isBehind` is true if the push must follow a reply that is being written or is still to come. */
   push(proto: 2 | 3, write: (out: ReplyWriter) => void, isBehind: boolean): void {
     const message = this.#encode(proto, write)
     if (!isBehind && this.isDelaying) return this.#keep(message, null)
@@ -132,7 +132,10 @@ export class Output {
     this.#messageBytes += message.length
   }
 
-  /** The writer may be in the middle of another session's replies: the message is taken out from behind them. */
+  /**
+   * Encodes a push at the end of the shared writer, copies it out and rewinds. The writer may be in the middle of
+   * another session's replies.
+   */
   #encode(proto: 2 | 3, write: (out: ReplyWriter) => void): Buffer {
     const {writer} = this.#turn
     const start = writer.pos
@@ -145,17 +148,17 @@ export class Output {
     return message
   }
 
-  /** The messages are the next part of the piece that is being written. */
+  /** Appends the pending pushes to the piece that is being written. */
   writeMessages(): void {
     for (const message of this.#takeMessages()) this.#turn.writer.raw(message)
   }
 
-  /** The messages are a piece of their own, before the one that begins now. */
+  /** Adds the pending pushes to the turn as a separate piece, before the connection's next replies. */
   addMessages(): void {
     this.#addPiece(Buffer.concat(this.#takeMessages()))
   }
 
-  /** All pieces of the turn were sent: the messages follow. */
+  /** Sends the pending pushes. Called after all pieces of the turn were sent. */
   sendMessages(): void {
     const messages = this.#takeMessages()
     if (this.isDelaying) for (const message of messages) this.#keep(message, null)
@@ -176,23 +179,26 @@ export class Output {
     this.#turn.add(this.#recipient, start)
   }
 
-  /** Sends bytes; true if they are still being read from when it returns. */
+  /** Sends bytes. Returns true if the socket still references them, so that the buffer must not be reused. */
   send(bytes: Buffer): boolean {
     return this.#sender.send(bytes)
   }
 
-  /** Sends bytes that are ours from now on, behind what the turn has so far. Not while a piece is being written. */
+  /**
+   * Flushes the turn, then sends these buffers and takes ownership of them. Must not be called while a piece is being
+   * written.
+   */
   give(pieces: readonly Buffer[]): void {
     this.#turn.flush()
     this.#sender.give(pieces)
   }
 
-  /** Ends our side once all that was given is sent. */
+  /** Closes the sending side after all queued bytes are sent. */
   end(): void {
     this.#sender.end()
   }
 
-  /** Discards the replies and messages that wait, and ends our side with these bytes. */
+  /** Discards the pending replies and pushes, sends `last`, and closes the sending side. */
   endWith(last: Buffer): void {
     this.#discard()
     this.#sender.give([last])
@@ -205,7 +211,7 @@ export class Output {
     this.#takeMessages()
   }
 
-  /** The socket is gone. */
+  /** Discards all pending output. Called when the socket has closed. */
   closed(): void {
     this.#discard()
     this.#sender.closed()

@@ -2,8 +2,8 @@
  * The tunnels that `kv proxy` has opened to this node (protocol/proxy-talk.ts). A stream is either a client, which the
  * node treats like one with a socket of its own, or a lane (core/routing/master/proxy-lane.ts).
  *
- * A tunnel is no client itself, so CLIENT KILL and `timeout` leave it alone. The node only answers the proxy's
- * heartbeats and never misses them, because a proxy that was frozen must find its clients still connected.
+ * A tunnel does not count as a client, so CLIENT KILL and `timeout` leave it alone. The node answers the proxy's
+ * heartbeats but never times out on them, because a proxy that was frozen must find its clients still connected.
  */
 import {parseOpening} from '../../protocol/proxy-talk.ts'
 import {TUNNEL_HEARTBEAT_MS} from '../../tunnel/limits.ts'
@@ -15,36 +15,40 @@ import type {Dispatcher} from '../../core/routing/dispatcher.ts'
 import type {Stream} from '../../tunnel/stream.ts'
 import type {Connection, ConnectionPool} from './connection.ts'
 
-/** A proxy that keeps to the window never leaves so much unread. */
+/** A proxy that obeys the flow-control window never has this much unread data. Above it the tunnel is closed. */
 const UNREAD_BYTES_MAX = 64 * TUNNEL_WINDOW_BYTES
 
 export interface TunnelServer extends ConnectionPool {
   readonly forwarding: Dispatcher
   /**
-   * Counts a new client. Returns the error with which it is turned away, or null. `host` null: it is always welcome.
+   * Counts a new client. Returns the error reply that rejects it, or null to accept it. A null `host` is exempt from
+   * protected mode.
    */
   refusalOf(host: string | null, address: string): string | null
   addClient(session: Session, transport: Transport): Connection
 }
 
 export class ProxyTunnels {
-  /** False once the standalone port has closed. Lanes are still taken. */
+  /** False once the standalone port has closed. New lanes are still accepted then. */
   takesClients = true
   readonly #server: TunnelServer
   readonly #open = new Map<Tunnel, Transport>()
-  /** Null: the node does not stop. */
+  /** How to close the tunnels once they are empty. Null while the node is not stopping. */
   #closing: 'end' | 'destroy' | null = null
 
   constructor(server: TunnelServer) {
     this.#server = server
   }
 
-  /** The tunnels that only wait for their proxies to read their last bytes. */
+  /** The number of closing tunnels that only wait for their proxy to read the last bytes. */
   get endingCount(): number {
     return this.#closing === null ? 0 : [...this.#open.keys()].filter(({streamCount}) => streamCount === 0).length
   }
 
-  /** False: the session has no socket of its own, or its connection is a tunnel already. */
+  /**
+   * Turns the session's connection into a tunnel. Returns false if the session has no socket of its own, is already a
+   * tunnel, or the node is stopping.
+   */
   open(outer: Session): boolean {
     const connection = this.#server.find(outer)
     const transport = connection?.transport
@@ -65,7 +69,9 @@ export class ProxyTunnels {
     return true
   }
 
-  /** Closes each tunnel when its last stream has closed. `isNow`: without waiting for the proxy. */
+  /**
+   * Closes each tunnel when its last stream has closed. With `isNow`, it does not wait for the proxy to read the rest.
+   */
   close(isNow: boolean): void {
     this.#closing = isNow ? 'destroy' : 'end'
     setImmediate(() => this.#closeEmpty())

@@ -12,16 +12,16 @@ import type {Connection} from './connection.ts'
 const BUFFERED_BYTES_MAX = 1024 * 1024
 const POLL_MS = 5
 const LOOK_MS = 1_000
-/** A client that reads nothing for so long is cut off. It is Redis' repl-timeout. */
+/** A client that reads nothing for this long is disconnected. The value is the default of Redis' repl-timeout. */
 const STALL_MS = 60_000
 const WAITING_MAX = 8
-/** Clients skip it before the reply. It keeps their timeouts from running out. */
+/** Sent as a keep-alive while the RDB is being prepared. Clients skip newlines before the reply. */
 const NEWLINE = Buffer.from('\n')
 
 export class RdbTransfers {
   readonly #program: string | undefined
   readonly #log: NodeLog
-  /** One runs at a time, because each needs memory and disk. */
+  /** The end of the queue of transfers. They run one at a time, because each needs memory and disk space. */
   #last = Promise.resolve()
   #count = 0
 
@@ -33,7 +33,7 @@ export class RdbTransfers {
   /** Resolves when the client has its answer or is gone. Errors: none. */
   async send(connection: Connection, order: () => RdbOrder): Promise<void> {
     const fail = (text: string): void => connection.complete((out) => out.error(`ERR ${text}`))
-    // The engine is still in the request.
+    // Yield first, because the engine is still executing the SYNC request.
     await Promise.resolve()
     if (this.#program === undefined) return fail('this node was not started by kv, so it cannot make an RDB')
     if (this.#count > WAITING_MAX) return fail('too many clients wait for an RDB: try again later')
@@ -52,7 +52,7 @@ export class RdbTransfers {
     clearInterval(timer)
   }
 
-  /** Returns what went wrong, or null. */
+  /** Runs one transfer. Returns a description of the failure, or null on success. */
   async #run(connection: Connection, order: () => RdbOrder, transfer: {hasBegun: boolean}): Promise<string | null> {
     const isGone = (): boolean => connection.isEnding || connection.transport.isDestroyed
     if (isGone()) return 'the client has left'
@@ -64,7 +64,7 @@ export class RdbTransfers {
     )
     let said = ''
     child.stderr.on('data', (bytes: Buffer) => (said = (said + bytes.toString()).slice(-1_000)))
-    // When its input ends, it removes its files and exits. That also happens if the node dies.
+    // When the child's stdin closes, the child removes its files and exits. That also happens if the node dies.
     child.stdin.on('error', () => undefined).write(line)
     const timer = setInterval(() => isGone() && child.stdin.end(), LOOK_MS)
     try {

@@ -10,15 +10,15 @@
 import {Outbox} from '../../resp/outbox.ts'
 import type {Socket} from 'node:net'
 
-/** A rest that the socket did not take is copied if it is no larger, so that it does not pin the buffer it lies in. */
+/** An unsent remainder up to this size is copied, so that it does not pin the large buffer that contains it. */
 const COPY_BYTES_MAX = 16 * 1024
 
 export abstract class Sender {
   readonly #socket: Socket
   readonly #outbox = new Outbox()
-  /** Is told of buffers that were let go, bytes: until a collection they take room. */
+  /** Called with the size of released buffers, which use memory until the next garbage collection. */
   readonly #dropped: (bytes: number) => void
-  /** Bytes that the stream was given and has not taken yet; 0 = it has all. */
+  /** Bytes passed to the socket's stream whose write has not completed. 0 if no write is pending. */
   #given = 0
   #isNearEnd = false
 
@@ -27,15 +27,15 @@ export abstract class Sender {
     this.#dropped = dropped
   }
 
-  /** Writes as much as can be without the stream, and says how much that was. */
+  /** Writes as much as possible directly, bypassing the stream. Returns the number of bytes written. */
   protected abstract writeNow(bytes: Buffer): number
 
-  /** Bytes that the client has not read, as far as we know. */
+  /** Bytes that were sent to the client, and that the kernel has not accepted yet. */
   get unreadBytes(): number {
     return this.#socket.writableLength + this.#outbox.bytes
   }
 
-  /** Sends bytes; true if the socket goes on reading from them, so that they are no longer the caller's. */
+  /** Sends bytes. Returns true if the socket still references them, so that the caller must not reuse the buffer. */
   send(bytes: Buffer): boolean {
     if (this.#given > 0) {
       this.#outbox.add(bytes)
@@ -51,10 +51,10 @@ export abstract class Sender {
   }
 
   /**
-   * Makes the last reply and the end of the connection reach the client in one TCP segment. Otherwise a fast client
-   * would find the connection open after that reply, and send another request. Node.js has no TCP_CORK, so Nagle's
-   * algorithm does it: a reply's first byte leaves alone, and the kernel keeps the rest until the client's delayed
-   * acknowledgement, or until our end takes it along.
+   * Makes the last reply and the FIN reach the client in one TCP segment. Otherwise a fast client would find the
+   * connection open after that reply, and send another request. Node.js has no TCP_CORK, so this uses Nagle's
+   * algorithm: a reply's first byte is sent alone, and the kernel holds the rest until the client's delayed ACK, or
+   * until it can go out with the FIN.
    */
   prepareEnd(): void {
     this.#isNearEnd = true
@@ -66,20 +66,20 @@ export abstract class Sender {
     return first === 0 || bytes.length === 1 ? first : first + this.writeNow(bytes.subarray(1))
   }
 
-  /** Sends bytes that are ours from now on: nothing is copied, however many they are. */
+  /** Sends these buffers without copying them, and takes ownership of them. */
   give(pieces: readonly Buffer[]): void {
     this.#outbox.append(pieces)
     if (this.#given === 0) this.#sendOutbox()
   }
 
-  /** Ends our side once all is sent. */
+  /** Closes the sending side after all queued bytes are sent. */
   end(): void {
     this.#given += this.#outbox.bytes
     for (const chunk of this.#outbox.take()) this.#socket.write(chunk)
     this.#socket.end()
   }
 
-  /** The socket is gone, and with it what it was not able to send. */
+  /** Discards the unsent bytes. Called when the socket has closed. */
   closed(): void {
     this.#dropped(this.#given + this.#outbox.bytes)
     this.#outbox.take()

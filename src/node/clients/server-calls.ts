@@ -6,10 +6,10 @@ import {connect, type Socket} from 'node:net'
 import {INLINE_BYTES_MAX} from '../../constants.ts'
 import type {ServerCall, ServerReplies} from '../../core/execution/host.ts'
 
-/** As in Redis. */
+/** An idle connection is closed after this time, as in Redis. */
 const IDLE_MS = 10_000
 const IDLE_SOCKETS_MAX = 64
-/** The longest timer. */
+/** The longest delay that a Node.js timer supports. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
 export class ServerCalls {
@@ -49,7 +49,7 @@ export class ServerCalls {
   }
 }
 
-/** Whatever goes wrong ends in the event `close`. */
+/** Every error or timeout destroys the socket, so callers only need to handle its `close` event. */
 function open({host, port}: ServerCall): Socket {
   const socket = connect({host, port, noDelay: true}).setEncoding('utf8').unref()
   return socket.on('error', () => undefined).on('timeout', () => socket.destroy())

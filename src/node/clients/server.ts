@@ -62,7 +62,7 @@ export class ClientServer implements ConnectionPool {
   received = 0
   rejected = 0
   maxClients: number
-  /** There are descriptors for no more. */
+  /** The highest number of clients that the file descriptor limit allows. */
   clientsThatFit = Infinity
   tooSlow = 0
   readonly ports: ClientPorts
@@ -76,10 +76,12 @@ export class ClientServer implements ConnectionPool {
   })
   readonly rateIn = new Rate()
   readonly rateOut = new Rate()
-  /** Clients that were silent for so long are closed; 0 = never. */
+  /** Clients that are idle for this many seconds are disconnected. 0 turns that off. */
   idleTimeoutS: number
 
-  /** A silent connection is probed after so long, seconds, and closed if nobody is there any more; 0 = never. */
+  /**
+   * TCP keepalive: an idle connection is probed after this many seconds, and closed if it is dead. 0 turns that off.
+   */
   #keepAliveS: number
 
   /** See `NodeOptions.redirectMs`. */
@@ -111,8 +113,8 @@ export class ClientServer implements ConnectionPool {
   }
 
   /**
-   * Takes the ports; clients may connect but are not served before `open`. `isLate`: not yet those of standalone
-   * clients. Errors: E_PORT_IN_USE, E_ADDRESS.
+   * Binds the ports. Clients may connect, but are not served before `open`. With `isLate`, the standalone ports are
+   * left for a later `listenStandalone`. Errors: E_PORT_IN_USE, E_ADDRESS.
    */
   async listen(isLate = false): Promise<void> {
     await this.ports.listen()
@@ -126,8 +128,8 @@ export class ClientServer implements ConnectionPool {
   }
 
   /**
-   * Clients for whom there is no descriptor would be cut off without a word: the limit goes down, so that they are
-   * told.
+   * Lowers `maxclients` to what the file descriptor limit allows. Excess clients then get an error reply instead of a
+   * silent disconnect.
    */
   #fit(): void {
     this.clientsThatFit = clientsThatFit()
@@ -140,7 +142,7 @@ export class ClientServer implements ConnectionPool {
     this.#log.warn({wanted, maxClients: this.maxClients}, `${why}: ${cure}`)
   }
 
-  /** Serves clients from now on. Again: it does so already. */
+  /** Starts serving clients. A repeated call does nothing. */
   open(): void {
     if (this.ports.isOpen) return
     this.ports.open()
@@ -154,7 +156,7 @@ export class ClientServer implements ConnectionPool {
     }, IDLE_CHECK_MS)
   }
 
-  /** The node does not start after all. */
+  /** Closes all ports and connections after a failed start. */
   abandon(): void {
     this.ports.close()
     this.stopIdleTimer()
@@ -166,8 +168,8 @@ export class ClientServer implements ConnectionPool {
   }
 
   /**
-   * Connections that owe their client a reply. Requests that wait for the end of a pause are not counted: they were not
-   * begun.
+   * Counts the connections that owe their client a reply. Requests that wait for the end of a pause do not count,
+   * because they have not started.
    */
   busyCount(): number {
     let busy = 0
@@ -176,13 +178,14 @@ export class ClientServer implements ConnectionPool {
   }
 
   /**
-   * The clients that a stop sends away. One that sent SHUTDOWN stays to the end, so it knows when the data dir is free.
+   * The clients that a stopping node disconnects. A client that sent SHUTDOWN stays connected to the end, so that it
+   * knows when the data dir is free.
    */
   get dismissible(): Connection[] {
     return [...this.connections.values()].filter(({awaitsStop}) => !awaitsStop)
   }
 
-  /** Ends these connections, and those of other nodes, once their replies are sent; `isNow`: at once. */
+  /** Closes the dismissible and the forwarded connections after their replies are sent, or at once with `isNow`. */
   closeAll(isNow: boolean): void {
     for (const connection of this.#all) {
       if (connection.awaitsStop) continue
@@ -196,7 +199,7 @@ export class ClientServer implements ConnectionPool {
     return this.#keepAliveS
   }
 
-  /** Of those who are connected, too. */
+  /** Also applies the new interval to the existing connections. */
   set keepAliveS(seconds: number) {
     this.#keepAliveS = seconds
     for (const {transport} of this.connections.values()) {
@@ -208,7 +211,10 @@ export class ClientServer implements ConnectionPool {
     if (this.#idleTimer) clearInterval(this.#idleTimer)
   }
 
-  /** Those that wait for us, watch others (MONITOR) or listen are not idle. A proxy applies the timeout by itself. */
+  /**
+   * Closes idle clients. Clients that await a reply, run MONITOR or are subscribed are never idle. A proxy applies the
+   * timeout to its clients itself.
+   */
   #closeIdle(): void {
     if (this.idleTimeoutS === 0) return
     const now = performance.now()
@@ -238,7 +244,9 @@ export class ClientServer implements ConnectionPool {
     return session
   }
 
-  /** Before the node has an index, chance keeps its ids apart from those of other such nodes. */
+  /**
+   * Client ids include the node's index. Until the node has one, a random offset keeps its ids apart from other nodes'.
+   */
   #newId(): number {
     const index = this.engine.cluster?.selfIndex ?? NO_NODE
     return clientId(this.#nextId++ + (index === NO_NODE ? this.#idOffset : 0), index)
@@ -288,7 +296,7 @@ export class ClientServer implements ConnectionPool {
     return connection
   }
 
-  /** False: it was turned away. */
+  /** Checks the client's certificate. Returns false if the client was rejected. */
   #admitsCertificate(socket: TLSSocket, session: Session): boolean {
     const {settings} = this.certificates!
     const shown = certificateOf(socket)

@@ -11,40 +11,40 @@ import {Sender} from './sender.ts'
 import {handleOf, readInto, writeDirectly} from '../../sockets/raw-socket.ts'
 import {isEncrypted} from '../tls/tls-acceptor.ts'
 
-/** Its way out; sender.ts says what each does. */
+/** The sending half of a transport. The methods are documented in sender.ts. */
 export type Outlet = Pick<Sender, 'unreadBytes' | 'send' | 'give' | 'end' | 'closed'>
 
 export interface Transport extends Outlet {
   readonly isDestroyed: boolean
-  /** Reads on, after `Connection.receive` has said false. */
+  /** Resumes reading after `Connection.receive` returned false. */
   resume(): void
   /** See `Sender.prepareEnd`. */
   prepareEnd?(): void
   destroy(): void
 }
 
-/** Who is told of what comes. */
+/** The consumer of a transport's input and close events. */
 export interface Receiver {
-  /** `bytes` may be shared. False: no more for now. */
+  /** `bytes` may be a shared buffer. Returns false to pause reading. */
   receive(bytes: Buffer, length: number): boolean
   endWhenAnswered(): void
   onClose(): void
 }
 
-/** What all transports of a node share. */
+/** The state that all transports of a node share. */
 export interface TransportPool {
   readonly readBuffer: Buffer
   droppedBytes: number
 }
 
-/** It reads nothing before `start`. */
+/** Wraps a socket. The transport reads nothing until `start` is called. */
 export function transportOf(socket: Socket, pool: TransportPool): SocketTransport {
   return isEncrypted(socket) ? new TlsTransport(socket, pool) : new PlainTransport(socket, pool)
 }
 
 export abstract class SocketTransport extends Sender implements Transport {
   readonly socket: Socket
-  /** Set by `start`. It changes when the connection becomes a tunnel. */
+  /** Set by `start`, and replaced when the connection becomes a tunnel. */
   receiver!: Receiver
 
   protected constructor(socket: Socket, pool: TransportPool) {
@@ -57,8 +57,8 @@ export abstract class SocketTransport extends Sender implements Transport {
     const {socket} = this
     this.receiver = receiver
     socket.on('data', (bytes: Buffer) => void (this.receive(bytes, bytes.length) || socket.pause()))
-    // 'close' comes only at the end of the turn. Until then a client that has reset its connection could be given a
-    // job.
+    // Report the close now, because the 'close' event comes only at the end of the turn. Until then an element could be
+    // popped for a blocked client that has reset its connection.
     socket.on('error', () => {
       socket.destroy()
       this.receiver.onClose()
@@ -86,7 +86,7 @@ export abstract class SocketTransport extends Sender implements Transport {
 
   override end(): void {
     super.end()
-    // Read on, to see the client's end; what it still says is for nobody.
+    // Keep reading, to see the client's FIN. Any further input is discarded.
     this.socket.resume()
     linger(this.socket)
   }
@@ -97,15 +97,15 @@ export abstract class SocketTransport extends Sender implements Transport {
 }
 
 /**
- * Node takes `onread` only for a TLS socket that connects; one that was accepted is given the same two fields by hand,
- * where they are found.
+ * Node.js supports `onread` only for outgoing TLS sockets. For an accepted socket, `readInto` sets the same two
+ * internal fields directly, if it can find them.
  */
 class TlsTransport extends SocketTransport {
   readonly #readBuffer: Buffer
   #isPaused = false
   /**
-   * TLS reports the client's end while reading is paused, when earlier requests still wait. The receiver hears of it
-   * after `resume`, as with TCP.
+   * True if the client's EOF arrived while reading was paused. TLS reports it even though earlier requests still wait,
+   * so it is passed to the receiver only after `resume`, as with TCP.
    */
   #holdsEnd = false
 
@@ -141,12 +141,12 @@ class TlsTransport extends SocketTransport {
 }
 
 /**
- * Node gives each accepted socket a fresh 64 KB buffer per read. `onread` avoids that, but only for sockets that one
- * makes; so the accepted handle is put into a socket of our own. And most replies fit the kernel's buffer: a plain
- * write(2) on the descriptor then costs half of what the stream does.
+ * A transport without TLS. Node.js allocates a new 64 KB buffer for each read of an accepted socket. `onread` avoids
+ * that, but it is a constructor option, so the accepted handle is moved into a new `Socket`. Most replies fit the
+ * kernel's buffer, and a direct write(2) on the descriptor then costs half as much as a write to the stream.
  */
 class PlainTransport extends SocketTransport {
-  /** What the TLS acceptor has looked at. */
+  /** The first bytes of the connection, which the TLS acceptor has already peeked at. */
   #first: Buffer | null
   readonly #fd = handleOf(this.socket)?.fd ?? -1
 

@@ -12,29 +12,29 @@
 import {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {Barrier} from '../../core/cluster/replication/gate.ts'
 
-/** When so much has gathered it is sent at once. */
+/** When the buffered replies exceed this size, they are sent without waiting for the end of the turn. */
 const FLUSH_BYTES = 256 * 1024
 /**
- * The same after so many bytes of requests: their records then leave while they are in the processor's cache, and need
- * no large buffer.
+ * Replies are also sent early after this many bytes of requests. The requests' records are then sent while they are
+ * still in the CPU cache, and need no large buffer.
  */
 const FLUSH_INPUT_BYTES = 512 * 1024
-/** New connections prolong a turn by so much. The peers' packets wait too, so it is well below a lease. */
+/** Accepting connections prolongs a turn by at most this time. Peers' packets wait too, so it is well below a lease. */
 export const ACCEPT_MS_MAX = 20
 
 export interface Recipient {
-  /** Sends bytes, or keeps a copy until the barrier opens; true if they are still being read from when it returns. */
+  /** Sends bytes, or keeps a copy until the barrier opens. Returns true if the socket still references the bytes. */
   send(bytes: Buffer, barrier: Barrier | null): boolean
-  /** All of the turn's bytes were given to `send`. */
+  /** Called after all of the turn's pieces were passed to `send`. */
   sent(): void
-  /** Sends the messages for which it was posted, if they were not sent with a reply since. */
+  /** Sends the pushes announced with `Turn.post`, unless they have been sent with a reply since. */
   sendPosted(): void
 }
 
 export interface TurnListener {
-  /** Called at the end of a turn in which `endSoon` was. Replies that it adds leave with that turn. */
+  /** Called at the end of a turn in which `endSoon` was called. Replies added here are still sent in that turn. */
   onEnd(): void
-  /** Called before replies leave: barriers may open then. */
+  /** Called just before replies are sent. It may open barriers. */
   beforeSend(): void
 }
 
@@ -45,15 +45,17 @@ export class Turn {
   readonly #starts: number[] = []
   readonly #barriers: (Barrier | null)[] = []
   #posted: Recipient[] = []
-  /** Rises with each turn that had replies or called `onEnd`. */
+  /** Incremented for each turn that had replies or called `onEnd`. */
   number = 0
-  /** Of requests, since replies were last sent. */
+  /** Bytes of requests received since replies were last sent. */
   inputBytes = 0
   #count = 0
   #isScheduled = false
   #isEndWanted = false
   #hasAccepted = false
-  /** Monotonic ms; null: this turn is not prolonged. */
+  /**
+   * The deadline for prolonging this turn to accept connections, in monotonic ms. Null if it is not being prolonged.
+   */
   #acceptsUntil: number | null = null
 
   constructor(listener: TurnListener) {
@@ -61,8 +63,8 @@ export class Turn {
   }
 
   /**
-   * What was written from `start` on belongs to the recipient, and waits for the barrier. Pieces are given in the order
-   * they were written. Adjacent pieces of one recipient leave in one write if they have no barrier.
+   * Assigns the bytes written since `start` to the recipient, to be sent once the barrier is open. Pieces must be added
+   * in the order they were written. Adjacent pieces of one recipient are sent in one write if they have no barrier.
    */
   add(recipient: Recipient, start: number, barrier: Barrier | null = null, mayFlush = true): void {
     const last = this.#count - 1
@@ -75,12 +77,12 @@ export class Turn {
     else this.#schedule()
   }
 
-  /** True if what has gathered should be sent before more is written. */
+  /** True if the buffered replies should be sent before more are written. */
   get isFull(): boolean {
     return this.writer.pos > FLUSH_BYTES || this.inputBytes > FLUSH_INPUT_BYTES
   }
 
-  /** The recipient has messages; they are sent behind the replies of the turn. */
+  /** Notes that the recipient has pending pushes. They are sent after the replies of the turn. */
   post(recipient: Recipient): void {
     this.#posted.push(recipient)
     this.#schedule()
@@ -91,7 +93,7 @@ export class Turn {
     this.#schedule()
   }
 
-  /** A port has accepted a connection, and more may wait there. */
+  /** Called when a port has accepted a connection. More may be queued, so the turn polls again before it ends. */
   accepted(): void {
     this.#hasAccepted = true
   }
@@ -124,7 +126,7 @@ export class Turn {
     this.#listener.onEnd()
   }
 
-  /** Sends all pieces now. Not while a piece is being written. */
+  /** Sends all pieces now. Must not be called while a piece is being written. */
   flush(): void {
     const {writer} = this
     const count = this.#count

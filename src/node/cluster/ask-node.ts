@@ -14,7 +14,7 @@ import type {Target} from './resolve-names.ts'
 
 const SAME_SECRET = 'start it with the --password-file and the --secret-file of the other nodes'
 
-/** What a node has to show. */
+/** The credentials with which this node logs in to other nodes. */
 export interface NodeAccess {
   readonly users: Pick<Users, 'nodePassword' | 'nodeProof' | 'storedDefault'>
   readonly certificates: Certificates | null
@@ -26,8 +26,8 @@ export interface NodeAnswer {
 }
 
 /**
- * What only nodes of this cluster know, in a form that does not give it away. Null: they know nothing, and have
- * certificates.
+ * Derives the password of the node user from the cluster secret or the password, with an HMAC that reveals neither.
+ * Returns null if the node has neither and uses TLS: its certificate then identifies it.
  */
 export function nodeProofOf({secret, password, tls}: NodeOptions): string | null {
   const shared = secret ?? password
@@ -38,7 +38,10 @@ export function nodeProofOf({secret, password, tls}: NodeOptions): string | null
         .digest('hex')
 }
 
-/** A standalone port leads to its node's cluster port. Errors: those of `Connection.connect` and `send`. */
+/**
+ * If the address is a standalone port, repeats the request on that node's cluster port. Errors: those of
+ * `Connection.connect` and `send`.
+ */
 export async function askNode(
   address: Target,
   args: readonly string[],

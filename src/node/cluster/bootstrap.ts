@@ -1,8 +1,8 @@
 /**
  * The wait of a node with `--bootstrap-expect`, before it creates or joins a cluster. bootstrap-rule.ts has the rule.
  *
- * Nothing here times out. A node that cannot tell whether a cluster exists keeps asking, and its log and its replies
- * say what it waits for.
+ * Nothing here times out. A node that cannot tell whether a cluster exists keeps asking, and reports in its log and its
+ * replies what it waits for.
  */
 import {randomBytes} from 'node:crypto'
 import {setTimeout as sleep} from 'node:timers/promises'
@@ -37,8 +37,8 @@ interface Parts {
 }
 
 /**
- * Resolves when the driver knows which nodes to join, or that it creates the cluster. Clients get LOADING from now
- * until the node serves.
+ * Resolves when the driver knows which nodes to join, or that this node creates the cluster. Clients get LOADING from
+ * now until the node serves.
  */
 export async function awaitCluster(
   {engine, server, driver, certificates}: Parts,
@@ -52,7 +52,7 @@ export async function awaitCluster(
   const rule = new BootstrapRule({process: randomBytes(8).toString('hex'), expects: bootstrapExpect!, canCreate})
   rule.ignoresMemories = injectedBugs?.has('second-cluster') ?? false
   const waiting = (reason: string): BootstrapWait => (isBound ? {reason} : {waiter: rule.self, reason})
-  // The cluster that this node has left may live on nodes that --join does not name.
+  // Also ask the stored addresses: the cluster that this node has left may still run on nodes that --join omits.
   const addresses = [...new Map([...join, ...keptAddresses(facts)].map((one) => [formatAddress(one), one])).values()]
   const waitLog = new WaitLog(log)
   let pauseMs = PAUSE_MS_MIN

@@ -12,7 +12,9 @@ import type {MemberInfo} from '../../core/cluster/map/member.ts'
 import type {BorrowedMap} from '../../core/execution/ports.ts'
 import type {Session} from '../../core/execution/session/session.ts'
 
-/** How long an answer is used, and how long a client waits for one. */
+/**
+ * FRESH_MS is how long a fetched map is used. ASK_MS is the timeout for fetching one, during which the client waits.
+ */
 const FRESH_MS = 500
 const ASK_MS = 1_000
 
@@ -27,18 +29,18 @@ interface State {
 
 export interface Borrower extends Address {
   readonly id: string
-  /** Empty if it is not known. */
+  /** The id of this node's cluster, or '' if it is not known. */
   readonly clusterId: string
   readonly listensOn: string
   readonly access: NodeAccess
-  /** Where other nodes of its cluster are or were. */
+  /** The last known addresses of the cluster's other nodes. */
   readonly others: readonly Address[]
   wake(session: Session): void
 }
 
 export class MapBorrower implements BorrowedMap {
   readonly #self: Borrower
-  /** By bucket. Empty if no node could tell. */
+  /** The master of each bucket. Empty if no node supplied a current map. */
   #masters: (MemberInfo | undefined)[] = []
   #answeredAt = Number.NEGATIVE_INFINITY
   readonly #waiting = new Set<Session>()
@@ -67,7 +69,9 @@ export class MapBorrower implements BorrowedMap {
     return host === this.#self.host && port === this.#self.port
   }
 
-  /** Rejects unless the node is in contact with a majority of this node's cluster. */
+  /**
+   * Fetches the masters from `target`. Rejects unless that node is in contact with a majority of this node's cluster.
+   */
   async #ask(target: Address): Promise<(MemberInfo | undefined)[]> {
     const {id, clusterId, access} = this.#self
     const {reply} = await askNode(target, ['CLUSTER', 'STATE'], access, ASK_MS)

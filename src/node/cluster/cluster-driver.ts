@@ -76,17 +76,17 @@ import type {NodeOptions} from '../options.ts'
 import type {MemberInfo} from '../../core/cluster/map/member.ts'
 
 const TICK_MS = HOLD_TICK_MS
-/** How long a node that joins waits to be let in. */
+/** How long a joining node waits to be admitted. */
 const JOIN_TIMEOUT_MS = 15_000
 /**
- * How long a node that comes back holds up its start for its cluster; after that clients are told that the cluster is
- * down.
+ * How long a restarted member delays its startup to wait for its cluster. After that, clients get errors that the
+ * cluster is down.
  */
 const RETURN_TIMEOUT_MS = 3_000
 const INCARNATION_BYTES = 8
 
 export class ClusterDriver implements ClusterHost {
-  /** The driver builds it, because the two share each turn of the loop and the connections between nodes. */
+  /** The driver creates the client server, because the two share each turn of the loop and the peer connections. */
   readonly server: ClientServer
   readonly #engine: Engine
   #options: ClusterDriverOptions
@@ -109,12 +109,12 @@ export class ClusterDriver implements ClusterHost {
   #isOut = false
   readonly #disk: DiskWatch
   readonly #staleLogs: StaleLogs | null
-  /** Why a peer turned this node away, or ''. */
+  /** The reason why a peer rejected this node, or '' if none did. */
   #refusal = ''
-  /** Its cluster was recovered without it, or replaced by another. */
+  /** The error to stop with if this node's cluster was recovered without it, or replaced by another cluster. */
   #outcast: KvError | null = null
   #hasBegun = false
-  /** Where others of its cluster are or were, as far as it knows; none: it is alone. */
+  /** The last known addresses of the cluster's other nodes. Empty if this node is alone. */
   rejoin: readonly Address[]
 
   constructor(engine: Engine, options: ClusterDriverOptions, stored: Stored, nodeOptions: NodeOptions, log: NodeLog) {
@@ -179,7 +179,10 @@ export class ClusterDriver implements ClusterHost {
     this.rejoin = whomToAsk(join, this.#stored.facts)
   }
 
-  /** Until this node is admitted, it redirects clients by the map of another. `address`: where clients find it. */
+  /**
+   * Until this node is admitted, redirects clients by another node's cluster map. `address` is this node's client
+   * address.
+   */
   borrowMap(address: Address): void {
     if (this.rejoin.length === 0) return
     const {nodeId: id, host: listensOn} = this.#options
@@ -190,8 +193,8 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * Resolves as `loading` does, and makes sure meanwhile that no other process has this node's id. `address`: where
-   * clients find it. Errors: E_DATA_DIR_IN_USE.
+   * Resolves as `loading` does, and checks meanwhile that no other process has this node's id. `address` is this node's
+   * client address. Errors: E_DATA_DIR_IN_USE.
    */
   checkWhile<T>(address: Address, loading: Promise<T>): Promise<T> {
     const {nodeId: id, host: listensOn} = this.#options
@@ -200,8 +203,9 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * Opens the data log, if the node keeps one. Before it listens for peers: this takes a while, and a peer that
-   * connects while there is no cluster yet is not heard of again. Errors: E_JOIN, and the errors of a log (E_LOG*).
+   * Opens the data log and the journal, if the node has them. Call it before `listen`: opening takes a while, and the
+   * cluster core never learns of a peer that connects before the core exists. Errors: E_JOIN, and the errors of a log
+   * (E_LOG*).
    */
   async prepare(): Promise<void> {
     if (this.isFounder) requireData(this.#options)
@@ -214,18 +218,19 @@ export class ClusterDriver implements ClusterHost {
     })
   }
 
-  /** Takes the peer port, 0 = any free one; resolves with it. Errors: E_PORT_IN_USE, E_ADDRESS. */
+  /** Binds the peer port (0 picks any free one), and resolves with its number. Errors: E_PORT_IN_USE, E_ADDRESS. */
   listen(port: number): Promise<number> {
     return this.#net.listen(port)
   }
 
-  /** True if a cluster is founded: what the savefile brings is its content. */
+  /** True if this node creates a new cluster. The savefile's data then becomes the cluster's data. */
   get isFounder(): boolean {
     return this.#stored.state === null && this.rejoin.length === 0
   }
 
   /**
-   * What the node's own log is of, if there is one. `clusterId`: '' if the node was killed before it was written down.
+   * The cluster that the node's journal belongs to, if there is a journal. `clusterId` is '' if the node was killed
+   * before it stored the id.
    */
   get past(): JournalPast {
     const {state, facts} = this.#stored
@@ -233,18 +238,23 @@ export class ClusterDriver implements ClusterHost {
     return {isMember, hasLeft: hasLeft(facts), clusterId: keptClusterId(facts), level: keptLevel(facts)}
   }
 
-  /** It joins a cluster that it is no member of; one that is comes back to its own, also if it is told whom to join. */
+  /**
+   * True if the node joins a cluster of which it is not a member. A member returns to its own cluster, even with
+   * --join.
+   */
   get isNewcomer(): boolean {
     const isMember = this.#stored.state !== null && !hasLeft(this.#stored.facts)
     return this.#options.join.length > 0 && !isMember
   }
 
-  /** Empty while it is not known. */
+  /** The cluster's id, or '' while it is not known. */
   get #clusterId(): string {
     return this.#cluster?.map.clusterId || keptClusterId(this.#stored.facts) || (this.#options.dataLog?.clusterId ?? '')
   }
 
-  /** Of the map, or as it was written down while the map is not known again. */
+  /**
+   * The record of members that were given up. It comes from the cluster map, or from disk until the map has caught up.
+   */
   get #past(): Past {
     const kept = keptPast(this.#stored.facts)
     const map = this.#cluster?.map
@@ -264,20 +274,20 @@ export class ClusterDriver implements ClusterHost {
     return {...known, cluster: this.#isOut ? null : this.#cluster, clusterId: this.#clusterId, asker: this.#asker}
   }
 
-  /** Why the node is not ready yet; null: it is, or has been. */
+  /** The reason why the node is not ready yet. Null if it is ready, or has been before. */
   get waitReason(): string | null {
     return this.#wasReady ? null : waitReason(this.#seeker, this.#search.silent)
   }
 
-  /** The other nodes that do not answer, or else all that this one knows. */
+  /** The other nodes that do not answer. If there are none, all other nodes that this node knows. */
   get missing(): readonly Address[] {
     const {silent} = this.#search
     return (silent?.length ? silent : this.rejoin).map((address) => withKeptFacts(address, this.#stored.facts))
   }
 
   /**
-   * Resolves when the node serves, or is at least a part of its cluster. `address`, `peerPort`: where it is found.
-   * Errors: E_JOIN, those of `brought`.
+   * Resolves when the node serves, or is at least part of its cluster. `address` and `peerPort` are where clients and
+   * peers reach it. Errors: E_JOIN, those of `brought`.
    */
   async begin(address: Address, peerPort: number, brought: Brought | null): Promise<void> {
     const {nodeId: id, isVoterOnly, zone, core, dataLog, acceptsLoss} = this.#options
@@ -307,7 +317,8 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * Creates or joins the cluster. A node that waits for its old cluster goes on without being admitted. Errors: E_JOIN.
+   * Creates or joins the cluster. For a node that waits for its old cluster, this may resolve before the node is
+   * admitted. Errors: E_JOIN.
    */
   async #enter(brought: Brought | null): Promise<void> {
     const {join, guard} = this.#options
@@ -330,7 +341,8 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * A node that was once started without --join may still join, if its own cluster has nothing to lose. Errors: E_JOIN.
+   * Lets a node that was once started without --join join another cluster, if its own cluster is empty and has no other
+   * member. Errors: E_JOIN.
    */
   async #replaceEmptyCluster(none: NoneFound): Promise<void> {
     const {join} = this.#options
@@ -345,13 +357,13 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * This node, alone and empty, joins the cluster of the node at this address. Errors: E_JOIN; it is then a cluster of
-   * its own as before, but a new one.
+   * Makes this node, which must be alone and empty, join the cluster at these addresses. Errors: E_JOIN. If that
+   * cluster does not admit the node, it creates a new cluster of one.
    */
   async meet(...addresses: Address[]): Promise<void> {
     const found = await findPeers(addresses, this.#asker)
     if ('problems' in found) throw new KvError('E_JOIN', `cannot join: ${found.problems.join('; ')}`)
-    // Again, and of another MEET too: it took a while to ask.
+    // Check again, because finding the peers took a while and another MEET may have started.
     if (!this.#cluster?.isAdmitted || !isAlone(this.#cluster))
       throw new KvError('E_JOIN', 'it is joining, or a member of a cluster, already')
     if (this.#engine.keyspace.keyCount > 0) throw new KvError('E_JOIN', 'it is not empty any more')
@@ -397,8 +409,8 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * Nothing is agreed on here any more, in memory or on disk. Peers are dialled again: the next cluster core is told
-   * only of connections that begin.
+   * Discards the cluster core, the Raft state and the journal. It also drops the peer connections, because the next
+   * core only learns of connections that are opened after it exists.
    */
   async #forgetCluster(): Promise<void> {
     this.#cluster?.abandon()
@@ -412,7 +424,9 @@ export class ClusterDriver implements ClusterHost {
     this.#stored = await this.#options.openStore()
   }
 
-  /** The first step of a stop of this kind. */
+  /**
+   * Runs the first step of a stop of the given kind, which hands over the node's buckets if the stop calls for that.
+   */
   async depart(kind: ShutdownOptions['kind'], leaving: Leaving): Promise<Departure> {
     const cluster = this.#cluster
     if (!cluster) return {path: 'in-place'}
@@ -420,17 +434,18 @@ export class ClusterDriver implements ClusterHost {
     return depart(this.#engine, kind, {log: this.#log, isForced: leaving.isForced, leave})
   }
 
-  /** Gives all buckets to others and leaves; resolves to false if there is nobody to give them to. */
+  /** Hands all buckets to other nodes and leaves the cluster. Resolves to false if no node can take them. */
   async #leave(cluster: Cluster, leaving: Leaving): Promise<boolean> {
     if (cluster.logDuty) return endDuty(cluster.logDuty, leaving.isForced)
     const isOut = await leaveCluster(cluster, leaving)
     if (!isOut) return false
-    // First: the next start deletes the log of a node that has left, unless this note names stale copies.
+    // Write the stale note before the facts. The next start deletes the journal of a node that has left, unless this
+    // note lists stale copies.
     await this.#staleLogs?.update(cluster)
     await this.#saveFacts(true)
-    // Their last requests need the connections to the other nodes.
+    // Dismiss standalone clients before disconnecting the peers, because their last requests are forwarded to them.
     await dismissStandalone(this.server, leaving.isForced)
-    // The others keep the line until this node knows that it is out.
+    // Disconnect now. The other nodes keep their connections open until this node knows that it was removed.
     this.#net.setPeers([])
     return true
   }
@@ -440,8 +455,8 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * Says goodbye to the peers. `isOver`: this node was the last one with data, and its cluster ends with it if nobody
-   * waits for it to come back.
+   * Closes the peer connections and the logs. `isOver` is true if this node was the last one with data. Its cluster
+   * then ends, unless other members wait for this node to return.
    */
   async end(isOver: boolean): Promise<void> {
     const isEnded = isOver && this.#cluster !== null && this.#cluster.isAdmitted && !outlives(this.#cluster)
@@ -457,13 +472,13 @@ export class ClusterDriver implements ClusterHost {
     await keepWishes(() => this.#options.openStore(), this.cluster.map, this.#options.typedJoin)
   }
 
-  // ---- what the core asks for
+  // ---- ClusterHost: called by the cluster core
 
   flushSoon(): void {
     this.#turnEnd.soon()
   }
 
-  /** What the peer has acknowledged was written to its connection, whole, or that connection is gone. */
+  /** No packet is referenced after the peer acknowledges it: by then it is fully written, or its connection is gone. */
   readonly keepsPackets = false
 
   sendPacket(id: string, packet: Buffer): boolean {
@@ -502,7 +517,7 @@ export class ClusterDriver implements ClusterHost {
     this.#options.guard.heard(name, detail)
   }
 
-  // ---- inside
+  // ---- internals
 
   #input(run: (cluster: Cluster, now: number) => void): void {
     const cluster = this.#cluster
@@ -521,7 +536,7 @@ export class ClusterDriver implements ClusterHost {
     this.#watchdog?.tick()
     this.#engine.backups.tick()
     this.server.forwarding.tick()
-    // What was to be written down meanwhile is not there.
+    // Save the facts when the disk works again, since saves failed meanwhile, and when the users have changed.
     if (this.#disk.look(this.#stored.storage.trouble) || this.#savedUsers !== this.#engine.users.stored)
       void this.#saveFacts(false)
     if (this.#cluster) this.#lateReaders.look(this.#cluster, this.#access)
@@ -539,8 +554,8 @@ export class ClusterDriver implements ClusterHost {
   }
 
   /**
-   * Others may have gone on without this node while it was away: it must not go on with its old data then, alone or
-   * with others of its kind.
+   * Checks whether the cluster was recovered without this node while it was away. If so, the node must stop: it may not
+   * serve its old data, alone or with other nodes that were given up.
    */
   async #lookWhetherGivenUp(): Promise<void> {
     if (this.#outcast || this.#isOut || !(await isGivenUp(this.rejoin, this.#asker))) return
@@ -552,7 +567,7 @@ export class ClusterDriver implements ClusterHost {
     if (this.#hasBegun) this.#options.failed(error)
   }
 
-  /** The cluster has neither admitted nor refused this node, but is there. */
+  /** True if the cluster is reachable, but has neither admitted nor refused this node. */
   async #isAdmissionSlow(): Promise<boolean> {
     const {isAdmitted, joinProblem, links} = this.cluster
     if (isAdmitted || joinProblem !== '' || this.#refusal !== '') return false
@@ -562,7 +577,8 @@ export class ClusterDriver implements ClusterHost {
   }
 
   #untilAdmitted(timeoutMs: number): Promise<void> {
-    // Who returns may be turned away by one who has not heard of it yet; of who is new the first word counts.
+    // A peer's rejection is final only for a new node. A returning member may be rejected by a peer that does not know
+    // of it yet.
     const isRefused = ({joinProblem}: Cluster): boolean =>
       joinProblem !== '' || (this.#stored.state === null && this.#refusal !== '')
     return untilAdmitted(timeoutMs, {
@@ -573,9 +589,9 @@ export class ClusterDriver implements ClusterHost {
     })
   }
 
-  /** `isLast`: the node has left; what it hears after that is not written down any more. */
+  /** `isLast` is true if the node has left the cluster. No later change is saved then. */
   async #saveFacts(isLast: boolean): Promise<void> {
-    // Still being made, from what is on the disk already.
+    // While the cluster core is being constructed, its facts are the ones that are already on disk.
     if (!this.#cluster || this.#isOut) return
     this.#isOut = isLast
     this.#savedUsers = this.#engine.users.stored

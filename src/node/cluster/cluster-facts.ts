@@ -22,45 +22,45 @@ import type {MemberInfo} from '../../core/cluster/map/member.ts'
 const REPLICAS_DEFAULT = 1
 const DISK_POLL_MS = 20
 
-/** As they were kept; null: there are none. */
+/** The facts as they were read from disk, or null if there are none. */
 export type Facts = Readonly<Record<string, unknown>> | null
 
-/** What was kept of the last life. */
+/** The Raft state and the facts that the node's previous incarnation stored. */
 export interface Stored {
   readonly storage: RaftStorage
   readonly state: RaftState | null
   readonly facts: Readonly<Record<string, unknown>> | null
   /**
-   * The node has left a cluster that lives on in the logs of other nodes. It takes part in no other cluster unless an
-   * operator says so.
+   * True if the node has left a cluster that still exists in the logs of other nodes. The node then joins no other
+   * cluster unless an operator tells it to.
    */
   readonly isBound?: boolean
 }
 
-/** Empty: none is kept. */
+/** Returns the stored cluster id, or '' if there is none. */
 export function keptClusterId(facts: Facts): string {
   const kept = facts?.['clusterId']
   return typeof kept === 'string' ? kept : ''
 }
 
-/** The feature level that its cluster had agreed on when this was written. */
+/** Returns the cluster's feature level at the time when the facts were saved. */
 export function keptLevel(facts: Facts): number {
   const kept = facts?.['level']
   return typeof kept === 'number' ? kept : LEVEL_FIRST
 }
 
-/** Clients of its cluster needed a password when this was written. */
+/** True if the cluster required a password when the facts were saved. */
 export function keptPassword(facts: Facts): boolean {
   return facts?.['wantsPassword'] === true
 }
 
-/** Whether the nodes that stayed kept logs when this one left; undefined: it was not written down. */
+/** Returns whether the remaining nodes kept logs when this node left, or undefined if that was not stored. */
 export function keptLogs(facts: Facts): boolean | undefined {
   const kept = facts?.['hasLogs']
   return typeof kept === 'boolean' ? kept : undefined
 }
 
-/** The users of its cluster when this was written. */
+/** Returns the cluster's users at the time when the facts were saved. */
 export function keptUsers(facts: Facts): readonly StoredUser[] {
   const kept = facts?.['users']
   return isUserList(kept) ? kept : []
@@ -72,26 +72,26 @@ export function keptSettings(facts: Facts): readonly StoredSetting[] {
   return isSettingList(kept) ? kept : []
 }
 
-/** Who was given up before this was written. */
+/** Returns the stored record of members that were given up. */
 export function keptPast(facts: Facts): Past {
   const {marks, givenUp} = facts ?? {}
   return Array.isArray(marks) && Array.isArray(givenUp) ? {marks, givenUp} : NO_PAST
 }
 
-/** The `--join` of the node's last start; undefined: an older kv wrote these facts. */
+/** Returns the `--join` of the node's last start, or undefined if an older version of kv wrote the facts. */
 export function keptJoin(facts: Facts): readonly NodeAddress[] | undefined {
   const kept = facts?.['join']
   return Array.isArray(kept) ? (kept as NodeAddress[]) : undefined
 }
 
-/** The flags with which another node had created the cluster that has ended with this one. */
+/** Returns the creation flags of a cluster that ended with this node, after another node had created it. */
 export function keptCreation(facts: Facts): {readonly fsync?: FsyncMode; readonly spread?: Spread} {
   return facts?.['creation'] ?? {}
 }
 
 /**
- * The cluster has ended with this node. The next one that starts here gets the same replicas, users and settings, and
- * needs a password if this one did. Errors: none, because no data depends on it.
+ * Called when the cluster has ended with this node. Stores its replica count, users, settings and need for a password,
+ * for the next cluster that starts in this data dir. Errors: none, because no data depends on it.
  */
 export async function keepWishes(
   openStore: () => Promise<Stored>,
@@ -118,33 +118,33 @@ export function wasLastNode(join: readonly NodeAddress[], {state, facts}: Stored
   return state === null && facts?.['creation'] !== undefined && !namesOthers(join, facts)
 }
 
-/** Copies besides the master that the node's last cluster had, if it ended with this node; else the default. */
+/** Returns the replica count of the node's last cluster if that ended with this node, otherwise the default. */
 export function keptReplicas(facts: Facts): number {
   const kept = facts?.['replicas']
   return typeof kept === 'number' ? kept : REPLICAS_DEFAULT
 }
 
-/** Where this node served clients; null: it was not written down. */
+/** Returns this node's previous client address, or null if it was not stored. */
 export function keptPlace(facts: Facts): NodeAddress | null {
   return (facts?.['at'] ?? null) as NodeAddress | null
 }
 
-/** Where the other members serve clients. */
+/** Returns the stored client addresses of the other members. */
 export function keptAddresses(facts: Facts): readonly NodeAddress[] {
   const kept = facts?.['rejoin']
   return Array.isArray(kept) ? (kept as NodeAddress[]) : []
 }
 
 /**
- * Where the others are or were, as far as this node knows. Who is told to join some of those that it remembers is told
- * of that cluster: it asks all of them then, since the one that kept the data may not be among those that were named.
+ * Returns the addresses at which to look for the cluster. If `--join` names a node of the remembered cluster, the
+ * remembered addresses are added, because the node that kept the data may not be among those named.
  */
 export function whomToAsk(join: readonly NodeAddress[], facts: Facts): readonly NodeAddress[] {
   if (namesOthers(join, facts)) return join
   return [...join, ...keptAddresses(facts).filter((address) => !join.some((other) => isSame(address, other)))]
 }
 
-/** True if the node is told to join, and remembers none of these addresses. */
+/** True if `--join` is given, and none of its addresses is among the stored ones. */
 export function namesOthers(join: readonly NodeAddress[], facts: Facts): boolean {
   const known = [...keptAddresses(facts), ...(keptJoin(facts) ?? [])]
   return join.length > 0 && !known.some((address) => join.some((other) => isSame(address, other)))
@@ -154,14 +154,14 @@ function isSame(a: NodeAddress, b: NodeAddress): boolean {
   return a.host === b.host && a.port === b.port
 }
 
-/** It gave all it had to others and left. */
+/** True if the node handed all its buckets to other nodes and left the cluster. */
 export function hasLeft(facts: Facts): boolean {
   return facts?.['peers'] instanceof Array && facts['peers'].length === 0 && keptAddresses(facts).length > 0
 }
 
 /**
- * `peers`: those to dial at once at the next start; none if the node has left. `users`: those that hold, since the map
- * may be of the past.
+ * Builds the facts to store. `peers` are dialled first at the next start, and are empty if the node has left. `users`
+ * are the users in force, which are passed separately because the map may be out of date.
  */
 export function factsOf(
   map: ClusterMap,
@@ -194,12 +194,12 @@ function startFacts({host, port, standalonePort, sentinelPort, isVoterOnly, log}
   return {host, port, ...ports, ...(isVoterOnly && {isVoterOnly}), ...(log && {log})}
 }
 
-/** Adds to an address what the facts know of the member there. */
+/** Returns the address together with the stored details of the member at that address, if there are any. */
 export function withKeptFacts({host, port}: NodeAddress, facts: Facts): NodeAddress {
   return keptAddresses(facts).find((kept) => isSame(kept, {host, port})) ?? {host, port}
 }
 
-/** Writes facts down when they have changed. */
+/** Saves the facts whenever they have changed. */
 export class FactsKeeper {
   readonly #log: NodeLog
   #saved = ''
@@ -208,7 +208,7 @@ export class FactsKeeper {
     this.#log = log
   }
 
-  /** Errors: none; the next change is written again, and without it a node only finds its cluster later. */
+  /** Errors: none. The next call retries a failed save, and missing facts only delay finding the cluster. */
   async save(storage: RaftStorage, facts: RaftStoreFacts): Promise<void> {
     const text = JSON.stringify(facts)
     if (text === this.#saved) return
@@ -221,19 +221,19 @@ export class FactsKeeper {
     }
   }
 
-  /** They were wiped. */
+  /** Called when the stored facts were wiped, so that the next `save` writes them even if they are unchanged. */
   forget(): void {
     this.#saved = ''
   }
 }
 
-/** The state that a node which founds a cluster begins with, once it is on the disk. Errors: the disk's. */
+/** Writes the initial Raft state of a new cluster, and resolves with it once it is durable. Errors: the disk's. */
 export async function writeBootstrap(nodeId: string, storage: RaftStorage): Promise<RaftState> {
   const state = Raft.bootstrap(nodeId)
   const {term, vote, entries, snapshot} = state
   await new Promise<void>((resolve, reject) => {
     const write = {id: 0, term, vote, entries, snapshot, truncateFrom: null}
-    // A node that starts does not wait for a disk.
+    // The store retries a failing disk for ever. At startup, fail instead of waiting for it.
     const timer = setInterval(() => void (storage.trouble && end(() => reject(storage.trouble!))), DISK_POLL_MS)
     const end = (settle: () => void): void => {
       clearInterval(timer)

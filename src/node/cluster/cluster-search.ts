@@ -10,16 +10,16 @@ import type {PeerAddress} from '../peer/peer-net.ts'
 
 const SEEK_MS = 1_000
 
-/** The node at this moment. */
+/** The current state of the node that searches for its cluster. */
 export interface Seeker {
-  /** Null: the node is between two clusters, or has stopped. */
+  /** Null if the node is between two clusters, or has stopped. */
   readonly cluster: Cluster | null
   readonly clusterId: string
   readonly stored: Stored
   readonly asker: Asker
   readonly join: readonly Address[]
   readonly rejoin: readonly Address[]
-  /** From the cluster map. Empty until the node knows that again. */
+  /** The peers in the cluster map. Empty until the node has a map again. */
   readonly peers: readonly PeerAddress[]
 }
 
@@ -33,7 +33,7 @@ interface SearchHost {
 }
 
 export class ClusterSearch {
-  /** The addresses at which no node answered in the last round; null: there was no round yet. */
+  /** The addresses at which no node answered in the last round. Null before the first round. */
   silent: readonly Address[] | null = null
   readonly #host: SearchHost
   #soughtAt = Number.POSITIVE_INFINITY
@@ -42,7 +42,7 @@ export class ClusterSearch {
     this.#host = host
   }
 
-  /** The first search. Null: the cluster was found, or there is no address to ask. */
+  /** Runs the first search. Resolves to null if the cluster was found, or if there is no address to ask. */
   async begin(): Promise<NoneFound | null> {
     const host = this.#host
     host.dial(this.#knownPeers)
@@ -51,7 +51,10 @@ export class ClusterSearch {
     return askWhileSlow(() => this.ask(), isNeeded, host.log)
   }
 
-  /** A node with a past waits for its cluster, because the other nodes may start after it. */
+  /**
+   * True if the node may keep waiting. A node with stored state waits for its cluster, whose other nodes may start
+   * later.
+   */
   mayWait({isElsewhere, hint}: NoneFound): boolean {
     const {stored, join} = this.#host.seeker()
     const {state, facts} = stored
@@ -60,7 +63,7 @@ export class ClusterSearch {
     return hint === '' && (keptJoin(facts) === undefined || !namesOthers(join, facts))
   }
 
-  /** Other nodes may have restarted at other peer ports, which no cluster map has. So each is asked for its own. */
+  /** Searches again, and asks each node for its peer port: it may have restarted on a port that no cluster map has. */
   async tick(): Promise<void> {
     if (performance.now() - this.#soughtAt < SEEK_MS) return
     const {rejoin, asker} = this.#host.seeker()
@@ -70,7 +73,7 @@ export class ClusterSearch {
     await this.ask(answers.flatMap(({waitsAt}) => waitsAt ?? []))
   }
 
-  /** Asks once, and dials the peers. Null: a node has named them. */
+  /** Asks for the cluster's peers once, and dials them. Resolves to null if a node supplied them. */
   async ask(waiting: readonly PeerAddress[] = []): Promise<NoneFound | null> {
     const host = this.#host
     const {cluster, clusterId, stored, asker, join, rejoin} = host.seeker()

@@ -7,7 +7,7 @@ import type {KvError} from '../../errors.ts'
 import type {NodeLog} from '../log.ts'
 
 export class DiskWatch {
-  /** It never will again. */
+  /** The error that has made the Raft log permanently unwritable, or null. */
   failure: Error | null = null
   readonly #engine: Engine
   readonly #log: NodeLog
@@ -17,7 +17,7 @@ export class DiskWatch {
     this.#log = log
   }
 
-  /** `trouble`: the storage's. Returns true if that is over just now. */
+  /** `trouble` is the Raft store's current error, or null. Returns true if the store has just recovered. */
   look(trouble: KvError | null): boolean {
     const wasWell = this.#engine.diskProblem === ''
     if (wasWell === (trouble === null)) return false
@@ -31,7 +31,7 @@ export class DiskWatch {
     return !wasWell
   }
 
-  /** A node that cannot keep what it promised must not go on promising. */
+  /** Records a permanent failure. A node that cannot persist its votes and entries must stop taking part in Raft. */
   fail(error: Error): void {
     if (this.failure) return
     this.failure = error

@@ -27,44 +27,46 @@ export interface ClusterDriverOptions {
   readonly host: string
   readonly secret: string | null
   readonly certificates: Certificates | null
-  /** Copies besides the master in a cluster that it founds; undefined: as many as its last one had. */
+  /**
+   * The replica count of a cluster that this node creates. If undefined, the count of the node's last cluster is used.
+   */
   readonly replicas: number | undefined
   readonly isVoterOnly: boolean
-  /** What fails together with the node; undefined: its host. */
+  /** The node's failure domain. If undefined, it is the node's host. */
   readonly zone: string | undefined
   readonly core: CorePlace | undefined
-  /** Clients' addresses of nodes of the cluster to be joined. */
+  /** The client addresses of nodes in the cluster to join. */
   readonly join: readonly Address[]
-  /** `--join` as it was typed, also if the node creates the cluster. */
+  /** `--join` as the user gave it. Unlike `join`, it is kept even if the node creates the cluster. */
   readonly typedJoin: readonly Address[]
-  /** Buckets that are lost because this node's memory went with its last process begin empty. */
+  /** If true, buckets that were lost with the memory of this node's previous process start again empty. */
   readonly acceptsLoss: boolean
   readonly hasWatchdog: boolean
   readonly injectedBugs: ReadonlySet<string>
   readonly clock: NodeClock
-  /** Where to dial peers instead of their own address, host:port. */
+  /** Maps a peer's address (host:port) to the address to dial instead. */
   readonly peerVia: ReadonlyMap<string, Address>
-  /** The node keeps a data log; it holds no buckets then. */
+  /** The data log, or null if this is no data-log node. A data-log node holds no buckets. */
   readonly dataLog: DataLog | null
-  /** Where it keeps what it holds; null: nowhere. */
+  /** The on-disk log of the node's buckets, or null if the node has none. */
   readonly journal: JournalFolder | null
-  /** When changes are safe on disks, in a cluster that it founds; undefined: `everysec`. */
+  /** The fsync mode of a cluster that this node creates. The default is `everysec`. */
   readonly fsync: FsyncMode | undefined
   readonly spread: Spread | undefined
-  /** It is told when lost buckets of the cluster begin empty. */
+  /** The savefile's writer. The driver notifies it when lost buckets start again empty. */
   readonly saver: Saver | null
   readonly hasDataDir: boolean
-  /** The map says that all nodes stop. */
+  /** Called when the cluster map orders all nodes to stop. */
   stopsWithCluster(): void
-  /** The data log failed: the node must stop. */
+  /** Called when the node must stop, because its data log failed or its cluster went on without it. */
   failed(error: Error): void
-  /** Ends the start, or the node, if clients of the cluster need a password that it was not given. */
+  /** Fails the start, or stops the node, if the cluster requires a password and this node was given none. */
   readonly guard: PasswordGuard
-  /** Opens what is kept of the cluster's past; again, when it was wiped. */
+  /** Opens the Raft store. The driver calls this again after it has wiped the store. */
   openStore(): Promise<Stored>
 }
 
-/** Errors: E_JOIN: a node that holds no data cannot found a cluster. */
+/** Throws E_JOIN for a node that holds no data, because such a node cannot create a cluster. */
 export function requireData({isVoterOnly, dataLog}: ClusterDriverOptions): void {
   if (!isVoterOnly) return
   const what = dataLog
@@ -74,8 +76,8 @@ export function requireData({isVoterOnly, dataLog}: ClusterDriverOptions): void 
 }
 
 /**
- * What the node's last life knew of its cluster. Errors: E_RAFT_STORE; E_LEVEL if that has gone on to what this kv does
- * not know.
+ * Opens the Raft state and facts that the node's previous incarnation stored. Errors: E_RAFT_STORE; E_LEVEL if the
+ * cluster's feature level is higher than this version of kv supports.
  */
 export async function openStore(dataDir: DataDir | null): Promise<Stored> {
   if (dataDir === null) return {storage: new MemoryRaftStore(), state: null, facts: null}
@@ -89,7 +91,7 @@ export async function openStore(dataDir: DataDir | null): Promise<Stored> {
     throw new KvError('E_LEVEL', tooOld(FEATURE_LEVEL, level), 'nothing was changed in its data dir')
   }
   await dataDir.noteMember(true)
-  // Older versions did not write down whether the cluster kept logs.
+  // Older versions did not store whether the cluster kept logs, so fall back to checking for a journal folder.
   const isBound = hasLeft(facts) && (keptLogs(facts) ?? existsSync(join(dataDir.path, LOG_FOLDER)))
   return {storage: store, state, facts, isBound}
 }

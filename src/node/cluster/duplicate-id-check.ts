@@ -6,15 +6,15 @@ import {formatAddress, type Address} from '../../base/address.ts'
 import {KvError} from '../../errors.ts'
 import {ask, type Asker} from './find-peers.ts'
 
-/** Nodes that start together all look around, and answer nobody yet. */
+/** The timeout is short, because nodes that start together all run this check, and none of them answers yet. */
 const TIMEOUT_MS = 400
-/** A check that ended longer ago is repeated. */
+/** If loading ends more than this long after the check, the check is repeated. */
 const FRESH_MS = 500
 
 /**
  * Checks while the node loads its data, so that the timeout does not add to a short start. Resolves as `loading` does.
- * `others`: of its cluster, as it remembers them; `lastAt`: where it was itself, null: not known. Errors: those of
- * `loading`, E_DATA_DIR_IN_USE.
+ * `others` are the stored addresses of the other members. `lastAt` is this node's previous address, or null if unknown.
+ * Errors: those of `loading`, E_DATA_DIR_IN_USE.
  */
 export async function requireOnlyWhile<T>(
   loading: Promise<T>,

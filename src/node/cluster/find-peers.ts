@@ -26,49 +26,49 @@ interface Found {
 export interface Answer extends Found {
   /** Id of the node that answers. */
   readonly self: string
-  /** Where it takes who asks to be; null: it knows no such node. */
+  /** The asking node's address in the answering node's map, or null if that map has no such member. */
   readonly askerAt: Address | null
   readonly isAdmitted: boolean
-  /** Where it listens for peers, while it waits to be let in. */
+  /** The answering node's peer address. Present only while that node waits to be admitted. */
   readonly waitsAt: PeerAddress | undefined
-  /** Who asks was given up. */
+  /** True if the answering node's cluster has given up the asking node. */
   readonly knowsUsGone: boolean
-  /** It has --bootstrap-expect, and no cluster yet. */
+  /** Present if the answering node runs with --bootstrap-expect and has no cluster yet. */
   readonly waiter: Waiter | undefined
 }
 
 export interface NoneFound {
   readonly problems: readonly string[]
-  /** A node answered, but it is of another cluster than who asks. */
+  /** True if a node answered that belongs to a different cluster than the asking node. */
   readonly isElsewhere: boolean
-  /** A node is there, but is loading, waits for its cluster, or did not answer in time. */
+  /** True if a node was reached, but is loading, waits for its cluster, or did not answer in time. */
   readonly isSlow: boolean
-  /** What to type next, if one that answered said so. */
+  /** Advice for the operator, taken from the first error that had any. Otherwise ''. */
   readonly hint: string
 }
 
 export type PeersFound = Found | NoneFound
 
-/** Who asks: its id, and where it listens itself. */
+/** The node that asks for peers: its id, address and credentials. */
 export interface Asker {
   readonly id: string
   readonly host: string
   readonly port: number
-  /** Its `--host`; `host` is what others are told. */
+  /** The node's `--host`, which it binds to. The field `host` is the address that it announces. */
   readonly listensOn: string
   readonly access: NodeAccess
   /**
-   * It belongs to nobody: only who is in a cluster itself can tell of one, and not who remembers the one that has
-   * ended.
+   * True if the asking node belongs to no cluster. It then accepts peers only from an admitted member, and not from a
+   * node that merely remembers a cluster that has ended.
    */
   readonly isFree?: boolean
-  /** The cluster that it is of and returns to; absent or empty: none. */
+  /** The cluster that the asking node is a member of and returns to. Absent or '' if there is none. */
   readonly clusterId?: string
 }
 
 /**
- * Asks the named nodes, one after the other; the first that knows others than ourselves decides. Never rejects: a
- * problem is an answer.
+ * Asks the addresses in turn, and returns the first answer that lists a peer other than this node. Never rejects:
+ * failures are returned in `problems`.
  */
 export async function findPeers(addresses: readonly Address[], self: Asker): Promise<PeersFound> {
   const problems: string[] = []
@@ -76,7 +76,7 @@ export async function findPeers(addresses: readonly Address[], self: Asker): Pro
   let isSlow = false
   let hint = ''
   for (const address of await resolveAll(addresses, self.listensOn)) {
-    // We may not serve yet: asking ourselves would wait in vain.
+    // Skip this node's own address: it may not serve yet, so the request would time out.
     const isSelf = address.host === self.host && address.port === self.port
     const answer = isSelf ? null : await ask(address, self)
     if (answer instanceof Error) {
@@ -106,7 +106,7 @@ function isOfSlowNode(error: Error): boolean {
   return isLate || error instanceof NoAnswer || error instanceof StillLoading
 }
 
-/** Asks all at once. `silent`: the addresses at which no node answers. Never rejects. */
+/** Asks all addresses in parallel. `silent` lists those at which no node answers. Never rejects. */
 export async function askOthers(
   addresses: readonly Address[],
   self: Asker,
@@ -124,7 +124,7 @@ function isForeign({clusterId: its}: Found, {clusterId: own = ''}: Asker): boole
   return own !== '' && its !== '' && its !== own
 }
 
-/** None of the named nodes helps. */
+/** Builds the error for when none of the given addresses leads to a cluster that this node can join. */
 export function noneToJoin({problems, isElsewhere, hint}: NoneFound): KvError {
   const usual = isElsewhere
     ? 'name a node of its own cluster with --join host:port, or give it another folder'
@@ -132,7 +132,7 @@ export function noneToJoin({problems, isElsewhere, hint}: NoneFound): KvError {
   return new KvError('E_JOIN', `cannot join: ${problems.join('; ')}`, hint || usual)
 }
 
-/** A node that has left its cluster finds another one at the addresses that it remembers. */
+/** Builds the error for a node that has left its cluster, and finds a different cluster at the stored addresses. */
 export function replacedCluster(own: string, found: string): KvError {
   return new KvError(
     'E_JOIN',
@@ -145,15 +145,16 @@ const GIVEN_UP_HINT =
   'its data dir is older than that. Start it with another --data-dir and --join host:port: it gets its data from the others'
 
 /**
- * Has its cluster gone on without this node, as a person decided (core/cluster/survivor.ts)? Not if others that it
- * knows are in a cluster with it: then that one is alive after all. Asks all at once; never rejects.
+ * True if an operator has recovered the cluster without this node (core/cluster/survivor.ts). False if any admitted
+ * node has not given this node up, because the original cluster is then still alive. Asks all addresses in parallel,
+ * and never rejects.
  */
 export async function isGivenUp(addresses: readonly Address[], self: Asker): Promise<boolean> {
   const {answers: found} = await askOthers(addresses, self)
   return found.some(({knowsUsGone}) => knowsUsGone) && !found.some((one) => one.isAdmitted && !one.knowsUsGone)
 }
 
-/** The cluster turned this node away; `why`: '' if it said nothing. */
+/** Builds the error for a node that was not admitted. `why` is the cluster's reason, or '' if it did not answer. */
 export function notLetIn(why: string): KvError {
   const reason = why || 'the cluster did not answer in time'
   if (reason === GIVEN_UP) return new KvError('E_JOIN', `not let in: ${reason}`, GIVEN_UP_HINT)
@@ -167,7 +168,7 @@ export function notLetIn(why: string): KvError {
   return new KvError('E_JOIN', `not let in: ${reason}`, hint)
 }
 
-/** The members of the cluster that the node there is in, or why there is no answer, or none that helps. */
+/** Asks the node at `address` for its cluster's members. Resolves to an Error if there is no usable answer. */
 export async function ask(address: Address, self: Asker, timeoutMs = TIMEOUT_MS): Promise<Answer | Error> {
   const {access, isFree = false} = self
   try {
@@ -184,9 +185,9 @@ export async function ask(address: Address, self: Asker, timeoutMs = TIMEOUT_MS)
 }
 
 /**
- * Nodes on different machines must not be known as 127.0.0.1 or the like, as one is that listens there, or on every
- * address and was told no other: each would look for the others on its own machine. `itsHost`: how the one that was
- * asked is known. Errors: E_ADDRESS, with the flag that is missing.
+ * Checks that two nodes on different machines do not announce a loopback address, at which each would look for the
+ * other on its own machine. A node announces one if it listens on it, or listens on all addresses without --announce.
+ * `itsHost` is the host that the asked node announces. Errors: E_ADDRESS, which names the missing flag.
  */
 export function requireReach(
   {local, remote}: Connection['ends'],
@@ -206,7 +207,7 @@ export function requireReach(
   if (isLoopback(itsHost)) throw problem('it', itsHost, `start ${formatAddress(asked)} with --announce ${asked.host}`)
 }
 
-/** What CLUSTER PEERS says (core/commands/cluster/cluster-state.ts); null for what is nothing of the kind. */
+/** Parses the reply of CLUSTER PEERS (core/commands/cluster/cluster-state.ts). Returns null for any other text. */
 function parsePeers(text: string, asker: string): (Answer & {readonly ownHost: string}) | null {
   type Field = 'members' | 'clusterId' | 'isAdmitted' | 'self' | 'givenUp' | 'waitsAt' | 'waiter'
   let said: Partial<Record<Field, unknown>> | null
@@ -234,7 +235,7 @@ function parsePeers(text: string, asker: string): (Answer & {readonly ownHost: s
   }
 }
 
-/** One, or none. */
+/** Returns the member's peer address as a list of one, or an empty list if the fields are missing. */
 function peerIn(member: unknown): PeerAddress[] {
   const {id, peerHost: host, peerPort: port} = (member ?? {}) as Record<string, unknown>
   return typeof id === 'string' && typeof host === 'string' && typeof port === 'number' ? [{id, host, port}] : []

@@ -3,8 +3,7 @@
  * and the map no longer lists it.
  *
  *   other nodes stay       -> it is removed from the map, and disconnects
- *   all leave at once      -> all but one are removed; that one keeps everything and stops as the last node
- *                          (shutdown.ts)
+ *   all leave at once      -> all but one are removed; that one keeps all data and stops as the last node (shutdown.ts)
  *   only voters, data logs -> no node could take its buckets, so it is the last node too
  *
  * If no node has the memory for its last copies, it stops in place: it stays a member, and those buckets wait for its
@@ -23,23 +22,23 @@ import {holdsNothing} from '../../core/execution/topology/bucket-health.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 
 const POLL_MS = 10
-/** Each look may run the planner. */
+/** The check for room on other nodes runs less often, because it may run the planner. */
 const ROOM_POLL_MS = 500
-/**
- * A node that leaves, holds nothing and has not heard of a leader for so long need not wait to be removed from the map.
- */
+/** After this long without a leader, a leaving node that holds no buckets stops waiting to be removed from the map. */
 const LEADERLESS_MS = 2_000
-/** How long the last node waits for those who are out and do not know it yet. */
+/** How long the last node waits for removed nodes to learn of their removal and disconnect. */
 const LAST_LINGER_MS = 5_000
 
 export interface Leaving {
-  /** Ends the waiting. */
+  /** Returns true when the stop is forced, which ends all waiting. */
   readonly isForced: () => boolean
-  /** There has been no leader for a while who could give this node's buckets away. Called again after one was there. */
+  /** Called when there has been no leader to reassign this node's buckets for a while. Called once per such period. */
   stranded(): void
 }
 
-/** Resolves to false if this node is the last one, has copies that fit nowhere else, or was not relieved in time. */
+/**
+ * Resolves to false if this node is the last one, has copies that fit on no other node, or was forced to stop early.
+ */
 export async function leaveCluster(cluster: Cluster, leaving: Leaving): Promise<boolean> {
   const {isForced} = leaving
   if (!cluster.isAdmitted) return cluster.isGone
@@ -54,10 +53,13 @@ export async function leaveCluster(cluster: Cluster, leaving: Leaving): Promise<
 }
 
 /**
- * Does the cluster outlive its last node with data? It waits for that one if other members live. It waits for one that
- * is down and may come back with buckets that nobody else has. And if there is a data log, stopped or not: a log is of
- * one cluster, and could not go on with the one that a savefile begins. But only if this node can agree with itself; it
- * must not need the log node to start again.
+ * True if the cluster continues to exist after its last node with data stops, and waits for that node to return. That
+ * is so in three cases:
+ *
+ * - Another member is up.
+ * - A member that is down is the master of some buckets, and may return with them.
+ * - There is a data-log node, running or not, because a log cannot continue in a new cluster made from a savefile. This
+ *   counts only if this node is the sole voter, so that it can restart without the data-log node.
  */
 export function outlives({map, self, raft}: Cluster): boolean {
   const others = map.members.flatMap((other) => (other && other.id !== self.id ? [other] : []))
@@ -65,7 +67,7 @@ export function outlives({map, self, raft}: Cluster): boolean {
   return others.some(({log}) => log !== undefined) && raft.committedConfig.voters.every((id) => id === self.id)
 }
 
-/** True if no other node that lives could take what this one has. */
+/** True if no other live node could take over from this node. */
 export function isLast({map, self}: Cluster): boolean {
   const canTake = map.members.filter((other) => other && !other.isDown && (self.isVoterOnly || !other.isVoterOnly))
   return canTake.every((other) => other!.id === self.id)
@@ -86,7 +88,7 @@ async function untilRelieved(cluster: Cluster, leaving: Leaving): Promise<void> 
     }
     if (cluster.raft.leader !== null) leaderSeenAt = now
     if (now - leaderSeenAt > LEADERLESS_MS) {
-      // Those who would remove it from the map may have left, too.
+      // The nodes that would remove this node from the map may have left too.
       if (holdsNothing(cluster.map, cluster.selfIndex)) return
       if (!isTold) leaving.stranded()
       isTold = true
@@ -95,7 +97,7 @@ async function untilRelieved(cluster: Cluster, leaving: Leaving): Promise<void> 
   }
 }
 
-/** Those who are out hang up when they know it. Without the last node they would never learn of it. */
+/** Waits for removed nodes to disconnect, which they do on learning of their removal. Only this node can tell them. */
 async function untilAllHungUp(cluster: Cluster, isForced: () => boolean): Promise<void> {
   const until = performance.now() + LAST_LINGER_MS
   const isOut = (id: string): boolean => cluster.map.member(id) === null

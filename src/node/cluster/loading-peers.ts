@@ -13,10 +13,10 @@ const ASK_MS = 1_000
 
 export class LateReaders {
   #askedAt = Number.NEGATIVE_INFINITY
-  /** Bytes that each node had read when it was asked last. */
+  /** The bytes that each node had loaded at its last poll, by node id. */
   readonly #read = new Map<string, number>()
 
-  /** To be called often. */
+  /** Call this on every tick. It polls the awaited nodes at most once per ASK_MS. */
   look(cluster: Cluster, access: NodeAccess): void {
     const awaited = cluster.leader?.recovery.awaited ?? []
     if (awaited.length === 0 || cluster.now - this.#askedAt < ASK_MS) return
@@ -31,7 +31,7 @@ export class LateReaders {
   }
 }
 
-/** Null: nobody is there who reads. */
+/** Returns how many bytes of its log the node has loaded, or null if it is unreachable or not loading. */
 async function bytesRead(address: Address, access: NodeAccess): Promise<number | null> {
   try {
     const {reply} = await askNode(address, ['INFO', 'persistence'], access, ASK_MS)

@@ -5,7 +5,7 @@ import type {NodeLog} from '../log.ts'
 
 const TOO_NEW = 'another node uses what this kv does not know; install its version here'
 
-/** That of a first entry may have users, with the hashes of their passwords. */
+/** Removes the catalog from a logged entry. The catalog in a cluster's first entry may contain password hashes. */
 function withoutCatalog(detail: Readonly<Record<string, unknown>>): object {
   const {change} = detail
   return change ? {...detail, change: {...change, catalog: undefined}} : detail
@@ -18,8 +18,8 @@ export function logEvent(log: NodeLog, name: ClusterEvent, detail: Readonly<Reco
 }
 
 /**
- * An event of the cluster's history. Its fields stand under `event`, apart from the logger's own `time`. Every restart
- * ends a process, so a node does not warn about the end of its own last one. The other nodes do.
+ * Logs an event of the cluster's history. Its fields are nested under `event`, so they do not clash with the logger's
+ * `time`. Every restart ends a process, so a node logs the end of its own previous process as info. Other nodes warn.
  */
 export function logHistoryEvent(log: NodeLog, event: TimedEvent, selfId: string): void {
   const isOwnRestart = event.kind === 'node-down' && event.cause === 'restarted' && event.nodeId === selfId

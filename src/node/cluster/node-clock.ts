@@ -21,24 +21,24 @@ import {LEASE_MARGIN_MS} from '../../constants.ts'
 import type {Engine} from '../../core/engine.ts'
 
 /**
- * The wall clock counts whole ms. What stays below this is within what leases leave for drift, and is noticed when it
- * adds up.
+ * The smallest jump of the wall clock that is detected, given its resolution of 1 ms. Smaller jumps fit in the lease's
+ * margin for drift, and are detected once they add up.
  */
 const WALL_STEP_MS = 5
-/** The time since the start of the machine comes in steps of 10 ms. */
+/** The smallest jump of the machine's uptime that is detected. The uptime has a resolution of 10 ms. */
 const UPTIME_STEP_MS = 30
-/** Clocks that are read within this were read together. */
+/** Readings of the different clocks count as simultaneous if all are taken within this time. */
 const TOGETHER_MS = 0.5
 const READINGS_MAX = 5
 
 assert(WALL_STEP_MS < LEASE_MARGIN_MS, 'what is not noticed must not outlast a lease')
 
 export interface Clocks {
-  /** Ms, never back; may stand still while the machine sleeps. */
+  /** Monotonic ms. This clock may stand still while the machine is suspended. */
   monotonic(): number
   /** Unix ms. */
   wall(): number
-  /** Ms since the machine was started, its sleep included; null: not known exactly here. */
+  /** Ms since the machine booted, including suspends. Null on platforms that have no exact value. */
   uptime(): number | null
 }
 
@@ -48,7 +48,7 @@ const SYSTEM_CLOCKS: Clocks = {
   uptime: () => (process.platform === 'linux' ? uptime() * 1000 : null),
 }
 
-/** How far clocks are ahead of the monotonic one. */
+/** The offsets of the wall clock and the uptime from the monotonic clock. */
 interface Reading {
   readonly wallMs: number
   readonly uptimeMs: number
@@ -59,14 +59,14 @@ export class NodeClock {
   readonly #onSlept: (ms: number) => void
   #known: Reading
 
-  /** `onSlept`: so much time has passed that `now` does not count. It is called before `now` returns. */
+  /** `onSlept` is called with the ms that the monotonic clock has missed, before `now` returns. */
   constructor(onSlept: (ms: number) => void, clocks: Clocks = SYSTEM_CLOCKS) {
     this.#clocks = clocks
     this.#onSlept = onSlept
     this.#known = this.#read()
   }
 
-  /** Monotonic ms. Hot path: once for each chunk of replies, after what they say was read (rule R7). */
+  /** Returns monotonic ms. Hot path: called once for each chunk of replies, after their data was read (rule R7). */
   now(): number {
     const now = this.#clocks.monotonic()
     const stepMs = this.#clocks.wall() - now - this.#known.wallMs
@@ -74,7 +74,7 @@ export class NodeClock {
     return now
   }
 
-  /** Looks at all clocks. To be called with every tick. */
+  /** Compares all clocks to detect a suspend. Call this on every tick. */
   look(): void {
     const {wallMs, uptimeMs} = this.#read()
     const wallStepMs = wallMs - this.#known.wallMs
@@ -87,7 +87,10 @@ export class NodeClock {
     if (sleptMs > 0) this.#onSlept(sleptMs)
   }
 
-  /** If the process is held up at each try, the last one counts: it shows too much time as passed, never too little. */
+  /**
+   * Reads all clocks, and retries if the process was interrupted between them. If every try is interrupted, the last
+   * one is used: it can overstate the time that has passed, but never understate it.
+   */
   #read(): Reading {
     const clocks = this.#clocks
     for (let i = 1; ; i++) {
@@ -99,7 +102,7 @@ export class NodeClock {
   }
 }
 
-/** The clock of this node, whose cluster core hears of each sleep, unless the bug `sleep-unnoticed` is planted. */
+/** Creates the node's clock, which reports each suspend to the cluster core unless `sleep-unnoticed` is injected. */
 export function clockOf(engine: Engine, injectedBugs: ReadonlySet<string> = new Set()): NodeClock {
   const isUnnoticed = injectedBugs.has('sleep-unnoticed')
   return new NodeClock((ms) => void (isUnnoticed || engine.cluster?.membership.slept(ms)))

@@ -10,7 +10,7 @@ import type {ClusterDriver} from './cluster-driver.ts'
 
 const PORT_MAX = 65_535
 
-/** Resolves with the port. Errors: E_PORT_IN_USE, E_ADDRESS. */
+/** Resolves with the bound port. Errors: E_PORT_IN_USE, E_ADDRESS. */
 export async function listenForPeers(
   driver: ClusterDriver,
   options: NodeOptions,

@@ -15,22 +15,22 @@ import type {NodeLog} from '../log.ts'
 
 const POLL_MS = 10
 
-/** Where the node's buckets are when its clients are sent away. */
+/** Describes what has become of a stopping node's buckets by the time it disconnects its clients. */
 export interface Departure {
   /**
-   * `left`: with other nodes, for good. `away`: their masters are, until it returns. Otherwise it keeps them, alone or
-   * with its whole cluster.
+   * `left`: other nodes have the buckets permanently. `away`: other nodes are their masters until this node returns.
+   * `in-place`: this node keeps them. `cluster`: it keeps them, and the whole cluster stops.
    */
   readonly path: 'left' | 'away' | 'in-place' | 'cluster'
-  /** Why the stop is not the one that was asked for, or stops service. */
+  /** Explains why the stop differs from the requested kind, or why it interrupts service. */
   readonly note?: string
 }
 
 type StopEngine = Pick<Engine, 'cluster' | 'minReplicas' | 'maxAwayMs' | 'events'>
 
 /**
- * Asks the cluster for a stop that it may refuse. Resolves to the reason if it does, and otherwise to null: the node
- * must then stop.
+ * Asks the cluster to approve a stop. Resolves to the reason if the cluster refuses. Otherwise it resolves to null, and
+ * the node must then stop.
  */
 export async function announceStop(
   engine: StopEngine,
@@ -48,8 +48,8 @@ export async function announceStop(
 }
 
 /**
- * Resolves when the node has done its part. `leave`: hands over all buckets and leaves the cluster, unless its argument
- * returns true first; it resolves to false if the node keeps them.
+ * Resolves when the node has handed over what this kind of stop requires. `leave` hands over all buckets and leaves the
+ * cluster, unless `isOver` returns true first. It resolves to false if the node keeps its buckets.
  */
 export async function depart(
   engine: StopEngine,
@@ -90,7 +90,8 @@ function notePlainStop({cluster, events}: StopEngine, why: string, log: NodeLog)
 }
 
 /**
- * The node has answered its clients. Resolves when the other nodes need nothing more from it; to true if they stop too.
+ * Called after the node has answered its clients. Resolves when the other nodes need nothing more from it. The result
+ * is true if the whole cluster stops.
  */
 export async function withdraw(cluster: Cluster | null, isForced: () => boolean): Promise<boolean> {
   if (!cluster || cluster.stop.phase === 'running' || cluster.stop.phase === 'refused') return false
@@ -99,7 +100,7 @@ export async function withdraw(cluster: Cluster | null, isForced: () => boolean)
   return cluster.stop.phase === 'cluster-stop'
 }
 
-/** Tells what a stop that takes long is waiting for. */
+/** Describes what a slow stop is waiting for. */
 export function workLeft(cluster: Cluster | null): string {
   const closing = 'closing connections and files'
   if (!cluster?.isAdmitted || cluster.isGone || cluster.stop.phase === 'cluster-stop') return closing

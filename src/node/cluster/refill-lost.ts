@@ -14,30 +14,30 @@ import type {NodeLog} from '../log.ts'
 
 const RETRY_MS = 20
 const LOGGED_POLL_MS = 2
-/** How long the node's start waits for it. */
+/** How long the node's startup waits for the lost buckets to be claimed. */
 const TIMEOUT_MS = 15_000
 
 export interface Refill {
-  /** Null: this process came with nothing. */
+  /** The data that this process loaded at startup, or null if it loaded none. */
   readonly brought: Brought | null
-  /** What is still lost then begins empty. */
+  /** If true, buckets that are still lost after the loaded data is used start again empty. */
   readonly acceptsLoss: boolean
   readonly engine: Engine
-  /** The node stops. */
+  /** Returns true once the node is stopping. */
   readonly isOver: () => boolean
 }
 
 /**
- * Gives the cluster what it has lost and this node has. Resolves when that is done and in this node's log, or after a
- * while if the cluster does not agree; at once as long as the cluster has no majority to agree on it. Either way it
- * goes on until it is done or the node stops. Errors: E_TARGET, those of `placed`.
+ * Restores the cluster's lost buckets from the data that this node has loaded. Resolves when they are restored and in
+ * the node's journal, or after TIMEOUT_MS if the cluster has not agreed, or at once if the node is not admitted yet. In
+ * each case the work continues until it is done or the node stops. Errors: E_TARGET, those of `placed`.
  */
 export async function refillLost(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<void> {
   if (!wanted.brought && !wanted.acceptsLoss) return
   const refilled = refill(cluster, wanted, log)
   refilled.catch((error: unknown) => log.error({error: String(error)}, 'what was loaded could not be marked as used'))
   await Promise.race([refilled, sleep(cluster.isAdmitted ? TIMEOUT_MS : 0, undefined, {ref: false})])
-  // Once it is being logged, that is waited for however long it takes.
+  // Once the loaded data is being written to the journal, wait for that without a timeout.
   if (cluster.replica.isLoading || cluster.bucketRoles.isFounder) await refilled
 }
 
@@ -46,7 +46,7 @@ const NOT_USED =
 
 async function refill(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<void> {
   const {brought, acceptsLoss, isOver} = wanted
-  // What is lost is not known before it is a member.
+  // The node knows which buckets are lost only after it is admitted.
   while (!cluster.isAdmitted && !isOver()) await sleep(RETRY_MS)
   if (brought?.isNamed && !cluster.bucketRoles.isFounder && !isOver()) keepOnlyLost(cluster, wanted.engine)
   if (brought) await restore(cluster, brought, log, isOver)
@@ -59,7 +59,10 @@ async function refill(cluster: Cluster, wanted: Refill, log: NodeLog): Promise<v
   if (!isOver()) await brought.placed()
 }
 
-/** A master above its memory limit evicts, so this comes before the node claims a bucket. Errors: E_TARGET. */
+/**
+ * Drops the loaded buckets that are not lost, and checks that the rest fits in memory. This must precede claiming a
+ * bucket, because a master above its memory limit evicts keys. Errors: E_TARGET.
+ */
 function keepOnlyLost({map, replica}: Cluster, engine: Engine): void {
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (map.master[bucket] !== NO_NODE) replica.dropLoaded(bucket)
   requireFit(engine, 'The data of the lost buckets', 'Raise the limit, and start the node again.')
@@ -97,7 +100,7 @@ function noteStillLost(cluster: Cluster, log: NodeLog): void {
   log.warn({count: lost.length, buckets: formatBuckets(lost)}, words)
 }
 
-/** Proposes something for the lost buckets that are wanted until there are none; returns which there were. */
+/** Repeats `propose` for the lost buckets that `isWanted` selects, until none is left. Returns all buckets proposed. */
 async function untilNone(
   cluster: Cluster,
   isWanted: (bucket: number) => boolean,

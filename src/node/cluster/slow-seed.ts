@@ -10,7 +10,9 @@ import type {NoneFound} from './find-peers.ts'
 const PAUSE_MS = 500
 const LOG_MS = 10_000
 
-/** Repeats `ask` while a seed is slow and `isNeeded`. Resolves with the last answer; null: the cluster was found. */
+/**
+ * Repeats `ask` while a seed is slow and `isNeeded` holds. Resolves with the last result: null if a cluster was found.
+ */
 export async function askWhileSlow(
   ask: () => Promise<NoneFound | null>,
   isNeeded: (none: NoneFound) => boolean,

@@ -20,7 +20,9 @@ export class WaitLog {
     this.#log = log
   }
 
-  /** Call it often. True: the reason is new. */
+  /**
+   * Records the current reason for waiting, and logs it when due. Call it often. Returns true if the reason changed.
+   */
   note(reason: string): boolean {
     const [isNew, now] = [reason !== this.#reason, performance.now()]
     this.#reason = reason
@@ -39,7 +41,10 @@ export class WaitLog {
   }
 }
 
-/** Null: the node waits for no other. `silent`: as in `ClusterSearch`. */
+/**
+ * Describes what the node is waiting for, or returns null if it waits for no other node. `silent` is
+ * `ClusterSearch.silent`.
+ */
 export function waitReason({cluster, stored, rejoin}: Seeker, silent: readonly Address[] | null): string | null {
   if (cluster?.isAdmitted) return reasonOfMember(cluster)
   if (cluster?.joinProblem) return `the cluster refuses this node: ${cluster.joinProblem}`
@@ -52,7 +57,9 @@ export function waitReason({cluster, stored, rejoin}: Seeker, silent: readonly A
   return `${why}. Start ${listed(missing)} as before`
 }
 
-/** Why a node that has been ready serves nothing. Null: it has a leader, or reaches enough voters to elect one. */
+/**
+ * Explains why a node that was ready serves nothing. Null if it has a leader, or reaches enough voters to elect one.
+ */
 export function lostMajority({raft, map, links, self, stop}: Cluster): string | null {
   if (raft.leader !== null || stop.phase !== 'running') return null
   const {voters} = raft.config

@@ -5,8 +5,8 @@
  *   (clients/turn.ts)
  *
  * So a master's replicas work while it writes its log, and a replica acknowledges before it writes its own. Packets
- * wait for this callback so that one turn applies only so much of them. With `--fsync always` they do not wait: the log
- * then syncs them in the thread pool, and the loop goes on.
+ * wait for this callback so that a turn can limit how many bytes of them it applies. With `--fsync always` they do not
+ * wait: the log then syncs them in the thread pool, and the loop goes on.
  *
  * Hot path: measured by `npm run bench`.
  */
@@ -21,11 +21,13 @@ import type {PeerNet} from '../peer/peer-net.ts'
 import type {NodeClock} from './node-clock.ts'
 
 /**
- * After so many bytes of packets the rest waits for the next turn, so that clients are served between the pieces of a
- * snapshot ...
+ * A turn applies about this many bytes of packets and leaves the rest for the next turn, so that clients are served
+ * between the pieces of a snapshot.
  */
 export const APPLY_STEP_BYTES = 64 * 1024
-/** ... unless more than this would wait. Sockets are read whatever waits here, so this bounds the memory. */
+/**
+ * A turn keeps applying packets while more than this is queued. Peer sockets never pause, so this bounds the memory.
+ */
 export const APPLY_WAITING_BYTES_MAX = 2 * SYNC_WINDOW_BYTES
 
 export interface TurnEndParts {
@@ -37,7 +39,7 @@ export interface TurnEndParts {
   cluster(): Pick<Cluster, 'journal' | 'receive' | 'flush' | 'record' | 'gate'> | null
 }
 
-/** A packet, or the news that a connection has begun or ended. */
+/** A packet, or a callback that reports an opened or closed peer connection. */
 type Arrival = {readonly from: string; readonly incarnation: string; readonly bytes: Buffer} | (() => void)
 
 export class TurnEnd implements TurnListener {
@@ -47,7 +49,7 @@ export class TurnEnd implements TurnListener {
   #arrivals: Arrival[] = []
   #waitingBytes = 0
   #gathering: NodeJS.Timeout | null = null
-  /** Sessions that are released now leave with this turn. */
+  /** True during `onEnd`. Sessions released then are flushed in the same turn, so they need no further one. */
   #isFlushing = false
 
   constructor(parts: TurnEndParts) {
@@ -55,17 +57,17 @@ export class TurnEnd implements TurnListener {
     this.delayed = new DelayedSessions(parts.find)
   }
 
-  /** The turn brought something that peers or clients wait for. */
+  /** Schedules `onEnd`, because there is work that peers or clients are waiting for. */
   soon(): void {
     this.turn.endSoon()
   }
 
-  /** A session was added to `held`. */
+  /** Called after a session was added to `delayed`. Makes sure that a turn flushes it. */
   released(): void {
     if (!this.#isFlushing) this.soon()
   }
 
-  /** The bytes are ours. */
+  /** Queues a peer's packet, and takes ownership of `bytes`. */
   receive(from: string, incarnation: string, bytes: Buffer): void {
     this.#arrivals.push({from, incarnation, bytes})
     this.#waitingBytes += bytes.length
@@ -73,18 +75,18 @@ export class TurnEnd implements TurnListener {
     this.soon()
   }
 
-  /** Runs it after the packets that have come so far. The core may be at work, so they cannot be applied now. */
+  /** Calls `run` after the queued packets are applied. They cannot be applied now, because the core may be running. */
   afterPackets(run: () => void): void {
     if (this.#arrivals.length === 0) run()
     else this.#arrivals.push(run)
   }
 
-  /** Not from within the core. */
+  /** Applies all queued packets. Must not be called from within the cluster core. */
   applyAll(): void {
     this.#apply(Infinity)
   }
 
-  /** The core that these packets were meant for is gone. */
+  /** Discards the queued packets, because the cluster core that they were meant for is gone. */
   forget(): void {
     this.#arrivals = []
     this.#waitingBytes = 0
@@ -117,7 +119,9 @@ export class TurnEnd implements TurnListener {
     if (this.#arrivals.length > 0) this.soon()
   }
 
-  /** With `always` the log is durable when it is written, and peers and clients hear that at once. */
+  /**
+   * With `--fsync always` a journal write is durable on return, so the core is flushed again to report that at once.
+   */
   #flush(): void {
     this.#send()
     if (this.#parts.journal?.writeNow()) this.#send()
@@ -139,9 +143,7 @@ export class TurnEnd implements TurnListener {
     }, GROUP_COMMIT_MS)
   }
 
-  /**
-   * Before replies leave: what they say is on its way to the disk, so that the death of this process does not lose it.
-   */
+  /** Writes the journal before replies are sent, so that a crash of this process loses no acknowledged change. */
   beforeSend(): void {
     const cluster = this.#parts.cluster()
     if (!cluster?.journal?.isOn) return

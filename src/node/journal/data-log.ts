@@ -29,15 +29,15 @@ const END_MS = 2_000
 const POLL_MS = 10
 
 export interface DataLogHost {
-  /** 40 hex digits; empty while it is not known. */
+  /** Returns the cluster's id (40 hex digits), or '' while it is not known. */
   clusterId(): string
-  /** The feature level of the records that come. */
+  /** Returns the feature level of the records that are being appended. */
   level(): number
-  /** Entries up to this one are on the disk. */
+  /** Called when all entries up to number `mark` are durable. */
   durable(mark: number): void
-  /** New images of these buckets are wanted, so that old segments can go. */
+  /** Requests new snapshots of these buckets, so that old segments can be deleted. */
   renew(buckets: readonly number[]): void
-  /** Nothing more will be: the node must stop. Told once. */
+  /** Called once, when the log can no longer be written. The node must then stop. */
   failed(error: Error): void
 }
 
@@ -52,7 +52,7 @@ export class DataLog implements LogSink {
   #reader: Promise<LogReader> | null = null
   #clusterId = ''
   #count = 0
-  /** Entries that the writer was given which the core does not know of. */
+  /** The number of entries that this class appended itself. The core's entry numbers do not include them. */
   #own = 0
 
   constructor(options: DataLogOptions, nodeId: string, log: NodeLog) {
@@ -69,20 +69,20 @@ export class DataLog implements LogSink {
     return this.#options.dir
   }
 
-  /** Where the log is with each bucket. */
+  /** The log's position in each bucket. */
   get positions(): LogPositions {
     return this.#writer?.positions ?? new LogPositions()
   }
 
-  /** `clusterId`: of which the node remembers to be, or ''. Errors: E_LOG and its kin. */
+  /** `clusterId` is the id in the node's stored facts, or '' if there is none. Errors: E_LOG and related codes. */
   async begin(clusterId: string, host: DataLogHost): Promise<void> {
     this.#host = host
-    // What the files say is not forgotten with the node's own folder.
+    // If the data dir was lost, the log's own files still have the cluster id.
     this.#clusterId = clusterId || ((await clusterOfLog(this.#options.dir)) ?? '')
     if (this.#clusterId !== '') await this.#open(this.#clusterId)
   }
 
-  /** Of which the log is; empty while it has none. */
+  /** The id of the cluster that the log belongs to, or '' if the log was new at startup. */
   get clusterId(): string {
     return this.#clusterId
   }
@@ -113,7 +113,7 @@ export class DataLog implements LogSink {
     this.#log.info({dir, clusterId}, 'data log open')
   }
 
-  /** Segments up to this one are to go, and cannot yet. */
+  /** Requests new snapshots of the buckets that prevent deleting the segments up to `segment`. */
   #renew(segment: number): void {
     const buckets = this.#writer?.neededBy(segment) ?? []
     if (buckets.length === 0) return
@@ -131,7 +131,7 @@ export class DataLog implements LogSink {
     return ++this.#count
   }
 
-  /** Entries from a place on, about so many bytes of them, as they are in the files. Errors: E_LOG and its kin. */
+  /** Reads about `bytes` of entries, starting at `from`, as they are in the files. Errors: E_LOG and related codes. */
   async read(from: LogPlace, bytes: number): Promise<LogPage> {
     const {dir} = this.#options
     const lastSegment = (await listSegments(dir, nodeLogFileSystem)).at(-1)?.number ?? 0
@@ -152,7 +152,7 @@ export class DataLog implements LogSink {
     return {next, lastSegment, entries}
   }
 
-  /** What was appended becomes durable first. */
+  /** Makes all appended entries durable, then closes the log. */
   async close(): Promise<void> {
     await this.#opening
     await this.#writer?.close()
@@ -165,8 +165,9 @@ export class DataLog implements LogSink {
 }
 
 /**
- * A data-log node that stops stays a member, and down: its masters keep for it what they can, and it comes back to what
- * it has. But first nobody waits for it any more; if that is not agreed in time its silence says so.
+ * Asks the masters to stop waiting for this data-log node before it stops. If the cluster does not agree in time, it
+ * notices the node's silence instead. The node stays a member, marked down: masters keep a backlog for it, and it
+ * resumes from its log when it returns.
  */
 export async function endDuty(duty: LogDuty, isForced: () => boolean): Promise<true> {
   const until = performance.now() + END_MS

@@ -3,22 +3,22 @@ import type {Cluster} from '../../core/cluster/cluster.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {ClusterDriverOptions} from '../cluster/driver-options.ts'
 
-/** A node's own log is not kept smaller than twice this. */
+/** The journal may grow to twice the size of the node's data, or to twice this value if that is more. */
 const JOURNAL_BYTES_MIN = 256 * 1024 * 1024
 
 export interface DiskOwner {
   readonly engine: Engine
-  /** This life of the node. */
+  /** The id of this process of the node. */
   readonly incarnation: string
-  /** Id of the cluster that it remembers to be of, or ''. */
+  /** The cluster id in the node's stored facts, or '' if there is none. */
   readonly clusterId: string
-  /** Null: it has not begun. */
+  /** Returns the cluster core, or null if it has not been created yet. */
   cluster(): Cluster | null
-  /** Runs something as an input of the cluster core. */
+  /** Calls `run` with the cluster core and the current time, and schedules a flush of the core. */
   input(run: (cluster: Cluster, now: number) => void): void
 }
 
-/** Opens them. Errors: E_LOG and its kin, those of the data dir. */
+/** Opens the node's data log and journal. Errors: E_LOG and related codes, those of the data dir. */
 export async function beginDisks(options: ClusterDriverOptions, owner: DiskOwner): Promise<void> {
   const {dataLog, journal} = options
   const {engine, incarnation} = owner

@@ -8,9 +8,9 @@ import {join} from 'node:path'
 const LOOK_MS = 1_000
 
 export class FolderMeter {
-  /** Bytes of its files. */
+  /** The total size of the folder's files. */
   bytes = 0
-  /** As it was when it was opened, or when old segments went last. */
+  /** The folder's size when it was opened, or when old segments were last deleted. */
   baseBytes = 0
 
   readonly #dir: string
@@ -20,13 +20,13 @@ export class FolderMeter {
   #looking: Promise<void> | null = null
   #isNew = true
 
-  /** `chore` runs with each periodic look, unless its last run is still under way. */
+  /** `chore` runs with each periodic measurement, unless its last run is still in progress. */
   constructor(dir: string, chore: () => Promise<void>) {
     this.#chore = chore
     this.#dir = dir
   }
 
-  /** The folder was opened. */
+  /** Starts the periodic measurements. Called when the folder was opened. */
   begin(): void {
     clearInterval(this.#timer)
     this.#isNew = true
@@ -44,7 +44,7 @@ export class FolderMeter {
     this.#choring ??= this.#chore().finally(() => (this.#choring = null))
   }
 
-  /** Resolves when the figures are of a look that began after this call. */
+  /** Resolves when the sizes come from a measurement that started after this call. */
   async look(): Promise<void> {
     while (this.#looking) await this.#looking
     this.#looking = this.#measure()

@@ -2,12 +2,14 @@
 import {describeErrno} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
 
-/** Something is wrong with the files, not with the disk. */
+/** True if the error is caused by the log's files, and not by the disk. */
 export function isDamage({code}: KvError): boolean {
   return ['E_LOG_DAMAGED', 'E_LOG_MISSING', 'E_LOG_FORMAT'].includes(code)
 }
 
-/** With what to type next: there is a way for who has other nodes with the data, and one for who has not. */
+/**
+ * Adds a hint for the operator to a load error. For damage, it covers both cases: other nodes have the data, or not.
+ */
 export function notLoaded(dir: string, error: KvError): KvError {
   const {code, message, hint: known} = error
   if (code === 'E_LOG_FOREIGN' && known) return error
@@ -21,7 +23,7 @@ export function notLoaded(dir: string, error: KvError): KvError {
   return new KvError(code, message, hint)
 }
 
-/** As Redis would quote it: 'No space left on device'. */
+/** Returns the system's error text in the form that Redis prints, such as 'No space left on device'. */
 export function systemWords(error: unknown): string {
   const words = error instanceof KvError ? error.message : describeErrno(error)
   const system = /([^:]+) \(E[A-Z0-9]+\)$/.exec(words)?.[1]?.trim() ?? words

@@ -42,8 +42,8 @@ import type {NodeLog} from '../log.ts'
 import type {JournalSink} from '../../record/log-entry.ts'
 
 /**
- * A folder that could not be written is opened again only if its disk has so much room: else the first entries would
- * fill it again.
+ * After a write failure, the folder is reopened only if its disk has this much free space. Otherwise the first entries
+ * would fill it again.
  */
 const DISK_ROOM_BYTES = 4 * 1024 * 1024
 const INCARNATIONS_FILE = 'lives.json'
@@ -52,12 +52,12 @@ const OF_ANOTHER =
 const OF_THE_PAST =
   'the cluster had too few copies when this node left it, so its stale journal was set aside; it is deleted when all buckets have their copies'
 
-/** What the node's last life knew of its cluster. */
+/** The cluster membership that the node's previous incarnation stored. */
 export interface JournalPast {
   readonly isMember: boolean
-  /** It gave all that it had to others. */
+  /** True if the node handed all its buckets to other nodes and left the cluster. */
   readonly hasLeft: boolean
-  /** '' if it is not known. */
+  /** The cluster's id, or '' if it is not known. */
   readonly clusterId: string
   readonly level: number
 }
@@ -69,11 +69,11 @@ interface Waiting {
 
 export class JournalFolder implements JournalSink {
   readonly dir: string
-  /** Buckets that were loaded. */
+  /** The buckets that were loaded completely from the journal at startup. */
   whole: readonly number[] = []
-  /** Of this node: those that have written here. */
+  /** The incarnations of this node that have written to this journal. */
   incarnations: readonly string[] = []
-  /** How far the reading at the start is; null: it is over. */
+  /** The progress of loading the journal at startup. Null when no load is in progress. */
   loading: LoadingFacts | null = null
   readonly #nodeId: string
   readonly #log: NodeLog
@@ -81,15 +81,15 @@ export class JournalFolder implements JournalSink {
   #writer: FolderWriter | null = null
   #opening: Promise<void> | null = null
   #waiting: Waiting[] = []
-  /** Entries since the last reset. */
+  /** The number of entries appended since the last reset. */
   #count = 0
-  /** Why nothing can be written, in the system's words; '' while it can. */
+  /** The system's error text while the journal cannot be written, otherwise ''. */
   #problem = ''
   #mending: Promise<void> = Promise.resolve()
   #stopped = new AbortController()
   /** Aborting this ends the pause between two tries of a failed disk. */
   #retryPause = new AbortController()
-  /** Old segments could not be removed. */
+  /** False if a rewrite or the removal of old segments has failed. */
   #isUpkeepOk = true
   readonly #meter: FolderMeter
   readonly #rewrites = new SaveTimes()
@@ -105,11 +105,12 @@ export class JournalFolder implements JournalSink {
   }
 
   /**
-   * Reads what is there into the empty engine. Errors: E_LOG and its kin: nothing is half loaded and served.
+   * Loads the journal, if there is one, into the empty engine. Errors: E_LOG and related codes. They fail the start, so
+   * partly loaded data is never served.
    */
   async load(engine: Engine, {isMember, hasLeft, clusterId, level}: JournalPast): Promise<void> {
     if (!(await this.#isThere())) return
-    // Other nodes have all that it held, and have changed it since. But they may have had too few copies.
+    // After the node has left, its journal is out of date. Keep it only if the cluster had too few copies then.
     if (hasLeft && (await readStaleNote(this.dir))) return this.#putAside('stale', OF_THE_PAST)
     if (hasLeft) return rm(this.dir, {recursive: true, force: true})
     if (!isMember) return this.#putAside('old', OF_ANOTHER)
@@ -135,7 +136,7 @@ export class JournalFolder implements JournalSink {
     this.#log.info({dir: this.dir, keys: engine.keyspace.keyCount, buckets: this.whole.length}, 'data read from disk')
   }
 
-  /** The cluster wants a log. */
+  /** True if the cluster's fsync mode requires a journal. */
   get isOn(): boolean {
     return (this.#host?.mode() ?? 'no') !== 'no'
   }
@@ -147,7 +148,7 @@ export class JournalFolder implements JournalSink {
     return {bytes, baseBytes, pendingBytes, isUpkeepOk: this.#isUpkeepOk, rewrites: {count, lastS, currentS}}
   }
 
-  /** Begins to replace all files by new images. Returns an error text if it cannot. */
+  /** Starts replacing all segments with new snapshots. Returns an error text if it cannot, otherwise null. */
   rewrite(): string | null {
     const [writer, host] = [this.#writer, this.#host]
     if (this.#rewrites.currentS >= 0) return 'ERR Background append only file rewriting already in progress'
@@ -171,7 +172,7 @@ export class JournalFolder implements JournalSink {
     return null
   }
 
-  /** Runs once a second, and does what makes the next start quicker. */
+  /** Runs once a second. Saves the key counts and rewrites an idle journal, which both speed up the next start. */
   async #prepareRestart(): Promise<void> {
     if (!this.#host?.isSettled()) return
     const {keyspace, stats} = this.#host.engine
@@ -181,14 +182,16 @@ export class JournalFolder implements JournalSink {
     if (isDue && (await this.#hasRoom(2 * usedBytes).catch(() => false))) this.rewrite()
   }
 
-  /** This life is noted before the cluster hears of it. Errors: the disk's. */
+  /** Records this incarnation on disk, which must happen before the cluster learns of it. Errors: the disk's. */
   async begin(incarnation: string, host: JournalHost): Promise<void> {
     this.#host = host
     this.incarnations = [...(await this.#readIncarnations()), incarnation]
     if (await this.#isThere()) await this.#writeIncarnations()
   }
 
-  /** The cluster knows this life: no other one can come back. */
+  /**
+   * Called when the cluster has admitted this incarnation. Earlier ones can no longer return, so they are forgotten.
+   */
   async admitted(incarnation: string): Promise<void> {
     this.#writer?.releaseUpkeep()
     const isKnown = this.incarnations.length === 1 || !(await this.#isThere())
@@ -211,7 +214,10 @@ export class JournalFolder implements JournalSink {
     return ++this.#count
   }
 
-  /** Resolves when what is appended goes to the disk, if anything was: before that the first clients wait. */
+  /**
+   * Resolves when the folder is open, if an append has started to open it. The first clients are served only after
+   * that.
+   */
   async opened(): Promise<void> {
     await this.#opening
   }
@@ -225,28 +231,28 @@ export class JournalFolder implements JournalSink {
   }
 
   /**
-   * Writes what was appended, so that the death of this process loses nothing that clients are told next. True if more
-   * is durable now.
+   * Writes the appended entries to the file, so that a crash of this process loses no change that is acknowledged next.
+   * Returns true if this made more entries durable.
    */
   writeNow(): boolean {
     return this.#writer?.writeNow() ?? false
   }
 
-  /** The node, empty, joins another cluster. */
+  /** Deletes the journal. Called when the node is empty and joins another cluster. */
   async reset(): Promise<void> {
     await this.close()
     this.whole = []
     await rm(this.dir, {recursive: true, force: true})
   }
 
-  /** What was appended becomes durable first. */
+  /** Makes all appended entries durable, then closes the journal. */
   async close(): Promise<void> {
     await this.#opening
     this.#stopped.abort()
     this.#retryPause.abort()
     await this.#mending
     this.#stopped = new AbortController()
-    // What comes from now on has no place.
+    // Setting a problem makes `append` discard entries while the journal is closing.
     this.#problem = 'it is closed'
     const writer = this.#writer
     this.#writer = null
@@ -262,7 +268,7 @@ export class JournalFolder implements JournalSink {
     try {
       for (const {kind, body} of this.#waiting.splice(0)) writer.append(kind, body, Date.now())
     } catch (error) {
-      // It has the folder's lock, which the next try needs.
+      // Close the writer to release the folder's lock, which the next attempt needs.
       await writer.close()
       throw error
     }
@@ -270,12 +276,12 @@ export class JournalFolder implements JournalSink {
     this.#writer = writer
   }
 
-  /** Resolves when something of this writer is durable: only that proves that the disk works. */
+  /** Opens a writer, and resolves once its first entry is durable. Only that proves that the disk works. */
   async #open(clusterId: string): Promise<FolderWriter> {
     if (await makeFolder(this.dir)) await this.#writeIncarnations()
     const host = (): JournalHost | null => this.#host
     const proof = Promise.withResolvers<void>()
-    // The core's number of an entry less the writer's.
+    // The core's entry number minus the writer's number for the same entry.
     let offset = 0
     const writer: FolderWriter = await openLogWriter(this.dir, {
       identity: {clusterId, nodeId: this.#nodeId},
@@ -327,7 +333,7 @@ export class JournalFolder implements JournalSink {
     this.#mending = this.#mend(writer)
   }
 
-  /** Opens the folder again and again, until it can be written. */
+  /** Retries opening the folder until it can be written. */
   async #mend(broken: FolderWriter | null): Promise<void> {
     const {signal} = this.#stopped
     await broken?.close()
@@ -337,7 +343,7 @@ export class JournalFolder implements JournalSink {
       if (signal.aborted) return
       const writer = await this.#tryAgain()
       if (!writer) {
-        // If the core asked for a try during this one, it gets the result of the next.
+        // If the core requested a retry during this attempt, it gets the result of the next attempt instead.
         if (!this.#retryPause.signal.aborted) this.#host?.failed(this.#problem)
         continue
       }
@@ -360,7 +366,7 @@ export class JournalFolder implements JournalSink {
     }
   }
 
-  /** Of a disk that is full to the last block the next entry would be refused again. */
+  /** Checks for free space. On a nearly full disk, the next entry would fail again. */
   async #hasRoom(moreBytes = 0): Promise<boolean> {
     const {bavail, bsize} = await statfs(dirname(this.dir))
     return bavail * bsize >= DISK_ROOM_BYTES + moreBytes
@@ -390,7 +396,7 @@ export class JournalFolder implements JournalSink {
       const value: unknown = JSON.parse(await readFile(join(this.dir, INCARNATIONS_FILE), 'utf8'))
       return Array.isArray(value) ? value.map(String) : []
     } catch {
-      // Without it this process is taken for one that has nothing.
+      // Without this file the cluster treats the node as one that has no data.
       return []
     }
   }

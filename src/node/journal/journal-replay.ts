@@ -9,7 +9,7 @@ import {readKeyCounts} from './key-counts.ts'
 import type {Effects} from '../../core/storage/changes/effects.ts'
 import type {ReadingMeter} from './load-progress.ts'
 
-/** Must come before anything is written to the folder. Errors: E_LOG_FOREIGN. */
+/** Checks that this node wrote the journal. Call it before writing anything to the folder. Errors: E_LOG_FOREIGN. */
 export async function requireOwnJournal(dir: string, nodeId: string): Promise<void> {
   if ((await listSegments(dir, nodeLogFileSystem)).length === 0) return
   const {identity} = await openLogReader(dir)

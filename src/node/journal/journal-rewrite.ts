@@ -12,14 +12,14 @@ import {listSegments} from '../../datalog/segment/segment-files.ts'
 import type {FolderWriter} from '../../datalog/writer/log-writer.ts'
 
 const LOOK_MS = 100
-/** Buckets that are asked for in one turn. */
+/** The most bucket snapshots that are requested in one turn. */
 const RENEWALS_MAX = 4_096
 
 export interface RewriteHost {
-  /** Appends a note; as all entries, by way of the core, which counts them. */
+  /** Appends a note. Like every entry it goes through the core, which counts the entries. */
   note(body: Buffer): void
   renew(buckets: readonly number[]): void
-  /** Why it cannot go on, or ''. */
+  /** Returns the reason why the rewrite cannot continue, or '' if it can. */
   problem(): string
 }
 
@@ -35,13 +35,13 @@ export async function rewriteJournal(dir: string, writer: FolderWriter, host: Re
     host.note(Buffer.from(JSON.stringify({rewrite})))
     return last
   }
-  // The engine is in the middle of the command.
+  // Yield first, because the engine is still executing BGREWRITEAOF.
   await pause(0)
   const last = rotate('begins')
-  // A seal is enough for one turn.
+  // Yield again, because sealing a segment is enough work for one turn.
   await pause(0)
-  // Again and again: a copy that was coming in has its beginning in an old segment, and can be renewed only when it is
-  // whole.
+  // Repeat until no bucket needs the old segments. A snapshot that was still arriving starts in an old segment, and its
+  // bucket can be renewed only after it is complete.
   for (let needed = writer.neededBy(last); needed.length > 0; needed = writer.neededBy(last)) {
     host.renew(needed.slice(0, RENEWALS_MAX))
     await pause(LOOK_MS)

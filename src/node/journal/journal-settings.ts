@@ -9,29 +9,29 @@ export const OWN_LOG = {
   isDaily: false,
   keepsNoHistory: true,
   isCompressing: true,
-  // To compress 4 KB of JSON takes longer than the SET that wrote it.
+  // Limit the CPU time for compression: compressing 4 KB of JSON takes longer than the SET that wrote it.
   budget: {share: 0.1, usedMs: otherThreadsCpuMs},
   hangMs: 10_000,
 } satisfies Partial<LogWriterOptions>
 
 export interface JournalHost {
   readonly engine: Pick<Engine, 'keyspace' | 'stats'>
-  /** The node is a running member, and its journal has exactly its buckets. */
+  /** True if the node is a running member, and its journal has exactly the buckets that the node holds. */
   isSettled(): boolean
-  /** 40 hex digits; empty while it is not known. */
+  /** Returns the cluster's id (40 hex digits), or '' while it is not known. */
   clusterId(): string
   mode(): FsyncMode
-  /** The feature level of the records that come. */
+  /** Returns the feature level of the records that are being appended. */
   level(): number
-  /** Entries up to this one are on the disk. */
+  /** Called when all entries up to number `mark` are durable. */
   durable(mark: number): void
-  /** Nothing can be written any more; `problem`: the system's words. */
+  /** Called when the journal cannot be written. `problem` is the system's error text. */
   failed(problem: string): void
-  /** It can again, and the log is here. */
+  /** Called when the journal can be written again, with its position in each bucket. */
   works(positions: LogPositions): void
-  /** How large the folder may be. */
+  /** Returns the size limit of the journal's folder. */
   keepBytes(): number
-  /** Old segments can go when these buckets have new images. */
+  /** Requests new snapshots of these buckets, so that old segments can be deleted. */
   renew(buckets: readonly number[]): void
   note(body: Buffer): void
 }

@@ -11,11 +11,14 @@ import type {Keyspace} from '../../core/storage/keyspace/keyspace.ts'
 
 const NAME = 'counts.json'
 const VERSION = 1
-/** The file is written when the number of keys has changed by this share, and at least by so many. */
+/** The file is rewritten when the number of keys has changed by this fraction, and by at least CHANGED_KEYS_MIN. */
 const CHANGED_SHARE = 1 / 16
 const CHANGED_KEYS_MIN = 10_000
 
-/** No journal has more keys than bytes, so a wrong file cannot make a start take much memory. */
+/**
+ * Returns [] if the file is unusable. Counts that add up to more than `journalBytes` are rejected too, so that a wrong
+ * file cannot make the node allocate much memory.
+ */
 export async function readKeyCounts(dir: string, journalBytes: number): Promise<readonly number[]> {
   try {
     const {version, keys} = JSON.parse(await readFile(join(dir, NAME), 'utf8')) as {version: unknown; keys: number[]}

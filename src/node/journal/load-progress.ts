@@ -11,9 +11,9 @@ import type {LogPlace} from '../../datalog/types.ts'
 export class ReadingMeter implements LoadingFacts {
   readonly startedAt = Date.now()
   readonly totalBytes: number
-  /** By segment, in order. */
+  /** The file size of each segment, by segment number, in ascending order. */
   readonly #sizes: ReadonlyMap<number, number>
-  /** Of the segments before the present one. */
+  /** The total size of the segments before the current one. */
   #passedBytes = 0
   #segment = 0
   #offset = 0
@@ -23,19 +23,19 @@ export class ReadingMeter implements LoadingFacts {
     this.totalBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0)
   }
 
-  /** Of the segments from `first` on. Errors: the disk's. */
+  /** Creates a meter for the segments from number `first` on. Errors: the disk's. */
   static async of(dir: string, first: number): Promise<ReadingMeter> {
     const names = (await listSegments(dir, nodeLogFileSystem)).filter(({number}) => number >= first)
     const sizes = names.map(async ({number, file}) => [number, (await stat(file)).size] as const)
     return new ReadingMeter(new Map(await Promise.all(sizes)))
   }
 
-  /** Where the reading begins. */
+  /** The position at which reading starts. */
   get start(): LogPlace {
     return {segment: this.#sizes.keys().next().value ?? Infinity, offset: 0}
   }
 
-  /** An entry at this place was read. */
+  /** Records that the entry at this position was read. */
   at(segment: number, offset: number): void {
     if (segment !== this.#segment) this.#passedBytes += this.#sizes.get(this.#segment) ?? 0
     this.#segment = segment
@@ -43,7 +43,7 @@ export class ReadingMeter implements LoadingFacts {
   }
 
   get loadedBytes(): number {
-    // The place in a compressed segment is that of its plain bytes.
+    // In a compressed segment the offset counts uncompressed bytes, so cap it at the file's size.
     return this.#passedBytes + Math.min(this.#offset, this.#sizes.get(this.#segment) ?? 0)
   }
 }

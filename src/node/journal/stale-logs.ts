@@ -15,13 +15,13 @@ const LOOK_MS = 1_000
 export class StaleLogs {
   readonly #dir: string
   readonly #log: NodeLog
-  /** The ranges in the note; null: not known. */
+  /** The bucket ranges last written to the stale note, or null before the first write. */
   #noted: string | null = null
   #mayHaveAside = true
   #lookedAt = Number.NEGATIVE_INFINITY
   #work: Promise<void> = Promise.resolve()
 
-  /** `dir`: the folder of the node's own log. */
+  /** `dir` is the folder of the node's journal. */
   constructor(dir: string, log: NodeLog) {
     this.#dir = dir
     this.#log = log
@@ -41,7 +41,7 @@ export class StaleLogs {
   }
 
   async #update({map, bucketRoles, journal, isAdmitted, isGone, hasLease}: Cluster): Promise<void> {
-    // Before that, the node does not know which of the copies that it has loaded are stale.
+    // Until it is admitted, the node does not know which of its loaded copies are stale.
     if (!journal?.isOn || journal.isBroken || !(isAdmitted || isGone)) return
     const buckets = bucketRoles.stale.onDisk
     const ranges = formatBuckets(buckets)

@@ -25,7 +25,7 @@ export function knownSettings(): KnownSettings {
   return {changeable: [...LIVE.keys(), ...PROCESS_SETTINGS], fixed: [...FIXED.keys()]}
 }
 
-/** The engine has its first users. Errors: E_CONFIG. */
+/** Applies the configured settings. Call it after the engine has its first users. Errors: E_CONFIG. */
 export function applyConfiguration(engine: Engine, options: NodeOptions): void {
   const {settings = [], origins = {}, hasFile = false} = options.configuration ?? {}
   const c = clusterPortContext(engine)
@@ -46,7 +46,7 @@ export function checkOptions(options: NodeOptions): void {
   const certificates = Certificates.of(options, SILENT_LOG)
   const host = new EngineHost(options, SILENT_LOG)
   const engine = new Engine({nodeId: newNodeId(), seed: 0, now: Date.now()}, host)
-  // Settings use no other part of a node.
+  // Applying settings needs only these parts of a node, so the others are left out.
   const parts = {engine, clock: clockOf(engine, new Set()), certificates} as ServerParts
   const server = new ClientServer(parts, options, SILENT_LOG)
   host.connect({server, saver: null} as HostParts)
@@ -54,7 +54,7 @@ export function checkOptions(options: NodeOptions): void {
   applyConfiguration(engine, options)
 }
 
-/** An operator who edits the file and restarts expects the change to count. */
+/** Warns of local settings that the cluster's values override: an operator expects an edit of the file to apply. */
 export function warnOfOverrides(engine: Engine, log: NodeLog): void {
   if (!engine.cluster?.isAdmitted) return
   for (const {name, value, source, origin, overridden} of reportSettings(engine)) {

@@ -6,9 +6,9 @@ import type {Admin} from '../admin/admin.ts'
 import type {Shutdown, StopOrder} from './shutdown.ts'
 
 export interface Supervisor {
-  /** A client sent SHUTDOWN: that is meant for all cores. */
+  /** Called when a client sends SHUTDOWN, which applies to all cores. */
   shutDown(options: ShutdownOptions): void
-  /** In a stop in place: this core owes no reply any more. Resolves when that is true of all. */
+  /** In an in-place stop, reports that this core owes no more replies. Resolves when all cores have reported that. */
   drained(): Promise<void>
   /** Called once, before the node reads its data. */
   attach(control: CoreControl): void
@@ -17,16 +17,16 @@ export interface Supervisor {
 export interface CoreStatus {
   readonly isAdmitted: boolean
   readonly isBalancing: boolean
-  /** A node that is none of these cores could take their buckets. */
+  /** True if a live node outside this supervisor's cores could take over their buckets. */
   readonly hasSuccessors: boolean
-  /** It writes what it holds to its data dir. */
+  /** True if the core writes a journal to its data dir. */
   readonly isLogging: boolean
   readonly waitReason: string | null
 }
 
 export interface CoreControl {
   status(): CoreStatus
-  /** What its admin port would answer; null: none was asked for. */
+  /** Returns the core's response to a request on the admin port. Null if there is no admin port or no such path. */
   admin(path: string, query: string): Answer | null
   limitMemory(bytes: number): void
   stop(cause: string, order: StopOrder): void
@@ -49,7 +49,7 @@ export function controlOf(
 function statusOf({cluster}: Engine): Omit<CoreStatus, 'waitReason'> {
   if (!cluster?.isAdmitted) return {isAdmitted: false, isBalancing: true, hasSuccessors: false, isLogging: false}
   const {map, self, journal} = cluster
-  // One that is leaving counts: it waits for these cores, and would be left without a majority.
+  // A node that is leaving counts too: it waits for these cores, and would be left without a majority.
   const hasSuccessors = map.members.some(
     (one) => one && !one.isDown && !one.isVoterOnly && one.core?.of !== self.core?.of,
   )

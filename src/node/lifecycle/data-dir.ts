@@ -11,8 +11,8 @@
  *
  * Raft requires that a voter forgets nothing. A member that lost its Raft folder would vote with an empty log, and
  * could elect a node that lacks committed entries. So such a node takes a new id. The last node of a cluster has no
- * Raft folder either, but drops it on purpose (`isMember` is false). Older versions did not write that field, and there
- * a folder that was moved aside shows it.
+ * Raft folder either, but drops it on purpose (`isMember` is false). Older versions did not write that field. In their
+ * data dirs, a Raft folder that was moved aside is the sign of lost state.
  */
 import {randomBytes} from 'node:crypto'
 import {access, readdir, readFile} from 'node:fs/promises'
@@ -29,7 +29,7 @@ const NODE_FILE = 'node.json'
 const LOCK = 'lock'
 const RAFT = 'raft'
 
-/** How many other members the last node in this folder knew. It takes no lock. */
+/** Returns how many other members the node that last used this data dir knew. Does not lock the folder. */
 export async function othersKnownIn(path: string): Promise<number> {
   const facts = await readFrameFile(join(path, RAFT, 'facts')).catch(() => null)
   return keptAddresses(facts as Facts).length
@@ -38,7 +38,7 @@ export async function othersKnownIn(path: string): Promise<number> {
 export class DataDir {
   readonly path: string
   readonly nodeId: NodeId
-  /** Resolves if another process has taken the folder over: this one must end, and write nothing there. */
+  /** Resolves if another process has taken over the folder. This process must then exit without writing to it. */
   readonly lost: Promise<FolderLost>
   readonly #lock: FolderLock
   #isMember: boolean | null
@@ -52,7 +52,8 @@ export class DataDir {
   }
 
   /**
-   * Makes the folder if need be and locks it. `flag`: by which another is named. Errors: E_DATA_DIR, E_DATA_DIR_IN_USE.
+   * Creates the folder if necessary, and locks it. `flag` is the option that error hints suggest for choosing another
+   * folder. Errors: E_DATA_DIR, E_DATA_DIR_IN_USE.
    */
   static async open(path: string, flag = '--data-dir', log: NodeLog = SILENT_LOG): Promise<DataDir> {
     let lock: FolderLock
@@ -73,7 +74,8 @@ export class DataDir {
   }
 
   /**
-   * To be told before Raft's folder has anything that counts, and before it is removed for good. Errors: the disk's.
+   * Stores whether the node has Raft state. Call it with true before the first Raft write, and with false before the
+   * Raft folder is deliberately removed. Errors: the disk's.
    */
   async noteMember(isMember: boolean): Promise<void> {
     if (this.#isMember === isMember) return
@@ -82,12 +84,12 @@ export class DataDir {
     this.#isMember = isMember
   }
 
-  /** Lets others have the folder. */
+  /** Releases the folder's lock. */
   release(): Promise<void> {
     return this.#lock.release()
   }
 
-  /** To be awaited before a write that must not meet another process's. Errors: FolderLost. */
+  /** Confirms that this process still holds the lock. Await it before a write to the folder. Errors: FolderLost. */
   confirm(): Promise<void> {
     return this.#lock.confirm()
   }
@@ -100,11 +102,11 @@ export function newNodeId(): NodeId {
 
 interface NodeFile {
   readonly nodeId: NodeId
-  /** Null: an older version wrote it. */
+  /** Null if an older version of kv, which lacks this field, wrote the file. */
   readonly isMember: boolean | null
 }
 
-/** Who the node is: as before, unless it has forgotten what it agreed to. */
+/** Returns the node's stored id, or stores a new one if there is none or the node has lost its Raft state. */
 async function identify(path: string, log: NodeLog): Promise<NodeFile> {
   const found = await readNodeFile(path)
   if (found && !(await hasForgotten(path, found))) return found
@@ -125,7 +127,7 @@ async function hasForgotten(path: string, {isMember}: NodeFile): Promise<boolean
   )
   if (isThere || isMember === false) return false
   const names = await readdir(path)
-  // Half of a folder is damage, and told by who reads it.
+  // An incomplete Raft folder counts as damage, which the Raft store reports when it reads the folder.
   if (names.includes(RAFT) && (await readdir(join(path, RAFT))).length > 0) return false
   return isMember === true || names.some((name) => name.startsWith(`${RAFT}.`) && name !== `${RAFT}.wiped`)
 }
@@ -134,7 +136,7 @@ function writeNodeFile(path: string, file: NodeFile): Promise<void> {
   return replaceFile(join(path, NODE_FILE), Buffer.from(`${JSON.stringify(file)}\n`))
 }
 
-/** Null: there is none. */
+/** Returns null if the file does not exist. */
 async function readNodeFile(path: string): Promise<NodeFile | null> {
   const file = join(path, NODE_FILE)
   let text: string

@@ -29,15 +29,15 @@ import type {NodeOptions} from '../options.ts'
 const RANGES_CHARS_MAX = 60
 
 export interface ContentLoaded {
-  /** Buckets of which the content says nothing. */
+  /** The buckets that are missing from the loaded files. */
   readonly unknown: readonly number[]
   readonly catalog: RecordedCatalog | undefined
 }
 
 /**
- * Brings the content that `options.load` names into the empty engine; null: it names none. Errors: E_USAGE if this node
- * must not begin with it, if buckets are missing and their loss is not accepted, or if protected data would be open;
- * E_TARGET if it does not fit the memory limit; those of the files.
+ * Loads the files of `options.load` into the empty engine. Returns null without `--load`. Errors: E_USAGE if this node
+ * may not start with them, if buckets are missing and their loss is not accepted, or if protected data would be open;
+ * E_TARGET if the data exceeds the memory limit; those of the files.
  */
 export async function loadContent(
   engine: Engine,
@@ -80,7 +80,10 @@ export async function loadContent(
   })
 }
 
-/** True if the paths, or the flags beside them, say so. Errors: E_USAGE if only some paths do. */
+/**
+ * True if the paths, or flags that apply only to Redis' files, show that `--load` names files of Redis. Errors: E_USAGE
+ * if only some of the paths are such files.
+ */
 function isOfRedis({load = [], hasClusterKeys, skipsUnsupported}: NodeOptions): boolean {
   const count = load.filter(isRedisPath).length
   if (count > 0 && count < load.length) {
@@ -98,7 +101,7 @@ async function apply(engine: Engine, all: readonly Rebuilt[], {sourceOf}: Choice
       await rebuilt.each(partition, (record) => {
         if (sourceOf[record.bucket] !== index || isReceipt(record)) return
         replay.apply(record)
-        // A log may have many lives of a large key.
+        // Free deleted values after each record, because a log may contain many versions of a large key.
         engine.keyspace.collect(Number.MAX_SAFE_INTEGER)
       })
       await nextTurn()
@@ -107,7 +110,9 @@ async function apply(engine: Engine, all: readonly Rebuilt[], {sourceOf}: Choice
   return dropExpired(engine)
 }
 
-/** Otherwise the node would evict keys, or refuse writes, as soon as it serves. Errors: E_TARGET. */
+/**
+ * Checks that the data fits the memory limit, or the node would evict keys or refuse writes at once. Errors: E_TARGET.
+ */
 export function requireFit({eviction, keyspace}: Engine, what: string, hint: string): void {
   keyspace.collect(Number.MAX_SAFE_INTEGER)
   if (!eviction.isOver) return
@@ -126,7 +131,7 @@ function warnOfAge(log: NodeLog, {unfinished}: Choice, isOneOlderLog: boolean): 
   log.warn({}, `${why}; name the data dirs of all nodes with --load to get the newest`)
 }
 
-/** For a node that came back with its own data. Errors: E_USAGE. */
+/** Rejects `--load` on a node that has loaded data from its own journal. Errors: E_USAGE. */
 export function requireNoLoad({load}: NodeOptions): void {
   if (load === undefined) return
   const path = load.join(' ')
@@ -137,7 +142,7 @@ export function requireNoLoad({load}: NodeOptions): void {
   )
 }
 
-/** Errors: E_USAGE if this node has, or will have, other content. */
+/** Throws E_USAGE if this node may not use `--load`, because it gets its data from elsewhere or holds none. */
 async function refuseLoad(path: string, options: NodeOptions, isFounder: boolean): Promise<void> {
   const {saveFile} = options
   const refuse = (why: string, hint: string): never => {
@@ -154,7 +159,9 @@ async function refuseLoad(path: string, options: NodeOptions, isFounder: boolean
   }
 }
 
-/** A bucket that is missing is never served as empty unless the operator says so. */
+/**
+ * Throws E_USAGE if buckets are missing. A missing bucket is never served as empty unless the operator accepts that.
+ */
 function refuseMissing(path: string, missing: readonly number[], sources: readonly Content[]): void {
   if (missing.length === 0) return
   const ranges = formatBuckets(missing)

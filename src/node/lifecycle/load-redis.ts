@@ -71,7 +71,9 @@ function read(
   )
 }
 
-/** Each master of a cluster has the same libraries. */
+/**
+ * Adds a function library by its name. Repeats are expected: the file of each master of a cluster has all libraries.
+ */
 function addLibrary(engine: Engine, libraries: Map<string, StoredLibrary>, source: Buffer, findings: Findings): void {
   try {
     const library = engine.scripting.libraries.examine(source.toString('latin1'))

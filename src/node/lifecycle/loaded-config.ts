@@ -1,6 +1,6 @@
 /**
- * The settings and the fsync mode with which `--load` creates a cluster. Those of the file count, unless this start
- * names its own.
+ * The settings and the fsync mode with which `--load` creates a cluster. The values in the loaded file apply, unless
+ * this node's flags or configuration file set their own.
  */
 import {spreadDatabase, type Spread} from '../../base/spread.ts'
 import {DATABASES_DEFAULT} from '../../constants.ts'
@@ -15,7 +15,7 @@ import type {NodeOptions} from '../options.ts'
 
 const EVENTS = 'notify-keyspace-events'
 
-/** The catalog with only the settings that the new cluster takes. The log names both kinds. */
+/** Returns the catalog with only the settings that the new cluster adopts. Logs the adopted and the ignored ones. */
 export function withOwnConfig(
   {settings: {origins}}: Engine,
   options: NodeOptions,
@@ -46,7 +46,7 @@ export function withOwnConfig(
   return {...catalog, config}
 }
 
-/** After the keys are loaded. Errors: E_USAGE if clients could not select a database that has keys. */
+/** Call this after the keys are loaded. Throws E_USAGE if a database with keys is beyond `--databases`. */
 export function requireDatabases(
   {databases, keyspace}: Engine,
   catalog: RecordedCatalog | undefined,
@@ -60,7 +60,7 @@ export function requireDatabases(
   throw new KvError('E_USAGE', text, `Start every node with --databases ${catalog.config.databases}.`)
 }
 
-/** What `--spread` gives a new cluster. */
+/** Returns the spread database that `--spread` requests for a new cluster, or undefined without that flag. */
 export function wantedSpread({
   spread,
   databases = DATABASES_DEFAULT,
@@ -68,7 +68,10 @@ export function wantedSpread({
   return spread === undefined ? undefined : {tag: spread, databases, phase: 'done'}
 }
 
-/** For a founder with data of kv. Errors: E_USAGE if `--spread` would hide keys, or contradicts the data. */
+/**
+ * For a node that creates a cluster from kv's own files. Throws E_USAGE if `--spread` would hide keys, or contradicts
+ * the loaded data.
+ */
 export function requireSpreadFits(
   {keyspace}: Engine,
   wanted: Spread | undefined,

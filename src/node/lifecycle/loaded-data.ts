@@ -14,30 +14,34 @@ import type {ContentLoaded} from './load-content.ts'
 import type {LoadResult} from '../savefile/saver.ts'
 
 export interface Brought {
-  /** False: nothing is known of that bucket. It is not empty because of that. */
+  /** False if the loaded data does not cover the bucket. The bucket's content is then unknown, not empty. */
   has(bucket: number): boolean
-  /** May the bucket, which the cluster has lost, go on with it? Not with an older state than the one that was lost. */
+  /**
+   * True if the lost bucket may be restored from this data. A savefile may not restore a state older than the lost one.
+   */
   mayRestore(bucket: number, map: ClusterMap): boolean
   /**
-   * `--load` named it: in a cluster that goes on `--accept-loss` allows that, and gives nothing up. Another file may
-   * have the rest.
+   * True if the data came from `--load`. In an existing cluster, `--accept-loss` then only permits the load, and
+   * empties no bucket, because another file may have the remaining ones.
    */
   readonly isNamed: boolean
   /**
-   * The feature level that a cluster begins at which is founded with it: it does not rise by itself. Undefined: the
-   * newest.
+   * The feature level of a cluster that is created from this data. It is not raised automatically. If undefined, the
+   * cluster starts at the newest level.
    */
   readonly level: number | undefined
-  /** Scripts, functions and settings, for such a cluster: one that goes on has its own. */
+  /**
+   * Scripts, functions and settings for a cluster that is created from this data. An existing cluster keeps its own.
+   */
   readonly catalog?: RecordedCatalog | undefined
-  /** Called when the cluster has it, and this node's log too. */
+  /** Called when the cluster has accepted the data, and it is in this node's journal. */
   placed(): Promise<void>
 }
 
 /**
- * A savefile's content. The epoch says whether somebody else was master since it was written: to lose a bucket makes it
- * one higher, and each new master, too. `isAlone`: there was nobody else; what the node saved last is all there is, as
- * with Redis.
+ * Describes a savefile's content. A bucket's epoch shows whether it has had another master since the save: losing the
+ * bucket raises the epoch by one, and so does each new master. `isAlone` is true if the cluster had no other node. The
+ * last save is then used whatever its age, as in Redis.
  */
 function broughtBySavefile({summary, epochs}: LoadResult, isAlone: boolean, placed: Brought['placed']): Brought {
   const has = (bucket: number): boolean => epochs === null || epochs[bucket] !== 0
@@ -53,14 +57,14 @@ function broughtBySavefile({summary, epochs}: LoadResult, isAlone: boolean, plac
   }
 }
 
-/** What `--load` named: whoever did so wants it, however old it is. */
+/** Describes the content of `--load`. The operator asked for it, so it may restore a bucket however old it is. */
 function broughtByLoad({unknown, catalog}: ContentLoaded, placed: Brought['placed']): Brought {
   const isUnknown = new Set(unknown)
   const has = (bucket: number): boolean => !isUnknown.has(bucket)
   return {has, mayRestore: has, isNamed: true, level: undefined, catalog, placed}
 }
 
-/** Null: it comes with nothing. `others`: where others of its cluster are or were. */
+/** Returns null if the node loaded no data. `others` are the last known addresses of the cluster's other nodes. */
 export function broughtBy(
   saved: LoadResult | null,
   loaded: ContentLoaded | null,
@@ -72,8 +76,9 @@ export function broughtBy(
 }
 
 /**
- * What a cluster is founded with beside its data. `users`: those that the founder knew last or has in its file; they go
- * before those that were brought, which may be older. Users need the newest feature level.
+ * Returns a new cluster's initial buckets, catalog, settings and feature level. `users` are the ones that this node
+ * stored or has in its users file. They take precedence over loaded users, which may be older. A cluster with users
+ * needs the newest feature level.
  */
 export function foundingWith(
   brought: Brought | null,
@@ -96,7 +101,7 @@ export function foundingWith(
   return {...common, level: brought?.level, catalog: brought?.catalog && catalog}
 }
 
-/** The buckets that it has, ascending; null: all. */
+/** Returns the buckets that the loaded data covers, in ascending order, or null if it covers all. */
 export function bucketsOf(brought: Brought): readonly number[] | null {
   const buckets = bucketsWhere((bucket) => brought.has(bucket))
   return buckets.length === BUCKET_COUNT ? null : buckets

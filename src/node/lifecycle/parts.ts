@@ -20,9 +20,9 @@ export interface Parts {
   readonly engine: Engine
   readonly server: ClientServer
   readonly ticker: Ticker
-  /** Of --save-file. */
+  /** Writes the file named by --save-file. Null without that flag. */
   readonly saver: Saver | null
-  /** For SAVE and BGSAVE: the same, or one for the data dir. */
+  /** The saver for SAVE and BGSAVE: `saver` if there is one, otherwise one that writes to the data dir. */
   readonly dumper: Saver | null
   readonly dataDir: DataDir | null
   readonly driver: ClusterDriver
@@ -87,13 +87,16 @@ export function makeShutdown(log: NodeLog, parts: Parts, onStop: () => string | 
   return shutdown
 }
 
-/** A background save may be under way: its file would be older than the end. */
+/** Waits for any background save and then saves again, because that save may lack the latest changes. */
 async function saveWhenFree(saver: Saver, {cluster}: Engine): Promise<void> {
   await saver.idle()
   if (saver.maySave) await saver.save(cluster && outlives(cluster) ? 'snapshot' : 'final', true)
 }
 
-/** The others may be gone for good: whoever ends this node then shall not lose what only it has. Errors: none. */
+/**
+ * Saves all copies when there is no leader to hand them over. The other nodes may be gone permanently, so killing this
+ * node must not lose data that only it has. Errors: none.
+ */
 async function saveStranded(saver: Saver | null, log: NodeLog): Promise<void> {
   const what = 'waiting for a leader to hand over the buckets; a second stop request skips the handover'
   if (!saver?.maySave) return log.warn({}, what)

@@ -12,12 +12,12 @@ export interface RedirectParts {
   /** See clients/dismiss-standalone.ts. */
   dismissStandalone(isForced: () => boolean): Promise<void>
   stopListening(): void
-  /** Ends each connection when its replies are sent; `isNow` cuts them. */
+  /** Closes each connection after its replies are sent, or at once with `isNow`. */
   closeClients(isNow: boolean): void
   clientCount(): number
 }
 
-/** How the shutdown waits. A forced stop ends every wait. */
+/** The shutdown's helpers for waiting. A forced stop ends every wait. */
 export interface StopWaits {
   readonly isForced: () => boolean
   until(isDone: () => boolean, limitMs: number): Promise<void>

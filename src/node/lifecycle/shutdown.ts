@@ -6,9 +6,8 @@
  *
  * or, if it keeps its buckets, as the last node or with its whole cluster:
  *
- *   serve what has arrived -> refuse new clients, pause writes -> finish jobs -> complete the log -> save -> refuse the
- *   paused writes
- *   -> close clients -> withdraw from the cluster -> statistics -> lock
+ *   serve what has arrived -> refuse new clients, pause writes -> finish jobs -> complete the log -> save
+ *   -> refuse the paused writes -> close clients -> withdraw from the cluster -> statistics -> lock
  *
  * A node that restarts hands over its masters and redirects its clients, and then takes the second path without a save.
  *
@@ -28,14 +27,17 @@ import type {Departure} from '../cluster/planned-stop.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeExit} from '../options.ts'
 
-/** How long jobs and scripts under way, and then clients that have not read their replies, are waited for. */
+/**
+ * DRAIN_MS limits the wait for running jobs and scripts. CLOSE_MS limits the wait for clients to read their replies.
+ */
 const DRAIN_MS = 10_000
 const CLOSE_MS = 5_000
 const POLL_MS = 5
 const PROGRESS_MS = 2_000
 /**
- * Connections and requests from before the stop wait in the kernel. The node waits for them so many times POLL_MS. It
- * does not go by the clock, because Node.js accepts one connection in each poll, however long the poll takes.
+ * Connections and requests from before the stop may still be queued in the kernel. The node waits until QUIET_POLLS
+ * polls in a row bring nothing new, and for at most ARRIVED_POLLS. It counts polls instead of time, because Node.js
+ * accepts one connection in each poll, however long the poll takes.
  */
 const QUIET_POLLS = 4
 const ARRIVED_POLLS = 50
@@ -50,64 +52,68 @@ const STOPPED: Readonly<Record<Departure['path'], string>> = {
 const DEFAULT_OPTIONS: ShutdownOptions = {mode: 'default', isNow: false, isForced: false}
 
 export interface StopOrder extends ShutdownOptions {
-  /** It stays a member and keeps its buckets: all nodes that could take them are cores that stop with it. */
+  /**
+   * The node stays a member and keeps its buckets, because all nodes that could take them are cores that stop with it.
+   */
   readonly isInPlace?: boolean
 }
 
 export interface ShutdownParts extends RedirectParts {
   readonly log: NodeLog
   listenAgain(): Promise<void>
-  /** Hands over what the order and the cluster allow. Absent outside of a cluster. */
+  /** Hands over buckets, as far as the kind of stop and the cluster allow. Absent outside of a cluster. */
   readonly depart?: (order: StopOrder, isForced: () => boolean) => Promise<Departure>
   /**
-   * Tells the cluster that this node owes no reply. Resolves when the others need nothing more from it; to true if they
-   * stop too.
+   * Tells the cluster that this node owes no more replies. Resolves when the other nodes need nothing more from it. The
+   * result is true if the whole cluster stops.
    */
   readonly withdraw?: (isForced: () => boolean) => Promise<boolean>
   /** Describes the work that delays the stop, for the log. */
   readonly workLeft?: () => string
   /** The setting `on-stop`. */
   readonly onStop?: () => string | null
-  /** The stop was called off. */
+  /** Called when the stop is cancelled, so that the node stays in its cluster. */
   readonly stay?: () => void
-  /** For cores that stop in place: says that this one owes no reply, and resolves when none of the others does. */
+  /** For cores that stop in place: reports that this core owes no replies, and resolves when no other core does. */
   readonly drained?: () => Promise<void>
-  /** Ends the connections of this node's own clients, but for one that sent SHUTDOWN; true if none is left. */
+  /**
+   * Closes the connections of this node's own clients, except one that sent SHUTDOWN. Returns true if none was left.
+   */
   readonly dismissClients?: () => boolean
-  /** Images are on their way into the node's own log. */
+  /** True while snapshots are being written to the node's journal. */
   readonly isLogBusy?: () => boolean
-  /** Long scripts are killed from now on; false: not any more. */
+  /** Turns the killing of long scripts on or off. */
   killScripts(isOn: boolean): void
-  /** A long script or transaction is under way. */
+  /** True while a long script or transaction is running. */
   hasHolds(): boolean
-  /** Writes wait from now on. */
+  /** Makes all further writes wait until `release`. */
   pauseWrites(): void
-  /** Those that wait are executed after all, or, if the node stops, refused. */
+  /** Ends the pause. The waiting writes are refused if `isStopping`, and executed otherwise. */
   release(isStopping: boolean): void
-  /** Grows with each client and each byte that comes. */
+  /** A counter that grows with each new client and each byte received. */
   arrivalCount(): number
-  /** Requests that were taken and are not answered yet. */
+  /** The number of connections that have an accepted but unanswered request. */
   busyCount(): number
-  /** Writes the savefile; absent if none was asked for. */
+  /** Writes the savefile. Null without --save-file. */
   readonly save: (() => Promise<void>) | null
-  /** The node's own log has everything: the next start goes on with it. */
+  /** True if the journal has all of the node's data, so that the next start can resume from it. */
   isLogged(): boolean
-  /** It lacks buckets and is writing them. */
+  /** True if the journal lacks some buckets, and is still writing them. */
   isLogBehind(): boolean
-  /** What it lacks, in words; '' if nothing, or if there is no log. */
+  /** Describes what the journal lacks. Returns '' if it is complete, or if there is no journal. */
   logLack(): string
-  /** All that the node has was saved while it waited to leave. */
+  /** True if all of the node's data was saved while it waited to leave the cluster. */
   hasSaved(): boolean
   cancelSave(): void
   keyCount(): number
   /**
-   * Statistics stop, locks are given back: the last things. `isOver`: in good order; a cluster whose last node this was
-   * has ended.
+   * The last step: stops the statistics and releases the locks. `isOver` is true for a graceful stop, which ends the
+   * cluster if this was its last node.
    */
   finish(isOver: boolean): Promise<void>
 }
 
-/** What a signal asks for. It cannot be refused. */
+/** Returns the stop that a signal requests. The cluster cannot refuse it. */
 export function orderOfSignal(onStop: string | null | undefined): StopOrder {
   return {...DEFAULT_OPTIONS, ...(onStop === 'restart' && {kind: onStop})}
 }
@@ -122,11 +128,13 @@ export class Shutdown {
   readonly stopped: Promise<NodeExit>
   #settle!: (exit: NodeExit) => void
   #running: Promise<NodeExit> | null = null
-  /** A second request has come. `StopOrder.isForced` is another matter: the FORCE of SHUTDOWN. */
+  /**
+   * True after a second stop request. Not to be confused with `StopOrder.isForced`, which is SHUTDOWN's FORCE option.
+   */
   #isForced = false
   #isOver = false
   #loggedLeft: string | undefined
-  /** Why the node could not go on. */
+  /** The failure that made the node stop, or null. */
   #failure: string | null = null
   /** What has become of the node's buckets, once it has stopped. */
   departure: Departure = {path: 'in-place'}
@@ -142,14 +150,17 @@ export class Shutdown {
     return this.#running !== null
   }
 
-  /** Fires the event, or, if it was fired already, forces the stop. Rejects if the save fails and the node goes on. */
+  /**
+   * Starts the shutdown, or forces it if it has started already. Rejects if the save fails and the node keeps running.
+   */
   stop(cause: string): Promise<NodeExit> {
     if (this.#running && !this.#isOver) this.#forceStop(cause)
     return this.join(cause, orderOfSignal(this.#parts.onStop?.()))
   }
 
   /**
-   * Fires the event, or waits for its end if it was fired already: nothing is lost because two clients send SHUTDOWN.
+   * Starts the shutdown, or waits for it if it has started already. Unlike `stop` it never forces the stop, so a second
+   * client's SHUTDOWN loses no data.
    */
   async join(cause: string, options: StopOrder = DEFAULT_OPTIONS): Promise<NodeExit> {
     if (this.#running) return this.#running
@@ -176,7 +187,7 @@ export class Shutdown {
     this.#loggedLeft = left
   }
 
-  /** The node cannot go on: it stops at once, with exit code 1. */
+  /** Stops the node at once after a fatal error, with exit code 1. */
   async fail(reason: string): Promise<void> {
     this.#failure ??= reason
     if (!this.#running) await this.join(reason, {mode: 'default', isNow: true, isForced: true}).catch(() => undefined)
@@ -216,7 +227,7 @@ export class Shutdown {
     const isSaved =
       wantsSave && (this.#isForced ? parts.hasSaved() : await this.#save(options.isForced || path === 'cluster'))
     parts.release(true)
-    // Those that were refused still need a turn to be told.
+    // Give the refused writes a turn to send their error replies.
     await sleep(POLL_MS)
     parts.closeClients(this.#isForced)
     await this.#until(() => parts.clientCount() === 0, CLOSE_MS)
@@ -236,8 +247,8 @@ export class Shutdown {
   }
 
   /**
-   * After a change of the fsync mode, or after a disk has failed, memory is ahead of the log by whole buckets. There is
-   * no time limit: a second signal is one.
+   * Waits until the journal has all buckets. It may lack whole buckets after a change of the fsync mode, or after a
+   * disk failure. There is no timeout, but a second signal ends the wait.
    */
   async #completeLog(): Promise<void> {
     const parts = this.#parts
@@ -247,21 +258,21 @@ export class Shutdown {
   }
 
   /**
-   * The replies of the nodes that stop with this one need it: its copies, its vote, and its answer to the writes that
-   * they have passed on.
+   * Keeps this node running until all nodes that stop with it have answered their clients. For that they need its
+   * replicas, its vote, and its replies to the writes that they have forwarded.
    */
   async #drainTogether(drained: ShutdownParts['drained']): Promise<void> {
     const parts = this.#parts
     parts.release(true)
     await this.#until(() => parts.busyCount() === 0 && !parts.isLogBusy?.(), DRAIN_MS)
-    // One that waits for a key on another core must be called back while that core can say that nothing was taken.
+    // Cancel requests that are blocked on another core now, while that core can still confirm that it popped nothing.
     await this.#until(() => parts.dismissClients?.() ?? true, CLOSE_MS)
     let areAllDrained = false
     void drained?.().then(() => (areAllDrained = true))
     await this.#until(() => areAllDrained, DRAIN_MS + CLOSE_MS)
   }
 
-  /** The buckets are with others. Clients are told so for a while, then sent away; there is nothing to save. */
+  /** Ends a stop in which other nodes have taken all buckets. Redirects the clients, and has nothing to save. */
   async #goodbye(cause: string, options: StopOrder): Promise<NodeExit> {
     const parts = this.#parts
     await this.#redirect()
@@ -281,8 +292,8 @@ export class Shutdown {
   }
 
   /**
-   * True if the file was written. A failure calls the stop off, unless `mayFail` is set or a second request has forced
-   * the stop.
+   * Returns true if the savefile was written. A failure cancels the stop, unless `mayFail` is set or a second request
+   * has forced the stop.
    */
   async #save(mayFail: boolean): Promise<boolean> {
     const parts = this.#parts
@@ -306,7 +317,7 @@ export class Shutdown {
     }
   }
 
-  /** Until nothing new has come for a moment, or it never ends. */
+  /** Waits until no new client or input has arrived for QUIET_POLLS polls, but for at most ARRIVED_POLLS. */
   async #untilQuiet(): Promise<void> {
     let quiet = 0
     for (let polls = 0; polls < ARRIVED_POLLS && quiet < QUIET_POLLS && !this.#isForced; polls++) {
@@ -317,10 +328,10 @@ export class Shutdown {
   }
 
   async #until(isDone: () => boolean, limitMs: number): Promise<void> {
-    // By the clock: where the loop is busy each short sleep takes longer than it should.
+    // Use a deadline instead of counting sleeps, because each sleep takes longer when the event loop is busy.
     const deadline = performance.now() + limitMs
     while (performance.now() < deadline && !isDone() && !this.#isForced) await sleep(POLL_MS)
-    // After a forced stop, sockets that were cut still need a turn to say so.
+    // After a forced stop, the destroyed sockets still need a turn to emit their close events.
     if (this.#isForced) await sleep(POLL_MS)
   }
 }

@@ -1,7 +1,7 @@
 /**
- * A node that creates a cluster from loaded content serves no client until its log has all of it. If it dies before
- * that, its log has some buckets and lacks others, and nothing in its data dir has ever been acknowledged. The file
- * `loading.json` says so: the next start discards that cluster, and loads again.
+ * A node that creates a cluster from loaded data serves no client until its journal has all of it. If the node dies
+ * before that, the journal lacks some buckets, and no write in its data dir was ever acknowledged. The file
+ * `loading.json` marks that state, so that the next start discards the cluster and loads again.
  */
 import {existsSync} from 'node:fs'
 import {readFile, rm} from 'node:fs/promises'
@@ -20,9 +20,9 @@ import type {DataDir} from './data-dir.ts'
 const FILE = 'loading.json'
 
 interface Unfinished {
-  /** The flag that named the content, with its paths. */
+  /** The `--load` or `--save-file` flag that supplied the data, with its paths. */
   readonly flag: string
-  /** What the data dir remembered before, such as the need for a password. */
+  /** The facts that the data dir had before the load, such as the need for a password. */
   readonly facts: Facts
 }
 
@@ -30,20 +30,23 @@ export function hasUnfinishedLoad(dataDir: string): boolean {
   return existsSync(join(dataDir, FILE))
 }
 
-/** Before the cluster is created. Errors: the disk's. */
+/** Writes `loading.json`. Call it before the cluster is created. Errors: the disk's. */
 export async function noteLoadBegins(dataDir: DataDir, {load, saveFile}: NodeOptions, facts: Facts): Promise<void> {
   const flag = load ? `--load ${load.join(' ')}` : `--save-file ${saveFile}`
   await replaceFile(join(dataDir.path, FILE), Buffer.from(`${JSON.stringify({flag, facts} satisfies Unfinished)}\n`))
 }
 
-/** Before the first client is served. Errors: the disk's. */
+/** Removes `loading.json`. Call it before the first client is served. Errors: the disk's. */
 export async function noteLoadEnded(dataDir: DataDir): Promise<void> {
   if (!hasUnfinishedLoad(dataDir.path)) return
   await rm(join(dataDir.path, FILE))
   await nodeFileSystem.syncFolder(dataDir.path)
 }
 
-/** Leaves the data dir as it was before the load. Errors: E_USAGE if this start has nothing to load; E_RAFT_STORE. */
+/**
+ * Restores the data dir to its state before an unfinished load. Errors: E_USAGE if this start has nothing to load;
+ * E_RAFT_STORE.
+ */
 export async function discardUnfinishedLoad(dataDir: DataDir, options: NodeOptions, log: NodeLog): Promise<void> {
   const {path} = dataDir
   if (!hasUnfinishedLoad(path)) return

@@ -13,20 +13,20 @@ import type {Engine} from '../../core/engine.ts'
 import type {ClientServer} from '../clients/server.ts'
 
 const POLL_MS = 2
-/** Longer than it takes to be let in by a cluster that runs. */
+/** Clients of a starting node wait this long before they get errors. A healthy cluster admits a node sooner. */
 const SILENT_MS = 1_000
 const LATE_POLL_MS = 50
 
 export interface Admission {
-  /** None for a moment while it begins again. */
+  /** Returns the cluster core, or null for a moment while the node starts over with another cluster. */
   cluster(): Cluster | null
   isRefused(cluster: Cluster): boolean
-  /** What keeps it from agreeing to anything. */
+  /** Returns the error that keeps the node from taking part in Raft, or null. */
   trouble(): Error | null
   tick(): void
 }
 
-/** Resolves when the node is let in, refused, or after `timeoutMs`. Errors: `trouble`. */
+/** Resolves when the node is admitted or refused, or after `timeoutMs`. Rejects with the error from `trouble`. */
 export async function untilAdmitted(timeoutMs: number, admission: Admission): Promise<void> {
   const until = performance.now() + timeoutMs
   for (;;) {
@@ -53,8 +53,8 @@ export async function unlessAdmitted<T>(search: Promise<T>, cluster: () => Clust
 }
 
 /**
- * Resolves when a node that is alone, or came back with what only it may have, serves all that is not lost, or after
- * `timeoutMs`.
+ * Waits, for at most `timeoutMs`, until a node that is alone serves all buckets that are not lost, and until a node
+ * that restarted with its journal has finished recovering.
  */
 export async function untilServing(cluster: Cluster, timeoutMs: number): Promise<void> {
   const until = performance.now() + timeoutMs
@@ -63,7 +63,7 @@ export async function untilServing(cluster: Cluster, timeoutMs: number): Promise
   while (cluster.isAdmitted && isAwaited() && performance.now() < until) await sleep(POLL_MS)
 }
 
-/** Nobody else is in the map. */
+/** True if this node is the only member in the cluster map. */
 export function isAlone({map, self}: Cluster): boolean {
   return map.members.every((member) => member === null || member.id === self.id)
 }
@@ -72,15 +72,15 @@ function servesAll({map, roles, hasLease}: Cluster): boolean {
   return hasLease && roles.servingCount === map.master.reduce((count, index) => count + Number(index !== NO_NODE), 0)
 }
 
-/** Clients are served from now on. */
+/** Ends the LOADING state, and starts serving clients. */
 export function serve(server: ClientServer, engine: Engine): void {
   engine.isReading = false
   server.open()
 }
 
 /**
- * To read a large log takes minutes. Clients that connect meanwhile are kept waiting for a moment, as ever, and then
- * told in Redis' words, until `serve`. `isShut`: it must not listen to any. Resolves and rejects as `loading` does.
+ * Reading a large log takes minutes. Clients that connect meanwhile wait for SILENT_MS, and then get Redis' LOADING
+ * error until `serve` is called. With `isShut` no client is served. Resolves and rejects as `loading` does.
  */
 export function openWhileLoading<T>(
   server: ClientServer,
@@ -97,9 +97,10 @@ export function openWhileLoading<T>(
 }
 
 /**
- * Serves clients before the start is over if the cluster does not let this node in soon: with CLUSTERDOWN for their
- * data, and PING, INFO and CLUSTER as ever. `isShut`: it must not, because its users are not known before. A node that
- * was let in, and writes loaded content to its log, answers LOADING. Resolves and rejects as the start does.
+ * Serves clients before the start has finished, if the cluster does not admit this node soon. Data commands then get
+ * CLUSTERDOWN, while PING, INFO and CLUSTER work as usual. `isShut` prevents this, for a node that does not know its
+ * users until it is admitted. An admitted node that is writing loaded data to its journal answers LOADING. Resolves and
+ * rejects as `started` does.
  */
 export function openWhenLate(
   server: ClientServer,
@@ -109,12 +110,12 @@ export function openWhenLate(
 ): Promise<void> {
   const since = performance.now()
   const timer = setInterval(() => {
-    // Without a cluster core the engine would take all buckets for its own.
+    // Serve nothing yet: without a cluster core, the engine would act as master of all buckets.
     if (engine.cluster === null) return
     if (!engine.cluster.isAdmitted) {
       if (!isShut && performance.now() - since >= SILENT_MS) serve(server, engine)
     } else if (engine.cluster.replica.isLoading && performance.now() - since >= SILENT_MS) {
-      // Until the start is over: the data dir must say that the load has ended before the first write.
+      // Answer LOADING until the start has finished: `loading.json` must be removed before the first write.
       engine.isReading = true
       server.open()
     }

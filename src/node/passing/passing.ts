@@ -16,16 +16,18 @@ import type {MigrationSource} from '../../core/routing/host.ts'
 import type {FollowState} from '../../protocol/migration.ts'
 import type {NodeLog} from '../log.ts'
 
-/** A source that cannot be reached is logged no more often than this. */
+/** An unreachable old server is logged at most once in this interval. */
 const WARN_MS = 10_000
-/** A connection for CLIENT UNBLOCK is used for so long. */
+/** A connection for CLIENT UNBLOCK is reused for this long, and then closed. */
 const CONTROL_MS = 2_000
 
 export class Passing implements MigrationSource {
   readonly engine: Engine
   readonly connections = new Set<SourceConnection>()
   readonly #log: NodeLog
-  /** By address. A cutover unblocks all blocked clients at once. */
+  /**
+   * The connections for CLIENT UNBLOCK, by address. They are shared, because a cutover unblocks all clients at once.
+   */
   readonly #controls = new Map<string, Promise<Connection>>()
   #tunnel: Tunnel | null = null
   #warnedAt = Number.NEGATIVE_INFINITY
@@ -36,7 +38,8 @@ export class Passing implements MigrationSource {
   }
 
   /**
-   * Null: requests must wait. Without its lease a node may not have heard of the cutover, and would read old values.
+   * The server to pass requests to, or null if requests must wait. A node without a lease passes nothing, because it
+   * may have missed the cutover and would read old values.
    */
   get target(): PassingTarget | null {
     const {following, cluster} = this.engine

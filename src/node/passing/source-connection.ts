@@ -3,8 +3,8 @@
  * (routing/master/forwarded-session.ts): it reads the requests of a tunnel's stream, and gives the replies and notes
  * that a master would give.
  *
- * It never closes its stream, because the batch sender would then take writes that were never sent for lost. When it
- * ends, it waits for the replies that are due, and hands back whatever comes next.
+ * It never closes its stream, because the batch sender would then treat writes that were never sent as lost. When it
+ * ends, it waits for the outstanding replies, and hands back all later requests.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {formatAddress, type Address} from '../../base/address.ts'
@@ -26,11 +26,11 @@ import type {Engine} from '../../core/engine.ts'
 import type {Stream, StreamReader} from '../../tunnel/stream.ts'
 
 export const CONNECT_MS = 1_000
-/** CLIENT UNBLOCK is repeated, since the command may not have begun to wait yet. */
+/** The pause between repeats of CLIENT UNBLOCK, which fails if the client's command has not blocked yet. */
 const UNBLOCK_MS = 10
-/** A server that is no longer the master is given so long for the replies that it owes. */
+/** A server that is no longer the master gets this long to send its outstanding replies. */
 const FORMER_MASTER_MS = 1_000
-/** No script has this SHA-1. */
+/** A SHA-1 that no script has. It is sent in EVALSHA to make the old server reply NOSCRIPT. */
 const NO_SCRIPT = Buffer.from('0'.repeat(40))
 const UNBLOCKED = Buffer.from('-UNBLOCKED')
 
@@ -44,12 +44,13 @@ interface Owner {
   readonly target: PassingTarget | null
   readonly connections: Set<SourceConnection>
   warn(problem: string): void
-  /** False: the client was not blocked. */
+  /** Sends CLIENT UNBLOCK to the old server. Resolves to false if the client was not blocked. */
   unblock(target: PassingTarget, clientId: string): Promise<boolean>
 }
 
 /**
- * A reply that the old server owes: to one of the client's requests, or to one of this file's own, which `take` gets.
+ * An outstanding reply from the old server. It answers a client's request, or an internal one (`own`), whose reply goes
+ * to `take`.
  */
 interface Due {
   readonly kind: 'read' | 'write' | 'blocking' | 'transaction' | 'own'
@@ -64,22 +65,24 @@ export class SourceConnection implements StreamReader, ReplySink {
   readonly #stream: Stream
   readonly #decoder = new RequestDecoder()
   readonly #splitter = new ReplySplitter(this)
-  /** Requests that were not sent yet, and the replies to those that were. */
+  /** `#queue` has the requests that were not sent yet, and `#due` the outstanding replies to those that were. */
   #queue: Buffer[][] = []
   #due: Due[] = []
   #target: PassingTarget | null = null
   #socket: Socket | null = null
-  /** `asking`: a request of its own must be answered before the queue goes on. */
+  /** In the step `asking`, an internal request must be answered before more of the queue is sent. */
   #step: 'new' | 'asking' | 'open' | 'ending' | 'ended' = 'new'
-  /** The session as the batch sender has described it, and as the old server knows it. */
+  /**
+   * `#wanted` is the session's state according to the batch sender. `#told` is the state last set on the old server.
+   */
   #wanted: talk.SessionState | null = null
   #told = {database: 0, proto: 2, name: null as string | null}
-  /** As whom it is logged in; null: as the follower. */
+  /** The user that is logged in on the old server. Null if it is the migration follower's user. */
   #user: string | null = null
   #clientId = ''
   #inTransaction = false
   #isUnblocking = false
-  /** Scripts that this connection has loaded. */
+  /** The SHA-1s of the scripts that this connection has loaded on the old server. */
   readonly #scripts = new Set<string>()
 
   constructor(owner: Owner, stream: Stream) {
@@ -139,7 +142,7 @@ export class SourceConnection implements StreamReader, ReplySink {
     this.#send(args, take ? {kind: 'own', take} : OWN)
   }
 
-  /** The client's requests wait for it, and never run if it fails. */
+  /** Sends an internal request that must succeed. If the reply is an error, the connection is dropped. */
   #require(args: readonly Argument[], then?: () => void): void {
     this.#ask(args, (reply) => {
       if (reply.toString('latin1', 0, 1) === '-') this.#lose(`${String(args[0])}: ${reply.toString().slice(1, -2)}`)
@@ -161,7 +164,9 @@ export class SourceConnection implements StreamReader, ReplySink {
     this.#queue.splice(0, sent)
   }
 
-  /** False: the request has to wait for a reply first. */
+  /**
+   * Sends one request to the old server. Returns false if the request must first wait for a reply or for more input.
+   */
   #pass(args: Buffer[]): boolean {
     const name = lowerCase(args[0]!)
     if (name === '') return this.#control(args[1]!.toString(), args[2]!)
@@ -171,7 +176,7 @@ export class SourceConnection implements StreamReader, ReplySink {
     if (!this.#inTransaction && !this.#logIn([args])) return false
     if (!this.#inTransaction && name === 'xread' && !this.#resolveLastIds(args)) return false
     if (!this.#inTransaction) this.#shareScript(args)
-    // What a transaction does to the session is said again afterwards.
+    // SELECT or HELLO in a transaction may change the session, so set its state again before the next request.
     if (name === 'select' || name === 'hello') this.#told = {...this.#told, database: -1, proto: 0}
     this.#inTransaction = name === 'multi' || (this.#inTransaction && name !== 'exec')
     this.#send(args, this.#inTransaction ? OWN : name === 'exec' ? {kind: 'transaction'} : dueOf(command))
@@ -186,7 +191,7 @@ export class SourceConnection implements StreamReader, ReplySink {
     return true
   }
 
-  /** True if the old server knows the session as it is. */
+  /** True if the old server has the session's database, protocol and name. Otherwise sends them, and returns false. */
   #describeSession(): boolean {
     const [{database, proto, name}, told] = [this.#wanted!, this.#told]
     if (database === told.database && proto === told.proto && name === told.name) return true
@@ -205,7 +210,7 @@ export class SourceConnection implements StreamReader, ReplySink {
     if (this.#step === 'asking') this.#step = 'open'
   }
 
-  /** True if all of it has come. Its scripts are loaded before it, where their replies disturb nothing. */
+  /** True if the whole transaction has arrived and can be sent. Its scripts are loaded first, outside of the MULTI. */
   #prepareTransaction(multi: Buffer[]): boolean {
     const rest = this.#queue.slice(this.#queue.indexOf(multi))
     const end = rest.findIndex(([name]) => lowerCase(name!) === 'exec')
@@ -236,9 +241,9 @@ export class SourceConnection implements StreamReader, ReplySink {
   }
 
   /**
-   * A script that one side knows must be known to the other, because a client may send its EVALSHA before or after the
-   * cutover. The old server does not give out its scripts. So one that only it knows gets NOSCRIPT now, while the
-   * client can still load it, and not in the middle of a connection later.
+   * Makes a script known to both kv and the old server, because a client may send its EVALSHA before or after the
+   * cutover. The old server's scripts cannot be read. So a script that only the old server has gets NOSCRIPT now, while
+   * the client can still load it, and not later in the middle of a connection.
    */
   #shareScript(args: Buffer[]): void {
     const [name, script] = args
@@ -262,7 +267,8 @@ export class SourceConnection implements StreamReader, ReplySink {
   }
 
   /**
-   * True if the XREAD has no `$`. That is replaced by an id, so that a repetition after the cutover misses no entry.
+   * True if the XREAD has no `$`. Otherwise replaces one `$` with the stream's last id, so that repeating the request
+   * after the cutover misses no entry.
    */
   #resolveLastIds(args: Buffer[]): boolean {
     const streams = args.findIndex((arg) => arg.toString('latin1').toUpperCase() === 'STREAMS')
@@ -281,7 +287,7 @@ export class SourceConnection implements StreamReader, ReplySink {
   #receive(bytes: Buffer): void {
     const wasWaiting = this.isWaiting
     this.#splitter.receive(bytes, 0, bytes.length)
-    // The old server tracks no keys for the client, so that must keep none.
+    // The old server tracks no keys for this client, so invalidate the client's whole cache after each reply.
     if (wasWaiting && this.#wanted?.tracking) this.#note(talk.NOTE_INVALIDATE, [])
     this.#goOn()
   }
@@ -309,7 +315,7 @@ export class SourceConnection implements StreamReader, ReplySink {
     else for (const piece of pieces) this.#stream.send(piece)
   }
 
-  /** No reply of Redis begins as a note does. */
+  /** Called if a reply looks like one of kv's internal notes. No Redis reply does, so the connection is dropped. */
   note(): void {
     this.#lose('it does not speak RESP')
   }
@@ -318,7 +324,7 @@ export class SourceConnection implements StreamReader, ReplySink {
     for (const piece of talk.noteOf(kind, body)) this.#stream.send(piece)
   }
 
-  /** It ends, so that a late CLIENT UNBLOCK cannot meet the client's next request. */
+  /** Cancels a blocked request. The connection then ends, so that a late CLIENT UNBLOCK cannot hit the next request. */
   recalled(): void {
     if (this.#isUnblocking || !this.#due.some(({kind}) => kind === 'blocking')) return
     this.#isUnblocking = true
@@ -330,13 +336,16 @@ export class SourceConnection implements StreamReader, ReplySink {
     try {
       while (this.#isUnblocking && !(await this.#owner.unblock(this.#target!, this.#clientId))) await sleep(UNBLOCK_MS)
     } catch {
-      // Without CLIENT UNBLOCK it closes its side. The server then sends what it has popped, if anything, and closes
+      // If CLIENT UNBLOCK fails, half-close the socket. The old server then sends anything it has popped, and closes
       // too.
       this.#socket?.end()
     }
   }
 
-  /** `master`: the only server to which requests may go now; null: none. `isOver`: the migration is. */
+  /**
+   * Ends this connection unless it leads to `master`, the only server that may get requests now (null if none may).
+   * `isOver` is true if the migration has ended.
+   */
   keepOnlyTo(master: Address | null, isOver: boolean): void {
     if (master !== null && formatAddress(master) === formatAddress(this.#target!.address)) return
     if (master !== null || isOver) setTimeout(() => this.#lose(), FORMER_MASTER_MS).unref()
@@ -346,8 +355,8 @@ export class SourceConnection implements StreamReader, ReplySink {
   }
 
   /**
-   * The connection is gone, or of no use. If a write was under way, all that was sent gets an error. Otherwise it is
-   * sent again.
+   * Handles a lost or unusable connection. If a write was in flight, all unanswered requests get an error. Otherwise
+   * they are handed back, to be sent again.
    */
   #lose(problem?: string): void {
     if (this.#step === 'ended') return

@@ -2,20 +2,20 @@
 import {assert} from '../../base/assert.ts'
 import {PEER_PACKET_BYTES_MAX, PEER_BACKOFF_MS_MIN} from '../../constants.ts'
 
-/** Bytes that wait for one peer, sent or not yet; who would exceed it is told so and sends nothing. */
+/** The most bytes that may be queued for one peer. A send that would exceed it returns false and queues nothing. */
 export const PEER_QUEUE_BYTES_MAX = 256 * 1024 * 1024
 /**
- * A frame of the peer protocol that is not a packet: hello, proof, refusal. It bounds what a stranger can make a node
- * keep.
+ * The size limit for a control frame (hello, proof, refusal). It bounds the memory that an unauthenticated connection
+ * can make a node use.
  */
 export const PEER_CONTROL_BYTES_MAX = 512
-/** Cluster id and incarnation in a hello, each. */
+/** The size limit for the cluster id and for the incarnation in a hello. */
 export const PEER_NAME_BYTES_MAX = 64
-/** Why a peer was turned away, as it is told. */
+/** The size limit for the reason in a refusal frame. */
 export const PEER_REASON_BYTES_MAX = 256
-/** Packets up to this are copied into one block for one write; larger ones are sent from where they lie. */
+/** Packets up to this size are copied into a shared block for one write. Larger ones are sent without copying. */
 export const PEER_COPY_BYTES_MAX = 16 * 1024
-/** Such a block. */
+/** The size of the block that small packets are copied into. */
 export const PEER_BLOCK_BYTES = 64 * 1024
 /** The longest pause before a peer is dialled again. */
 export const PEER_BACKOFF_MS_MAX = 1_000

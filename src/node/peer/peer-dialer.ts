@@ -9,7 +9,7 @@ import {PEER_BACKOFF_MS_MIN} from '../../constants.ts'
 import {PEER_BACKOFF_MS_MAX} from './limits.ts'
 import type {Link} from './peer-link.ts'
 
-/** The node with the larger id leaves dialling to the other one for so long. */
+/** The node with the larger id waits this long for the other node to dial, before it dials itself. */
 const PEER_DIAL_DELAY_MS = 1_000
 
 /**
@@ -18,9 +18,9 @@ const PEER_DIAL_DELAY_MS = 1_000
  */
 const PROBE_DELAYS_MS = [0, 10, 40]
 
-/** A node and where it listens for its peers. */
+/** A node's id, and the address of its peer port. */
 export interface PeerAddress {
-  /** 40 hex. */
+  /** The node id: 40 hex digits. */
   readonly id: string
   readonly host: string
   readonly port: number
@@ -28,17 +28,17 @@ export interface PeerAddress {
 
 export class Dialer {
   readonly address: PeerAddress
-  /** Why the last call was turned away; a log says it once. */
+  /** The reason for the last refusal, kept so that the same reason is logged as a warning only once. */
   lastReason = ''
   readonly #isSmaller: boolean
   readonly #dial: (address: PeerAddress) => Link
   #call: Link | null = null
   #timer: NodeJS.Timeout | null = null
   #backoffMs = PEER_BACKOFF_MS_MIN
-  /** The process whose connection was reset, and the pauses before the calls to it that are left. */
+  /** The incarnation whose connection was reset, and the delays before the remaining probe calls to it. */
   #probe: {readonly incarnation: string; readonly delaysMs: number[]} | null = null
 
-  /** `isSmaller`: our id is smaller than that of the peer. */
+  /** `isSmaller` is true if this node's id is smaller than the peer's, so that this node dials first. */
   constructor(address: PeerAddress, isSmaller: boolean, dial: (address: PeerAddress) => Link) {
     this.address = address
     this.#isSmaller = isSmaller
@@ -52,11 +52,12 @@ export class Dialer {
   }
 
   /**
-   * The connection was lost after so long, or never came up (0): calls again after a pause, unless that is under way.
+   * Dials again after a pause, unless a call is scheduled or in progress. `openMs` is how long the lost connection was
+   * open, or 0 if it never opened.
    */
   retry(openMs: number): void {
     if (this.#timer || this.#call) return
-    // Who talks and breaks off at once is dialled as seldom as one who does not answer.
+    // Reset the backoff only after a lasting connection, so that a peer that keeps disconnecting is dialled rarely.
     if (openMs > PEER_BACKOFF_MS_MAX) this.#backoffMs = PEER_BACKOFF_MS_MIN
     const probeMs = this.#probe?.delaysMs.shift()
     if (probeMs !== undefined) return this.#schedule(probeMs)
@@ -65,7 +66,10 @@ export class Dialer {
     this.#backoffMs = Math.min(2 * this.#backoffMs, PEER_BACKOFF_MS_MAX)
   }
 
-  /** As `retry`, after a reset of the connection with this process. A peer that keeps breaking off is not probed. */
+  /**
+   * Like `retry`, but after a TCP reset it first dials quickly, to see if the process has ended. A short-lived
+   * connection is not probed.
+   */
   probe(incarnation: string, openMs: number): void {
     if (openMs > PEER_BACKOFF_MS_MAX) this.#probe = {incarnation, delaysMs: [...PROBE_DELAYS_MS]}
     this.retry(openMs)
@@ -78,15 +82,15 @@ export class Dialer {
     return incarnation
   }
 
-  /** Whom we do not suit we do not suit 50 ms later either. */
+  /** Uses the longest backoff after a refusal, because a quick retry would be refused again. */
   slowDown(): void {
     this.#probe = null
     this.#backoffMs = PEER_BACKOFF_MS_MAX
   }
 
   /**
-   * A connection is there, by whoever's call: no more calls. One that has said hello already is left to whoever
-   * decides.
+   * Stops dialling, because a connection is open, whichever side dialled it. A call that has already sent its hello is
+   * left for the deciding node to keep or close.
    */
   rest(): void {
     this.#probe = null
@@ -94,12 +98,12 @@ export class Dialer {
     if (this.#call?.state === 'connecting') this.#call.destroy()
   }
 
-  /** The call came to its end, or became the connection. */
+  /** Called when a call has ended, or has become the open connection. */
   finished(link: Link): void {
     if (this.#call === link) this.#call = null
   }
 
-  /** Never calls again. */
+  /** Stops dialling permanently. */
   stop(): void {
     this.#stopTimer()
     const call = this.#call

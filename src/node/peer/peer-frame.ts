@@ -18,7 +18,7 @@ import {PEER_BLOCK_BYTES, PEER_CONTROL_BYTES_MAX} from './limits.ts'
 
 export const PEER_FRAME_HEAD_BYTES = 12
 
-/** What a frame is; peer-link.ts says which may come when. */
+/** The frame types. peer-link.ts defines which are valid in each state of a connection. */
 export const FRAME = {
   hello: 1,
   proof: 2,
@@ -34,7 +34,7 @@ export type FrameType = (typeof FRAME)[keyof typeof FRAME]
 
 const TYPES: ReadonlySet<number> = new Set(Object.values(FRAME))
 const CHECKED_BYTES = 5
-/** A tunnel's largest packet is still small. */
+/** Frames up to this size get their whole buffer at once. That includes a tunnel's largest packet. */
 export const SMALL_FRAME_BYTES = 5 * PEER_BLOCK_BYTES
 const NOTHING = Buffer.alloc(0)
 
@@ -48,7 +48,7 @@ export function writeFrameHead(target: Buffer, off: number, type: FrameType, pay
   target.writeUInt32LE(crc32Of(payload, 0, payload.length, headCrc), off + 8)
 }
 
-/** A whole frame. */
+/** Returns a complete frame: the head and a copy of the payload. */
 export function encodeFrame(type: FrameType, payload: Buffer = NOTHING): Buffer {
   const frame = Buffer.allocUnsafe(PEER_FRAME_HEAD_BYTES + payload.length)
   writeFrameHead(frame, 0, type, payload)
@@ -61,44 +61,44 @@ function bytesMaxOf(type: number): number {
 }
 
 /**
- * Takes a whole frame; true to go on reading. The payload belongs to the receiver: nothing writes to it again. (To keep
- * a few bytes for long, copy them: they may be a part of a larger buffer.)
+ * Receives a complete frame, and returns true to continue reading. The callback owns the payload, which is never
+ * overwritten. To keep a few bytes for long, copy them: they may be part of a larger buffer.
  */
 export type TakeFrame = (type: FrameType, payload: Buffer) => boolean
 
 /**
- * Cuts a stream into frames. A frame is copied once, or twice at most if it is large and comes in
- * many chunks. Memory follows what has arrived, never what was announced.
+ * Splits a byte stream into frames. A frame is copied once, or at most twice if it is large and comes in many chunks.
+ * Memory use grows with the bytes that have arrived, not with the length that a head announces.
  */
 export class FrameReader {
   /**
-   * No packet is taken, however small, until this is set: who has not shown who it is cannot make us keep more than a
+   * Packet frames are rejected until this is set. So an unauthenticated peer can make this node buffer at most one
    * control frame.
    */
   takesPackets = false
   readonly #take: TakeFrame
-  /** The frame that is not all there yet. */
+  /** The buffer of the incomplete frame. */
   #partial = NOTHING
   #held = 0
-  /** Bytes of that frame: its head's, until that is known. */
+  /** The total size of the current frame, or just the size of a head until the head has been read. */
   #need = PEER_FRAME_HEAD_BYTES
   #type: FrameType = FRAME.hello
   #crc = 0
-  /** What the frame's CRC must become. */
+  /** The CRC from the frame's head, which `#crc` must equal at the end of the frame. */
   #wantedCrc = 0
 
   constructor(take: TakeFrame) {
     this.#take = take
   }
 
-  /** Bytes kept for a frame that is not all there. */
+  /** The size of the buffer for an incomplete frame. */
   get heldBytes(): number {
     return this.#partial.length
   }
 
   /**
-   * Takes the first `length` bytes of a chunk, which the caller may use again afterwards. Returns what is wrong with
-   * the stream, if anything is; it is then at its end.
+   * Reads the first `length` bytes of a chunk, which the caller may reuse afterwards. Returns null, or a description of
+   * a protocol error, after which the stream is unusable.
    */
   receive(chunk: Buffer, length = chunk.length): string | null {
     let off = 0
@@ -124,7 +124,7 @@ export class FrameReader {
     return null
   }
 
-  /** Judges the head at `off`; `#need`, `#type` and the CRCs are then those of its frame. */
+  /** Validates the head at `off`, and sets `#need`, `#type` and the CRCs from it. Returns an error text or null. */
   #readHead(buf: Buffer, off: number): string | null {
     const headCrc = crc32Of(buf, off, off + CHECKED_BYTES)
     if (buf.readUIntLE(off + 5, 3) !== (headCrc & 0xff_ffff)) return 'bytes that are not a frame'
@@ -140,20 +140,20 @@ export class FrameReader {
     return null
   }
 
-  /** Copies what the frame still needs; returns where the next one begins. */
+  /** Copies the bytes that the current frame still needs. Returns the offset in the chunk after them. */
   #gather(chunk: Buffer, off: number, length: number): number {
     const taken = Math.min(this.#need - this.#held, length - off)
     const held = this.#held + taken
     if (this.#partial.length < held) this.#grow(held)
     chunk.copy(this.#partial, this.#held, off, off + taken)
-    // The sum goes along, so that the last piece of a large packet does not stop the loop for all of it.
+    // Update the CRC piece by piece, so that a large packet does not stall the event loop when it is complete.
     const payloadFrom = Math.max(this.#held, PEER_FRAME_HEAD_BYTES)
     if (payloadFrom < held) this.#crc = crc32Of(this.#partial, payloadFrom, held, this.#crc)
     this.#held = held
     return off + taken
   }
 
-  /** Small frames get their room at once, large ones twice what has arrived. */
+  /** Enlarges the buffer: to the full size for a small frame, and to twice the bytes received for a large one. */
   #grow(bytes: number): void {
     const room = Math.min(this.#need, Math.max(SMALL_FRAME_BYTES, 2 * bytes))
     const larger = Buffer.allocUnsafeSlow(room)
@@ -161,7 +161,9 @@ export class FrameReader {
     this.#partial = larger
   }
 
-  /** Goes on with the gathered frame as far as its bytes go. */
+  /**
+   * Parses the buffered head, or delivers the buffered frame, if enough bytes have arrived. Returns as `#finish` does.
+   */
   #advance(): true | string | null {
     if (this.#held < this.#need) return true
     if (this.#need === PEER_FRAME_HEAD_BYTES) {
@@ -172,7 +174,7 @@ export class FrameReader {
     return this.#finish(this.#partial.subarray(PEER_FRAME_HEAD_BYTES, this.#need))
   }
 
-  /** True: go on. Null: who takes the frames wants no more. */
+  /** Checks and delivers a frame. Returns true to continue, null if the receiver wants no more, or an error text. */
   #finish(payload: Buffer): true | string | null {
     this.#partial = NOTHING
     this.#held = 0

@@ -25,22 +25,22 @@ const ID_OFF = NONCE_OFF + NONCE_BYTES
 const ID_BYTES = 20
 const NAMES_OFF = ID_OFF + ID_BYTES
 
-/** What a node says of itself. */
+/** The identity that a node sends at the start of a connection. */
 export interface Hello {
-  /** 40 hex. */
+  /** 40 hex digits. */
   readonly nodeId: string
-  /** New at every start of the process. */
+  /** Identifies the node's process. It changes at every start. */
   readonly incarnation: string
-  /** '' = it is in no cluster yet. */
+  /** The cluster's id, or '' if the node is not in a cluster yet. */
   readonly clusterId: string
 }
 
-/** True for the only spelling of a node id; two spellings would be two nodes. */
+/** Accepts only 40 lower-case hex digits, because two spellings of one id would count as two nodes. */
 export function isNodeId(text: string): boolean {
   return /^[0-9a-f]{40}$/.test(text)
 }
 
-/** The hello with a nonce that was never used. */
+/** Encodes a hello with a new random nonce. */
 export function encodeHello(hello: Hello): Buffer {
   assert(isNodeId(hello.nodeId), 'a node id is 40 hex digits')
   const head = Buffer.concat([MAGIC, Buffer.from([PEER_PROTOCOL_VERSION]), randomBytes(NONCE_BYTES)])
@@ -52,7 +52,7 @@ export function encodeHello(hello: Hello): Buffer {
   return Buffer.concat([head, Buffer.from(hello.nodeId, 'hex'), ...names])
 }
 
-/** Reads a hello; a string says why it is none. Never throws on hostile bytes. */
+/** Decodes a hello, or returns a string that describes why it is invalid. Never throws on hostile bytes. */
 export function decodeHello(bytes: Buffer): Hello | string {
   if (bytes.length < NONCE_OFF || !bytes.subarray(0, VERSION_OFF).equals(MAGIC))
     return 'it does not say hello as a node does'
@@ -73,11 +73,14 @@ function readName(bytes: Buffer, off: number): {readonly name: string; readonly 
   const end = off + 1 + length
   if (end > bytes.length) return null
   const name = bytes.toString('utf8', off + 1, end)
-  // What is not UTF-8, or could disturb a log, is no name.
+  // Reject invalid UTF-8, and control characters, which could corrupt a log.
   return /[\p{Cc}\ufffd]/u.test(name) ? null : {name, end}
 }
 
-/** Why these two must not talk to each other, or null. The words suit either side. `level`, `past`: of our cluster. */
+/**
+ * Returns the reason why these two nodes must not connect, or null. The text makes sense on both sides. `level` and
+ * `past` are those of this node's cluster.
+ */
 export function judgeHello(own: Hello, other: Hello, level: number, past: Past = NO_PAST): string | null {
   if (own.nodeId === other.nodeId) {
     return own.incarnation === other.incarnation
@@ -95,13 +98,13 @@ export function judgeHello(own: Hello, other: Hello, level: number, past: Past =
 /** Which end of a connection a proof comes from. */
 export type Role = 'dialler' | 'acceptor'
 
-/** The proof by the one in `role`, whose hello is `mine`. */
+/** Computes the proof that the side with this `role` sends. `mine` is that side's hello. */
 export function makeProof(secret: string | null, role: Role, mine: Buffer, yours: Buffer): Buffer {
   if (secret === null) return Buffer.alloc(0)
   return createHmac('sha256', secret).update(`${role}\n`).update(mine).update(yours).digest()
 }
 
-/** Why the proof is refused, or null. */
+/** Returns the reason why the proof is rejected, or null if it is valid. */
 export function judgeProof(proof: Buffer, wanted: Buffer): string | null {
   if (wanted.length === 0) return proof.length === 0 ? null : 'only one of them has a cluster secret'
   if (proof.length === 0) return 'only one of them has a cluster secret'

@@ -22,22 +22,19 @@ import {Outbox} from './peer-outbox.ts'
 import {PEER_QUEUE_BYTES_MAX, PEER_REASON_BYTES_MAX} from './limits.ts'
 import type {Past} from '../../core/cluster/map/lineage.ts'
 
-/** From the first SYN, or from being accepted, until both sides have agreed to talk. */
+/** The time limit from dialling or accepting a connection until its handshake is complete. */
 const PEER_HELLO_TIMEOUT_MS = 3_000
-/** What is still queued when a connection is ended in good order has so long to leave. */
+/** How long a gracefully closed connection may take to send its queued bytes. */
 const PEER_GOODBYE_TIMEOUT_MS = 3_000
-/**
- * A silent connection to a peer is probed after this, so that one whose other end vanished is noticed even if nothing
- * is sent.
- */
+/** TCP keepalive starts after this idle time, so that a vanished peer is noticed even if nothing is sent. */
 const PEER_KEEPALIVE_MS = 10_000
 
 const REFUSAL_CODES = ['ECONNREFUSED', 'ECONNRESET', 'EPIPE']
 
-/** All open links read into it. It holds the packets of one slice of a snapshot. */
+/** The read buffer that all open links without TLS share. It is large enough for the packets of one snapshot slice. */
 const READ_BUFFER = Buffer.allocUnsafeSlow(256 * 1024)
 
-/** Before the words of the one that did so. */
+/** The prefix that marks a refusal's reason as coming from the peer. */
 export const TURNED_AWAY = 'it turned us away: '
 
 export type LinkState = 'connecting' | 'greeting' | 'proving' | 'deciding' | 'open' | 'ending' | 'closed'
@@ -45,7 +42,7 @@ export type LinkState = 'connecting' | 'greeting' | 'proving' | 'deciding' | 'op
 /** What a connection carries: the cluster's packets, sessions of clients, or notices that a node is busy. */
 export type LinkPurpose = 'cluster' | 'tunnel' | 'watchdog'
 
-/** What may come when. */
+/** The frame types that may be received in each state. */
 const EXPECTED: Record<LinkState, readonly FrameType[]> = {
   connecting: [],
   greeting: [FRAME.hello, FRAME.refuse],
@@ -56,17 +53,17 @@ const EXPECTED: Record<LinkState, readonly FrameType[]> = {
   closed: [],
 }
 
-/** What has passed over the peer port since the start. */
+/** Counters of the traffic with peers since the process started. */
 export interface PeerStats {
   bytesIn: number
   bytesOut: number
   packetsIn: number
   packetsOut: number
-  /** Connections that were opened. */
+  /** The number of peer connections that were opened. */
   connects: number
 }
 
-/** Who owns the links and knows all of them. */
+/** The owner of all of a node's links. */
 export interface LinkHost {
   readonly secret: string | null
   readonly stats: PeerStats
@@ -74,37 +71,37 @@ export interface LinkHost {
   /** The feature level that the cluster has agreed on, as far as it is known. */
   level(): number
   past(): Past
-  /** Asked of the smaller id when the other has proved who it is. False: there is a connection already. */
+  /** Called on the deciding node once the peer is authenticated. Returns false to close the link as a duplicate. */
   mayOpen(link: Link): boolean
   opened(link: Link): void
   packet(link: Link, bytes: Buffer): void
-  /** It was open and is no more. */
+  /** Called when a link that was open is no longer open. */
   left(link: Link): void
-  /** One side turned the other away. */
+  /** Called when either side has refused the other. */
   refused(link: Link, reason: string): void
-  /** We had dialled, and there was no connection, or no handshake of TLS. */
+  /** Called when an outgoing connection or its TLS handshake has failed. */
   failed(link: Link, error: Error): void
-  /** The socket is gone. */
+  /** Called when the link's socket has closed. */
   gone(link: Link): void
 }
 
 export class Link {
   state: LinkState
-  /** Who the other says it is; null until its hello was found good. */
+  /** The identity that the peer claims. Null until its hello has been accepted. */
   peer: Hello | null = null
-  /** We had dialled, and found another node there, or ourselves. */
+  /** True if this node dialled, and a node other than the expected one answered (possibly this node itself). */
   isMisled = false
-  /** It was open, and the other side ended it without a goodbye. */
+  /** True if the link was open, and the peer ended it without a goodbye. */
   wasReset = false
   /**
-   * The call was refused, or reset before a hello came. A proxy answers in the second way for a port that is closed.
+   * True if the connection was refused, or reset before a hello arrived. A TCP proxy reports a closed port by a reset.
    */
   wasRefused = false
-  /** The dialler sets it before the connection comes up. */
+  /** The dialling side sets the purpose before the connection is established. */
   purpose: LinkPurpose = 'cluster'
-  /** When it was opened, ms of the monotonic clock. */
+  /** When the link was opened, in monotonic ms. */
   openedAt = 0
-  /** The node that was dialled; null if it was the other that dialled. */
+  /** The id of the node that was dialled, or null for an incoming connection. */
   readonly expectedId: string | null
   readonly isEncrypted: boolean
   readonly #host: LinkHost
@@ -116,7 +113,7 @@ export class Link {
   #wantedProof: Buffer = Buffer.alloc(0)
   #timer: NodeJS.Timeout | null
 
-  /** The socket is connected, or connecting if `expectedId` says who was dialled. */
+  /** With an `expectedId` the socket is an outgoing one that is still connecting. Otherwise it is already connected. */
   constructor(host: LinkHost, socket: Socket, expectedId: string | null) {
     this.#host = host
     this.#socket = socket
@@ -151,7 +148,7 @@ export class Link {
   }
 
   /**
-   * Queues a packet; false if the connection is not open or too much waits already. `isCorked`: the caller will
+   * Queues a packet. Returns false if the link is not open or its queue is full. With `isCorked`, the caller must call
    * `flush`.
    */
   send(bytes: Buffer, isCorked = false): boolean {
@@ -161,12 +158,12 @@ export class Link {
     return true
   }
 
-  /** What is queued leaves now, not at the end of the turn. */
+  /** Sends the queued packets now, instead of at the end of the turn. */
   flush(): void {
     this.#outbox.flush()
   }
 
-  /** Ends it in good order: what is queued is sent, then a goodbye. One that is not open yet is cut off. */
+  /** Closes the link gracefully: sends the queued packets, then a goodbye. A link that is not open is destroyed. */
   sayGoodbye(): void {
     if (this.state !== 'open') return this.destroy()
     this.#outbox.push(FRAME.goodbye, Buffer.alloc(0))
@@ -174,15 +171,14 @@ export class Link {
     this.#leave()
   }
 
-  /** Cuts it off, unless it is being ended in good order. */
+  /** Destroys the link, unless it is already closing gracefully. */
   destroyUnlessEnding(): void {
     if (this.state !== 'ending') this.destroy()
   }
 
-  /** Cuts it off. */
   destroy(): void {
     this.#socket.destroy()
-    // The socket says 'close' only later, and until then nobody may take this for a connection.
+    // Change the state now: the socket emits 'close' only later, and the link must not be used until then.
     this.#become('closed')
   }
 
@@ -202,7 +198,7 @@ export class Link {
     return true
   }
 
-  /** True to go on reading. */
+  /** Handles one frame. Returns true to continue reading. */
   #take(type: FrameType, payload: Buffer): boolean {
     if (type === FRAME.packet && this.state === 'open') {
       this.#host.stats.packetsIn++
@@ -219,7 +215,7 @@ export class Link {
     else if (type === FRAME.proof) this.#onProof(payload)
     else if (type === FRAME.open) this.#onOpen()
     else if (type === FRAME.refuse) this.#onRefuse(payload)
-    // A duplicate, or a goodbye.
+    // The frame is `duplicate` or `goodbye`.
     else this.#leave()
   }
 
@@ -261,7 +257,7 @@ export class Link {
     }
   }
 
-  /** The smaller id decides which connection stays. */
+  /** True if this side decides whether the link opens: the smaller id for a cluster link, otherwise the acceptor. */
   get #decides(): boolean {
     return this.purpose === 'cluster' ? this.#own!.nodeId < this.peer!.nodeId : this.expectedId === null
   }
@@ -281,13 +277,13 @@ export class Link {
   }
 
   #onRefuse(payload: Buffer): void {
-    // It goes to a log, and to a person: what could disturb either is left out.
+    // The reason is logged and shown to operators, so strip control characters and invalid UTF-8.
     const reason = payload.toString('utf8', 0, PEER_REASON_BYTES_MAX).replace(/[\p{Cc}\ufffd]/gu, '')
     this.#leave()
     this.#host.refused(this, `${TURNED_AWAY}${reason}`)
   }
 
-  /** Tells the other why, and us; what was queued for it is dropped. */
+  /** Refuses the peer: drops the queued packets, sends the reason, and reports it to the host. */
   turnAway(reason: string): void {
     this.#outbox.discard()
     this.#say(FRAME.refuse, Buffer.from(reason).subarray(0, PEER_REASON_BYTES_MAX))
@@ -302,8 +298,8 @@ export class Link {
   }
 
   /**
-   * Sends what the socket has and shuts it, soon in any case. What the other sends meanwhile is read and dropped:
-   * unread, it would make the kernel drop our last words instead.
+   * Flushes and closes the socket, or destroys it after a timeout. Input is still read and discarded meanwhile, because
+   * unread input would make the kernel reset the connection and drop the last bytes sent.
    */
   #leave(): void {
     if (this.state === 'ending' || this.state === 'closed') return

@@ -37,11 +37,11 @@ import {Link, type LinkHost, type LinkPurpose, type PeerStats} from './peer-link
 import {connectBy, type PeerRoute} from './peer-route.ts'
 import type {Briefing} from '../watchdog/briefing.ts'
 
-/** Sockets that other nodes, or strangers, may have open to the peer port. */
+/** The limit for incoming connections on the peer port, authenticated or not. */
 const PEER_SOCKETS_MAX = 1024
 /**
- * Of two connections that come up within this the first one stays; later, the second one is there because its dialler
- * lost the first.
+ * If a second connection to a peer comes up within this time of the first, it is a duplicate and the first stays. A
+ * later one replaces the first, because its dialler must have lost that one.
  */
 const PEER_DUPLICATE_MS = 1_000
 
@@ -49,55 +49,56 @@ export type {PeerAddress} from './peer-dialer.ts'
 export type {PeerStats} from './peer-link.ts'
 
 export interface PeerNetOptions {
-  /** 40 hex. */
+  /** 40 hex digits. */
   readonly nodeId: string
-  /** New at every start of the process. */
+  /** Identifies this process of the node. It changes at every start. */
   readonly incarnation: string
   readonly host: string
-  /** The port, unless `listen` is told another; 0 or none = any free one. */
+  /** The default port for `listen`. 0 or absent picks any free one. */
   readonly port?: number
-  /** '' = none yet: joining. Asked at each hello. */
+  /** Returns the cluster's id, or '' while the node is still joining. Called for each hello. */
   clusterId(): string
-  /** The feature level that the cluster has agreed on: who does not reach it is turned away. Asked at each hello. */
+  /** Returns the cluster's feature level. Peers that do not support it are refused. Called for each hello. */
   level(): number
-  /** Who was given up when the cluster was recovered; absent: it never was. */
+  /** Returns the record of members that were given up in recoveries of the cluster. If absent, there were none. */
   past?(): Past
-  /** All nodes of a cluster have the same one; it never travels. */
+  /** The cluster secret, which all nodes share. It is never sent. */
   readonly secret: string | null
   readonly certificates?: Certificates | null
-  /** Where to dial peers instead of their own address, host:port. */
+  /** Maps a peer's address (host:port) to the address to dial instead. */
   readonly via?: ReadonlyMap<string, Address>
   readonly log: NodeLog
 }
 
-/** Any of these may call back into the net. */
+/** Each of these callbacks may call back into the `PeerNet`. */
 export interface PeerNetEvents {
   /**
-   * The bytes are the receiver's: nothing writes to them again. To keep a few of them for long, copy them (they may pin
-   * a larger buffer). A notice of the peer's watchdog comes as BUSY_NOTICE.
+   * Delivers a packet. The callback owns the bytes, which are never overwritten. To keep a few of them for long, copy
+   * them (they may pin a larger buffer). A notice of the peer's watchdog is delivered as BUSY_NOTICE.
    */
   packet(from: string, incarnation: string, bytes: Buffer): void
-  /** A connection is there. One that replaces another is preceded by `disconnected`. */
+  /** Called when a connection opens. If it replaces another, `disconnected` is called first. */
   connected(id: string, incarnation: string): void
-  /** It is gone; packets under way may be lost. Also told during `setPeers` and `close`. */
+  /** Called when a connection ends, also during `setPeers` and `close`. Packets in flight may be lost. */
   disconnected(id: string): void
   /**
-   * The connection with this process was reset, and its port has refused the next one. Told once, after `disconnected`.
+   * Called once, after `disconnected`, if the connection to this incarnation was reset and its port refused the next
+   * one.
    */
   portClosed(id: string, incarnation: string): void
   /**
-   * One side turned the other away: another cluster, another secret, another version, our own id, another node than
-   * expected, damaged frames. `address` is null if it is none of the peers. `isAboutUs`: false if it called, and may
-   * have looked for somebody else here, and if we found somebody else there.
+   * Called when either side has refused the other: for a different cluster, secret or version, a duplicate id, an
+   * unexpected node, or damaged frames. `address` is null if the other side is not a known peer. `isAboutUs` is true
+   * only if this node dialled and reached the expected node. An incoming call may have been meant for another node.
    */
   refused(address: PeerAddress | null, reason: string, isAboutUs: boolean): void
 }
 
-/** Who is told of the links that are tunnels. */
+/** The callbacks for links that are tunnels. */
 export type TunnelEvents = Pick<LinkHost, 'opened' | 'packet' | 'left'>
 
 export class PeerNet {
-  /** Null until the cluster core begins: none is taken before. */
+  /** Null until the cluster core starts. No tunnel is accepted before that. */
   tunnels: TunnelEvents | null = null
   readonly stats: PeerStats = {bytesIn: 0, bytesOut: 0, packetsIn: 0, packetsOut: 0, connects: 0}
   readonly #options: PeerNetOptions
@@ -105,14 +106,14 @@ export class PeerNet {
   readonly #server: Server
   readonly #acceptor: TlsAcceptor
   readonly #host: LinkHost
-  /** Peers that answered a handshake in plain text: the next call is made so. */
+  /** Peers that answered a TLS handshake in plain text. The next call to each is made without TLS. */
   readonly #withoutTls = new Set<string>()
   readonly #dialers = new Map<string, Dialer>()
   readonly #open = new Map<string, Link>()
   /** Every link that has a socket. */
   readonly #links = new Set<Link>()
   #isCorked = false
-  /** Those with packets that wait for `uncork`. */
+  /** The links that have packets waiting for `uncork`. */
   readonly #corked: Link[] = []
   #closing: Promise<void> | null = null
   #onEmpty: (() => void) | null = null
@@ -132,19 +133,19 @@ export class PeerNet {
     })
     this.#server = createServer((socket) => this.#acceptor.take(socket))
     this.#server.maxConnections = PEER_SOCKETS_MAX
-    // A peer that gave up before it was accepted, no descriptor left: it dials again.
+    // A failed accept (the peer gave up, or no descriptor is left) is harmless, because the peer dials again.
     this.#server.on('error', (error) => options.log.debug({error: error.message}, 'a peer was not accepted'))
   }
 
-  /** Takes the port, 0 = any free one, and resolves with it. Errors: E_PORT_IN_USE, E_ADDRESS. */
+  /** Binds the port (0 picks any free one), and resolves with its number. Errors: E_PORT_IN_USE, E_ADDRESS. */
   listen(port = this.#options.port ?? 0): Promise<number> {
     return listenOn(this.#server, {host: this.#options.host, port}, {name: 'peer port', flag: '--peer-port'})
   }
 
   /**
-   * The nodes to be connected with from now on; our own id is passed over. Those no longer named are disconnected,
-   * after what is queued was sent; one with another address is dialled there, unless it is connected by its own call. A
-   * node that is not named and connects to us may stay: it may be named soon. Without effect after `close`.
+   * Sets the nodes to stay connected to, ignoring this node's own id. A peer that is no longer listed is disconnected
+   * after its queued packets are sent. A peer with a new address is dialled there, unless it is connected by its own
+   * call. An unlisted node that connects may stay, because it may be listed soon. Does nothing after `close`.
    */
   setPeers(peers: readonly PeerAddress[]): void {
     if (this.#closing) return
@@ -158,9 +159,9 @@ export class PeerNet {
   }
 
   /**
-   * Sends a packet of up to PEER_PACKET_BYTES_MAX with all others of this turn of the loop. The bytes must not change
-   * until the peer has had them; one buffer may go to several peers. False: not connected, or its queue is full
-   * (PEER_QUEUE_BYTES_MAX); nothing was queued.
+   * Queues a packet of up to PEER_PACKET_BYTES_MAX, to be sent with the others of this turn. The bytes must not change
+   * until the peer has received them, and one buffer may go to several peers. Returns false, and queues nothing, if the
+   * peer is not connected or its queue is full (PEER_QUEUE_BYTES_MAX).
    */
   send(id: string, bytes: Buffer): boolean {
     const link = this.#open.get(id)
@@ -170,8 +171,8 @@ export class PeerNet {
   }
 
   /**
-   * Packets leave with `uncork` from now on, which must follow in the same turn of the loop. That is earlier than its
-   * end, and saves a callback.
+   * Holds packets until `uncork`, which must be called in the same turn of the loop. That sends them before the end of
+   * the turn, and saves a callback.
    */
   cork(): void {
     this.#isCorked = true
@@ -182,7 +183,7 @@ export class PeerNet {
     for (let link = this.#corked.pop(); link; link = this.#corked.pop()) link.flush()
   }
 
-  /** Dials once, for a tunnel; null after `close`. */
+  /** Dials a tunnel connection once, without retries. Returns null after `close`. */
   dialTunnel(address: PeerAddress): Link | null {
     if (this.#closing) return null
     const link = this.#dial(address)
@@ -190,7 +191,7 @@ export class PeerNet {
     return link
   }
 
-  /** What the watchdog needs to dial the same peers. */
+  /** Returns the data that the watchdog needs to dial the same peers. */
   briefing(): Briefing {
     const {marks, givenUp} = this.#host.past()
     return {
@@ -207,7 +208,7 @@ export class PeerNet {
     return this.#open.has(id)
   }
 
-  /** Bytes for this peer that the system has not taken yet. */
+  /** The bytes queued for this peer that the kernel has not accepted yet. */
   queuedBytes(id: string): number {
     return this.#open.get(id)?.queuedBytes ?? 0
   }
@@ -222,7 +223,7 @@ export class PeerNet {
   }
 
   async #closeAll(): Promise<void> {
-    // A caller that is told of a lost connection finds the net closing.
+    // Yield so that `#closing` is set before any `disconnected` callback runs.
     await Promise.resolve()
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()))
     this.#acceptor.close()
@@ -263,7 +264,7 @@ export class PeerNet {
     }
   }
 
-  /** Nobody can call a node of which nobody knows. */
+  /** True while this node has no cluster. No peer knows of it then, so it dials at once, whichever id is smaller. */
   get #isStranger(): boolean {
     return this.#options.clusterId() === ''
   }
@@ -332,7 +333,7 @@ export class PeerNet {
     const {nodeId, incarnation} = link.peer!
     this.#dialers.get(nodeId)?.finished(link)
     this.#open.get(nodeId)?.sayGoodbye()
-    // Whoever was told of that may have dropped the peer, and closed the net.
+    // The `disconnected` callback for the old link may have dropped the peer or closed the net.
     if (link.state !== 'open') return
     if (link.expectedId !== null && !this.#dialers.has(nodeId)) return link.sayGoodbye()
     this.#open.set(nodeId, link)
@@ -365,7 +366,10 @@ export class PeerNet {
     this.#events.refused(dialer?.address ?? null, reason, isAboutUs)
   }
 
-  /** The same words every second help nobody. */
+  /**
+   * Logs a refusal. A repeat of the previous reason is logged only at debug level, because dialling retries every
+   * second.
+   */
   #say(dialer: Dialer | null, peer: string, reason: string): void {
     const isNews = reason !== (dialer ? dialer.lastReason : this.#lastStranger)
     if (dialer) dialer.lastReason = reason

@@ -14,35 +14,35 @@ export class Outbox {
   readonly #socket: Socket
   readonly #onFlush: (bytes: number) => void
   readonly #isPlain: boolean
-  /** Looked up at the first write: a socket that connects has none yet. */
+  /** The socket's descriptor. It is looked up at the first write, because a connecting socket has none yet. */
   #fd = -1
   #pieces: Buffer[] = []
-  /** Gathered, not yet given to the socket. */
+  /** The number of queued bytes that have not been passed to the socket yet. */
   #gathered = 0
   #block: Buffer | null = null
   /**
-   * Of the block, `#sentTo .. #end` was written and is in no piece yet. What became a piece is never overwritten: the
-   * socket may still read it.
+   * The block's bytes from `#sentTo` to `#end` are queued, but not yet part of a piece. Bytes in a piece are never
+   * overwritten, because the socket may still read them.
    */
   #sentTo = 0
   #end = 0
   #turn: NodeJS.Immediate | null = null
 
-  /** `onFlush` is told of bytes that were given to the socket. */
+  /** `onFlush` is called with the number of bytes passed to the socket. */
   constructor(socket: Socket, onFlush: (bytes: number) => void) {
     this.#socket = socket
     this.#isPlain = !isEncrypted(socket)
     this.#onFlush = onFlush
   }
 
-  /** Bytes that the system has not taken yet. */
+  /** The queued bytes that the kernel has not accepted yet. */
   get bytes(): number {
     return this.#gathered + this.#socket.writableLength
   }
 
   /**
-   * Queues a frame; it leaves when the turn ends, unless the caller will `flush` (`isCorked`). The payload must not
-   * change until the peer has it.
+   * Queues a frame. It is sent at the end of the turn, or with `isCorked` when the caller calls `flush`. The payload
+   * must not change until the peer has received it.
    */
   push(type: FrameType, payload: Buffer, isCorked = false): void {
     const size = PEER_FRAME_HEAD_BYTES + payload.length
@@ -61,7 +61,7 @@ export class Outbox {
     if (!isCorked) this.#turn ??= setImmediate(this.#onTurn)
   }
 
-  /** Gives all that is queued to the socket. */
+  /** Passes all queued frames to the socket. */
   flush(): void {
     this.#cancelTurn()
     if (this.#gathered > 0 && this.#pieces.length === 0) this.#writeBlock()
@@ -77,7 +77,7 @@ export class Outbox {
     this.#onFlush(bytes)
   }
 
-  /** Forgets what was not given to the socket. */
+  /** Drops the frames that were not passed to the socket yet. */
   discard(): void {
     this.#cancelTurn()
     this.#pieces = []
@@ -86,7 +86,7 @@ export class Outbox {
     this.#sentTo = this.#end = 0
   }
 
-  /** Writes what the system takes at once. */
+  /** Writes the block directly to the descriptor, as far as the kernel accepts it without blocking. */
   #writeBlock(): void {
     const socket = this.#socket
     if (!this.#isPlain || socket.writableLength > 0 || socket.writableEnded) return
@@ -108,7 +108,7 @@ export class Outbox {
     this.#turn = null
   }
 
-  /** The block, with room for so many bytes at `#end`. */
+  /** Returns a block with room for `bytes` at `#end`, allocating a new one if necessary. */
   #reserve(bytes: number): Buffer {
     assert(bytes <= PEER_BLOCK_BYTES, 'what is copied fits a block')
     if (this.#block && PEER_BLOCK_BYTES - this.#end >= bytes) return this.#block

@@ -6,15 +6,15 @@ import type {Credentials} from '../tls/certificates.ts'
 
 export interface PeerRoute {
   readonly id: string
-  /** The host that its certificate must name. */
+  /** The host name that the peer's certificate must contain. */
   readonly name: string
-  /** Where to connect: its own address, or a tester's proxy. */
+  /** The address to connect to: the peer's own, or a tester's proxy. */
   readonly via: Address
-  /** It speaks no TLS. */
+  /** True if the peer does not use TLS. */
   readonly isPlain: boolean
 }
 
-/** `credentials`: null if this node speaks no TLS. */
+/** `credentials` is null if this node does not use TLS. */
 export function connectBy({name, via, isPlain}: PeerRoute, credentials: Credentials | null): Socket {
   try {
     return credentials === null || isPlain ? new Socket().connect(via) : connectSecurely(via, name, credentials)

@@ -19,7 +19,7 @@ export function damaged(path: string, {offset, words, isNewer}: Damage): KvError
   )
 }
 
-/** `cure`: what is to be done when that is mended. */
+/** `cure` ends the hint: it tells the operator what follows once the disk is fixed. */
 export function unusable(folder: string, error: unknown, cure = 'then start the node again'): KvError {
   if (error instanceof KvError) return error
   return new KvError(

@@ -24,14 +24,14 @@ import {assert} from '../../base/assert.ts'
 import type {RaftEntry, RaftSnapshot, RaftWrite} from '../../core/cluster/consensus/types.ts'
 
 /**
- * No JSON holds the byte 1E, so this marks the beginning of a frame and nothing else; and no single flip makes it a
- * zero, which would look as if it had never been written. The last byte is the format's version.
+ * JSON never contains the byte 1E, so these bytes occur only at the start of a frame. No single bit flip turns 1E into
+ * a zero, which would look like an unwritten sector. The last byte is the format's version.
  */
 const MAGIC = Buffer.from([0x1e, 0x6b, 0x72, 0x01])
 const FORMAT_MAX = 2
 const CHECKED_BYTES = 8
 const HEAD_BYTES = 16
-/** What a disk writes whole or not at all. */
+/** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512
 
 export type LogWrite = Pick<RaftWrite, 'term' | 'vote' | 'truncateFrom' | 'entries'>
@@ -39,34 +39,36 @@ export type LogWrite = Pick<RaftWrite, 'term' | 'vote' | 'truncateFrom' | 'entri
 /** Writes that were synced together. */
 export interface Group {
   readonly seq: number
-  /** Of a base: the number of the snapshot that it stands on (0 = none), and the index of that snapshot. */
+  /**
+   * Set if the group is a base: the number of the snapshot that it follows (0 if none), and that snapshot's Raft index.
+   */
   readonly base: {readonly snapshotSeq: number; readonly floor: number} | null
   readonly writes: readonly LogWrite[]
 }
 
-/** What the snapshot file holds; `seq` counts among the groups. */
+/** The content of the snapshot file. `seq` comes from the same counter as the groups' numbers. */
 export type StoredSnapshot = Pick<RaftWrite, 'term' | 'vote' | 'truncateFrom'> & {
   readonly seq: number
   readonly snapshot: RaftSnapshot
 }
 
-/** What is wrong with a file, and at which byte. */
+/** Describes the damage in a file, and its byte offset. */
 export interface Damage {
   readonly offset: number
   readonly words: string
-  /** It is whole, and not for this version. */
+  /** True if the file is intact, but has a newer format than this version of kv can read. */
   readonly isNewer?: boolean
 }
 
-/** What all writes so far amount to. */
+/** The Raft state that results from all writes so far. */
 export class DurableState {
   term = 0
   vote: string | null = null
-  /** Index of the snapshot, 0 = none; entries begin behind it. */
+  /** The Raft index of the snapshot, or 0 if there is none. `entries` start after it. */
   floor = 0
   entries: RaftEntry[] = []
 
-  /** Index of the last entry that is stored or lies under the snapshot. */
+  /** The index of the last stored entry, or of the snapshot if there are no entries. */
   get last(): number {
     return this.entries.at(-1)?.index ?? this.floor
   }
@@ -88,7 +90,7 @@ export class DurableState {
   }
 }
 
-/** The frame that holds `value`. */
+/** Encodes `value` as JSON in one frame. */
 export function encodeFrame(value: unknown, format = 1): Buffer {
   const payload = Buffer.from(JSON.stringify(value))
   const head = Buffer.alloc(HEAD_BYTES)
@@ -107,7 +109,7 @@ export function encodeGroup(group: Group): Buffer {
 
 type FrameVerdict =
   | {readonly kind: 'good'; readonly value: unknown; readonly end: number}
-  /** Not all there: what death while writing leaves, if nothing follows. */
+  /** The frame is incomplete. A crash during a write leaves such a frame at the end of the file. */
   | {readonly kind: 'cut'}
   | {readonly kind: 'bad'; readonly words: string; readonly isNewer?: boolean}
 
@@ -137,7 +139,7 @@ function readFrame(bytes: Buffer, off: number): FrameVerdict {
   }
 }
 
-/** True if a sector's share of `off..` is all zeros: the file grew, but death came before the bytes. */
+/** True if the bytes from `off` on are all zeros in some sector: the file grew, but a crash came before the data. */
 function hasUnwrittenSector(bytes: Buffer, off: number): boolean {
   for (let from = off; from < bytes.length;) {
     const end = Math.min(bytes.length, from - (from % SECTOR_BYTES) + SECTOR_BYTES)
@@ -151,7 +153,7 @@ function damageAt(offset: number, {words, isNewer}: Extract<FrameVerdict, {kind:
   return isNewer ? {offset, words, isNewer} : {offset, words}
 }
 
-/** A file of exactly one frame. */
+/** Reads a file that must consist of exactly one frame. */
 export function readOnlyFrame(bytes: Buffer): {readonly value: unknown} | Damage {
   const verdict = readFrame(bytes, 0)
   if (verdict.kind === 'good' && verdict.end === bytes.length) return verdict
@@ -161,7 +163,7 @@ export function readOnlyFrame(bytes: Buffer): {readonly value: unknown} | Damage
 
 export interface LogContent {
   readonly groups: readonly {readonly offset: number; readonly group: Group}[]
-  /** Bytes of the file that count; what follows was never synced. */
+  /** The length of the valid part of the file. Any bytes after it were never synced. */
   readonly end: number
 }
 
@@ -183,13 +185,13 @@ export function readLog(bytes: Buffer): LogContent | Damage {
 
 export interface Replayed {
   readonly state: DurableState
-  /** Number of the last group or snapshot; 0 = nothing was ever written. */
+  /** The number of the last group or snapshot, or 0 if nothing was ever written. */
   readonly seq: number
-  /** Death came between the snapshot and the new log: the log must be rewritten. */
+  /** True if a crash came after the snapshot was replaced and before the log was. The log must then be rewritten. */
   readonly isBehindSnapshot: boolean
 }
 
-/** What the log and the snapshot amount to; damage counts in the log. */
+/** Computes the state from the log and the snapshot. The offset of any damage refers to the log file. */
 export function replay({groups}: LogContent, stored: StoredSnapshot | null): Replayed | Damage {
   const state = new DurableState()
   const base = groups[0]?.group.base ?? null
@@ -214,8 +216,8 @@ function applySnapshot(state: DurableState, {term, vote, truncateFrom, snapshot}
 }
 
 /**
- * Returns what is wrong with the group, if anything is. The bytes are those that were written; whether they make sense
- * is another thing.
+ * Applies a group. Returns an error text if it is inconsistent with the state, which a valid CRC does not rule out.
+ * Otherwise returns null.
  */
 function applyGroup(state: DurableState, group: Group, previousSeq: number): string | null {
   try {

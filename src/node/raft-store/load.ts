@@ -14,8 +14,8 @@ export interface Loaded extends Replayed {
 }
 
 /**
- * Reads the folder, cuts off what was not yet written at the time of death, and makes the rest durable. Errors:
- * E_RAFT_STORE if it is damaged; the disk's.
+ * Reads the folder, truncates a torn end of the log, and makes the rest durable. Errors: E_RAFT_STORE if the files are
+ * damaged; the disk's.
  */
 export async function load(folder: string, fs: FileSystem): Promise<Loaded> {
   const path = join(folder, 'log')
@@ -33,8 +33,8 @@ export async function load(folder: string, fs: FileSystem): Promise<Loaded> {
   const stored = snapshotFile as StoredSnapshot | null
   const replayed = replay(content, stored)
   if ('words' in replayed) throw damaged(path, replayed)
-  // The last life may have ended before its last sync, or because that failed: only what is written once more is surely
-  // on the disk. What is cut stays away.
+  // Rewrite the log without its torn end. The previous process may have ended before its last sync, or because that
+  // sync failed, so only data that is written again is certain to be on disk.
   if (log !== null) await replaceFile(path, log.subarray(0, content.end), fs)
   return {
     ...replayed,
@@ -54,7 +54,10 @@ async function readIfThere(path: string): Promise<Buffer | null> {
   }
 }
 
-/** What the file holds; null if it is not there. It was put in place in one step, so no part of it may be missing. */
+/**
+ * Returns the value in a one-frame file, or null if there is no file. Such files are replaced atomically, so an
+ * incomplete one is damaged.
+ */
 export async function readFrameFile(path: string): Promise<unknown> {
   const bytes = await readIfThere(path)
   if (bytes === null) return null

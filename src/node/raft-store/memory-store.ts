@@ -3,7 +3,7 @@ import {closedError} from './errors.ts'
 import type {RaftStorage, RaftStoreFacts} from './raft-store.ts'
 import type {RaftWrite} from '../../core/cluster/consensus/types.ts'
 
-/** All is forgotten with the process. */
+/** Acknowledges writes without storing them, so the Raft state is lost when the process ends. */
 export class MemoryRaftStore implements RaftStorage {
   readonly trouble = null
   #isClosed = false

@@ -29,36 +29,34 @@ import {encodeFrame, encodeGroup, type DurableState, type StoredSnapshot} from '
 import {load, type Loaded} from './load.ts'
 import type {KvError} from '../../errors.ts'
 
-/**
- * Bytes of Raft's log file that no longer count; with more, and more than those that do count, the file is rewritten.
- */
+/** The log file is rewritten when its obsolete bytes exceed both this value and its live bytes. */
 export const RAFT_LOG_SUPERSEDED_BYTES_MAX = 4 * 1024 * 1024
 const FOLDER = 'raft'
-/** The folder of a node that left its cluster, while it is removed. */
+/** The Raft folder is renamed to this while it is being deleted. */
 const WIPED = 'raft.wiped'
 const RETRY_MS = 500
 
-/** Small things kept beside; anything that JSON can hold. */
+/** Small values that are stored beside the Raft state. They may be anything that JSON can represent. */
 export interface RaftStoreFacts {
-  /** '' = none yet. */
+  /** The cluster's id, or '' if there is none yet. */
   readonly clusterId: string
   readonly [name: string]: unknown
 }
 
-/** Where Raft's state is kept; writes are done in the order they were given. */
+/** Storage for Raft's state. Writes complete in the order in which they were submitted. */
 export interface RaftStorage {
   /**
-   * `done` is called later, when it is durable, however long the disk takes no writes. `failed` instead if that will
-   * not be: the store is closed, or the folder another process's. All further writes fail then, too.
+   * Calls `done` asynchronously once the write is durable, however long the disk keeps failing. Calls `failed` instead
+   * if the store is closed, or another process has taken the folder. All later writes then fail too.
    */
   write(write: RaftWrite, done: (id: number) => void, failed: (error: Error) => void): void
-  /** Why nothing can be written at the moment; null: it can. */
+  /** The error that currently prevents writes, or null if the disk works. */
   readonly trouble: KvError | null
   /** Replaces the facts. Errors: E_RAFT_STORE. */
   saveFacts(facts: RaftStoreFacts): Promise<void>
-  /** Forgets everything, for good, and closes: the node leaves its cluster. Errors: E_RAFT_STORE. */
+  /** Deletes all state and closes the store, when the node leaves its cluster. Errors: E_RAFT_STORE. */
   wipe(): Promise<void>
-  /** Writes that were given are done first; later ones fail. */
+  /** Completes the submitted writes, then closes the store. Later writes fail. */
   close(): Promise<void>
 }
 
@@ -71,7 +69,7 @@ export interface RaftLogFile {
   close(): Promise<void>
 }
 
-/** The calls that the store needs; tests put one in that fails. */
+/** The file system calls that the store needs. Tests substitute an implementation that fails. */
 export interface RaftFileSystem extends FileSystem {
   openLog(path: string): Promise<RaftLogFile>
 }
@@ -85,11 +83,11 @@ export const nodeRaftFileSystem: RaftFileSystem = {
 }
 
 export interface RaftStoreOptions {
-  /** Rejects if the folder is another process's by now: then nothing may be written. */
+  /** Called before each write. Rejects if another process has taken the folder, so that nothing may be written. */
   readonly confirm?: () => Promise<void>
-  /** Called before everything is forgotten for good. */
+  /** Called before `wipe` deletes the state. */
   readonly wiping?: () => Promise<void>
-  /** Until it tries again, after a failure. */
+  /** The pause before a failed write is retried. */
   readonly retryMs?: number
 }
 
@@ -106,11 +104,11 @@ export class RaftStore implements RaftStorage {
   readonly #state: DurableState
   #log: RaftLogFile | null = null
   #logBytes: number
-  /** The log is looked at when it has grown to this. */
+  /** When the log reaches this size, the store checks whether a rewrite is worthwhile. */
   #rewriteAt = RAFT_LOG_SUPERSEDED_BYTES_MAX
   #seq: number
   #snapshotSeq: number
-  /** Index of the last entry when all that waits is done. */
+  /** The index that the last entry will have once all queued writes are done. */
   #queuedLast: number
   #queue: Waiting[] = []
   #running: Promise<void> | null = null
@@ -141,9 +139,9 @@ export class RaftStore implements RaftStorage {
   }
 
   /**
-   * Reads what is kept in the data dir, cuts off what was not yet written at the time of death, and makes the rest
-   * durable. `state` is null if nothing was ever written, `facts` if none were saved. Errors: E_RAFT_STORE (damaged, or
-   * cannot be read or written).
+   * Reads the Raft state from the data dir, truncates a torn end of the log, and makes the rest durable. `state` is
+   * null if nothing was ever written, and `facts` is null if none were saved. Errors: E_RAFT_STORE (damaged, or cannot
+   * be read or written).
    */
   static async open(
     dir: string,
@@ -180,7 +178,7 @@ export class RaftStore implements RaftStorage {
     const saved = this.#facts
       .then(() => this.#confirm())
       .then(() => replaceFile(join(this.#folder, 'facts'), frame, this.#fs))
-    // One that failed does not keep the next from being saved.
+    // A failed save must not prevent the next one.
     this.#facts = saved.catch(() => undefined)
     await saved.catch((error: unknown) => {
       throw unusable(this.#folder, error)
@@ -192,7 +190,7 @@ export class RaftStore implements RaftStorage {
     const wiped = join(dirname(this.#folder), WIPED)
     try {
       await this.#wiping()
-      // In one step: half of a state would be taken for damage at the next start.
+      // Rename first, which is atomic: a half-deleted folder would count as damage at the next start.
       await this.#fs.rename(this.#folder, wiped)
       await this.#fs.syncFolder(dirname(this.#folder))
       await fsp.rm(wiped, {recursive: true, force: true})
@@ -213,7 +211,7 @@ export class RaftStore implements RaftStorage {
     await this.#log?.close().catch(() => undefined)
   }
 
-  /** Thrown here a bug is found where it is: at the writer's. */
+  /** Asserts that entries are consecutive. Checking at submission makes a bug throw in the caller's stack. */
   #checkOrder({truncateFrom, snapshot, entries}: RaftWrite): void {
     if (truncateFrom !== null) this.#queuedLast = Math.min(this.#queuedLast, truncateFrom - 1)
     if (snapshot) this.#queuedLast = Math.max(this.#queuedLast, snapshot.index)
@@ -221,7 +219,7 @@ export class RaftStore implements RaftStorage {
   }
 
   async #run(): Promise<void> {
-    // All writes of this moment go together.
+    // Yield once, so that all writes submitted in this tick form one group.
     await Promise.resolve()
     while (this.#queue.length > 0) {
       const group = this.#takeGroup()
@@ -238,8 +236,8 @@ export class RaftStore implements RaftStorage {
   }
 
   /**
-   * Does the work; as long as that fails, all that counts is rewritten, with `first` if that has a snapshot. Returns
-   * why it will never be.
+   * Runs `work`. After a failure it keeps rewriting the whole state, including the snapshot of `first` if that has one.
+   * Returns null on success, or the error if the store is closed or has lost its folder.
    */
   async #persist(work: () => Promise<void>, first: RaftWrite | null): Promise<KvError | null> {
     for (let attempt = work; ; attempt = () => (first?.snapshot ? this.#commitSnapshot(first) : this.#rewriteLog())) {
@@ -258,7 +256,7 @@ export class RaftStore implements RaftStorage {
     }
   }
 
-  /** All that waits, up to the next snapshot; that one goes alone. */
+  /** Takes the queued writes up to the next one with a snapshot. A write with a snapshot forms a group by itself. */
   #takeGroup(): Waiting[] {
     const at = this.#queue.findIndex(({write}) => write.snapshot !== null)
     return this.#queue.splice(0, at < 0 ? this.#queue.length : Math.max(at, 1))
@@ -290,7 +288,7 @@ export class RaftStore implements RaftStorage {
     return this.#rewriteLog()
   }
 
-  /** What counts, as one group. */
+  /** Encodes all live state that is not in the snapshot as one base group. */
   #encodeBase(): Buffer {
     const {term, vote, floor, entries} = this.#state
     const base = {snapshotSeq: this.#snapshotSeq, floor}
@@ -303,7 +301,7 @@ export class RaftStore implements RaftStorage {
     if (this.#logBytes >= this.#rewriteAt) await this.#rewriteLog(base)
   }
 
-  /** Twice what counts, at least: writing again then costs no more than the appends before it. */
+  /** The threshold is at least twice the live size, so that a rewrite costs no more than the appends before it. */
   #setRewriteAt(baseBytes: number): void {
     this.#rewriteAt = baseBytes + Math.max(baseBytes, RAFT_LOG_SUPERSEDED_BYTES_MAX)
   }

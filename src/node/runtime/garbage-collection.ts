@@ -9,23 +9,24 @@ import {collectInSteps} from '../../threads/collect.ts'
 import type {Memory} from '../../core/storage/keyspace/memory.ts'
 
 const DROPPED_BYTES_MIN = 32 * 1024 * 1024
-/** No more often than this, ms. */
+/** The shortest time between two forced collections. */
 const INTERVAL_MS = 2000
 /**
- * The last collection of a burst finds its requests alive, and an idle node allocates too little to cause another. So
- * two more follow after these pauses. By the second, the replies in the burst's receipts have been discarded too.
+ * The last collection in a burst finds the burst's requests still alive, and an idle node allocates too little to cause
+ * another. So two more follow after these pauses. By the second, the replies in the burst's receipts have been
+ * discarded too.
  */
 const FOLLOW_UP_MS = [30_000, RECEIPT_REPLY_MS]
 
-/** Lets buffers go, and counts their bytes. */
+/** A part of the node that releases buffers, and counts their bytes. */
 export interface Dropper {
   readonly droppedBytes: number
-  /** The count, which begins again. */
+  /** Returns the count, and resets it to zero. */
   takeDroppedBytes(): number
 }
 
 /**
- * Stands for the garbage that nobody counts: how far the memory outside the keyspace has grown from its lowest point.
+ * Estimates the garbage that no other `Dropper` counts, as the growth of non-keyspace memory since its lowest point.
  */
 export class HeapGrowth implements Dropper {
   readonly #keyspace: Memory
@@ -60,7 +61,7 @@ export class Collector {
     this.#collect = collect
   }
 
-  /** Collects if it is worth it. `now`: ms. */
+  /** Starts a collection if enough bytes were released, or a follow-up is due. `now` is in ms. */
   tick(now: number): void {
     let bytes = 0
     for (const dropper of this.#droppers) bytes += dropper.droppedBytes

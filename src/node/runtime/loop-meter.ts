@@ -5,12 +5,12 @@ export class LoopMeter {
   readonly #cycles = new Rate()
   readonly #busyUs = new Rate()
 
-  /** Turns of the loop. */
+  /** The number of event loop iterations so far. */
   get cycles(): number {
     return performance.nodeTiming.uvMetricsInfo.loopCount
   }
 
-  /** Time that it did not wait for something to do. */
+  /** The total time in which the event loop was not idle. */
   get busyUs(): number {
     return Math.round(performance.eventLoopUtilization().active * 1000)
   }
@@ -19,7 +19,7 @@ export class LoopMeter {
     return Math.round(this.#cycles.perSecond)
   }
 
-  /** Of the last second, on average. */
+  /** The average busy time of one iteration during the last second. */
   get busyUsPerCycle(): number {
     return Math.round(this.#busyUs.perSecond / Math.max(1, this.#cycles.perSecond))
   }

@@ -7,7 +7,7 @@ export function memoryUse(): NodeJS.MemoryUsage {
   try {
     last = process.memoryUsage()
   } catch {
-    // A figure that is a little old must not fail a request.
+    // Return the previous reading instead of failing a request.
   }
   return last
 }

@@ -1,4 +1,4 @@
-/** What INFO and the metrics say about the process and its machine. */
+/** Facts about the process and its machine, for INFO and the metrics. */
 import {machine, release, totalmem, type} from 'node:os'
 import {threadCpuUsage} from '../../threads/thread-cpu.ts'
 import {memoryUse} from './memory-use.ts'

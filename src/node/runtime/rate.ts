@@ -1,14 +1,16 @@
 /** The rate of a counter over the last second, for INFO. */
-/** A little less than a second: a timer of that length may come early. */
+/** The sampling interval is a little under a second, because a one-second timer may fire early. */
 const SAMPLE_MS = 950
 
 export class Rate {
   perSecond = 0
-  /** Monotonic ms. */
+  /** The time of the last sample, in monotonic ms. */
   #sampledAt = 0
   #sampled = 0
 
-  /** Called as often as one likes, with the count. One that was set to zero meanwhile has not grown. */
+  /**
+   * Samples the counter, and may be called at any frequency. If the counter was reset, the rate is 0 and not negative.
+   */
   look(count: number, monotonicMs: number): void {
     const elapsed = monotonicMs - this.#sampledAt
     if (elapsed < SAMPLE_MS) return

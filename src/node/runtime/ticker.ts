@@ -10,11 +10,11 @@ import type {Collector} from './garbage-collection.ts'
 import type {NodeClock} from '../cluster/node-clock.ts'
 
 const TICK_MS = 100
-/** A wall clock that was set by so much, at once or little by little, is worth a word: keys expire by it. */
+/** A change of the wall clock by this much, in one step or gradually, is logged, because it shifts when keys expire. */
 const CLOCK_STEP_MS = 1_000
-/** Nodes per slice of background work. */
+/** The number of keyspace nodes (keys or parts) that one slice of background work may process. */
 const WORK_BUDGET = 1000
-/** Between two steps of a paced job. */
+/** The pause between two steps of a paced job. */
 const JOB_REST_MS = 1
 
 export class Ticker {
@@ -28,7 +28,7 @@ export class Ticker {
   )
   readonly #onClockSet: (stepMs: number) => void
   #timer: NodeJS.Timeout | null = null
-  /** Ends a rest of the copying to peers. */
+  /** Resumes background work after a pause that throttles the sending of snapshots to peers. */
   #restTimer: NodeJS.Timeout | null = null
   #isScheduled = false
   #isStopped = false
@@ -37,7 +37,7 @@ export class Ticker {
   /** When the last tick came, monotonic ms. */
   #tickedAt = 0
 
-  /** `onClockSet`: somebody set the wall clock forward by so many ms, or back if below 0. */
+  /** `onClockSet` is called when the wall clock was set. `stepMs` is negative if it was set back. */
   constructor(engine: Engine, collector: Collector, clock: NodeClock, onClockSet: (stepMs: number) => void) {
     this.#engine = engine
     this.#collector = collector
@@ -102,7 +102,7 @@ export class Ticker {
     }
     const now = Date.now()
     const monotonic = performance.now()
-    // A tick that is late waited for something that held the loop up.
+    // A tick's lateness measures how long the event loop was blocked.
     this.#engine.stats.latency.note('loop-stall', now, monotonic - this.#tickedAt - TICK_MS)
     this.#tickedAt = monotonic
     this.#engine.tick(now)

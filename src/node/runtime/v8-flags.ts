@@ -2,12 +2,12 @@
 import {setFlagsFromString} from 'node:v8'
 
 const FLAGS = [
-  // A command is a chain of many small functions: with its own limits the compiler stops inlining halfway, which costs
-  // a tenth.
+  // A command is a chain of many small functions. With its default limits V8 stops inlining halfway, which costs a
+  // tenth of the speed.
   '--max-inlined-bytecode-size-cumulative=3000',
   '--max-inlined-bytecode-size-absolute=10000',
-  // What a request allocates dies with it: a young generation that grows would only take 10 MB and more, and leave the
-  // processor's cache.
+  // Keep the young generation small. A request's allocations die with the request, so growing it would only use 10 MB
+  // or more, and no longer fit the CPU cache.
   '--semi-space-growth-factor=1',
   // The keyspace is in buffers. While it grows, V8 would otherwise start a full collection every few MB. Node.js 22
   // lacks the second flag.

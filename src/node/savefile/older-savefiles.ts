@@ -2,8 +2,8 @@
  * Keeps a new savefile from replacing one with keys that it lacks. A node that lost its memory in a restart saves
  * little or nothing when it stops gracefully, and the existing file may have the only remaining data.
  *
- *   a save    kv.save, kv.save.used --> does the new content continue all buckets of the old?     yes: the old one may be deleted
- *   a start   kv.save.used          -'                                                            no:  it becomes kv.save.kept-<its time>
+ *   a save    kv.save, kv.save.used -.  does the new content continue   yes: the old file may be deleted
+ *   a start   kv.save.used ----------'  all buckets of the old file?    no:  it becomes kv.save.kept-<its time>
  *
  * A bucket *continues* if it is present and has at least as many changes. If this node knows that buckets restarted
  * empty, that count means nothing, and any file that it has not written since is kept. Each savefile names the `.used`
@@ -24,7 +24,7 @@ import type {NodeLog} from '../log.ts'
 
 const MAKES_KEY = new Set([OP_SET, OP_SET_RANGE, OP_MAP_SET, OP_PART_SET, OP_PARTS])
 
-/** What a savefile has, as far as that says whether another may take its place. */
+/** A summary of a savefile's buckets, which is enough to decide whether another file may replace it. */
 export class SavedBuckets {
   readonly #seq = new Float64Array(BUCKET_COUNT).fill(-1)
   readonly #hasKeys = new Uint8Array(BUCKET_COUNT)
@@ -34,7 +34,7 @@ export class SavedBuckets {
     this.#hasKeys[bucket] = Number(hasKeys)
   }
 
-  /** The record is one of its own. */
+  /** Updates the summary with one record of this savefile. */
   noteRecord({bucket, seq, op}: RecordCursor): void {
     const hasKeys = op !== OP_CLEAR && this.#hasKeys[bucket] === 1
     this.note(bucket, seq, MAKES_KEY.has(op) || hasKeys)
@@ -44,12 +44,14 @@ export class SavedBuckets {
     return newer.#seq[bucket]! >= this.#seq[bucket]!
   }
 
-  /** Buckets with keys that this has, and `newer` does not go on with. */
+  /** Counts the buckets that have keys in this file and do not continue in `newer`. */
   missingIn(newer: SavedBuckets): number {
     return this.#count((bucket) => !this.continuesIn(newer, bucket))
   }
 
-  /** Buckets with keys of which none of the others has any, and that do not continue. */
+  /**
+   * Counts the buckets that have keys in this file, have none in any of `others`, and for which `continues` is false.
+   */
   onlyHere(others: readonly SavedBuckets[], continues: (bucket: number) => boolean): number {
     return this.#count((bucket) => !continues(bucket) && others.every((other) => other.#hasKeys[bucket] === 0))
   }
@@ -61,39 +63,39 @@ export class SavedBuckets {
   }
 }
 
-/** Whether this node is in that cluster, and another node that is up is master of the bucket. */
+/** True if this node is in the given cluster, and another live node is the bucket's master. */
 export type IsElsewhere = (clusterId: string | undefined, bucket: number) => boolean
 
 export class OlderSavefiles {
   readonly #log: NodeLog
   readonly #address: () => string
   readonly #isElsewhere: IsElsewhere
-  /** The files whose content this process has loaded, and written last. */
+  /** Summaries of the file that this process loaded, and of the file that it wrote last. */
   readonly #known = new Map<'loaded' | 'written', {readonly crc: number; readonly buckets: SavedBuckets}>()
   #hasRestarted = false
 
-  /** `address`: where this node serves clients, for what is to be typed. */
+  /** `address` returns this node's client address, for the commands that log messages suggest. */
   constructor(log: NodeLog, address: () => string, isElsewhere: IsElsewhere) {
     this.#log = log
     this.#address = address
     this.#isElsewhere = isElsewhere
   }
 
-  /** `crc`: of the header, by which the file is known again. */
+  /** `crc` is the CRC of the file's header, by which the file is recognized later. */
   remember(what: 'loaded' | 'written', crc: number, buckets: SavedBuckets): void {
     this.#known.set(what, {crc, buckets})
   }
 
-  /** Buckets that were lost begin empty: what was saved before is not the past of what will be. */
+  /** Called when lost buckets start again empty. Future savefiles then do not continue the earlier ones. */
   restarted(): void {
     this.#known.clear()
     this.#hasRestarted = true
   }
 
   /**
-   * Before `newer` takes the place of the savefile at `path`, and some day that of the used one. Returns what the new
-   * file shall say of the latter: the CRC of its header, 0: there is none. Errors: E_SAVEFILE; then nothing may be
-   * replaced.
+   * Call this before `newer` replaces the savefile at `path`. Keeps that file, and the `.used` file that `newer` will
+   * replace later, if `newer` does not continue them. Returns the header CRC of the `.used` file that `newer`
+   * continues, or 0 if there is none. Errors: E_SAVEFILE, after which nothing may be replaced.
    */
   async beforeSave(path: string, newer: SavedBuckets): Promise<number> {
     const file = await linkTarget(path)
@@ -102,8 +104,8 @@ export class OlderSavefiles {
   }
 
   /**
-   * Before the savefile at `path`, which has `loaded`, takes the place of the used one. `succeeds`: what it says of
-   * that. Errors: E_SAVEFILE.
+   * Call this before the savefile at `path`, whose content is `loaded`, replaces the `.used` file. `succeeds` is the
+   * header CRC of the `.used` file that it is known to continue. Errors: E_SAVEFILE.
    */
   async beforeMarked(path: string, loaded: SavedBuckets, succeeds: number): Promise<void> {
     const file = await linkTarget(path)
@@ -111,7 +113,10 @@ export class OlderSavefiles {
     if (used === null || used.crc !== succeeds) await this.#keepIfNeeded(`${file}.used`, file, loaded)
   }
 
-  /** Null: there is no such file, or it was kept; else the CRC of its header. */
+  /**
+   * Keeps the file under another name if `newer` does not continue it. Returns the CRC of its header if it may be
+   * replaced, or null if it was kept or does not exist.
+   */
   async #keepIfNeeded(file: string, base: string, newer: SavedBuckets): Promise<number | null> {
     const stat = await fsp.stat(file).catch(() => null)
     if (!stat?.isFile() || stat.size === 0) return null
@@ -140,7 +145,10 @@ export class OlderSavefiles {
     this.#log.warn({kept, buckets, bytes}, `${words}; ${lost}; ${served}; delete it if you do not need it`)
   }
 
-  /** Of too many, the oldest that can be spared go. One that may have the only keys of a bucket stays, and is named. */
+  /**
+   * Above SAVEFILES_KEPT_MAX kept files, deletes the oldest redundant ones. A file that may have a bucket's only keys
+   * stays, and a warning is logged.
+   */
   async #limit(base: string, newest: SavedBuckets): Promise<void> {
     const names = (await fsp.readdir(dirname(base))).filter((name) => name.startsWith(`${basename(base)}.kept-`)).sort()
     const excess = names.length - SAVEFILES_KEPT_MAX
@@ -161,7 +169,8 @@ export class OlderSavefiles {
   }
 
   /**
-   * The files, oldest first, whose buckets all have keys in a newer file, or continue in the newest or on another node.
+   * Returns the redundant files, oldest first. In such a file, each bucket has keys in a newer file, or continues in
+   * the newest file or on another node.
    */
   async #spareOf(files: readonly string[], newest: SavedBuckets): Promise<string[]> {
     const newer = [newest]
@@ -179,7 +188,7 @@ export class OlderSavefiles {
   }
 }
 
-/** Null: it is damaged. */
+/** Reads a savefile's summary. Returns null if the file is damaged. */
 async function contentOf(file: string): Promise<{buckets: SavedBuckets; clusterId: string | undefined} | null> {
   const buckets = new SavedBuckets()
   const cursor = new RecordCursor()
@@ -195,14 +204,14 @@ async function contentOf(file: string): Promise<{buckets: SavedBuckets; clusterI
   }
 }
 
-/** kv.save.kept-2026-12-20T04-33-12.345Z: a colon is not for names of files. */
+/** Returns a name like kv.save.kept-2026-12-20T04-33-12.345Z. It has no colons, which some file systems forbid. */
 export function nameOfKept(savefile: string, createdUnixMs: number): string {
   return `${savefile}.kept-${new Date(createdUnixMs).toISOString().replaceAll(':', '-')}`
 }
 
 /**
- * Gives the file a second name, so that it is never without one, and the first can be replaced; returns that name.
- * Where the disk knows no links it is renamed.
+ * Hard-links the file under a second name and returns that name, so that the first can be replaced and the content
+ * always has a name. On a file system without hard links the file is renamed.
  */
 async function keepAs(file: string, wanted: string): Promise<string> {
   try {
@@ -227,7 +236,7 @@ async function isSameFile(a: string, b: string): Promise<boolean> {
   return one.ino === other?.ino && one.dev === other.dev
 }
 
-/** False: the name is taken. */
+/** Returns false if `to` already exists. */
 async function linkOrRename(from: string, to: string): Promise<boolean> {
   try {
     await fsp.link(from, to)

@@ -1,18 +1,18 @@
 /** How many saves, or rewrites of the log, there were, and how long they take: for INFO. */
 export class SaveTimes {
-  /** Those that succeeded. */
+  /** The number of successful saves. */
   count = 0
-  /** Whole seconds of the last one, -1: there was none. */
+  /** The duration of the last save in whole seconds, or -1 if there was none. */
   lastS = -1
-  /** Monotonic ms; null: none is running. */
+  /** When the running save started, in monotonic ms. Null if none is running. */
   #beganAt: number | null = null
 
-  /** Whole seconds since the running one began, -1: none is running. */
+  /** Whole seconds since the running save started, or -1 if none is running. */
   get currentS(): number {
     return this.#beganAt === null ? -1 : secondsSince(this.#beganAt)
   }
 
-  /** Passes on what comes of a save that begins now. */
+  /** Times a save that starts now, and settles as that save does. */
   async of(save: Promise<void>): Promise<void> {
     const beganAt = performance.now()
     this.#beganAt = beganAt

@@ -26,9 +26,9 @@ import type {Engine} from '../../core/engine.ts'
 import type {NodeLog} from '../log.ts'
 import type {SavefileKind, SavefileMeta, SavefileSummary} from '../../savefile/savefile.ts'
 
-/** Records written in one turn of the loop: about half a ms. */
+/** The number of records written in one turn of the loop, which takes about half a ms. */
 const RECORDS_PER_TURN = 1000
-/** Bytes gathered before they are handed to the file. */
+/** Records are buffered up to this size before they are appended to the file. */
 const APPEND_BYTES = 128 * 1024
 const IDLE_POLL_MS = 5
 
@@ -37,8 +37,8 @@ export interface LoadResult {
   readonly keys: number
   readonly expired: number
   /**
-   * The epoch in which the saving node was master of each bucket, 0: the file does not have it; null: it does not say,
-   * and counts as whole.
+   * For each bucket, the epoch in which it was saved, or 0 if the file lacks the bucket. Null if the file does not list
+   * its buckets, and so counts as having all.
    */
   readonly epochs: Uint32Array | null
 }
@@ -50,19 +50,21 @@ export class Saver {
   /** Unix ms of the last save that succeeded, or of the start. */
   lastSaveAt: number
   lastSaveOk = true
-  /** The file of the orderly stop is written: no later one may take its place. */
+  /** True once the savefile of a graceful stop is written. No later save may replace it. */
   isDone = false
-  /** ... and is for the cluster that this node comes back to: it must remember whose member it is. */
+  /**
+   * True if the stop's savefile is for a cluster that this node will return to. The node must then keep its Raft state.
+   */
   isForReturn = false
-  /** The last one has, or will have, the copies of others' buckets, too. */
+  /** True if the last or running save includes the node's replicas too. */
   #hasCopies = false
   #changesAtSave = 0
   #isCancelled = false
-  /** What was loaded from the file is not served by anybody yet. */
+  /** A summary of the loaded file, until the cluster has accepted its data and `markUsed` is called. Otherwise null. */
   #loaded: {readonly buckets: SavedBuckets; readonly succeeds: number} | null = null
   readonly #older: OlderSavefiles
 
-  /** `address`: where the node serves clients. */
+  /** `address` returns the node's client address. */
   constructor(engine: Engine, path: string, log: NodeLog, address: () => string) {
     this.#engine = engine
     this.path = path
@@ -71,19 +73,21 @@ export class Saver {
   }
 
   /**
-   * False: this node is not, or not again, part of a cluster, so it serves nothing; the file that is there may have all
-   * that is left.
+   * False until the node is admitted and its loaded data is accepted. The node serves nothing before that, and a save
+   * could overwrite the only remaining data.
    */
   get maySave(): boolean {
     return this.#loaded === null && (this.#engine.cluster?.isAdmitted ?? true)
   }
 
-  /** Buckets of the cluster were lost, and begin empty. */
+  /** Called when lost buckets of the cluster start again empty. */
   restarted(): void {
     this.#older.restarted()
   }
 
-  /** Another process has this node's place, and its savefile: what this one still has goes beside it. */
+  /**
+   * Makes later saves use another file name, because another process has taken over this node's data dir and savefile.
+   */
   saveAside(): void {
     this.path = nameOfKept(this.path, Date.now())
   }
@@ -93,8 +97,8 @@ export class Saver {
   }
 
   /**
-   * Writes the savefile. One at a time: the caller asks `isSaving` first. `isOfStop`: nothing is changed any more.
-   * `hasCopies`: see `saveCopies`. Errors: E_SAVEFILE, the old file is intact then.
+   * Writes the savefile. Only one save may run at a time, so check `isSaving` first. `isOfStop` is true if the data no
+   * longer changes. For `hasCopies`, see `saveCopies`. Errors: E_SAVEFILE, which leaves the old file intact.
    */
   async save(kind: SavefileKind, isOfStop: boolean, hasCopies = false): Promise<void> {
     this.isSaving = true
@@ -136,15 +140,15 @@ export class Saver {
   }
 
   /**
-   * Writes all that this node has, copies of others' buckets too, while nobody may change anything: there is no leader.
-   * Errors: as `save`. A snapshot like that of SAVE: who else has something newer only the cluster knows, when it is
-   * one again.
+   * Saves all of the node's buckets, including its replicas, while no leader exists and so nothing can change. The file
+   * is a snapshot like that of SAVE, not a final one, because only the cluster can tell whether another node has newer
+   * data. Errors: as `save`.
    */
   async saveCopies(): Promise<void> {
     await this.save('snapshot', false, true)
   }
 
-  /** Nothing would be lost if the process ended now. */
+  /** True if the savefile has all of the node's data, so that nothing would be lost if the process ended now. */
   get hasAll(): boolean {
     return this.#hasCopies && !this.isSaving && this.lastSaveOk && this.changesSinceSave === 0
   }
@@ -154,7 +158,7 @@ export class Saver {
     while (this.isSaving) await sleep(IDLE_POLL_MS)
   }
 
-  /** Ends a save under way, and any that would begin: they fail and the old file stays. */
+  /** Makes the running save and all later ones fail. The old file stays. */
   cancel(): void {
     this.#isCancelled = true
   }
@@ -168,19 +172,19 @@ export class Saver {
     let left = RECORDS_PER_TURN
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
       if (!this.#isSaved(bucket)) continue
-      // Of an empty one, too: who loads the file must be able to tell it from one that is lost.
+      // Write this for an empty bucket too, so that the loader can tell an empty bucket from a missing one.
       writer.clear(bucket, epoch[bucket]!, seq[bucket]!, engine.effects.time)
       const masterEpoch = epoch[bucket]!
-      // A hold may have emptied it for the moment.
+      // A busy bucket needs a snapshot even if it is blank: a long script or transaction may have emptied it for now.
       const hasSnapshot = !engine.keyspace.isBlank(bucket) || engine.effects.isBusy(bucket)
       if (hasSnapshot) left = await this.#writeSnapshot(file, writer, bucket, left)
       if ((engine.roles.role[bucket] === ROLE_FOREIGN && !this.#hasCopies) || epoch[bucket] !== masterEpoch) {
-        // Another node changes it, and of that the image knows nothing: the file does not have this bucket
-        // (`LoadResult.epochs`).
+        // The bucket got another master meanwhile, whose changes the snapshot lacks. Epoch 0 marks it as missing from
+        // the file (`LoadResult.epochs`).
         writer.clear(bucket, 0, 0, engine.effects.time)
         continue
       }
-      // At this moment the image is the bucket.
+      // The snapshot has just finished, so the bucket's current key count and seq describe it exactly.
       const count = engine.keyspace.bucketCount(bucket)
       saved.note(bucket, seq[bucket]!, count > 0)
       keys += count
@@ -202,7 +206,7 @@ export class Saver {
     )
   }
 
-  /** `budget`: records that may still be written in this turn; returns what is left of it. */
+  /** `budget` is the number of records that may still be written in this turn. Returns the remaining budget. */
   async #writeSnapshot(file: SavefileWriter, writer: RecordWriter, bucket: number, budget: number): Promise<number> {
     const {effects, parking} = this.#engine
     const snapshot = new BucketSnapshot(effects, bucket, writer)
@@ -231,7 +235,7 @@ export class Saver {
     await nextTurn()
   }
 
-  /** Injects the savefile if there is one. Nothing is loaded from a file that is not wholly good. */
+  /** Loads the savefile into the engine, or returns null if there is none. Nothing is loaded from a damaged file. */
   async load(): Promise<LoadResult | null> {
     if (!(await savefileExists(this.path))) return null
     const buckets = new SavedBuckets()
@@ -256,7 +260,10 @@ export class Saver {
     return {summary, keys: engine.keyspace.keyCount, expired, epochs: summary.listsBuckets ? epochs : null}
   }
 
-  /** After `load`, when nothing else can keep the node from serving: a later crash must not bring the old data back. */
+  /**
+   * Marks the loaded savefile as used, so that a restart after a crash does not bring its old data back. Call it only
+   * when nothing else can fail the start.
+   */
   async markUsed(): Promise<string> {
     const {buckets, succeeds} = this.#loaded!
     this.#loaded = null
@@ -271,7 +278,7 @@ function isElsewhere({cluster}: Engine, clusterId: string | undefined, bucket: n
   return master?.isDown === false && master.index !== cluster.selfIndex
 }
 
-/** Deletes keys whose time came while they were at rest: the wheel has them in its late list. Returns how many. */
+/** Deletes the keys that expired while on disk, which are in the expiry wheel's late list. Returns their number. */
 export async function dropExpired(engine: Engine): Promise<number> {
   const {keyspace, expiry} = engine
   const before = keyspace.keyCount

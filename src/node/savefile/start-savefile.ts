@@ -9,9 +9,10 @@ import type {NodeAccess} from '../cluster/ask-node.ts'
 import type {NodeAddress, NodeOptions} from '../options.ts'
 
 /**
- * Whom this node joins. The savefile of a cluster that ended with this node is all that is left of it: started with the
- * same flags as ever, the node does not join nodes that are not there or wait for it, but begins the cluster again.
- * Errors: E_SAVEFILE if there is a cluster by now, in which the savefile's content would be missing.
+ * Returns the nodes to join, or an empty list to create a cluster. If a cluster ended with this node, its savefile is
+ * all that remains of it. When restarted with its usual --join, the node then creates the cluster again, instead of
+ * joining nodes that are absent or wait for it. Errors: E_SAVEFILE if a cluster exists by now, which would lack the
+ * savefile's data.
  */
 export async function whomToJoin(
   {join = [], saveFile, host, port, bootstrapExpect}: NodeOptions,
@@ -24,7 +25,7 @@ export async function whomToJoin(
     'peers' in (await findPeers(join, {id, host, port, listensOn: host, access, isFree: true}))
   const header = saveFile === undefined ? null : await savefileHeader(saveFile)
   if (header === null || !isComplete(header)) {
-    // The nodes that left before this one wait for it, although it has no data.
+    // The nodes that left the cluster before this one wait for it to create the cluster, even if it has no data.
     const isAwaited = bootstrapExpect === undefined && wasLastNode(join, stored)
     return isAwaited && !(await hasCluster()) ? [] : join
   }
@@ -44,9 +45,9 @@ export async function whomToJoin(
 }
 
 /**
- * Injects the savefile, or null. The data of a cluster with others is there already, unless this member was its last
- * with data: then it is in the savefile of that stop. An older one (SAVE) would bring back what was changed since; only
- * a node that is alone takes it, as Redis does. Errors: E_SAVEFILE.
+ * Loads the savefile if it applies, and otherwise returns null. A node that is alone loads any savefile, as Redis does.
+ * A member of a larger cluster loads only the file written at its stop, since it may have been the last node with data.
+ * An older file (from SAVE) would undo later changes. A newly joining node loads none. Errors: E_SAVEFILE.
  */
 export async function loadSaved(saver: Saver, isAlone: boolean, isNewcomer: boolean): Promise<LoadResult | null> {
   if (isAlone) return saver.load()

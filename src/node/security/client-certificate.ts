@@ -6,16 +6,19 @@ import type {Users} from '../../core/execution/acl/users.ts'
 import type {Session} from '../../core/execution/session/session.ts'
 import type {TlsSettings} from '../options.ts'
 
-/** As `certificateOf` gives it. */
+/** The result of `certificateOf`: a trusted certificate, the reason why it is not trusted, or null if there is none. */
 type Shown = X509Certificate | string | null
 
-/** Why it is turned away, or null. */
+/** Returns the reason to reject the client, or null to accept it. */
 export function certificateRefusal(shown: Shown, {authClients}: TlsSettings): string | null {
   if (shown === null) return authClients === 'yes' ? `${CERTIFICATE_WANTED}, and none was shown` : null
   return typeof shown === 'string' && authClients !== 'no' ? `${CERTIFICATE_WANTED}, and this one ${shown}` : null
 }
 
-/** A name that is no user's, or of one that is off, leaves the session as it is. The sentinel port knows no users. */
+/**
+ * Logs the session in as the user that its certificate names. An unknown or disabled user leaves the session logged
+ * out. The Sentinel port has no users.
+ */
 export function identify(session: Session, shown: Shown, {isNameUser}: TlsSettings, users: Users): void {
   if (shown === null || typeof shown === 'string' || session.isOfSentinelPort) return
   session.hasNodeCertificate = isOfNode(shown)

@@ -7,12 +7,12 @@ import type {Users} from '../../core/execution/acl/users.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions} from '../options.ts'
 
-/** Other machines reach what listens there; no host is every address. */
+/** True if other machines can reach a port that is bound to `host`. An empty host means all addresses. */
 export function isBeyond(host: string): boolean {
   return !isLoopback(host)
 }
 
-/** Other machines reach one of the node's addresses. */
+/** True if other machines can reach any of the node's addresses. */
 export function isExposed({host, moreHosts = []}: Pick<NodeOptions, 'host' | 'moreHosts'>): boolean {
   return [host, ...moreHosts].some(isBeyond)
 }

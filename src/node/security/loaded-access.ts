@@ -13,13 +13,13 @@ import type {NodeOptions} from '../options.ts'
 export interface LoadedAccess {
   readonly path: string
   readonly catalog: RecordedCatalog | undefined
-  /** It does not say who had access. */
+  /** True for a log from an older kv, which records neither users nor the need for a password. */
   readonly isOlderLog: boolean
 }
 
 /**
- * For a node that creates a cluster. Its own users go before the loaded ones (lifecycle/loaded-data.ts). Errors:
- * E_USAGE.
+ * Throws E_USAGE if a node that creates a cluster would serve protected data without a password. The node's own users
+ * take precedence over the loaded ones (lifecycle/loaded-data.ts).
  */
 export function refuseOpening(
   {users}: Engine,
@@ -34,7 +34,7 @@ export function refuseOpening(
   const why = isOlderLog
     ? `An older kv wrote ${path}, so it has no users and does not say whether clients needed a password`
     : `Clients of the cluster in ${path} needed a password`
-  // kv 0.6 loaded such a log without a word, and scripts count on that.
+  // Only warn on a loopback-only node: kv 0.6 loaded such a log silently, and scripts rely on that.
   if (isOlderLog && !isExposed(options))
     return log.warn(
       {},

@@ -10,8 +10,8 @@ import type {ClusterEvent} from '../../core/cluster/cluster-host.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
 
 /**
- * Clients needed one when this node was in its cluster last, and now it has none. The cluster may have done away with
- * it meanwhile.
+ * True if the node has no password, although its cluster required one when the facts were saved. The cluster may have
+ * dropped that requirement since.
  */
 export function lacksPassword(facts: Facts, password = ''): boolean {
   return keptPassword(facts) && password === ''
@@ -22,19 +22,22 @@ export class PasswordGuard {
   readonly #failed: (error: Error) => void
   #hasStarted = false
 
-  /** `failed`: a node that runs cannot go on. */
+  /** `failed` stops a node that is already running. */
   constructor(password: string | undefined, failed: (error: Error) => void) {
     this.#password = password
     this.#failed = failed
   }
 
-  /** At the end of the start, whether it is let in or not. `why`: what the cluster said. Errors: E_JOIN. */
+  /**
+   * Fails the start if the node was not admitted and lacks the password. `why` is the cluster's reason for a refusal.
+   * Errors: E_JOIN.
+   */
   check({isAdmitted}: Cluster, why: string, facts: Facts): void {
     if (!isAdmitted && (why === NEEDS_PASSWORD || lacksPassword(facts, this.#password))) throw notLetIn(NEEDS_PASSWORD)
     this.#hasStarted = true
   }
 
-  /** Its cluster was not to be had when it started, and is now. */
+  /** Stops a running node if its cluster, which was unreachable at startup, now refuses it for lack of the password. */
   heard(name: ClusterEvent, {reason}: Readonly<Record<string, unknown>>): void {
     if (name === 'join-refused' && reason === NEEDS_PASSWORD && this.#hasStarted) this.#failed(notLetIn(NEEDS_PASSWORD))
   }

@@ -1,7 +1,7 @@
 /**
- * Keeps a node at least as protected as Redis would be with the same configuration file. It decides from the users that
- * are in force, so a node calls it when it has the users that it remembers, and again when it has those of its cluster
- * or of what it has loaded. Later, protected mode takes over.
+ * Keeps a node at least as protected as Redis would be with the same configuration file. The check depends on the users
+ * in force, so a node runs it with its stored users, and again with those of its cluster or its loaded data. After the
+ * start, protected mode takes over.
  */
 import {KvError} from '../../errors.ts'
 import {isLoopback} from '../../base/address.ts'

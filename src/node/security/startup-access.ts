@@ -14,17 +14,17 @@ import type {NodeOptions} from '../options.ts'
 const NO_ADMIN =
   'no user may administer this cluster, so most commands of kv are refused: add one with +@all to the users file, and restart the node'
 
-/** What is to be loaded may have some: until they are known, nobody may connect. */
+/** True if the files to load may contain users. No client may then be served until those are known. */
 export async function bringsUsers({saveFile, load = []}: NodeOptions): Promise<boolean> {
-  // What is wrong with a file is said when it is loaded.
+  // Ignore errors here: they are reported when the file is loaded.
   const header = saveFile === undefined ? null : await savefileHeader(saveFile).catch(() => null)
   const mayLoadUsers = withSources(load, async (sources) => sources.some(({mayHaveUsers}) => mayHaveUsers))
   return (await mayLoadUsers.catch(() => false)) || header?.hasUsers === true
 }
 
 /**
- * Those that it knew last, with the edits of its file; a node that knows none begins with those of the file. Errors:
- * E_USAGE.
+ * Sets the node's initial users: the stored ones, with any edits of the users file applied. A node without stored users
+ * starts with those in the file. Errors: E_USAGE.
  */
 export function beginUsers(
   engine: Engine,
@@ -52,7 +52,9 @@ function allowRescue({users}: Engine, password: string, log: NodeLog): void {
   log.warn({}, `${RESCUE_USER} may do everything on this node: ${next}`)
 }
 
-/** The cluster's users were changed in another way than by an edit of this file. */
+/**
+ * Warns if the users file differs from the cluster's users, because those were changed by other means than the file.
+ */
 export function warnOfUsersFile({users, table, host: {usersFile}}: Engine, log: NodeLog): void {
   const names = usersFile ? differingUsers(usersFile, users, table) : []
   if (names.length === 0) return

@@ -1,10 +1,11 @@
 /**
- * Makes an edit of the users file count at the next start, as it does in Redis. The users belong to the cluster, and a
- * file may be out of date. So only the users whose lines have changed are taken from it, and of an edit and a later `kv
- * user set` the later one wins.
+ * Applies an edit of the users file at the next start, as Redis does. The users belong to the cluster, and a file may
+ * be out of date. So only the users whose lines have changed are taken from it. If a user was both edited in the file
+ * and changed with `kv user set`, the later change wins.
  *
- * The data dir remembers the lines that are dealt with, in users-seen.json: {"version": 1, "users": [[name, SHA-256 of
- * its rules], ...]}.
+ * The data dir records the lines that were already processed in users-seen.json:
+ *
+ *   {"version": 1, "users": [[name, SHA-256 of its rules], ...]}
  */
 import {createHash} from 'node:crypto'
 import {readFileSync} from 'node:fs'
@@ -30,7 +31,7 @@ function changedNames(before: Digests, after: Digests): string[] {
   return [...new Set([...before.keys(), ...after.keys()])].filter((name) => before.get(name) !== after.get(name))
 }
 
-/** Null: there is none, or it is of no use. */
+/** Returns null if users-seen.json is missing or unusable. */
 export function readSeenUsers(dataDir: string): Digests | null {
   try {
     const {version, users} = JSON.parse(readFileSync(join(dataDir, SEEN_FILE), 'utf8')) as Record<string, unknown>
@@ -53,7 +54,9 @@ export class UsersFileEdits {
     this.#log = log
   }
 
-  /** `ofFile`: the users of the file as the node starts. `hadNoUsers`: it returns to a cluster that has none. */
+  /**
+   * `ofFile` has the users in the file at startup. `hadNoUsers` is true if the node returns to a cluster without users.
+   */
   begin(ofFile: readonly StoredUser[], hadNoUsers: boolean): void {
     const {users} = this.#engine
     const now = digestsOf(ofFile)
@@ -62,7 +65,7 @@ export class UsersFileEdits {
     const isOpen = (all: readonly StoredUser[]): boolean => isOpenWith(all, users.nodePassword !== '')
     const closesDefault = now.has(DEFAULT_USER) && !isOpen(ofFile)
     const amendment = (agreed: readonly StoredUser[]): readonly StoredUser[] => {
-      // An open door never outlasts a start with a file that closes it.
+      // If the file protects the default user and the cluster does not, the file wins even without an edit.
       const names = new Set(closesDefault && isOpen(agreed) ? [...edited, DEFAULT_USER] : edited)
       const isNamed = ({name}: StoredUser): boolean => names.has(name)
       const wanted = ofFile.filter(isNamed)
@@ -83,7 +86,7 @@ export class UsersFileEdits {
     return this.#writes
   }
 
-  /** These users were changed or saved, so what the file says of them by now is no edit any more. */
+  /** Marks the file's current lines for these users as processed, because the users were changed or saved since. */
   #supersede(names: readonly string[]): void {
     const {host, table, users} = this.#engine
     const ofFile = readUsers(host.usersFile!, table, users.grantsChannels)

@@ -13,10 +13,10 @@ import type {UsersFile} from '../../core/execution/acl/users-file.ts'
 import type {StoredUser} from '../../record/catalog.ts'
 import type {Configuration, NodeOptions} from '../options.ts'
 
-/** With room for comments, and for UTF-16. */
+/** The file may be larger than the users in it, to allow for comments and for UTF-16. */
 const FILE_BYTES_MAX = 4 * USERS_BYTES_MAX
 
-/** Null: the node was given no users. */
+/** Returns null if the node has neither --acl-file nor `user` directives. */
 export function usersFileOf({aclFile, configuration}: NodeOptions): UsersFile | null {
   if (aclFile !== undefined) return usersFileAt(aclFile)
   const lines = configuration?.users.map(({line}) => line) ?? []

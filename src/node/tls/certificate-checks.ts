@@ -9,20 +9,20 @@ const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2'
 
 export interface Pems {
   readonly ca: readonly string[]
-  /** The node's own first. */
+  /** The certificate chain, with the node's own certificate first. */
   readonly cert: readonly string[]
   readonly key: string
 }
 
-/** Who the node is to others. */
+/** The node that presents the certificate: its announced host, and whether it has a cluster secret. */
 export interface Bearer {
   readonly host: string
   readonly hasSecret: boolean
 }
 
 /**
- * Clients have certificates of the same authority, and must not be able to join: a node's is a server's, with the names
- * of hosts.
+ * True for a node's certificate, which is a server certificate with host names or IP addresses. Clients have
+ * certificates from the same CA, and must not be able to join with them.
  */
 export function isOfNode(certificate: X509Certificate): boolean {
   return /(^|, )(DNS|IP Address):/.test(certificate.subjectAltName ?? '') && isFor(certificate, SERVER_AUTH)
@@ -33,8 +33,8 @@ function isFor({keyUsage}: X509Certificate, purpose: string): boolean {
 }
 
 /**
- * Returns when the first certificate of its chain ends, unix ms. `bearer` is null for a proxy, which does not know its
- * name. Errors: E_TLS.
+ * Checks the certificate, and returns the earliest expiry in its chain, in Unix ms. `bearer` is null for a proxy, which
+ * does not know its own host name. Errors: E_TLS.
  */
 export function requireUsable(pems: Pems, files: TlsSettings, bearer: Bearer | null, now: number): number {
   const refuse = (why: string, hint: string): KvError => new KvError('E_TLS', `--tls-cert ${files.cert} ${why}.`, hint)
@@ -42,7 +42,7 @@ export function requireUsable(pems: Pems, files: TlsSettings, bearer: Bearer | n
   if (!fits(own, pems.key))
     throw refuse(`does not go with --tls-key ${files.key}`, 'Name the key for which the certificate was made.')
   const authorities = pems.ca.map((pem) => new X509Certificate(pem))
-  // Of a root that was renewed with its key, the file may have both.
+  // Try the CA that expires last first: the file may have both versions of a root that was renewed with the same key.
   const chain = chainOf(
     own,
     between,
@@ -82,7 +82,7 @@ function fits(certificate: X509Certificate, key: string): boolean {
   }
 }
 
-/** From `first` to a root among the authorities; null: there is no way. */
+/** Returns the chain from `first` to a root in `authorities`, or null if there is none. */
 function chainOf(
   first: X509Certificate,
   between: readonly X509Certificate[],

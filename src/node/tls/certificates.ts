@@ -13,15 +13,15 @@ import type {KvError} from '../../errors.ts'
 import type {NodeLog} from '../log.ts'
 import type {NodeOptions, TlsSettings} from '../options.ts'
 
-/** How often the files of a certificate are looked at, and from how long before its end the log warns once a day. */
+/** The files are polled every TLS_LOOK_MS. From TLS_EXPIRY_WARNING_MS before expiry, a warning is logged once a day. */
 const TLS_LOOK_MS = 1_000
 const TLS_EXPIRY_WARNING_MS = 14 * 24 * 3_600_000
 
 const DAY_MS = 24 * 3_600_000
-/** A pipe is read once: to read it again would wait for a writer. */
+/** The stamp of a path that is not a regular file. A pipe is read only once, because a second read would block. */
 const NO_FILE = 'pipe'
 
-/** In PEM. */
+/** The contents of the CA, certificate and key files, in PEM. */
 export interface Credentials {
   readonly ca: string
   readonly cert: string
@@ -30,20 +30,20 @@ export interface Credentials {
 
 export class Certificates {
   readonly settings: TlsSettings
-  /** Another object after each change. */
+  /** The credentials in use. Each change replaces this object. */
   current!: Credentials
-  /** Unix ms. */
+  /** The earliest expiry in the certificate's chain, in Unix ms. */
   expiresAt = 0
   readonly #bearer: Bearer | null
   readonly #log: NodeLog
   readonly #listeners: (() => void)[] = []
   #timer: NodeJS.Timeout | null = null
-  /** What the files were when they were taken, and when they were refused last. */
+  /** The files' stamps (inode, size, ctime) when they were last loaded, and when they were last rejected. */
   #taken = ''
   #refused = {stamp: '', count: 0}
   #warnedAt = Number.NEGATIVE_INFINITY
 
-  /** Null: the node has none. Errors: E_TLS. */
+  /** Returns null if the node does not use TLS. Errors: E_TLS. */
   static of({tls, announce, host, secret}: NodeOptions, log: NodeLog): Certificates | null {
     const bearer = {host: announced(announce ?? host, 0).host, hasSecret: secret !== undefined}
     return tls ? new Certificates(tls, bearer, log) : null
@@ -65,7 +65,7 @@ export class Certificates {
     this.#listeners.push(listener)
   }
 
-  /** Until `stop`. */
+  /** Polls the files for changes until `stop` is called. */
   watch(): void {
     this.#timer = setTimeout(() => void this.#look().then(() => this.#timer?.refresh()), TLS_LOOK_MS).unref()
   }
@@ -75,7 +75,7 @@ export class Certificates {
     this.#timer = null
   }
 
-  /** True if there is something new in them. */
+  /** Loads and checks the files. Returns true if their content has changed. */
   #read(): boolean {
     const {settings} = this
     const pems = {
@@ -104,7 +104,7 @@ export class Certificates {
     this.#log.warn(fields, `the certificate ${what}: replace its files, which are read without a restart`)
   }
 
-  /** Refused files are tried again each time, since one that is not valid yet will be. */
+  /** Reloads the files. Rejected files are retried at each poll, because a certificate may just not be valid yet. */
   #renew(stamp: string): void {
     try {
       const isNew = this.#read()
@@ -113,10 +113,10 @@ export class Certificates {
       for (const listener of this.#listeners) listener()
       this.#log.info({expires: new Date(this.expiresAt).toISOString()}, 'the new certificates are in use')
     } catch (error) {
-      // No file may end a node that runs, whatever OpenSSL makes of it.
+      // Catch every error, OpenSSL's too: a bad file must not stop a running node.
       const {message, hint} = error as KvError
       this.#refused = {stamp, count: stamp === this.#refused.stamp ? this.#refused.count + 1 : 1}
-      // At the first look the other file may be a moment away.
+      // Log only the second failure: at the first, the matching key or certificate may be about to be replaced too.
       if (this.#refused.count === 2) this.#log.error({hint}, `the old certificate stays in use: ${message}`)
     }
   }

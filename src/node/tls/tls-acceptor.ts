@@ -11,7 +11,9 @@ import type {X509Certificate} from 'node:crypto'
 import type {Socket} from 'node:net'
 import type {Certificates} from './certificates.ts'
 
-/** How long a peer or a monitor may be silent at first, and how long any handshake may take once it has begun. */
+/**
+ * How long a peer or a monitor may wait before its first byte, and how long any handshake may take once it has begun.
+ */
 const TLS_FIRST_BYTE_MS = 3_000
 const TLS_HANDSHAKE_MS = 10_000
 const TIMER_MS_MAX = 2 ** 31 - 1
@@ -20,41 +22,41 @@ export interface Port {
   /** Plain text is refused even without --tls-only. */
   readonly isOnlyTls?: boolean
   readonly asksForCertificate: boolean
-  /** What is said to plain text where it is refused. */
+  /** The error that is sent to a plain-text connection if the port requires TLS. */
   readonly refusal: string | Buffer
   /**
-   * Of a port for clients, whose pools open sockets long before they use them: such a socket may stay silent, and begin
-   * its handshake later. It is probed and closed as an idle client is. Seconds; 0 = never.
+   * Set for client ports. Connection pools open sockets long before they use them, so such a socket may stay silent and
+   * start its handshake later. The keepalive and idle timeout of clients apply to it, in seconds (0 turns them off).
    */
   readonly patience?: {readonly idleTimeoutS: number; readonly keepAliveS: number}
-  /** Connections that may be undecided at a time. */
+  /** The limit for connections that have not sent their first byte or finished their handshake. */
   waitingMax(): number
-  /** A TLSSocket after its handshake, or the socket itself, which may have read some bytes. */
+  /** Receives a TLSSocket after its handshake, or the plain socket, which may already have buffered input. */
   enter(socket: Socket): void
-  /** `why`: a clause about who connected. */
+  /** Reports a rejected connection. `why` is a clause about the client, for the log. */
   refused(address: string, why: string): void
 }
 
 export class TlsAcceptor {
   readonly #port: Port
   readonly #isOnly: boolean
-  /** It never listens: it is given the sockets. */
+  /** The TLS server, which never listens: it is passed sockets that were accepted elsewhere. */
   readonly #server: Server | null = null
-  /** Those that have not said anything, or are in their handshake, by their addresses. */
+  /** The sockets that have sent nothing yet or are in their handshake, by remote address. */
   readonly #waiting = new Map<string, Socket>()
 
   constructor(certificates: Certificates | null, port: Port) {
     this.#port = port
     this.#isOnly = port.isOnlyTls === true || certificates?.settings.isOnly === true
     if (certificates === null) return
-    // A certificate is judged after the handshake, where the reason can be told.
+    // Check the client's certificate only after the handshake, when the reason for a refusal can be sent to it.
     const asking = {requestCert: port.asksForCertificate, rejectUnauthorized: false}
     const server = createServer({...certificates.current, ...asking, handshakeTimeout: TLS_HANDSHAKE_MS}, (socket) => {
       this.#waiting.delete(addressOf(socket))
       port.enter(socket)
     })
     server.on('tlsClientError', ({reason}: Error & {reason?: string}, socket) => {
-      // Without a reason it has only left, as a probe does.
+      // An error without a reason means that the client just disconnected, as a health probe does.
       if (reason !== undefined) port.refused(addressOf(socket), `its TLS handshake failed (${reason})`)
       socket.destroy()
     })
@@ -75,11 +77,11 @@ export class TlsAcceptor {
       if (first?.[0] === TLS_HANDSHAKE_BYTE) return void this.#server!.emit('connection', socket)
       this.#waiting.delete(address)
       if (first === null && (!isLate || patience)) socket.destroy()
-      // A peer or monitor that uses TLS speaks at once.
+      // A peer or monitor that uses TLS sends its handshake at once, so a silent one counts as plain text.
       else if (!this.#isOnly) this.#port.enter(socket)
       else this.#refuse(socket, first !== null)
     }
-    // If this process was held up, the bytes may be there already.
+    // If this process was stalled, the bytes may have arrived already, so poll once more before timing out.
     const late = (): void => void (socket.listenerCount('readable') > 0 && !socket.destroyed && decide(true))
     const silentMs = patience ? Math.min(patience.idleTimeoutS * 1000, TIMER_MS_MAX) : TLS_FIRST_BYTE_MS
     const timer = silentMs > 0 ? setTimeout(() => setImmediate(late), silentMs) : undefined
@@ -93,8 +95,8 @@ export class TlsAcceptor {
   }
 
   /**
-   * False if the port is full. Where sockets may stay silent the oldest is closed instead, or they would keep all new
-   * clients out.
+   * Returns false if too many connections are waiting. On a client port the oldest is closed instead, or silent sockets
+   * would lock out all new clients.
    */
   #makeRoom(): boolean {
     if (this.#waiting.size < this.#port.waitingMax()) return true
@@ -105,7 +107,7 @@ export class TlsAcceptor {
     return true
   }
 
-  /** Cuts those that have not entered. */
+  /** Destroys the sockets that are still waiting for their first byte or handshake. */
   close(): void {
     for (const socket of this.#waiting.values()) socket.destroy()
   }
@@ -124,9 +126,9 @@ export function isEncrypted(socket: Socket): socket is TLSSocket {
   return 'encrypted' in socket
 }
 
-/** What the other side has shown: a certificate that is trusted, why its certificate is not, or null if it has none. */
+/** Returns the remote side's certificate if it is trusted, the reason if it is not, or null if there is none. */
 export function certificateOf(socket: TLSSocket): X509Certificate | string | null {
-  // A session that is resumed counts as authorized without one.
+  // Check for a certificate first: a resumed TLS session counts as authorized even without one.
   const certificate = socket.getPeerX509Certificate()
   if (certificate === undefined) return null
   const code = String(socket.authorizationError)

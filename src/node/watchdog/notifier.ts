@@ -8,17 +8,17 @@ import {Link, type LinkHost} from '../peer/peer-link.ts'
 import {connectBy, type PeerRoute} from '../peer/peer-route.ts'
 import type {Briefing} from './briefing.ts'
 
-/** A peer that has not read this much is not sent more. */
+/** No more notices are sent to a peer that has this many bytes queued. */
 const QUEUED_BYTES_MAX = 1024
 
 export class Notifier {
   #briefing: Briefing | null = null
-  /** By route, as JSON: a peer that has moved is dialled again. */
+  /** The links, keyed by their route as JSON, so that a peer with a new address is dialled again. */
   readonly #links = new Map<string, Link>()
 
   brief(briefing: Briefing): void {
     this.#briefing = briefing
-    // This takes longer than a handshake, so it is done before the stall.
+    // Build the TLS context now, before any stall, because that takes longer than a handshake.
     if (briefing.credentials) secureContextOf(briefing.credentials)
     const wanted = new Set(briefing.routes.map((route) => JSON.stringify(route)))
     for (const [key, link] of this.#links) {
@@ -41,7 +41,7 @@ export class Notifier {
   }
 }
 
-/** The node's own connection meets the same errors, and reports them. */
+/** Ignores connection errors, because the node's own connection has the same errors and reports them. */
 function dial(route: PeerRoute, {hello, level, past, secret, credentials}: Briefing): Link {
   const ignore = (): void => undefined
   const host: LinkHost = {

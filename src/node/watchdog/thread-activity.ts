@@ -5,7 +5,7 @@ import {readFileSync} from 'node:fs'
 const STATE = 0
 const USER_TIME = 11
 const SYSTEM_TIME = 12
-/** Without /proc: the process must use this share of a core, which is far more than the watchdog does. */
+/** Without /proc, the process counts as working above this share of a core. The watchdog alone uses far less. */
 const PROCESS_SHARE_MIN = 0.1
 
 /** True if the thread has worked since the last call. */
@@ -16,7 +16,7 @@ export function activityOf(statPath: string | null): Activity {
   return statPath === null ? processActivity() : threadActivity(statPath)
 }
 
-/** A runnable thread counts even if it got no processor: the machine is overloaded. */
+/** A runnable thread counts as working even if it got no CPU time, which happens on an overloaded machine. */
 function threadActivity(statPath: string): Activity {
   let lastUsed: number | null = null
   return () => {

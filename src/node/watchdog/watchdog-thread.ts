@@ -6,8 +6,9 @@ import {activityOf} from './thread-activity.ts'
 import type {Briefing, WatchdogData} from './briefing.ts'
 
 /**
- * The node is stalled when so many checks in a row see no tick: after 200 to 300 ms, which leaves half the failure
- * timeout to connect. Checks are counted instead of time, so that a stop of the whole process is not taken for a stall.
+ * The node is stalled when this many checks in a row see no tick. That is after 200 to 300 ms, which leaves half the
+ * failure timeout to connect. Checks are counted instead of time, so that a freeze of the whole process is not mistaken
+ * for a stall.
  */
 const STALLED_CHECKS = 2
 
@@ -21,7 +22,7 @@ function check(): void {
   const count = Atomics.load(ticks, 0)
   checksWithoutTick = count === lastTicks ? checksWithoutTick + 1 : 0
   lastTicks = count
-  // The first call in a stall only takes the sample that the next one compares with.
+  // The first call of `hasWorked` in a stall only takes the sample that the next call compares with.
   if (checksWithoutTick > 0 && hasWorked() && checksWithoutTick >= STALLED_CHECKS) notifier.notify()
 }
 

@@ -15,11 +15,11 @@ import {LEVEL_BUSY} from '../../core/cluster/peer/stalls.ts'
 import type {NodeLog} from '../log.ts'
 import type {Briefing, WatchdogData} from './briefing.ts'
 
-/** Beside this file, in the source and in the build. */
+/** The thread's script is next to this file, both in the source tree and in the build. */
 const THREAD = new URL(`./watchdog-thread${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)
-/** The briefing is checked for changes once in so many ticks. */
+/** The briefing is checked for changes once in this many ticks. */
 const BRIEFING_TICKS = 8
-/** The thread allocates next to nothing. */
+/** A minimal young generation is enough, because the thread allocates almost nothing. */
 const YOUNG_GENERATION_MB = 1
 
 export class Watchdog {
@@ -36,7 +36,7 @@ export class Watchdog {
     this.#log = log
   }
 
-  /** Shows that the event loop turns. To be called several times in 100 ms. */
+  /** Shows the watchdog that the event loop is running. Call it several times in every 100 ms. */
   tick(): void {
     if (Atomics.add(this.#ticks, 0, 1) % BRIEFING_TICKS === 0 && !this.#isStopped) this.#brief()
   }
@@ -73,7 +73,7 @@ export class Watchdog {
     return worker
   }
 
-  /** The node works without it. */
+  /** Logs the failure and disables the watchdog. The node keeps running without it. */
   #fail(error: unknown): void {
     this.#isStopped = true
     this.#log.error({error: String(error)}, 'the watchdog failed: a long stall of this node will cause a failover')
