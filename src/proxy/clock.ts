@@ -1,15 +1,15 @@
 /**
- * The proxy's time. A frozen process sees no progress, which says nothing about the nodes, so timeouts count only the
- * time in which it ran.
+ * The proxy's clock. Timeouts count only the time in which the process ran, because a lack of progress while the proxy
+ * was frozen is not the nodes' fault.
  */
 
-/** The proxy reads its clock several times within this, unless it is frozen. */
+/** The most that `nowMs` advances in one step. The clock is set far more often, unless the process is frozen. */
 const STEP_MS_MAX = 250
 
 export class Clock {
-  /** For timeouts. */
+  /** The time for timeouts, which excludes periods in which the process was frozen. */
   nowMs = 0
-  /** With the time in which the process was frozen. */
+  /** The monotonic time, which includes periods in which the process was frozen. */
   realMs: number
 
   constructor(monotonicMs: number) {

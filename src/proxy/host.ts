@@ -1,6 +1,6 @@
 /**
- * What a session and the watch over the nodes need from outside. proxy.ts gives them sockets and time; tests give them
- * neither.
+ * The interfaces through which sessions and the node watch reach the outside. proxy.ts implements them with real
+ * sockets and time, and tests with fakes.
  */
 import type {OnUnknownOutcome} from '../protocol/kvbatch.ts'
 import type {GenerationStart, Place, RecentIds} from '../protocol/message-ids.ts'
@@ -10,7 +10,7 @@ import type {Endpoint, NodeList} from './nodes/node-list.ts'
 import type {Opening} from '../protocol/proxy-talk.ts'
 import type {Stream} from '../tunnel/stream.ts'
 
-/** pino implements it. Keys, values and secrets are never logged. */
+/** The proxy's logger, which pino implements. Keys, values and secrets are never logged. */
 export interface ProxyLog {
   debug(fields: object, message: string): void
   info(fields: object, message: string): void
@@ -20,24 +20,24 @@ export interface ProxyLog {
 
 /** A connection to a client or a node. No method calls the listener before it returns, except `backlogChanged`. */
 export interface Channel {
-  /** The other end is on this machine. Of a node it is known once that has answered. */
+  /** True if the other end is on this machine. For a node this is known only after the node has answered. */
   readonly isLocal: boolean
-  /** A client's address, as `Opening` has it. */
+  /** The client's address, in the format of `Opening.address`. */
   readonly address?: string
-  /** Bytes that the other end has not taken. */
+  /** The number of written bytes that the other end has not accepted yet. */
   readonly backlogBytes: number
-  /** The bytes are copied. They leave together when the current event is dealt with. */
+  /** Copies the bytes. All writes are sent together after the current event has been handled. */
   write(bytes: Buffer, from: number, to: number): void
-  /** As `write`, for bytes that never change: they are not copied. */
+  /** Like `write`, but without copying, so the bytes must never change. */
   give(bytes: Buffer): void
-  /** Sends what was written now. */
+  /** Sends the written bytes now, without waiting for the end of the event. */
   flush(): void
   setPaused(isPaused: boolean): void
-  /** Closes this side behind what was written, and reads on. */
+  /** Closes the sending side after the written bytes, and keeps reading. */
   halfClose(): void
-  /** Closes behind what was written. The listener hears nothing more. */
+  /** Closes the channel after the written bytes are sent. The listener is not called again. */
   close(): void
-  /** Closes at once. The listener hears nothing more. */
+  /** Closes the channel at once. The listener is not called again. */
   destroy(): void
 }
 
@@ -55,15 +55,15 @@ export interface Counts {
   requests: number
   /** The requests that were answered on a lane. */
   laneRequests: number
-  /** Connections to nodes that were lost or given up, and that moved to a better node. */
+  /** `losses` counts node connections that broke or were abandoned, and `moves` planned switches to another node. */
   losses: number
   moves: number
-  /** Times that a session's requests had to be sent again. */
+  /** How often a session's requests had to be sent again. */
   retries: number
   unknownOutcomes: number
   noMasterErrors: number
   putBacks: number
-  /** Times that a subscriber stayed connected and may have missed messages. */
+  /** How often a subscriber may have missed messages and stayed connected. */
   gaps: number
   /** Clients that the proxy has disconnected, by reason. */
   readonly disconnects: Record<DisconnectReason, number>
@@ -94,13 +94,13 @@ export function newCounts(): Counts {
 }
 
 export interface Policy {
-  /** Null: as the cluster's setting says. */
+  /** How to report a write whose outcome is unknown. If null, the cluster's setting applies. */
   readonly onUnknownOutcome: OnUnknownOutcome | null
-  /** What happens to a subscriber whose node is lost. */
+  /** Whether a subscriber whose node is lost is resubscribed on another node, or disconnected. */
   readonly onMessageGap: 'resubscribe' | 'close'
-  /** Clients of other machines may use a node on this one that needs no password. */
+  /** If true, remote clients may use a node that trusts the proxy and asks for no password (--allow-open). */
   readonly allowsOpen: boolean
-  /** The proxy shows the nodes a certificate, which may log it in as a user. */
+  /** True if the proxy presents a client certificate to the nodes, which may log it in as a user. */
   readonly hasCertificate: boolean
 }
 
@@ -112,9 +112,9 @@ export interface NodeHost {
   readonly clock: Clock
   readonly nodes: NodeList
   readonly log: ProxyLog
-  /** The channel takes writes at once. */
+  /** Dials a node. The channel accepts writes at once, before it is connected. */
   connect(endpoint: Endpoint, listener: ChannelListener): Channel
-  /** Have `advance` called when all sockets of this turn are read. */
+  /** Calls `task.advance` after all sockets of this turn have been read. */
   afterReads(task: Task): void
 }
 
@@ -128,17 +128,17 @@ export interface SessionHost extends NodeHost {
   readonly policy: Policy
   readonly retrySessions: RetrySessions
   readonly counts: Counts
-  /** By message id: the places at which this proxy has seen the message. */
+  /** For each message id, the places (origin and number) at which this proxy has seen that message. */
   readonly seenMessages: RecentIds<Place[]>
-  /** By publisher: where its last few generations after the first have begun. */
+  /** For each publisher, the places at which its last few generations began, not counting generation 0. */
   readonly generationStarts: RecentIds<GenerationStart[]>
-  /** Null: the proxy has no working tunnel to the node. */
+  /** Returns null if the proxy has no working tunnel to the node. */
   tunnelTo(endpoint: Endpoint): OpenTunnel | null
   /** Returns a unique text that cannot be guessed. */
   newToken(): string
-  /** Have `advance` called when the current event is dealt with, or in a few ms. */
+  /** `soon` calls `task.advance` after the current event has been handled, and `later` does so in a few ms. */
   soon(task: Task): void
   later(task: Task): void
-  /** The session has ended. */
+  /** Removes a session that has ended from the proxy. */
   forget(task: Task): void
 }

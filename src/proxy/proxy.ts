@@ -31,16 +31,16 @@ import type {Address} from '../base/address.ts'
 import type {Access} from '../client/connection/access.ts'
 
 const TICK_MS = 25
-/** How often all sessions are looked at, unless a node has died. */
+/** The interval at which all sessions tick. They tick sooner if a node has died. */
 const SWEEP_MS = 250
 const RETRY_MS = 2
-/** With many sessions, the pause between retries grows by 1 ms for so many. */
+/** The pause between retries grows by 1 ms for every this many sessions. */
 const SESSIONS_PER_MS = 500
 const TOO_MANY = '-ERR max number of clients reached\r\n'
 
 export interface ProxyOptions extends Omit<Policy, 'hasCertificate'> {
   readonly nodes: readonly Address[]
-  /** The proxy's own login, and TLS toward the nodes. */
+  /** The proxy's own login, and its TLS settings for connections to nodes. */
   readonly access: Access
   readonly maxClients: number
 }
@@ -64,7 +64,7 @@ export class Proxy implements SessionHost {
   #afterReads: Task[] = []
   #later = new Set<Task>()
   #sweptAtMs = 0
-  /** Each is called at every tick, until it returns true. */
+  /** Conditions that are being awaited. Each is called at every tick until it returns true. */
   #waiting: (() => boolean)[] = []
 
   constructor(options: ProxyOptions, log: ProxyLog) {
@@ -109,7 +109,9 @@ export class Proxy implements SessionHost {
     wire.start(session)
   }
 
-  /** Lets the sessions finish, for at most so long. In the second half they get no new requests. */
+  /**
+   * Lets the sessions finish for at most `timeMs`, then closes them. In the second half they accept no new requests.
+   */
   async drain(timeMs: number): Promise<void> {
     const startMs = this.clock.nowMs
     this.isDraining = true
@@ -121,7 +123,7 @@ export class Proxy implements SessionHost {
     this.close()
   }
 
-  /** Cuts all connections. */
+  /** Destroys all connections at once. */
   close(): void {
     for (const session of this.#sessions) session.destroy()
     this.watch.close()

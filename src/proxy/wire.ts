@@ -1,8 +1,8 @@
 /**
- * A `Channel` over a socket, to a client or to a node. All sockets read into one buffer. What one read causes collects
- * in another, and each socket then gets one write. Only what the kernel does not take is copied and kept. A node waits
- * for the end of the turn before it writes; here that costs more than it saves, because one read concerns only one
- * session.
+ * A `Channel` over a socket, to a client or to a node. All sockets read into one buffer. The output that one read
+ * causes collects in another buffer, and each socket then gets one write. Only bytes that the kernel does not accept
+ * are copied and kept. A node waits for the end of the turn before it writes. Here that costs more than it saves,
+ * because one read concerns only one session.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -15,27 +15,27 @@ import type {Socket} from 'node:net'
 import type {Channel, ChannelListener} from './host.ts'
 
 const WRITE_BYTES = 256 * 1024
-/** A longer piece is not worth the copy: it is written at once. */
+/** A longer piece is written at once, instead of being copied into the shared buffer. */
 const COPY_BYTES_MAX = 16 * 1024
 
-/** What all wires of a proxy share. */
+/** The read and write buffers that all wires of a proxy share. */
 export class WirePool {
   readonly readBuffer = Buffer.allocUnsafeSlow(SHARED_READ_BYTES)
-  /** Of all wires to clients. */
+  /** The total backlog of all wires to clients. */
   clientBacklogBytes = 0
   readonly #buffer = Buffer.allocUnsafeSlow(WRITE_BYTES)
   readonly #view = new DataView(this.#buffer.buffer, 0, WRITE_BYTES)
-  /** The pieces of the buffer: whose each is, and where it begins. */
+  /** For each piece of the write buffer, the wire that it belongs to and its start offset. */
   readonly #wires: (Wire | null)[] = []
   readonly #starts: number[] = []
   #count = 0
   #used = 0
   readonly #beforeFlush: () => void
-  /** `#endEvent` is about to be called. */
+  /** True while an event is being handled, so that `#endEvent` will run without being scheduled. */
   #isEndNear = false
   #isEndPlanned = false
 
-  /** `beforeFlush`: is called when an event is dealt with, and may write more. */
+  /** `beforeFlush` is called after each event has been handled, and may write more. */
   constructor(beforeFlush: () => void) {
     this.#beforeFlush = beforeFlush
   }
@@ -66,7 +66,7 @@ export class WirePool {
 
   #endEvent(): void {
     this.#beforeFlush()
-    // A write that the kernel does not take is an event of its own.
+    // Clear the flag first: a write that the kernel does not accept wakes its session, which needs a new event.
     this.#isEndNear = false
     this.flush()
   }
@@ -100,16 +100,20 @@ export class Wire implements Channel {
   readonly #socket: Socket
   readonly #isClient: boolean
   #listener: ChannelListener | null = null
-  /** -1: writes must go through the stream, because the socket is encrypted or not connected yet. */
+  /**
+   * The descriptor for direct writes, or -1 if the socket is encrypted or still connecting, so its stream must be used.
+   */
   #fd = -1
   /**
-   * The backlog: first what the stream has, then these chunks, then the outbox. The stream gets one chunk at a time, so
-   * that progress shows.
+   * The backlog is, in order, the chunk in the socket's stream, these chunks, and the outbox. The stream gets one chunk
+   * at a time, so that `backlogBytes` shows progress.
    */
   #chunks: Buffer[] = []
   #outbox: Outbox | null = null
   #isPaused = false
-  /** TLS reports the end while reading is paused, when earlier bytes still wait. */
+  /**
+   * True if EOF arrived while reading was paused. TLS reports it before the earlier bytes, so it is passed on later.
+   */
   #holdsEnd = false
   #isEnding = false
 
@@ -158,7 +162,7 @@ export class Wire implements Channel {
     this.#pool.flush()
   }
 
-  /** For the pool. */
+  /** Writes to the socket now, and queues the bytes that the kernel does not accept. Only the pool calls this. */
   send(bytes: Buffer, from: number, to: number): void {
     if (this.#isEnding) return
     const at = from + (this.backlogBytes > 0 ? 0 : writeDirectly(this.#socket, this.#fd, bytes, from, to - from))
@@ -187,7 +191,7 @@ export class Wire implements Channel {
   close(): void {
     this.#listener = null
     this.halfClose()
-    // Unread bytes would make the kernel drop our last words.
+    // Keep reading: unread input would make the kernel reset the connection and drop the last bytes sent.
     this.setPaused(false)
     if (!this.#socket.destroyed) linger(this.#socket)
   }

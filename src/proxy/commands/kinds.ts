@@ -1,5 +1,5 @@
 /**
- * Tells what the proxy may do with a request, by its command.
+ * Classifies each request by its command, which determines how the proxy may send and repeat it.
  *
  * Hot path: `npm run bench -- proxy`. A name is found by its bytes, and only a subcommand becomes a string.
  */
@@ -8,12 +8,12 @@ import {WAKING_COMMANDS} from '../../protocol/spread-rules.ts'
 import type {Request} from '../../resp/request.ts'
 
 /**
- *   read, write                    of the selected database. Writes travel in batches, with the reads between them
- *   blockingRead, blockingWrite    the same, and alone
- *   harmless                       changes nothing, and is sent again after a loss
- *   setting                        changes only the connection, and is repeated on the next one
- *   publish                        is sent again under the same name, by which nodes drop the second message
- *   unrepeatable                   has an effect and leaves no receipt. So has every command that the table lacks
+ *   read, write                    use the selected database. Writes travel in batches, with the reads between them
+ *   blockingRead, blockingWrite    like read and write, but each is sent alone
+ *   harmless                       changes nothing, and is sent again after a lost connection
+ *   setting                        changes only the connection, and is repeated on the next connection
+ *   publish                        is sent again under the same name, which lets nodes drop the duplicate message
+ *   unrepeatable                   has an effect and leaves no receipt. Unknown commands count as this kind
  *   refused                        the proxy does not relay it
  */
 export type Kind =
@@ -37,15 +37,15 @@ export type Kind =
   | 'quit'
 
 export interface KnownCommand {
-  /** Lower case; `client|id` for a subcommand. */
+  /** The command's name in lower case. A subcommand has the form `client|id`. */
   readonly name: string
   readonly kind: Kind
-  /** It can return any error, so its errors say nothing about the node. */
+  /** A script can return any error, so the proxy cannot infer the node's state from its errors. */
   readonly isScript: boolean
   /** When its requests may take a lane (core/routing/plain.ts). */
   readonly plain: 'always' | 'withOneKey' | 'never'
   readonly mayWake: boolean
-  /** Null: it has none. */
+  /** Null if the command has no subcommands. */
   subcommands: Map<string, KnownCommand> | null
 }
 
@@ -59,7 +59,7 @@ export const UNKNOWN_COMMAND: KnownCommand = {
 }
 
 const NAME_BYTES_MAX = 32
-/** A power of two, several times the number of commands. */
+/** The size of the hash table: a power of two, several times the number of commands. */
 const PLACES = 2048
 const BY_HASH = new Array<KnownCommand | null>(PLACES).fill(null)
 const LOWER = Uint8Array.from({length: 256}, (_, byte) => (byte >= 65 && byte <= 90 ? byte + 32 : byte))
@@ -84,7 +84,7 @@ export function usesDatabase(kind: Kind): boolean {
   return kind === 'read' || kind === 'write' || kind === 'watch' || isBlocking(kind)
 }
 
-/** True if running it twice differs from running it once. */
+/** True if running such a request twice differs from running it once. */
 export function hasEffect(kind: Kind): boolean {
   return kind === 'write' || kind === 'unrepeatable' || kind === 'publish' || kind === 'blockingWrite'
 }

@@ -13,7 +13,7 @@ export class Handshakes {
   #count = 0
   readonly #waiting = new Set<Waiter>()
 
-  /** False: the waiter is woken when its turn has come. */
+  /** True if a handshake may start now. Otherwise the waiter is queued, and woken when a handshake ends. */
   mayBegin(waiter: Waiter): boolean {
     const mayBegin = this.#count < HANDSHAKES_MAX
     if (mayBegin) this.#waiting.delete(waiter)

@@ -1,6 +1,6 @@
 /**
- * The standalone ports that the proxy knows, and which of them a session should use. Two sources must agree that a port
- * is good: the cluster says that its node is up, and the proxy's own probe gets answers from it (node-watch.ts).
+ * The standalone ports that the proxy knows, and which of them a session should use. A port is good only if two sources
+ * agree: the cluster lists its node as up, and the proxy's own probe gets answers from it (node-watch.ts).
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {DATABASE_PATIENCE_MS, BUCKET_COUNT} from '../../constants.ts'
@@ -15,7 +15,7 @@ export interface ListedNode {
   readonly address: Address
   readonly state: NodeState
   readonly databases: readonly number[]
-  /** These two are needed only for lanes. */
+  /** `id` and `buckets` are needed only for lanes. */
   readonly id?: string
   readonly buckets?: readonly number[]
 }
@@ -23,18 +23,18 @@ export interface ListedNode {
 export class Endpoint {
   readonly address: Address
   readonly name: string
-  /** The user has named it. It may be a service name in front of several nodes. */
+  /** True if the user gave this address. It may be a service name in front of several nodes. */
   isGiven = false
-  /** Nodes that the cluster lists under this address. The cores of a machine share one. */
+  /** The number of nodes that the cluster lists under this address. The cores of a machine share one address. */
   nodeCount = 0
-  /** Empty unless exactly one node is listed under this address. */
+  /** The node's id, or '' unless exactly one node is listed under this address. */
   nodeId = ''
   state: NodeState = 'up'
-  /** What its probe has found. `silent`: it hangs, or the network is cut. */
+  /** The result of probing this port. `silent` means that the node hangs, or the network is cut. */
   health: 'unknown' | 'answers' | 'refuses' | 'silent' | 'clusterPort' = 'unknown'
-  /** Why it does not answer. */
+  /** The reason why the port does not answer, or ''. */
   problem = ''
-  /** The last reply to its probe. Null: the node is older than 0.9. */
+  /** The status in the last reply to the probe. Null before the first reply, or if the node is older than 0.9. */
   status: NodeStatus | null = null
   sessionCount = 0
   laneCount = 0
@@ -52,12 +52,12 @@ export class Endpoint {
     return this.status?.missesMaster === true
   }
 
-  /** True if sessions should leave the node. */
+  /** True if the node has sessions or lanes that should move to another node. */
   get hasStranded(): boolean {
     return this.isDead ? this.sessionCount + this.laneCount > 0 : this.missesMaster && this.sessionCount > 0
   }
 
-  /** No reply will come from it soon. */
+  /** True if no reply can be expected from this node soon. */
   get isDead(): boolean {
     return this.health === 'silent' || this.state === 'down'
   }
@@ -65,12 +65,14 @@ export class Endpoint {
 
 export class NodeList {
   readonly endpoints = new Map<string, Endpoint>()
-  /** The last that any node has said; null: none has, as before 0.8. */
+  /** The latest reply to KVBATCH HELLO from any node. Null if there was none, as with nodes older than 0.8. */
   hello: Hello | null = null
-  /** By database: the last tag that a node has told. */
+  /** For each database, the last tag that a node has reported. */
   readonly tags = new Map<number, number>()
   readonly handshakes = new Handshakes()
-  /** The spread database, if its plain requests may take lanes, and the master of each of its buckets. */
+  /**
+   * The spread database, or null unless its plain requests may take lanes. `bucketMasters` has each bucket's master.
+   */
   laneDatabase: number | null = null
   readonly bucketMasters = new Array<Endpoint | null>(BUCKET_COUNT).fill(null)
   #masters = new Map<number, Endpoint>()
@@ -88,7 +90,7 @@ export class NodeList {
     return [...this.endpoints.values()].some(({health, state}) => health === 'answers' && state !== 'down')
   }
 
-  /** The limits of a node that answers, or else the last that are known. */
+  /** The client limits of a node that answers, or else the last known ones. */
   get limits(): ClientLimits {
     const known = [...this.endpoints.values()].filter(({status}) => status !== null)
     return (known.find(({isGood}) => isGood) ?? known[0])?.status!.limits ?? DEFAULT_CLIENT_LIMITS
@@ -103,13 +105,16 @@ export class NodeList {
     return Math.max(DATABASE_PATIENCE_MS, ...answering.map(({status}) => status?.patienceMs ?? 0))
   }
 
-  /** Null: it is not known, or not good. */
+  /** Returns the endpoint of the database's master, or null if it is unknown or not good. */
   masterOf(database: number): Endpoint | null {
     const master = this.#masters.get(database)
     return master?.isGood ? master : null
   }
 
-  /** `avoided`: it is chosen only if nothing else is as good. Null: no port answers. */
+  /**
+   * Picks the endpoint for a session, preferring the database's master. `avoided` is picked only as a last resort.
+   * Returns null if no port answers.
+   */
   choose(database: number, avoided: Endpoint | null): Endpoint | null {
     const master = this.masterOf(database)
     if (master !== null && master !== avoided) return master
@@ -121,7 +126,7 @@ export class NodeList {
     return equals[this.#turn++ % equals.length] ?? null
   }
 
-  /** Takes a reply to KVBATCH NODES. */
+  /** Updates the endpoints and the masters from a reply to KVBATCH NODES. */
   update(listed: readonly ListedNode[]): void {
     const byEndpoint = Map.groupBy(listed, ({address}) => this.#endpointAt(address))
     this.#masters = new Map()
@@ -130,7 +135,7 @@ export class NodeList {
       const nodes = byEndpoint.get(endpoint) ?? []
       const has = (wanted: NodeState): boolean => nodes.some(({state}) => state === wanted)
       if (nodes.length > 0) endpoint.state = has('up') ? 'up' : has('stopping') ? 'stopping' : 'down'
-      // Its node has left the cluster. A given address may come to lead to another node.
+      // The endpoint's node has left the cluster. An address that the user gave may later lead to another node.
       else if (!endpoint.isGiven && endpoint.state === 'up') endpoint.state = 'stopping'
       else if (endpoint.isGiven && endpoint.state === 'down') endpoint.state = 'up'
       endpoint.nodeCount = nodes.length

@@ -24,7 +24,7 @@ export class NodeTunnel implements ChannelListener {
   /** When the tunnel was dialled or last sent a heartbeat, by the clock's `nowMs`. */
   #beatAtMs: number
 
-  /** `login`: the arguments of AUTH. */
+  /** `login` has the arguments of AUTH, or is null if the proxy has no login. */
   constructor(host: NodeHost, endpoint: Endpoint, login: readonly string[] | null, refused: (error: string) => void) {
     const requests = [...(login === null ? [] : [['AUTH', ...login]]), ['KVBATCH', 'TUNNEL']]
     this.#host = host
@@ -50,7 +50,10 @@ export class NodeTunnel implements ChannelListener {
     return new StreamChannel(this.openStream({address}), listener, this.#channel.isLocal)
   }
 
-  /** Silence counts only while the probe gets answers. Otherwise the sessions decide how long to wait for the node. */
+  /**
+   * Sends heartbeats. The tunnel can time out only while the probe gets answers from the node. Otherwise the sessions
+   * decide how long to wait for that node.
+   */
   tick(): void {
     const {nowMs} = this.#host.clock
     const tunnel = this.#tunnel

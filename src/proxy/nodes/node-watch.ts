@@ -1,7 +1,7 @@
 /**
- * Keeps the list of nodes current. Each port has a probe, whose HELLO tells the newest Raft index that its node has
- * applied. The node with the highest is asked for the topology, so a node that lags or is cut off cannot bring back an
- * old one.
+ * Keeps the list of nodes current. Each port has a probe, whose HELLO returns the newest Raft index that its node has
+ * applied. The topology is fetched from the node with the highest index, so a node that lags or is cut off cannot bring
+ * back an old topology.
  */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
@@ -13,13 +13,13 @@ import type {Hello} from '../../protocol/kvbatch.ts'
 import type {NodeHost} from '../host.ts'
 import type {Endpoint, ListedNode} from './node-list.ts'
 
-/** How often a port is asked: one that has sessions or is among the first few, and any other. */
+/** Probe intervals: OFTEN_MS for ports with sessions or lanes and for the first few that answer, else SELDOM_MS. */
 const OFTEN_MS = 100
 const SELDOM_MS = 1_000
 const OFTEN_ASKED_MIN = 3
 /**
- * If no node has confirmed the topology's index for so long, a lower one counts. The cluster may have been created
- * again.
+ * If no node has confirmed the topology's Raft index for this long, a lower index is accepted, because the cluster may
+ * have been created again.
  */
 const TOPOLOGY_MS = 2_000
 /** A node logs each refused tunnel, so the proxy asks again only after this time. */
@@ -27,7 +27,7 @@ const REFUSED_MS = 10_000
 
 export class NodeWatch implements ProbeOwner {
   readonly login: readonly string[] | null
-  /** Why the proxy has no topology; null: it has one, or no node was asked yet. */
+  /** The reason why the proxy has no topology. Null if it has one, or has not asked a node yet. */
   blindBecause: string | null = null
   readonly #host: NodeHost
   readonly #probes = new Map<Endpoint, Probe>()
@@ -87,7 +87,9 @@ export class NodeWatch implements ProbeOwner {
     return tunnel?.isUsable ? tunnel : null
   }
 
-  /** A tunnel to an address that several nodes share would bring all clients to one of them. */
+  /**
+   * Opens a tunnel only to an address with a single node. At a shared address, it would take all clients to one node.
+   */
   #openTunnel(endpoint: Endpoint): void {
     const {clock, nodes} = this.#host
     const isWanted = nodes.laneDatabase !== null && endpoint.nodeCount === 1 && endpoint.health === 'answers'

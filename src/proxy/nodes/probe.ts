@@ -1,7 +1,7 @@
 /**
- * The proxy's own connection to one port. It finds out what kind of port that is, and then keeps asking KVBATCH STATUS,
- * which needs no login. So a node that hangs is noticed without a timeout on clients' requests, which may rightly take
- * long.
+ * The proxy's own connection to one port. It finds out what kind of port that is, and then polls with KVBATCH STATUS,
+ * which needs no login. So a node that hangs is noticed without a timeout on clients' requests, which may legitimately
+ * take long.
  */
 import {ReplyDecoder} from '../../client/protocol/decoder.ts'
 import {encodeRequest} from '../../client/protocol/encoder.ts'
@@ -12,21 +12,21 @@ import type {Channel, ChannelListener, NodeHost} from '../host.ts'
 import type {Endpoint} from './node-list.ts'
 
 /**
- * Longer than the cluster takes to declare a silent node down, because the cluster can tell a busy node from a hung
- * one.
+ * A node counts as silent after this time without a reply. That is longer than the cluster's failure timeout, because
+ * only the cluster can tell a busy node from a hung one.
  */
 const SILENT_MS = 1_500
 /**
- * A silent connection is replaced after this: its packets may be lost for good, or a service name may lead to another
- * node.
+ * A silent connection is replaced after this time, because its packets may be lost permanently, or a service name may
+ * now lead to another node.
  */
 const REPLACE_MS = 3_000
 const REDIAL_MS = 200
-/** A node before 0.8 counts each HELLO as an error, so in between it gets PING. */
+/** A node older than 0.8 counts each HELLO as an error, so it gets HELLO only at this interval, and PING in between. */
 const OLDER_HELLO_MS = 10_000
 
 export interface ProbeOwner {
-  /** The arguments of AUTH; null: the proxy has no login. */
+  /** The arguments of AUTH, or null if the proxy has no login. */
   readonly login: readonly string[] | null
   loginFailed(error: string): void
   heard(probe: Probe, hello: Hello | null): void
@@ -35,18 +35,18 @@ export interface ProbeOwner {
 
 export class Probe implements ChannelListener {
   readonly endpoint: Endpoint
-  /** Whether this connection may ask KVBATCH NODES. */
+  /** False once the node has denied KVBATCH NODES on this connection. */
   mayList = true
   readonly #host: NodeHost
   readonly #owner: ProbeOwner
   #channel: Channel | null = null
   #decoder: ReplyDecoder | null = null
   #awaited: ((reply: Reply) => void)[] = []
-  /** When it last dialled, asked or heard something. */
+  /** When the probe last dialled, sent a request or received bytes. */
   #activeAtMs = -Infinity
   #helloAtMs = 0
   #isClusterPort = false
-  /** False: the node is older than 0.9, and gets HELLO instead. */
+  /** False if the node is older than 0.9. It then gets KVBATCH HELLO instead of STATUS. */
   #knowsStatus = true
 
   constructor(host: NodeHost, owner: ProbeOwner, endpoint: Endpoint) {
@@ -99,10 +99,12 @@ export class Probe implements ChannelListener {
     this.#lost(error?.message ?? 'it closed the connection')
   }
 
-  /** A node that was answering gets a second chance at once: it may only have closed an idle connection. */
+  /**
+   * Handles a closed connection. A node that was answering is redialled at once: it may only have closed an idle one.
+   */
   #lost(why: string): void {
     const {health, problem} = this.endpoint
-    // An error that came just before the close tells more.
+    // Keep an error that arrived just before the close, because it explains more than the close does.
     this.#fail(health === 'refuses' && !this.isWaiting ? problem : why)
     if (health === 'answers') this.#dial()
   }
@@ -122,7 +124,7 @@ export class Probe implements ChannelListener {
     this.#helloAtMs = 0
     const {login} = this.#owner
     if (login !== null) this.ask(['AUTH', ...login], (reply) => isError(reply) && this.#owner.loginFailed(reply.text))
-    // Every user may ask this on a standalone port, which says that it has no cluster support.
+    // Detect the kind of port: a standalone port answers every user with an error that it has no cluster support.
     if (this.endpoint.nodeCount === 0)
       this.ask(['CLUSTER', 'MYID'], (reply) => (this.#isClusterPort = !isError(reply) || /^NOPERM/.test(reply.text)))
     this.#greet()

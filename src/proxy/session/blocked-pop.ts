@@ -1,6 +1,6 @@
 /**
- * Makes sure that an element that was popped for a client reaches that client or goes back (protocol/put-back.ts). The
- * proxy is the only one to put it back, and does so under the client's own login.
+ * Makes sure that an element that was popped for a client either reaches that client or is pushed back
+ * (protocol/put-back.ts). Only the proxy pushes it back, and does so under the client's own login.
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {putBackRequest, type PutBack} from '../../protocol/put-back.ts'
@@ -13,9 +13,11 @@ import type {Conversation} from './conversation.ts'
 export class BlockedPop implements Task {
   readonly #host: SessionHost
   readonly #talk: Conversation
-  /** It waits for the end of the turn, in which the client's EOF may come too. */
+  /**
+   * A popped element whose reply is held until the end of the turn, in case the client's EOF arrives in the same turn.
+   */
   #popped: {readonly putBack: PutBack; readonly reply: Buffer} | null = null
-  /** The request that puts it back, until a node has answered that. */
+  /** The request that pushes the element back, until a node has answered it. */
   #undoing: QueuedRequest | null = null
 
   constructor(host: SessionHost, talk: Conversation) {
@@ -23,7 +25,10 @@ export class BlockedPop implements Task {
     this.#talk = talk
   }
 
-  /** Looks at a node's reply to the oldest request. True: it has dealt with it. */
+  /**
+   * Inspects a node's reply to the oldest request. Returns true if it has a popped element, which this class then
+   * delivers.
+   */
   takes(request: QueuedRequest, bytes: Buffer, from: number, to: number): boolean {
     const {putBack} = request
     if (request === this.#undoing) {
@@ -38,12 +43,12 @@ export class BlockedPop implements Task {
     return true
   }
 
-  /** Nothing else may happen to the session meanwhile. */
+  /** True while a popped element's reply is held. The session must not advance meanwhile. */
   get isHolding(): boolean {
     return this.#popped !== null
   }
 
-  /** At the end of the turn. */
+  /** Delivers the held reply. Called at the end of the turn. */
   advance(): void {
     this.deliver()
     this.#talk.owner.wake()
@@ -64,13 +69,16 @@ export class BlockedPop implements Task {
     this.#talk.replyMode.set('off')
   }
 
-  /** The session lives on only to deliver the element or to put it back, so a gap in its messages must not end it. */
+  /**
+   * Drops the subscriptions and tracking. The session continues only to deliver the element or push it back, so a gap
+   * in its messages must not end it.
+   */
   beLast(): void {
     this.#talk.subscriptions.isForgotten = true
     this.#talk.settings.stopTracking()
   }
 
-  /** The session ends. */
+  /** Called when the session ends. Logs a warning if an element could not be pushed back. */
   close(): void {
     this.deliver()
     if (this.#undoing !== null) this.#warn('no node has confirmed it')

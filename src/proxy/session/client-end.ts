@@ -9,15 +9,15 @@ import {OutputLimiter, type OutputLimit} from '../../protocol/client-limits.ts'
 import {UNREAD_BYTES_MAX} from '../limits.ts'
 import type {Channel, SessionHost} from '../host.ts'
 
-/** A session ticks four times a second. */
+/** A client counts as stalled after this many ticks without reading. A session ticks four times a second. */
 const STALLED_TICKS_MAX = 4
 
 export class ClientEnd {
   readonly isRemote: boolean
   readonly address: string
-  /** The client sends nothing more. */
+  /** True once the client has closed its sending side. */
   hasEnded = false
-  /** The client reads nothing more. */
+  /** True once the connection is closed, so that the client cannot read replies either. */
   isGone = false
   /** The client has passed its output limit. It is sent nothing more, and must be disconnected. */
   isTooSlow = false
@@ -28,7 +28,7 @@ export class ClientEnd {
   readonly #limit: () => OutputLimit
   readonly #limiter: OutputLimiter
   #unreadAtTick = 0
-  /** Ticks in a row at which the unread replies have not become fewer. */
+  /** The number of consecutive ticks at which the unread bytes have not decreased. */
   #stalledTicks = 0
 
   constructor(host: SessionHost, channel: Channel, limit: () => OutputLimit) {
@@ -45,12 +45,15 @@ export class ClientEnd {
     return this.isGone ? 0 : this.#channel.backlogBytes
   }
 
-  /** True while the client has much to read, and does read. A client that has stopped may first want to write more. */
+  /**
+   * True while the client has much unread output and is reading it. A client that has stopped reading does not count,
+   * because it may want to write more first.
+   */
   get isCatchingUp(): boolean {
     return this.unreadBytes > UNREAD_BYTES_MAX && this.#stalledTicks < STALLED_TICKS_MAX
   }
 
-  /** True if the client has taken all that was written. */
+  /** Sends the written bytes now. Returns true if none remain unread. */
   flush(): boolean {
     this.#channel.flush()
     return this.unreadBytes === 0
@@ -69,7 +72,7 @@ export class ClientEnd {
     if (!this.isGone && !this.isTooSlow) for (const piece of pieces.slice(1)) this.#channel.give(piece)
   }
 
-  /** Continues a long reply, which may be larger than the limit. */
+  /** Continues a long reply without checking the output limit, which a single reply may exceed. */
   writeMore(bytes: Buffer, from: number, to: number): void {
     this.activeAtMs = this.#host.clock.nowMs
     if (!this.isGone && !this.isTooSlow && to > from) this.#channel.write(bytes, from, to)

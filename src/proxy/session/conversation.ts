@@ -1,7 +1,7 @@
 /**
- * What the client has been told, and what follows from that for its next connection: settings, transaction and
- * subscriptions. Every reply passes through `answer`, whether a node or the proxy has made it, so the state is always
- * the one that the client believes in.
+ * Tracks the state that follows from the replies a client has received, and that its next node connection must restore:
+ * settings, transaction and subscriptions. Every reply passes through `answer`, whether it comes from a node or from
+ * the proxy, so this state always matches the client's view.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -16,17 +16,17 @@ import {Transaction} from './transaction.ts'
 import type {DisconnectReason, SessionHost, Task} from '../host.ts'
 import type {ClientEnd} from './client-end.ts'
 
-/** Every node refuses such a request. */
+/** Errors that depend only on the request, so that every node would return them. */
 const MALFORMED = /^ERR (wrong number of arguments|unknown (sub)?command)/
 
 /** The session, as its parts see it. */
 export interface Owner extends Task {
   readonly isOver: boolean
-  /** Something has happened: the session looks at it when the event is over. */
+  /** Schedules the session's `advance` for the end of the current event. */
   wake(): void
-  /** `words`: the last that the client gets. */
+  /** Ends the session. `words` is an optional last reply for the client. */
   disconnect(reason: DisconnectReason, why: string, words?: Buffer): void
-  /** As `disconnect`, and discards the replies that the client has not read. */
+  /** Like `disconnect`, but discards the replies that the client has not read. */
   cutOff(reason: DisconnectReason, why: string): void
 }
 
@@ -40,11 +40,11 @@ export class Conversation {
   readonly flight: Flight
   readonly client: ClientEnd
   readonly owner: Owner
-  /** The client knows the id of its connection, and may name it to CLIENT UNBLOCK or REDIRECT. */
+  /** True if the client has learned its connection's id, which it may use in CLIENT UNBLOCK or REDIRECT. */
   knowsId = false
   /**
-   * When it last selected a database or published, by the clock's `nowMs`. Messages through two nodes could overtake
-   * each other.
+   * When the client last changed its database, published or ran an unrepeatable command, by the clock's `nowMs`. The
+   * session does not move soon after that, because messages through two nodes could overtake each other.
    */
   unsettledAtMs = 0
   readonly #host: SessionHost
@@ -77,7 +77,7 @@ export class Conversation {
     this.finish(isError)
   }
 
-  /** As `answer`, for a long reply whose bytes never change. */
+  /** Like `answer`, for a long reply. The pieces are not copied, so they must never change. */
   answerInPieces(pieces: readonly Buffer[]): void {
     if (!this.replyMode.mutes(this.queue.head!)) this.client.give(pieces)
     this.finish(false)
@@ -88,7 +88,7 @@ export class Conversation {
     this.replyMode.answered(follower)
   }
 
-  /** The client has the whole reply to the oldest request. */
+  /** Removes the oldest request and updates the state. Called once the client has been sent its whole reply. */
   finish(isError: boolean): void {
     const {queue, transaction} = this
     const request = queue.shift()
@@ -108,17 +108,17 @@ export class Conversation {
     while (queue.head !== null && queue.head.kind !== 'quit' && !this.owner.isOver) {
       const {kind} = queue.head
       const {isOpen} = transaction
-      // A transaction fails at its EXEC. If MULTI failed, the commands behind it would run one by one.
+      // Let a transaction fail only at EXEC. If MULTI failed, the commands after it would run one by one.
       if (isOpen ? kind === 'discard' : kind === 'multi' || kind === 'unwatch') this.answer(OK)
       else if (isOpen && kind !== 'exec' && kind !== 'reset') this.answer(QUEUED)
-      // Libraries handle a closed connection, and many publishers do not handle an error.
+      // Disconnect a publisher: client libraries handle a closed connection, but many publishers ignore an error.
       else if (kind === 'publish') this.owner.disconnect('no_node', 'no node has taken its message')
       else if (flight.isInDoubt || queue.head.named !== null) this.answer(OUTCOME_UNKNOWN)
       else {
         this.#host.counts.noMasterErrors++
         this.answer(NO_MASTER)
         if (kind === 'watch') transaction.watch = 'lost'
-        // The requests behind it would run under another login, or in another database.
+        // Disconnect, or the following requests would run under the wrong login or in the wrong database.
         if (kind === 'setting' || kind === 'reset') this.owner.disconnect('no_node', 'no node has taken its settings')
       }
     }
@@ -126,7 +126,7 @@ export class Conversation {
     transaction.lose()
   }
 
-  /** The subscriber may have missed messages. */
+  /** Called when the subscriber may have missed messages. Disconnects it or counts the gap, depending on the policy. */
   noteGap(): void {
     if (this.#host.policy.onMessageGap === 'close') this.owner.disconnect('gap', 'it may have missed messages')
     else this.#host.counts.gaps++
@@ -165,7 +165,7 @@ export class Conversation {
       transaction.end()
       this.settings.caching = null
     } else if (kind === 'reset' && !isError) this.#reset()
-    // A node refuses these two without harm to the transaction.
+    // A node rejects MULTI and WATCH inside a transaction without aborting the transaction.
     else if (kind === 'multi' || kind === 'watch') return
     else if (isError) transaction.spoil()
     else transaction.keep(request)

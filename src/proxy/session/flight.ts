@@ -2,13 +2,13 @@
  * Decides which of a client's requests are in flight together, and under which header (protocol/kvbatch.ts). A flight
  * is one of these:
  *
- *   batch         writes and the reads between them, or one blocking command, or WATCH. It is sent again as it is
- *   plain         no header: first any requests with an effect, then any without. After a loss the first get `outcome
- *                 unknown`, and the others are sent again
- *   transaction   MULTI and the commands behind it, up to EXEC, which has the header
+ *   batch         writes and the reads between them, or one blocking command, or WATCH. It is resent unchanged
+ *   plain         no header: first any requests with an effect, then any without. After a lost connection the
+ *                 former get `outcome unknown`, and the latter are sent again
+ *   transaction   MULTI and the commands after it, up to EXEC, which has the header
  *
- * A flight begins only when the last one is answered, so a read that is sent again cannot see a later write. The last
- * two kinds grow while they are under way.
+ * A flight begins only when the previous one is answered, so a read that is sent again cannot see a later write. Plain
+ * flights and transactions can grow while they are in flight.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -25,42 +25,45 @@ import type {Settings} from './settings.ts'
 import type {Transaction} from './transaction.ts'
 import type {BatchName} from '../../tunnel/lane-header.ts'
 
-/** The connection that a flight takes. */
+/** The node connection on which a flight is sent. */
 export interface Route {
   readonly channel: Channel
   readonly stamp: number
-  /** The node reports a blocked request, and takes KVBATCH MESSAGE (protocol/proxy-talk.ts). */
+  /** True if the node reports blocked requests, and supports KVBATCH MESSAGE (protocol/proxy-talk.ts). */
   readonly hasNotices: boolean
 }
 
 export class Flight {
   mode: 'batch' | 'plain' | 'transaction' = 'plain'
-  /** When it began, by the clock's `nowMs`. */
+  /** When the current flight began, by the clock's `nowMs`. */
   beganAtMs = 0
-  /** The blocking request at the head waits no longer. */
+  /** True if the blocking request at the head of the queue was cancelled, and must not wait any longer. */
   isRecalled = false
-  /** The node has reported that this attempt of the blocking request waits. So no attempt has popped anything. */
+  /** True if the node has reported that this attempt of the request is blocked. So no attempt has popped anything. */
   isBlocked = false
-  /** A request of this attempt has its reply. */
+  /** True once any request of this attempt has been answered. */
   hasProgressed = false
-  /** MULTI was lost with commands behind it. If it fails now, it may have failed then, and they have run. */
+  /**
+   * True if MULTI is resent after it was lost together with later commands. If it fails now, it may also have failed
+   * then, so those commands may have run.
+   */
   isMultiRepeated = false
   /** The client's generation as a publisher (protocol/message-ids.ts). */
   generation = 0
-  /** The client's secret name as a publisher, which is that of its first message. */
+  /** The client's secret name as a publisher. The name of its first message is reused for this. */
   #publisher: string | null = null
   readonly #host: SessionHost
   readonly #queue: RequestQueue
   readonly #transaction: Transaction
   readonly #settings: Settings
   readonly #batch: SentBatch
-  /** Of a flight without a header: the requests at the head that must not be sent again. */
+  /** In a flight without a header, the number of requests at the head of the queue that must not be sent again. */
   #riskyCount = 0
-  /** Nothing more joins it. */
+  /** True if no more requests may join the current flight. */
   #isClosed = false
-  /** The tag of the last hand-back. A transaction may use another database than the selected one. */
+  /** The database tag in the last hand-back, or -1. A transaction may use a database other than the selected one. */
   #toldTag = -1
-  /** When the blocking request at the head was first sent, by the clock's `realMs`; -1: there is none. */
+  /** When the blocking request at the head was first sent, by the clock's `realMs`, or -1 if there is none. */
   #waitsSinceMs = -1
 
   constructor(host: SessionHost, queue: RequestQueue, transaction: Transaction, settings: Settings) {
@@ -71,25 +74,25 @@ export class Flight {
     this.#batch = new SentBatch(host.retrySessions)
   }
 
-  /** An earlier attempt may have run the request at the head, or the transaction that it belongs to. */
+  /** True if an earlier attempt may have run the request at the head, or the transaction that it belongs to. */
   get isInDoubt(): boolean {
     return this.#batch.doubtCount > 0 || (this.#riskyCount > 0 && this.#queue.sentCount === 0)
   }
 
-  /** A loss now would leave an outcome unknown. */
+  /** True if losing the connection now would leave a request's outcome unknown. */
   get isRisky(): boolean {
     return (
       this.#riskyCount > 0 || (this.mode === 'transaction' && this.#transaction.hasEffect && this.#batch.count === 0)
     )
   }
 
-  /** True if the request at the head may have run, and cannot be asked for again. Nothing may be in flight. */
+  /** True if the request at the head may have run, and cannot be sent again safely. Nothing may be in flight. */
   isLostForGood(takesBatches: boolean): boolean {
     if (this.#riskyCount > 0) return true
     return this.mode === 'batch' && this.#batch.doubtCount > 0 && !this.#canRepeat(takesBatches)
   }
 
-  /** Null: the error at the head of the flight is its request's own reply. */
+  /** Parses an error as a hand-back of the batch. Returns null if the error is the request's own reply. */
   handBackIn(error: string): HandBack | null {
     return this.#batch.count > 0 ? this.#batch.handBackIn(error) : null
   }
@@ -102,7 +105,8 @@ export class Flight {
   }
 
   /**
-   * The first so many requests leave on lanes (lane-flight.ts). Returns their batch, or null if none of them writes.
+   * Starts a flight in which the first `count` requests are sent on lanes (lane-flight.ts). Returns the name of their
+   * batch, or null if none of them writes.
    */
   beginOnLanes(count: number, writeCount: number, stamp: number): BatchName | null {
     this.release()
@@ -116,7 +120,7 @@ export class Flight {
     this.#batch.lost()
   }
 
-  /** The request has left the queue, with a reply from the node or the proxy. */
+  /** Called when a request has left the queue, with a reply from the node or from the proxy. */
   answered({kind}: QueuedRequest): void {
     const isOfBatch = this.mode === 'batch' || (this.mode === 'transaction' && kind === 'exec')
     if (isOfBatch && this.#batch.count > 0) this.#batch.answered(1)
@@ -127,7 +131,7 @@ export class Flight {
     this.isRecalled = this.isMultiRepeated = this.isBlocked = false
   }
 
-  /** The commands that were sent behind MULTI run one by one, and leave no receipt. */
+  /** Called when MULTI has failed. The commands already sent after it then run one by one, and leave no receipt. */
   multiFailed(): void {
     this.release()
     this.mode = 'plain'
@@ -135,7 +139,7 @@ export class Flight {
     this.#isClosed = true
   }
 
-  /** The connection is gone. */
+  /** Called when the connection is lost. The requests in flight may or may not have run. */
   lost(): void {
     const queue = this.#queue
     this.isBlocked = false
@@ -145,7 +149,7 @@ export class Flight {
     queue.rewind()
   }
 
-  /** No request in flight has run in this attempt. */
+  /** Marks the requests in flight as unsent, when it is certain that this attempt ran none of them. */
   notRun(): void {
     if (this.isBlocked) this.release()
     this.isBlocked = false
@@ -163,7 +167,7 @@ export class Flight {
     if (handBack.rephrased !== undefined) queue.rewrite(queue.head!, handBack.rephrased)
   }
 
-  /** Gives the retry session back. */
+  /** Ends the current batch, and returns its retry session to the pool. */
   release(): void {
     if (this.#batch.count > 0) this.#batch.answered(this.#batch.count)
   }
@@ -186,7 +190,7 @@ export class Flight {
     }
   }
 
-  /** False: the requests at the head need none. */
+  /** Numbers a batch for the requests at the head of the queue. Returns false if they need no batch. */
   #beginBatch(route: Route, kind: Kind): boolean {
     if (kind === 'watch' || isBlocking(kind)) {
       this.#number(route, 1, kind === 'blockingWrite' ? 1 : 0, kind !== 'watch')
@@ -205,7 +209,7 @@ export class Flight {
       count++
       bytes += one.length
     }
-    // CLIENT CACHING applies to the very next request.
+    // CLIENT CACHING applies to the very next request, so no batch header may come between it and a read.
     if (writeCount === 0 || (kind === 'read' && this.#settings.caching !== null)) return false
     this.#number(route, count, writeCount, false)
     return true
@@ -271,7 +275,7 @@ export class Flight {
       const {kind} = request
       if (kind === 'quit') return
       if (kind === 'subscribe' || kind === 'monitor' || request.command.name === 'client|reply') {
-        // Only the reply to MULTI tells whether the request is inside a transaction.
+        // Wait for the reply to MULTI: only that shows whether this request is inside a transaction.
         if (!this.#transaction.isOpen) return
         this.#refuseInTransaction(request)
       } else if (kind === 'exec') this.#prepareExec(request, route, takesBatches)

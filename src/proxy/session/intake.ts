@@ -1,6 +1,7 @@
 /**
- * Turns a client's bytes into queued requests. What needs no node is decided here: CLIENT REPLY, QUIT, protocol errors,
- * and the commands that the proxy refuses. A node always replies, because the proxy must know what has run.
+ * Turns a client's bytes into queued requests. It also handles the cases that need no node: CLIENT REPLY, QUIT,
+ * protocol errors, and the commands that the proxy refuses. CLIENT REPLY never reaches a node, because the proxy needs
+ * every reply to know what has run.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -17,7 +18,7 @@ import type {Counts} from '../host.ts'
 import type {ReplyMode} from './reply-mode.ts'
 
 const STAR = 42
-/** Of an argument that is compared with a word or quoted in an error. */
+/** An argument is truncated to this length when it is compared with a keyword or quoted in an error. */
 const WORD_BYTES_MAX = 128
 const NOTHING = Buffer.alloc(0)
 
@@ -27,7 +28,7 @@ export class Intake {
   readonly #queue: RequestQueue
   readonly #decoder = new RequestDecoder()
   readonly #replyMode: ReplyMode
-  /** The last MULTI that was taken has no EXEC yet. The node may have refused it. */
+  /** True if the last MULTI that was read has no EXEC yet. The node may have refused that MULTI. */
   #isInMulti = false
   #isInline = false
 
@@ -37,7 +38,7 @@ export class Intake {
     this.#queue = queue
   }
 
-  /** Bytes of an incomplete request. */
+  /** The buffered bytes of an incomplete request. */
   get heldBytes(): number {
     return this.#decoder.heldBytes
   }
@@ -50,17 +51,17 @@ export class Intake {
       if (result === BAD) this.end(errorReply(`ERR ${decoder.error}`))
       else if (result === COMPLETE && decoder.request.argc > 0) this.#take(decoder.request, bytes, at)
     }
-    // An incomplete request still needs the places of its arguments.
+    // Do not release an incomplete request, which still needs the offsets of its arguments.
     if (decoder.heldBytes === 0) releaseRequest(decoder.request)
   }
 
-  /** Takes nothing more. */
+  /** Stops accepting requests, and drops an incomplete one. */
   stop(): void {
     this.isStopped = true
     this.#decoder.dropHeld()
   }
 
-  /** Takes nothing more. The connection ends with these words when the earlier requests are answered. */
+  /** Stops accepting requests. After the earlier ones are answered, the client gets `words` and is disconnected. */
   end(words: Buffer): void {
     if (this.isStopped) return
     this.stop()
@@ -72,7 +73,7 @@ export class Intake {
     const command = commandOf(request)
     this.#counts.requests++
     if (command.kind === 'quit') return this.end(OK)
-    // A browser can be made to send an HTTP request here, with commands in its body.
+    // Close on HTTP, as Redis does: a browser can be tricked into sending a request here with commands in its body.
     if (command === UNKNOWN_COMMAND && /^(POST|HOST:)$/i.test(wordAt(request, 0))) return this.end(NOTHING)
     if (command.name === 'client|reply' && request.argc === 3) return this.#setReplyMode(command, request)
     if (command.kind === 'refused') return void this.#addOwn(SPOILER, refusalOf(command, request))
@@ -88,13 +89,13 @@ export class Intake {
       return this.#queue.add(new QueuedRequest(command, encodeRequest(args)))
     }
     if (buf === bytes) return this.#queue.addCopy(command, bytes, at, this.#decoder.used)
-    // It came in several reads, and the decoder has left its buffer to it.
+    // The request arrived in several reads, so it has a buffer of its own, which the decoder does not reuse.
     const end = off[argc - 1]! + len[argc - 1]! + 2
     if (end < SHARED_READ_BYTES) return this.#queue.addCopy(command, buf, 0, end)
     return this.#queue.add(new QueuedRequest(command, buf, 0, end))
   }
 
-  /** The node gets a stand-in, so that the reply keeps its place. */
+  /** Queues a request that the proxy answers itself. The node gets a stand-in, so that the replies stay in order. */
   #addOwn(standIn: Buffer, reply: Buffer, command = UNKNOWN_COMMAND): QueuedRequest {
     const queued = new QueuedRequest(command, standIn)
     queued.kind = 'harmless'
@@ -102,7 +103,7 @@ export class Intake {
     return this.#queue.add(queued)
   }
 
-  /** Notes what depends on the arguments. */
+  /** Sets the request's properties that depend on its arguments. */
   #refine(queued: QueuedRequest, request: Request): void {
     const {kind, name} = queued.command
     if (kind === 'write') {
@@ -124,13 +125,13 @@ export class Intake {
     if (mode !== 'on' && mode !== 'off' && mode !== 'skip') this.#addOwn(PING, errorReply('ERR syntax error'), command)
     else if (mode === 'on' || this.#isInMulti || tail?.nextMode)
       this.#addOwn(PING, mode === 'on' ? OK : NOTHING, command).nextMode = mode
-    // A stand-in would end the batch, so SKIP before each write would cost a round trip.
+    // Avoid a stand-in here: it would end the batch, so SKIP before each write would cost a round trip.
     else if (tail === null) this.#replyMode.set(mode)
     else tail.nextMode = mode
   }
 }
 
-/** Empty if there is no such argument. */
+/** Returns argument `i` as text, or '' if there is no such argument. */
 function wordAt({argc, buf, off, len}: Request, i: number): string {
   if (!Number.isInteger(i) || i < 0 || i >= argc) return ''
   return buf.toString('latin1', off[i], off[i]! + Math.min(len[i]!, WORD_BYTES_MAX))
@@ -145,7 +146,7 @@ function hasWord(request: Request, first: number, word: string): boolean {
   return false
 }
 
-/** Clients that probe for a command expect Redis' words for an unknown one. */
+/** Builds the error for a refused command. Clients that probe for a command expect Redis' error for an unknown one. */
 function refusalOf({name}: KnownCommand, request: Request): Buffer {
   const typed = wordAt(request, 0)
   if (name.startsWith('client|')) return errorReply(`ERR unknown subcommand '${wordAt(request, 1)}'. Try CLIENT HELP.`)

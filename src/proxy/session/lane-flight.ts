@@ -1,6 +1,6 @@
 /**
- * Sends a client's plain requests for the spread database straight to their masters (tunnel/lane-batch.ts). Nothing
- * else of the client is in flight meanwhile. What a lane cannot answer goes through the client's own node:
+ * Sends a client's plain requests for the spread database straight to their masters (tunnel/lane-batch.ts). The client
+ * has no other requests in flight meanwhile. Requests that a lane cannot answer go through the client's own node:
  *
  *   handed back, or a lost read   only those requests, as a new flight
  *   a lost write                  the whole rest of the batch, as its second attempt
@@ -21,7 +21,7 @@ import type {QueuedRequest} from './request-queue.ts'
 
 /** Each failed batch in a row doubles the number of flights that avoid the lanes, up to this. */
 const DETOURS_MAX = 64
-/** An opening must fit one frame of a tunnel, also if JSON escapes each of its characters. */
+/** The limit for a lane's name, user and password, so that its opening fits one tunnel frame even if fully escaped. */
 const TEXT_CHARS_MAX = 4096
 
 class ClientLane extends Lane implements StreamReader {
@@ -44,13 +44,15 @@ export class LaneFlight implements LaneOwner {
   readonly #talk: Conversation
   readonly #batch = new LaneBatch(this)
   readonly #lanes = new Map<Endpoint, ClientLane>()
-  /** The login and settings of the open lanes. Null: they are too long for an opening, so the client takes no lane. */
+  /**
+   * The login and settings of the open lanes. Null if they are too long for an opening, so the client uses no lanes.
+   */
   #state: LaneState | null = null
   /** The version of the settings from which `#state` was made. */
   #settingsVersion = -1
   #detours = 0
   #detoursLeft = 0
-  /** The last command on a lane that the client's own node has not heard of. */
+  /** The name of the last command sent on a lane, until it is reported to the client's own node. Otherwise ''. */
   #unreported = ''
 
   constructor(host: SessionHost, talk: Conversation) {
@@ -62,17 +64,20 @@ export class LaneFlight implements LaneOwner {
     return this.#batch.requests.length > 0
   }
 
-  /** The length of the replies that wait for an earlier one. */
+  /** The size of the replies that wait for an earlier reply. */
   get heldBytes(): number {
     return this.#batch.heldBytes
   }
 
-  /** The length of the held replies and of those that are not complete yet. */
+  /** The size of the waiting replies plus the incomplete ones. */
   get bufferedBytes(): number {
     return [...this.#lanes.values()].reduce((sum, {splitter}) => sum + splitter.heldBytes, this.heldBytes)
   }
 
-  /** Sends the plain requests at the head of the queue. False: the head must go through `link`, which is ready. */
+  /**
+   * Sends the plain requests at the head of the queue on lanes. Returns false if the first request must go through
+   * `link` instead, which must be ready.
+   */
   begin(link: Link): boolean {
     const {queue, flight} = this.#talk
     const {nodes} = this.#host
@@ -128,7 +133,7 @@ export class LaneFlight implements LaneOwner {
     this.#talk.owner.wake()
   }
 
-  /** Gives the client the replies whose turn it is. True: the batch has ended. */
+  /** Sends the client the replies that are next in order. Returns true if the batch has ended. */
   deliver(): boolean {
     const talk = this.#talk
     const batch = this.#batch
@@ -167,7 +172,9 @@ export class LaneFlight implements LaneOwner {
     this.#unreported = ''
   }
 
-  /** Closes idle lanes and those to dead nodes. The first replies of a slow batch leave now too. */
+  /**
+   * Closes idle lanes and lanes to dead nodes. Also wakes the session, to deliver the first replies of a slow batch.
+   */
   tick(): void {
     const {clock, nodes} = this.#host
     for (const [endpoint, {stream, requests, usedAtMs}] of this.#lanes) {

@@ -13,10 +13,12 @@ export class Link {
   takesBatches = false
   stamp = 0
   helloAtMs = 0
-  /** The name that KVBATCH ATTACH has given the connection, and the node's reply. Null: the node is older than 0.9. */
+  /**
+   * `token` names the connection in KVBATCH ATTACH, and `entry` is the node's reply. It is null for a node before 0.9.
+   */
   token = ''
   entry: Entry | null = null
-  /** No further flight begins on the connection. */
+  /** True if no further flight may begin on this connection. */
   isSpent = false
 
   constructor(endpoint: Endpoint, channel: Channel, reader: ReplyReader, nowMs: number) {

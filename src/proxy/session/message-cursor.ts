@@ -1,12 +1,12 @@
 /**
- * Follows which messages a subscriber has got (protocol/message-ids.ts), so that its next node can replay the rest. The
- * cursor also filters out repeats, and messages that their publisher's later ones have overtaken.
+ * Tracks which messages a subscriber has received (protocol/message-ids.ts), so that its next node can replay the rest.
+ * The cursor also filters out duplicates, and messages that arrive after a later one from the same publisher.
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {formatCursor, parseCursor, type Cursor, type GenerationStart, type Place} from '../../protocol/message-ids.ts'
 import type {SessionHost} from '../host.ts'
 
-/** Covers the time that the cursor took to get here, and that the request for a replay takes. */
+/** Added to a cursor's age, to cover the transit times of the cursor and of the replay request. */
 const TRAVEL_MS = 250
 const GENERATION_STARTS_MAX = 8
 
@@ -17,23 +17,27 @@ interface Announced extends GenerationStart {
 
 export class MessageCursor {
   readonly #host: SessionHost
-  /** Null: the subscriber's node does not number its messages. */
+  /** The last message number received from each origin. Null if the subscriber's node does not number its messages. */
   #cursor: Cursor | null = null
-  /** The cursor as the last node has left it. */
+  /** The cursor as it was when the subscriber left its previous node. */
   #left: Cursor | null = null
   /** When a node last sent a whole cursor, by the clock's `realMs`. */
   #takenAtMs = 0
   #next: Announced | null = null
-  /** The fate of the announced message. An ignored one does not move the cursor. */
+  /** The decision for the announced message. A dropped message advances the cursor, and an ignored one does not. */
   #verdict: 'deliver' | 'drop' | 'ignore' = 'deliver'
-  /** The node is about to replay, and that includes the messages which it sends until then. */
+  /**
+   * True until the node starts its replay. Messages that arrive before that are ignored, since the replay has them too.
+   */
   #awaitsReplay = false
 
   constructor(host: SessionHost) {
     this.#host = host
   }
 
-  /** A new connection begins. Returns the request that follows its subscriptions; null: it needs none. */
+  /**
+   * Called for a new connection. Returns the REPLAY request to send after the subscriptions, or null if there is none.
+   */
   resume(canReplay: boolean): Buffer | null {
     const cursor = (this.#cursor = canReplay ? this.#cursor : null)
     this.#left = cursor && new Map(cursor)
@@ -43,12 +47,14 @@ export class MessageCursor {
     return cursor && encodeRequest(['KVBATCH', 'REPLAY', formatCursor(cursor), String(ageMs)])
   }
 
-  /** The node has answered the request of `resume`, and the missed messages follow. */
+  /** Called when the node has answered the REPLAY request. The missed messages follow. */
   replayBegins(): void {
     this.#awaitsReplay = false
   }
 
-  /** Takes the notice `at`. The node may be behind the subscriber's last one. */
+  /**
+   * Handles the notice `at`. Numbers never go back, because this node may lag behind the subscriber's previous node.
+   */
   moveTo(text: string): void {
     if (this.#awaitsReplay) return
     const cursor = parseCursor(text)
@@ -57,7 +63,9 @@ export class MessageCursor {
     this.#takenAtMs = this.#host.clock.realMs
   }
 
-  /** Takes the notice `next`. False: the message is overtaken, so the subscriber misses it. */
+  /**
+   * Handles the notice `next`. Returns false if a later message has overtaken this one, so the subscriber misses it.
+   */
   announce(text: string): boolean {
     if (this.#cursor === null) return true
     const [origin, number, id = '', publisher = '', generation = 0] = text.split(' ')
@@ -75,7 +83,7 @@ export class MessageCursor {
     return true
   }
 
-  /** A message has come. False: the subscriber must not get it. */
+  /** Called for each message. Returns false if the message must not be delivered to the subscriber. */
   admits(): boolean {
     const next = this.#next
     this.#next = null
@@ -87,7 +95,10 @@ export class MessageCursor {
     return true
   }
 
-  /** Nodes drop a repeated message too, but this subscriber may have got the original from a node that was cut off. */
+  /**
+   * True if the subscriber has received this message under another place. Nodes drop duplicates too, but the original
+   * may have come from a node that was cut off.
+   */
   #wasDeliveredElsewhere(next: Announced): boolean {
     return this.#host.seenMessages.get(next.id)?.some((one) => !isSame(one, next) && this.#hasPassed(one)) ?? false
   }

@@ -21,37 +21,37 @@ import type {Link} from './link.ts'
 import type {QueuedRequest, RequestQueue} from './request-queue.ts'
 
 /**
- * A node that has kept a blocking request for so long had a master. One that hands requests back for so long may be cut
- * off.
+ * A node that has held a blocking request for this long must have had a master. A node that keeps handing requests back
+ * for this long may be cut off.
  */
 const SETTLED_MS = 1_000
-/** An idle client gets a node after this time. After a death, the clients with requests connect first. */
+/** An idle client is connected to a node only after this time, so that after a node's death busy clients go first. */
 const IDLE_CONNECT_MS = 1_000
 
 export class NodeEnd implements UplinkOwner {
   readonly uplink: Uplink
   readonly lanes: LaneFlight
-  /** The client's cache must be told when tracking works again, whether or not the client sends anything. */
+  /** True if the client's cache must be invalidated once tracking works again, even if the client sends nothing. */
   owesInvalidation = false
   readonly #host: SessionHost
   readonly #talk: Conversation
   readonly #queue: RequestQueue
   readonly #pop: BlockedPop
   readonly #patience = new Patience()
-  /** The node that has failed last, and when the session last chose one. */
+  /** `#avoided` is the node that failed last. `#placedAtMs` is when the session last chose a node. */
   #avoided: Endpoint | null = null
   #placedAtMs = 0
-  /** Since when it waits for its turn to dial; null: it does not. */
+  /** When the session began to wait for a free handshake slot, or null if it is not waiting. */
   #queuedAtMs: number | null = null
   /**
-   * The node that was lost while it had the read at the head. That read may be what kills nodes, so it is not sent to a
-   * third.
+   * The node that was lost while it ran the read at the head of the queue. If a second node is lost too, that read may
+   * be the cause, so it is not sent to a third.
    */
   #readLostAt: Endpoint | null = null
-  /** The request that the long frame under way answers; null: that is a message. */
+  /** The request whose long reply is being streamed, or null if the streamed frame is a message. */
   #streamed: QueuedRequest | null = null
   #isStreamMuted = false
-  /** When the session connects although its client sends nothing. Without a node, CLIENT KILL would not find it. */
+  /** When the session connects to a node even if its client is idle. Without a node, CLIENT KILL would not find it. */
   #connectsAtMs: number
 
   constructor(host: SessionHost, talk: Conversation, pop: BlockedPop) {
@@ -64,7 +64,9 @@ export class NodeEnd implements UplinkOwner {
     this.lanes = new LaneFlight(host, talk)
   }
 
-  /** Sends what may be sent now. The queue must not be empty. True: it has answered requests instead. */
+  /**
+   * Sends the requests that may be sent now. The queue must not be empty. Returns true if it answered requests instead.
+   */
   send(): boolean {
     const {head, sentCount, unsent} = this.#queue
     const {flight} = this.#talk
@@ -86,12 +88,15 @@ export class NodeEnd implements UplinkOwner {
     return false
   }
 
-  /** In RESP2 a subscriber can send no write. */
+  /** True if requests may be sent in batches. A RESP2 subscriber needs none, because it cannot send writes. */
   get #takesBatches(): boolean {
     return this.uplink.link!.takesBatches && (this.#talk.settings.protocol === 3 || !this.#talk.subscriptions.isActive)
   }
 
-  /** True if the connection is ready for a new flight. Nothing may be in flight. */
+  /**
+   * Connects to a node if necessary. Returns true if the connection is ready for a new flight. Nothing may be in
+   * flight.
+   */
   connect(): boolean {
     const {uplink} = this
     const {transaction, subscriptions, settings, owner} = this.#talk
@@ -121,7 +126,7 @@ export class NodeEnd implements UplinkOwner {
     return uplink.prepare() && (!mayAskHello || uplink.isHelloCurrent())
   }
 
-  /** A subscriber needs a node whether or not it sends anything. */
+  /** True if a subscriber has no ready node connection. It needs one even if it sends nothing. */
   get owesSubscriptions(): boolean {
     return this.#talk.subscriptions.isActive && (this.uplink.link?.isShakingHands ?? true)
   }
@@ -134,7 +139,7 @@ export class NodeEnd implements UplinkOwner {
     return patience.isOver(this.#host.clock.nowMs)
   }
 
-  /** No request waits for a node. */
+  /** Called when no request is waiting for a node. Connects an idle session when that is due. */
   rest(): void {
     this.#patience.reset()
     if (this.#wantsNode) this.connect()
@@ -175,8 +180,8 @@ export class NodeEnd implements UplinkOwner {
   }
 
   /**
-   * Behind a shared address the probe may reach another node than this session. So one long silence counts as a loss,
-   * where that does no harm.
+   * True if the node has been silent for so long that the connection counts as lost. This applies only to a shared
+   * address, where the probe may reach a different node, and only if a retry is harmless.
    */
   #isUnheard(): boolean {
     const {head, sentCount} = this.#queue
@@ -188,7 +193,7 @@ export class NodeEnd implements UplinkOwner {
     return this.#host.clock.nowMs - Math.max(heardAtMs, flight.beganAtMs) > DATABASE_PATIENCE_MS + SETTLED_MS
   }
 
-  /** The request that the next reply is for; null: none of the client's. */
+  /** The client's request that the next reply answers, or null if none is in flight. */
   get #awaited(): QueuedRequest | null {
     return this.#queue.sentCount > 0 ? this.#queue.head : null
   }
@@ -202,7 +207,7 @@ export class NodeEnd implements UplinkOwner {
       return this.uplink.take(bytes, from, to)
     const role = talk.subscriptions.roleOf(bytes, from, to, request, talk.settings.protocol)
     if (role === 'reply') {
-      // A reply that nobody has asked for says why the node is about to close.
+      // An unsolicited reply is an error that the node sends just before it closes the connection.
       if (request === null) return this.uplink.isBusy ? this.uplink.take(bytes, from, to) : this.uplink.leave()
       if (bytes[from] === MINUS && this.#isRetried(request, lineText(bytes, from, to))) return
       this.#progress()
@@ -216,7 +221,7 @@ export class NodeEnd implements UplinkOwner {
     if (talk.subscriptions.confirm(bytes, to, request!)) talk.finish(false)
   }
 
-  /** See protocol/proxy-talk.ts. A notice of a later version is ignored. */
+  /** Handles a notice from the node (protocol/proxy-talk.ts). Unknown kinds, from later versions, are ignored. */
   #notice(line: string): void {
     const {cursor, flight, owner} = this.#talk
     const kind = line.split(' ', 1)[0] as NoticeKind
@@ -234,8 +239,8 @@ export class NodeEnd implements UplinkOwner {
   }
 
   /**
-   * A reply to EXEC from a receipt means that the transaction's settings were made on another connection. The next one
-   * is told them.
+   * If EXEC may have been answered from a receipt, the transaction's settings were applied to another connection. This
+   * one is then retired, so that its replacement gets those settings.
    */
   #checkSettings({kind}: QueuedRequest): void {
     const {transaction, flight} = this.#talk
@@ -248,7 +253,7 @@ export class NodeEnd implements UplinkOwner {
     const role = subscriptions.roleOf(start, 0, start.length, request, settings.protocol)
     const isNeededWhole = request === null || request.putBack !== null || start[0] === MINUS || transaction.hasSettings
     if (role !== 'message' && (role !== 'reply' || isNeededWhole)) return false
-    // Nothing may be written between its pieces.
+    // Deliver a held pop reply first, because nothing may be written between the pieces of the streamed frame.
     this.#pop.deliver()
     this.#streamed = role === 'reply' ? request : null
     this.#isStreamMuted = this.#streamed ? this.#talk.replyMode.mutes(this.#streamed) : !this.#talk.cursor.admits()
@@ -269,13 +274,13 @@ export class NodeEnd implements UplinkOwner {
     this.#avoided = this.#readLostAt = null
   }
 
-  /** True if the error is not the request's reply. */
+  /** Returns true if the proxy handles this error itself, usually by a retry, instead of passing it to the client. */
   #isRetried(request: QueuedRequest, error: string): boolean {
     const {flight, subscriptions, owner} = this.#talk
     const handBack = flight.handBackIn(error)
     if (handBack !== null) this.#handedBack(handBack)
     else if (error === ERR_LOADING && this.#isQueued(request)) this.#moveTransaction()
-    // A script can return any error, but one that only reads may run twice.
+    // Pass on a script's error, since a script can return any text. A read-only script may be retried on LOADING.
     else if (
       (request.command.isScript && !(error === ERR_LOADING && request.kind === 'read')) ||
       subscriptions.isActive
@@ -283,7 +288,7 @@ export class NodeEnd implements UplinkOwner {
       return false
     else if (error.startsWith('ERR Protocol error')) owner.disconnect('refused', error, errorReply(error))
     else if (error.startsWith('LOADING')) return this.#triesElsewhere(request)
-    // For a batch in doubt it is final: a master has looked for the receipt.
+    // For a batch in doubt CLUSTERDOWN is final, because a master has already looked for the receipt.
     else return error.startsWith('CLUSTERDOWN') && !flight.isInDoubt && this.#triesElsewhere(request)
     return true
   }
@@ -292,14 +297,17 @@ export class NodeEnd implements UplinkOwner {
     return this.#talk.transaction.isOpen && kind !== 'exec'
   }
 
-  /** The node has refused a queued command, so it will abort the transaction at EXEC. */
+  /** Repeats the transaction on another node. This one has refused a queued command, and so would abort at EXEC. */
   #moveTransaction(): void {
     this.#fail(this.#talk.flight.beganAtMs)
     this.#talk.flight.notRun()
     this.uplink.leave()
   }
 
-  /** The node has not run this request. It may have run those behind it. */
+  /**
+   * Retries on another node a request that this node refused to run. Returns false if the client must get the error.
+   * This node may have run the requests after it.
+   */
   #triesElsewhere(request: QueuedRequest): boolean {
     const {flight} = this.#talk
     const {nowMs} = this.#host.clock
@@ -318,7 +326,7 @@ export class NodeEnd implements UplinkOwner {
     const {transaction, flight} = this.#talk
     const link = uplink.link!
     const {nowMs} = this.#host.clock
-    // A master has worked on the requests, or a new master has answered. The wait for one starts again, as on a node.
+    // Restart the timeout, as a node does, if a master has worked on the requests or a new master has answered.
     if (nowMs - flight.beganAtMs > SETTLED_MS || (handBack.reason === 'stale' && handBack.isPartial))
       this.#patience.reset()
     if (handBack.reason !== 'back' || !flight.hasProgressed) this.#fail(nowMs)
@@ -330,7 +338,7 @@ export class NodeEnd implements UplinkOwner {
     if (Math.min(this.#patience.waitedMs(nowMs), nowMs - link.openedAtMs) > SETTLED_MS) uplink.leave()
   }
 
-  /** The requests in flight must be sent again. */
+  /** Records a failed attempt, after which the requests in flight must be sent again. */
   #fail(sinceMs: number): void {
     const {nowMs} = this.#host.clock
     if (this.#queue.head!.mayWait && nowMs - this.#talk.flight.beganAtMs > SETTLED_MS) this.#patience.reset()
@@ -363,8 +371,8 @@ export class NodeEnd implements UplinkOwner {
   }
 
   /**
-   * A read can kill a node, or keep it busy until it is declared down. A node that the proxy has left sooner, or that
-   * answers again, does not count.
+   * Answers `outcome unknown` to a read that has lost two nodes, because a read can kill a node or keep it busy until
+   * it is declared down. A node does not count if the proxy left it early, or if it answers again.
    */
   #readLost(endpoint: Endpoint, isByNode: boolean): void {
     const before = this.#readLostAt

@@ -1,15 +1,18 @@
 /**
- * Decides when a session leaves a node that still works. A move costs a connection and a handshake, so it must last,
- * and it must lose nothing.
+ * Decides when a session leaves a node that still works. A move costs a connection and a handshake, so a session moves
+ * only if it is likely to stay, and only if it loses no state.
  */
 import type {SessionHost} from '../host.ts'
 import type {Endpoint} from '../nodes/node-list.ts'
 import type {Conversation} from './conversation.ts'
 
-/** A session follows its database's master when it has kept node and database for so long. */
+/** A session moves to its database's master only after its node and database have been unchanged for this long. */
 const SETTLED_MS = 1_000
 
-/** Null: the session stays. Nothing may be in flight. `sinceMs`: when it last connected, or tried to move. */
+/**
+ * Returns the node to move to, or null if the session stays. Nothing may be in flight. `sinceMs` is when the session
+ * last connected or tried to move.
+ */
 export function betterNode(host: SessionHost, talk: Conversation, current: Endpoint, sinceMs: number): Endpoint | null {
   const {nodes, clock} = host
   const {settings} = talk

@@ -1,4 +1,6 @@
-/** The replies that the proxy makes itself, the requests that stand in for them, and the tests for a node's replies. */
+/**
+ * The replies that the proxy makes itself, the stand-in requests that it sends to nodes, and helpers to read replies.
+ */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../protocol/kvbatch.ts'
 
@@ -6,12 +8,12 @@ export const MINUS = 45
 
 export const OK = Buffer.from('+OK\r\n')
 export const QUEUED = Buffer.from('+QUEUED\r\n')
-/** The reply to a PUBLISH that was lost, where older nodes would deliver a repeat twice. */
+/** The reply to a lost PUBLISH that cannot be repeated, because older nodes would deliver its message twice. */
 export const NO_RECEIVERS = Buffer.from(':0\r\n')
 export const NO_MASTER = errorReply(ERR_NO_MASTER)
 export const OUTCOME_UNKNOWN = errorReply(ERR_OUTCOME_UNKNOWN)
 export const ABORTED = errorReply('EXECABORT Transaction discarded because of previous errors.')
-/** What EXEC answers when a watched key has changed, by protocol version. */
+/** The reply to EXEC when a watched key has changed, by protocol version. */
 export const WATCH_FAILED = {2: Buffer.from('*-1\r\n'), 3: Buffer.from('_\r\n')} as const
 export const INVALIDATE_ALL = Buffer.from('>2\r\n$10\r\ninvalidate\r\n_\r\n')
 
@@ -32,7 +34,7 @@ export function startsWith(bytes: Buffer, from: number, to: number, text: string
   return true
 }
 
-/** Of a simple string or an error. */
+/** Returns the text of a simple string or an error, without its type byte and CRLF. */
 export function lineText(bytes: Buffer, from = 0, to = bytes.length): string {
   return bytes.toString('latin1', from + 1, to - 2)
 }

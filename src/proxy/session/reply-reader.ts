@@ -11,7 +11,8 @@ export interface FrameSink {
   /** The bytes are valid only during the call. */
   frame(bytes: Buffer, from: number, to: number): void
   /**
-   * A frame that begins with these bytes has become long. True: they are taken, and the rest comes through `stream`.
+   * Called with the first bytes of a frame that has become long. Return true to accept them and get the rest through
+   * `stream`, or false to get the frame when it is complete.
    */
   beginStream(start: Buffer): boolean
   stream(bytes: Buffer, from: number, to: number, isLast: boolean): void
@@ -19,7 +20,7 @@ export interface FrameSink {
 
 export class ReplyReader {
   isStreaming = false
-  /** Its connection was left: it hands over nothing more. */
+  /** Set when the session has left this connection. No more frames are delivered then. */
   isStopped = false
   readonly #sink: FrameSink
   readonly #scanner = new ReplyScanner()

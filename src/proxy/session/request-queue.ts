@@ -21,28 +21,28 @@ const NO_VIEW = new DataView(NO_BYTES.buffer, 0, 0)
 
 export class QueuedRequest {
   readonly command: KnownCommand
-  /** The command's, unless the arguments make it another. */
+  /** The command's kind, unless the request's arguments change it. */
   kind: Kind
   bytes: Buffer
   from: number
   to: number
   /** The mode of CLIENT REPLY after this request's reply, if it changes. */
   nextMode: Mode | null = null
-  /** The client gets this instead of the node's reply. */
+  /** If set, the client gets this reply instead of the node's. */
   ownReply: Buffer | null = null
-  /** Of a setting or a subscription: its arguments, in Latin-1. */
+  /** The arguments of a setting or subscription command, in Latin-1. Null for other commands. */
   words: readonly string[] | null = null
-  /** It may wait for a key. XREAD without BLOCK does not. */
+  /** True if the request may block on a key. XREAD without BLOCK does not. */
   mayWait = false
-  /** The request has found its keys empty, or may have. */
+  /** True if the request has blocked because its keys were empty, or may have done so. */
   hasBlocked = false
   /** For KVBATCH MESSAGE: the name of a request that only publishes, and how often it was sent. */
   named: {readonly name: string; attempts: number} | null = null
-  /** Of a blocking pop: what undoes it. */
+  /** For a blocking pop, describes how to push the element back. */
   putBack: PutBack | null = null
-  /** The bucket of a plain request's key; -1: the request takes no lane. */
+  /** The bucket of a plain request's key, or -1 if the request cannot take a lane. */
   bucket = -1
-  /** The requests right behind this one that lanes have answered already. Each has its `ownReply`. */
+  /** The requests directly after this one that lanes have already answered. Each has its reply in `ownReply`. */
   followers: QueuedRequest[] | null = null
   next: QueuedRequest | null = null
 
@@ -59,7 +59,7 @@ export class QueuedRequest {
   }
 
   writeTo(channel: Channel): void {
-    // No chunk is so large, so these bytes are the request's own.
+    // A request this large has a buffer of its own that is never reused, so it can be sent without copying.
     if (this.length > CHUNK_BYTES_MAX) channel.give(this.bytes.subarray(this.from, this.to))
     else channel.write(this.bytes, this.from, this.to)
   }
@@ -67,7 +67,7 @@ export class QueuedRequest {
 
 export class RequestQueue {
   head: QueuedRequest | null = null
-  /** The first that is not in flight. */
+  /** The first request that is not in flight. */
   unsent: QueuedRequest | null = null
   sentCount = 0
   tail: QueuedRequest | null = null
@@ -82,7 +82,7 @@ export class RequestQueue {
     return this.#bytes
   }
 
-  /** There is enough for the batch in flight and the next one. */
+  /** True if the queue has enough requests for the batch in flight and the next one. */
   get isFull(): boolean {
     return this.#count >= 2 * BATCH_REQUESTS_MAX || (this.#bytes >= 2 * FLIGHT_BYTES_MAX && this.#count > 1)
   }
@@ -91,7 +91,7 @@ export class RequestQueue {
     return this.sentCount < BATCH_REQUESTS_MAX && this.#sentBytes < FLIGHT_BYTES_MAX
   }
 
-  /** Adds a request whose bytes are about to be overwritten. */
+  /** Adds a request and copies its bytes, because the caller's buffer will be overwritten. */
   addCopy(command: KnownCommand, bytes: Buffer, from: number, to: number): QueuedRequest {
     const length = to - from
     if (length > CHUNK_BYTES_MAX) return this.add(new QueuedRequest(command, Buffer.from(bytes.subarray(from, to))))
@@ -112,7 +112,7 @@ export class RequestQueue {
     return request
   }
 
-  /** Gives other bytes to a request that is not in flight. */
+  /** Replaces the bytes of a request that is not in flight. */
   rewrite(request: QueuedRequest, bytes: Buffer): void {
     this.#bytes += bytes.length - request.length
     request.bytes = bytes
@@ -128,7 +128,7 @@ export class RequestQueue {
     this.#sentBytes += request.length
   }
 
-  /** Nothing is in flight any more. */
+  /** Marks all requests as unsent. */
   rewind(): void {
     this.unsent = this.head
     this.sentCount = this.#sentBytes = 0
@@ -149,7 +149,10 @@ export class RequestQueue {
     return request
   }
 
-  /** Makes the request behind `before` a follower of it, so that it is not sent again. Nothing may be in flight. */
+  /**
+   * Stores the reply of the request after `before`, and moves that request into `before.followers`, so that it is not
+   * sent again. Nothing may be in flight.
+   */
   answerEarly(before: QueuedRequest, reply: Buffer): void {
     const request = before.next!
     request.ownReply = reply
@@ -180,12 +183,14 @@ export class RequestQueue {
     this.#count = this.#bytes = this.sentCount = this.#sentBytes = 0
   }
 
-  /** The queue is empty, and no request that it had is needed any more. */
+  /**
+   * Reuses the buffer from its start. The queue must be empty, and none of its earlier requests may still be needed.
+   */
   recycle(): void {
     this.#used = 0
   }
 
-  /** Lets go of the room that a burst has taken. */
+  /** Frees the buffer that a burst has enlarged, if the queue is empty. */
   shrink(): void {
     if (this.head !== null || this.#chunk.length <= CHUNK_BYTES_MIN) return
     this.#chunk = NO_BYTES

@@ -6,8 +6,8 @@
  *
  * Plain requests for the spread database go to their masters through a LaneFlight instead.
  *
- * This file joins the parts, and ends the session when the client leaves or the proxy stops. Events only note what has
- * happened. `advance` acts on that afterwards, so the requests of one read travel together.
+ * This file joins the parts, and ends the session when the client leaves or the proxy stops. Event handlers only record
+ * what has happened. `advance` acts on that afterwards, so the requests of one socket read are sent together.
  *
  * Hot path: `npm run bench -- proxy`.
  */
@@ -24,15 +24,15 @@ import type {ClientLimits, OutputLimit} from '../../protocol/client-limits.ts'
 import type {Channel, ChannelListener, DisconnectReason, SessionHost} from '../host.ts'
 import type {QueuedRequest, RequestQueue} from './request-queue.ts'
 
-/** Of an incomplete request before the login: ten arguments of 16 KB, as in Redis. */
+/** The size limit for an incomplete request before the login: ten arguments of 16 KB, as in Redis. */
 const UNAUTHENTICATED_BYTES_MAX = 160 * 1024
 const UNAUTHENTICATED = errorReply('ERR Protocol error: unauthenticated bulk length')
 const IDLE_MS = 2_000
-/** These are too common or too harmless for a warning. */
+/** Disconnects for these reasons are logged at debug level, because they are too common or harmless for a warning. */
 const QUIET_REASONS: readonly DisconnectReason[] = ['gap', 'idle']
 
 export class Session implements ChannelListener, Owner {
-  /** It needs no node any more. The client may still have replies to read. */
+  /** True once the session has ended and needs no node. The client may still have replies to read. */
   isOver = false
   readonly #host: SessionHost
   readonly #client: ClientEnd
@@ -45,7 +45,7 @@ export class Session implements ChannelListener, Owner {
   readonly #node: NodeEnd
   #isPlanned = false
   #isDraining = false
-  /** The blocking request that was at the head at the last tick, and since when. */
+  /** The blocking request that was at the head of the queue at the last tick, and when it was first seen there. */
   #waiting: {readonly request: QueuedRequest; readonly sinceMs: number} | null = null
 
   constructor(host: SessionHost, channel: Channel) {
@@ -73,7 +73,7 @@ export class Session implements ChannelListener, Owner {
     this.wake()
   }
 
-  /** The proxy reads on behind a blocked command, to notice when the client leaves. */
+  /** True if reading from the client must pause. Behind a blocked command reading goes on, to notice a disconnect. */
   get #mustPause(): boolean {
     return (this.#queue.isFull && !this.#queue.head!.hasBlocked) || this.#awaitsLogin
   }
@@ -89,10 +89,10 @@ export class Session implements ChannelListener, Owner {
       this.cutOff('input_limit', 'its requests behind a blocked command exceed client-query-buffer-limit')
   }
 
-  /** The requests that have come still run. */
+  /** Called when the client has closed its sending side. The requests received so far still run. */
   ended(): void {
     this.#client.hasEnded = true
-    // Nothing behind a blocked command runs any more.
+    // Stop now if no input is left, or if the first request has blocked: the requests after a blocked one never run.
     if (this.#backlog.isEmpty || this.#pop.isHolding || this.#queue.head?.hasBlocked) this.#intake.stop()
     this.wake()
   }
@@ -125,7 +125,10 @@ export class Session implements ChannelListener, Owner {
     uplink.link?.channel.setPaused(this.#leavesRestWithNode)
   }
 
-  /** True while the client slowly reads one long reply, and no other reply or message can wait behind that. */
+  /**
+   * True if reading from the node should pause: the client is slowly reading one long reply, and no other reply or
+   * message can be waiting behind it.
+   */
   get #leavesRestWithNode(): boolean {
     const {subscriptions, settings} = this.#talk
     if (!this.#node.uplink.link!.reader.isStreaming || this.#client.unreadBytes <= UNREAD_BYTES_MAX) return false
@@ -162,7 +165,10 @@ export class Session implements ChannelListener, Owner {
     else if (limitMs > 0 && idleMs > limitMs) this.cutOff('idle', 'it was idle for longer than the setting timeout')
   }
 
-  /** A worker that gives up during an outage must not be given a job when the master is back. */
+  /**
+   * Treats a blocking request as blocked after a while, even without the node's notice. So if a worker disconnects
+   * during an outage, nothing is popped for it when the master is back.
+   */
   #presumeBlocked(nowMs: number): void {
     const request = this.#queue.head
     if (!request?.mayWait || request.hasBlocked) this.#waiting = null
@@ -173,7 +179,7 @@ export class Session implements ChannelListener, Owner {
     }
   }
 
-  /** False: the client has sent CLIENT NO-EVICT ON. */
+  /** Disconnects the client for `maxmemory-clients`. Returns false instead if it has sent CLIENT NO-EVICT ON. */
   evict(): boolean {
     if (this.#talk.settings.isNoEvict) return false
     this.cutOff('evicted', 'the clients of the proxy exceed maxmemory-clients')
@@ -185,7 +191,9 @@ export class Session implements ChannelListener, Owner {
     if (!this.#client.flush()) this.destroy()
   }
 
-  /** The session ends as soon as its client is in the middle of nothing. `isUrgent`: it takes no further request. */
+  /**
+   * Ends the session as soon as no request or transaction is in progress. With `isUrgent` it accepts no new requests.
+   */
   drain(isUrgent: boolean): void {
     this.#isDraining = true
     if (isUrgent) this.#intake.stop()
@@ -206,20 +214,23 @@ export class Session implements ChannelListener, Owner {
     if (words !== undefined) this.#client.write(words)
   }
 
-  /** A remote client can make the proxy hold a large request only when a node has let it in. */
+  /**
+   * True if a remote client has sent a large incomplete request, and no node has authenticated it yet. The proxy then
+   * buffers no more of its input.
+   */
   get #awaitsLogin(): boolean {
     if (!this.#client.isRemote || this.#intake.heldBytes <= UNAUTHENTICATED_BYTES_MAX) return false
     const {hasLogin, wasLetIn} = this.#talk.settings
     return !hasLogin && !wasLetIn && this.#node.uplink.needsLogin !== false
   }
 
-  /** True if there may be more to do at once. */
+  /** Does the session's next piece of work. Returns true if there may be more to do at once. */
   #step(): boolean {
     if (!this.#backlog.isEmpty) this.#takeBacklog()
     if (this.isOver) return false
     const {head, sentCount} = this.#queue
     if (head === null) return this.#whenIdle()
-    // As in Redis, a blocking command that finds an element at once runs although its client has closed.
+    // As in Redis, a blocking command that finds an element at once still runs after its client has closed.
     const isGivenUp = this.#isDraining || (this.#client.hasEnded && head.hasBlocked)
     const mustNotWait = head.mayWait && isGivenUp && !this.#talk.transaction.isOpen
     if (mustNotWait && !this.#recall(head)) return this.#end()
@@ -244,8 +255,8 @@ export class Session implements ChannelListener, Owner {
   }
 
   /**
-   * Ends the wait of the blocking request at the head. False: it has popped nothing that could be lost, so the session
-   * can end.
+   * Cancels the blocking request at the head of the queue. Returns false if it has popped nothing that could be lost,
+   * so that the session can end at once.
    */
   #recall(head: QueuedRequest): boolean {
     const {flight} = this.#talk
@@ -259,8 +270,8 @@ export class Session implements ChannelListener, Owner {
     this.#intake.stop()
     this.#queue.keepOnlyHead()
     if (!isInFlight) return true
-    // The node drops the wait, sends what it has popped, and closes. If nothing comes, the next attempt asks for the
-    // receipt.
+    // On a half-close the node cancels the wait, sends anything it has popped, and closes. If no reply comes, the next
+    // attempt fetches the receipt.
     link!.isSpent = true
     link!.channel.halfClose()
     return true

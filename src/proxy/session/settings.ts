@@ -1,12 +1,12 @@
 /**
- * What a client has set on its connection: login, protocol, database and the like. Only what has succeeded is kept, and
- * the next connection is told the same.
+ * The settings of a client's connection: login, protocol, database and the like. Only commands that succeeded are kept,
+ * and they are repeated on the next node connection.
  */
 import {DEFAULT_USER} from '../../base/user-names.ts'
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import type {LaneState} from '../../protocol/proxy-talk.ts'
 
-/** Each PREFIX of tracking and each capability may add one. */
+/** The limit for stored setting commands. Each tracking PREFIX and each capability may add one. */
 const KEPT_MAX = 256
 const TRACKING = 'tracking '
 
@@ -15,18 +15,18 @@ type Words = readonly string[]
 export class Settings {
   database = 0
   protocol: 2 | 3 = 2
-  /** `redirected`: the invalidations go to another connection, which the proxy cannot write to. */
+  /** `redirected` means that the invalidations go to another connection, which the proxy cannot write to. */
   tracking: 'off' | 'on' | 'redirected' = 'off'
-  /** CLIENT CACHING, until the command that it applies to is answered. */
+  /** The arguments of CLIENT CACHING, until the command that it applies to is answered. */
   caching: Words | null = null
-  /** There were too many to keep. */
+  /** True if the client has more than KEPT_MAX settings, so that a new connection cannot get all of them. */
   isIncomplete = false
-  /** A node has let the client in without a login. */
+  /** True if a node has accepted the client without a login. */
   wasLetIn = false
-  /** Rises with each change. */
+  /** Incremented with each change of the settings. */
   version = 0
   #login: Words | null = null
-  /** A name that HELLO has given is repeated by HELLO, which needs no permission. */
+  /** The client name that HELLO SETNAME has set. It is restored with HELLO too, which needs no permission. */
   #helloName: string | null = null
   #others: Map<string, Words> | null = null
 
@@ -34,7 +34,7 @@ export class Settings {
     return this.#login !== null
   }
 
-  /** In Latin-1. */
+  /** The name of the client's user, in Latin-1. */
   get user(): string {
     return this.#login?.[1] ?? DEFAULT_USER
   }
@@ -43,7 +43,7 @@ export class Settings {
     return this.#others?.get('client|no-evict')?.[2]?.toUpperCase() === 'ON'
   }
 
-  /** `node`: the id of the client's own node. */
+  /** Returns the state with which a lane is opened. `node` is the id of the client's own node. */
   laneState(node: string): LaneState {
     const {database, protocol, user} = this
     const name = this.#others?.get('client|setname')?.[2] ?? this.#helloName ?? ''
@@ -51,7 +51,7 @@ export class Settings {
     return {node, database, protocol, name, isNoTouch, user, password: this.#login?.[2] ?? null}
   }
 
-  /** The login comes first. */
+  /** Returns the requests that restore these settings on a new connection. The login comes first. */
   requests(): Buffer[] {
     const name = this.#helloName === null ? [] : ['SETNAME', this.#helloName]
     const all = [
@@ -64,7 +64,7 @@ export class Settings {
     return all.flatMap((words) => (words ? encodeRequest(words.map((word) => Buffer.from(word, 'latin1'))) : []))
   }
 
-  /** A node has accepted this request. `name`: of its command. */
+  /** Records a setting command that a node has accepted. `name` is the command's name. */
   apply(name: string, words: Words): void {
     this.version++
     if (name === 'auth') this.#login = words.length === 2 ? ['AUTH', DEFAULT_USER, words[1]!] : words
@@ -77,7 +77,7 @@ export class Settings {
     else this.#keep(name === 'readwrite' ? 'readonly' : name, words)
   }
 
-  /** RESET. */
+  /** Restores the defaults, for RESET. */
   clear(): void {
     this.version++
     this.database = 0

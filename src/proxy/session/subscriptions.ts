@@ -1,10 +1,10 @@
 /**
- * Tells a node's messages from its replies, so that requests and replies stay paired on a connection that subscribes,
- * monitors or tracks. SUBSCRIBE has one confirmation for each channel. UNSUBSCRIBE without a channel has as many as
- * there were, which the counts in the confirmations tell.
+ * Distinguishes a node's messages from its replies, so that requests and replies stay paired on a connection that
+ * subscribes, monitors or tracks. SUBSCRIBE gets one confirmation for each channel. UNSUBSCRIBE without a channel gets
+ * one for each subscription, and the counts in the confirmations show which is the last.
  *
- * It also keeps the channels, so that the next connection can subscribe to them. Closing the client instead would tell
- * it of the gap, but a Celery worker then closes its other connections too, and loses the job that one of them has
+ * It also keeps the channels, so that the next connection can subscribe to them. Disconnecting the client instead would
+ * reveal the gap, but a Celery worker then closes its other connections too, and loses the job that one of them has
  * popped.
  */
 import {encodeRequest} from '../../client/protocol/encoder.ts'
@@ -15,7 +15,7 @@ const PLUS = 43
 const COLON = 58
 const PUSH = 62
 const ZERO = 48
-/** The first word of a push is within so many bytes. */
+/** The first word of a push is within this many bytes of its start. */
 const HEAD_BYTES = 32
 const INVALIDATIONS = '__redis__:invalidate'
 const FIRST_WORD = /^[*>]\d+\r\n(?:\$\d+\r\n|\+)([a-z-]+)\r\n/
@@ -24,17 +24,17 @@ export type FrameRole = 'reply' | 'message' | 'confirmation'
 
 export class Subscriptions {
   isMonitor = false
-  /** The client is leaving, and will miss nothing. */
+  /** True if the client is leaving, so that its subscriptions need not be restored. */
   isForgotten = false
   #channels = 0
   #patterns = 0
   #shards = 0
-  /** Of the request that is being answered. */
+  /** The number of confirmations received so far for the current request. */
   #confirmed = 0
-  /** By the command that subscribes: the channels or patterns, in Latin-1. */
+  /** The subscribed channels or patterns, in Latin-1, keyed by the command that subscribes to them. */
   readonly #names = new Map<string, Set<string>>()
 
-  /** The client would miss messages if the connection were replaced. */
+  /** True if the client would miss messages when the connection is replaced. */
   get isActive(): boolean {
     return !this.isForgotten && (this.isMonitor || this.#channels + this.#patterns + this.#shards + this.#confirmed > 0)
   }
@@ -43,12 +43,15 @@ export class Subscriptions {
     return this.#channels + this.#patterns + this.#shards > 0
   }
 
-  /** False if the client monitors, gets invalidations, which no node replays, or has half the reply to a request. */
+  /**
+   * True if the subscriptions can move to another node. They cannot if the client runs MONITOR, subscribes to
+   * invalidations (no node replays those), or has only some of a request's confirmations.
+   */
   get canResume(): boolean {
     return !this.isMonitor && !this.#names.get('subscribe')?.has(INVALIDATIONS) && this.#confirmed === 0
   }
 
-  /** They subscribe a new connection. Each gets one confirmation. */
+  /** Returns the requests that restore the subscriptions on a new connection. Each gets one confirmation. */
   requests(): Buffer[] {
     if (this.isForgotten) return []
     return [...this.#names].flatMap(([command, names]) =>
@@ -62,7 +65,7 @@ export class Subscriptions {
     return bytes[from] === PUSH ? word.endsWith('subscribe') : !word.endsWith('message')
   }
 
-  /** `awaited`: the oldest request in flight. The frame may be incomplete. */
+  /** Classifies a frame, which may be incomplete. `awaited` is the oldest request in flight. */
   roleOf(bytes: Buffer, from: number, to: number, awaited: QueuedRequest | null, protocol: 2 | 3): FrameRole {
     const type = bytes[from]
     if (type === PLUS) return this.isMonitor && (bytes[from + 1]! - ZERO) >>> 0 <= 9 ? 'message' : 'reply'
@@ -74,7 +77,7 @@ export class Subscriptions {
     return word === 'pong' ? 'reply' : 'message'
   }
 
-  /** Takes a complete confirmation. True if it is the last one of its request. */
+  /** Records a complete confirmation. Returns true if it is the last one for its request. */
   confirm(bytes: Buffer, to: number, {command: {name}, words}: QueuedRequest): boolean {
     const count = Number(bytes.toString('latin1', bytes.lastIndexOf(COLON, to - 1) + 1, to - 2))
     this.#remember(name, words![this.#confirmed + 1])
@@ -97,7 +100,7 @@ export class Subscriptions {
     else names.delete(name)
   }
 
-  /** RESET. */
+  /** Drops all subscriptions, for RESET. */
   clear(): void {
     this.#names.clear()
     this.isMonitor = false

@@ -1,6 +1,6 @@
 /**
- * A client's WATCH and open MULTI. The queued commands are kept until EXEC, because a new connection must be told them
- * again. A watch cannot be repeated: the keys may have changed in between.
+ * A client's WATCH and open MULTI. The queued commands are kept until EXEC, because they must be sent again on a new
+ * connection. A WATCH cannot be repeated, because its keys may have changed in between.
  */
 import {TRANSACTION_BYTES_MAX} from '../../constants.ts'
 import {ReplyScanner} from '../../resp/reply-scanner.ts'
@@ -12,29 +12,29 @@ import type {Settings} from './settings.ts'
 
 const STAR = 42
 const LF = 10
-/** What a kept request takes beside its bytes, about. */
+/** The approximate memory overhead of a kept request, on top of its bytes. */
 const REQUEST_BYTES = 128
 
 export class Transaction {
-  /** The client was told that MULTI has succeeded. */
+  /** True once the client has received a successful reply to MULTI. */
   isOpen = false
-  /** A command was refused, so EXEC must fail. */
+  /** True if a queued command was refused, so that EXEC must fail. */
   isSpoiled = false
-  /** Every attempt has failed so, also one whose replies were lost. */
+  /** True if a command was certainly refused in every attempt, including any attempt whose replies were lost. */
   isAlwaysSpoiled = false
   watch: 'none' | 'held' | 'lost' = 'none'
-  /** What the current connection has of the open transaction. */
+  /** How much of the open transaction has been sent on the current node connection. */
   atNode: 'nothing' | 'multi' | 'all' = 'all'
-  /** A queued command is a setting, so the reply to EXEC must be looked at. */
+  /** True if a queued command is a setting, so that the reply to EXEC must be inspected. */
   hasSettings = false
-  /** Of the commands that were queued or sent since MULTI. */
+  /** These three flags summarize the commands that were queued or sent since MULTI. */
   usesDatabase = false
   hasEffect = false
   onlyPublishes = true
   #queued: QueuedRequest[] = []
   #bytes = 0
 
-  /** The connection has state that a new one would lack. */
+  /** True if the node connection has an open MULTI or a WATCH, which a new connection would lack. */
   get isUnderWay(): boolean {
     return this.isOpen || this.watch !== 'none'
   }
@@ -62,7 +62,7 @@ export class Transaction {
     this.#queued = []
   }
 
-  /** The node has forgotten the watches and the queue. */
+  /** Called when the node no longer has the client's watches and queued commands, as after a lost connection. */
   lose(): void {
     if (this.watch === 'held') this.watch = 'lost'
     if (this.isOpen) this.atNode = 'nothing'
@@ -76,7 +76,7 @@ export class Transaction {
     return this.isSpoiled ? 1 : this.#queued.length
   }
 
-  /** Applies the settings among the queued commands that have succeeded, by the complete reply to EXEC. */
+  /** Applies the queued setting commands that succeeded, according to the complete reply to EXEC. */
   applySettings(settings: Settings, bytes: Buffer, from: number, to: number): void {
     if (!this.hasSettings || bytes[from] !== STAR || bytes[from + 1] === MINUS) return
     const scanner = new ReplyScanner()

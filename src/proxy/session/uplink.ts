@@ -20,46 +20,48 @@ import type {Channel, ChannelListener, SessionHost} from '../host.ts'
 import type {Endpoint} from '../nodes/node-list.ts'
 import type {Conversation} from './conversation.ts'
 
-/** While a node takes no batches, it is asked again this often. */
+/** While a node does not accept batches, KVBATCH HELLO is repeated at this interval. */
 const HELLO_MS = 5_000
-/** A message may be under way between two nodes for so long after its reply. */
+/** A published message may still be in transit between two nodes for this long after PUBLISH was answered. */
 const DELIVERY_MS = 2_000
-/** Ends the login that the proxy's certificate may have caused. */
+/** Sent to undo the automatic login that the proxy's certificate may have caused. */
 const RESET = encodeRequest(['RESET'])
 const PROTECTED = errorReply(
   'DENIED kv proxy accepts no client from another machine, because its node trusts the proxy and asks for no password. Give the user default a password, or start the proxy with --allow-open.',
 )
 
-/** `left`: the proxy gave the connection up. `closed`: it broke. `goodbye`: its node stops, and has said so. */
+/**
+ * `left`: the proxy abandoned the connection. `closed`: it broke. `goodbye`: its node announced that it is stopping.
+ */
 export type LossCause = 'left' | 'closed' | 'goodbye'
 
 export interface UplinkOwner extends FrameSink {
   lost(link: Link, cause: LossCause): void
-  /** A handshake is over. */
+  /** Called when a new connection has completed its handshake. */
   connected(): void
 }
 
 export class Uplink implements ChannelListener {
   link: Link | null = null
-  /** Whether the nodes ask a remote client for a login; null: none has said yet. */
+  /** Whether the nodes require a login from a remote client. Null until a node's reply has shown that. */
   needsLogin: boolean | null = null
-  /** The last move has failed at a setting, and so would the next. */
+  /** True if the last move failed because a node refused a setting. The next would fail too, so the session stays. */
   isPinned = false
   heardAtMs = 0
   readonly #host: SessionHost
   readonly #talk: Conversation
   readonly #owner: UplinkOwner
   #previous: Link | null = null
-  /** The handshake under way began beside a working connection. */
+  /** True if the current handshake began while the previous connection still worked. */
   #isMove = false
-  /** The token of the last connection that was ready, and whether its node has said goodbye. */
+  /** The token of the last connection that completed its handshake, and whether its node sent a goodbye notice. */
   #lastToken = ''
   #hadGoodbye = false
-  /** For the replies to the proxy's own requests. Each gets the text of a simple string or an error. */
+  /** Callbacks for the replies to the proxy's own requests. Each gets the text of a simple string or an error. */
   #awaited: ((text: string, isError: boolean) => void)[] = []
-  /** Replies that are due and of no use. */
+  /** The number of upcoming replies to discard. */
   #skipCount = 0
-  /** How often a node at `maxclients` has turned the new client away; null once a node has taken it. */
+  /** How often a node at `maxclients` has rejected this new client. Null once a node has accepted it. */
   #fullCount: number | null = 0
 
   constructor(host: SessionHost, talk: Conversation, owner: UplinkOwner) {
@@ -68,7 +70,7 @@ export class Uplink implements ChannelListener {
     this.#owner = owner
   }
 
-  /** The next reply is not for the client. */
+  /** True if the next reply is for the proxy itself, and not for the client. */
   get isBusy(): boolean {
     return this.#skipCount > 0 || this.#awaited.length > 0
   }
@@ -98,7 +100,7 @@ export class Uplink implements ChannelListener {
     link.token = this.#host.newToken()
     const args = [link.token, this.#lastToken, Buffer.from(settings.user, 'latin1'), isMove ? '1' : '0']
     this.#ask(encodeRequest(['KVBATCH', 'ATTACH', ...args]), (text, isError) => {
-      // Behind a shared address the probe may have reached a newer node than this connection.
+      // Tolerate a node without ATTACH: at a shared address, the probe may have reached a newer node than this one.
       if (isError) return
       link.entry = text as Entry
       if (settings.hasLogin) return
@@ -115,26 +117,29 @@ export class Uplink implements ChannelListener {
     if (replay === null) return void (requests.length > 0 && this.#talk.noteGap())
     this.#ask(replay, (text) => {
       cursor.replayBegins()
-      // In planned work no gap is silent, whatever the policy.
+      // After a planned stop, a gap always disconnects the subscriber, whatever the policy, so that it is not silent.
       if (this.#hadGoodbye && (text as Replay) === 'gap') owner.disconnect('gap', 'its next node lacks messages')
       else if (!this.#hadGoodbye || (text as Replay) !== 'complete') this.#talk.noteGap()
     })
   }
 
-  /** Brings the connection up to date. False: replies to that are due first. Nothing of the client may be in flight. */
+  /**
+   * Restores an open transaction on the connection. Returns false while replies to the proxy's own requests are due. No
+   * request of the client may be in flight.
+   */
   prepare(): boolean {
     const {transaction} = this.#talk
     const link = this.link!
     if (this.isBusy) return false
     if (transaction.atNode === 'nothing') {
-      // Had it failed, the commands behind it would run at once.
+      // Send MULTI alone and await its reply. If it failed, the queued commands after it would run at once.
       this.#ask(MULTI, (text, isError) => isError && this.#refused(text))
       transaction.atNode = 'multi'
     } else if (transaction.atNode === 'multi') this.#skipCount = transaction.repeat(link.channel)
     return !this.isBusy
   }
 
-  /** False: the node is being asked whether it takes batches now. */
+  /** Returns false after sending a new KVBATCH HELLO, to check whether the node accepts batches by now. */
   isHelloCurrent(): boolean {
     const link = this.link!
     if (link.takesBatches || this.#host.clock.nowMs - link.helloAtMs < HELLO_MS) return true
@@ -151,11 +156,11 @@ export class Uplink implements ChannelListener {
     this.#skipCount += count
   }
 
-  /** Takes a reply while `isBusy`. */
+  /** Handles a reply to one of the proxy's own requests, while `isBusy` is true. */
   take(bytes: Buffer, from: number, to: number): void {
     if (this.#skipCount > 0) {
       this.#skipCount--
-      // A node that refuses a repeated command for this reason would abort the transaction.
+      // A node that answers LOADING to a repeated command would abort the transaction, so try another node.
       if (startsWith(bytes, from, to, '-LOADING')) this.#fail(lineText(bytes, from, to))
       return
     }
@@ -188,12 +193,14 @@ export class Uplink implements ChannelListener {
     return queue.sentCount > 0 && !flight.isRisky && !subscriptions.isActive && !reader.isStreaming
   }
 
-  /** While the cluster waits for a busy node, leaving it would only make an outcome unknown. */
+  /**
+   * True if the session should stay while the cluster waits for this busy node: leaving would make an outcome unknown.
+   */
   #waitsForBusy({endpoint}: Link): boolean {
     return endpoint.state !== 'down' && this.#talk.flight.isRisky && this.#host.nodes.patienceMs > DATABASE_PATIENCE_MS
   }
 
-  /** Gives the connection up, as if it were lost. */
+  /** Abandons the connection, and handles that like a lost one. */
   leave(cause: LossCause = 'left'): void {
     const {link} = this
     if (link === null) return
@@ -246,7 +253,7 @@ export class Uplink implements ChannelListener {
     const link = this.link!
     link.helloAtMs = this.#host.clock.nowMs
     this.#ask(HELLO_REQUEST, (text, isError) => {
-      // Any other error is that of a node before 0.8.
+      // Any error other than LOADING or a rejection means that the node is older than 0.8.
       if (isError) return void ((text.startsWith('LOADING') || turnsAway(text)) && this.#fail(text))
       const hello = parseHello(text)
       link.takesBatches = hello.state === 'on'
@@ -256,8 +263,8 @@ export class Uplink implements ChannelListener {
   }
 
   /**
-   * A node may let the proxy in for its address or its certificate, and so cannot keep a remote client out. `text`: the
-   * reply to PING before any login.
+   * Disconnects a remote client if the node needs no password. The node may trust the proxy's address or certificate,
+   * and so cannot keep that client out itself. `text` is the reply to a PING before any login.
    */
   #checkProtection(text: string): void {
     if (turnsAway(text) || text.startsWith('LOADING')) return this.#fail(text)
@@ -275,11 +282,11 @@ export class Uplink implements ChannelListener {
     this.leave()
   }
 
-  /** Another node may do better. */
+  /** Leaves a node that has rejected the connection, so that the session tries another. */
   #fail(error: string): void {
     this.#host.log.debug({node: this.link!.endpoint.name, error}, 'a node has turned a connection away')
     const tries = this.#fullCount !== null && error.startsWith('ERR max number of clients') ? ++this.#fullCount : 0
-    // Every second try goes to the master of the database.
+    // Allow two tries per node, because every second try goes to the master of the database.
     if (tries >= 2 * this.#host.nodes.endpoints.size)
       return this.#talk.owner.disconnect('refused', 'all nodes have reached maxclients', errorReply(error))
     this.leave()
