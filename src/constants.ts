@@ -202,7 +202,7 @@ export const ACK_TIMEOUT_MS = 1_000
 export const PROPOSAL_RETRY_MS = 250
 /** By default the cluster waits this long for a node that restarts, and then rebuilds its copies elsewhere. */
 export const AWAY_MS = 5 * 60_000
-/** Bytes of images on the way to one peer. */
+/** Bytes of snapshots on the way to one peer. */
 export const SYNC_WINDOW_BYTES = 512 * 1024
 /** Copies of a bucket beside its master that may be wished for. */
 export const REPLICAS_MAX = 4

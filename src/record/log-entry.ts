@@ -34,14 +34,14 @@ export function hasFrames(kind: number): boolean {
 }
 
 /**
- * Why an image begins. The first: the log knew nothing of the bucket. A gap: it knew something that its master could
+ * Why a snapshot begins. The first: the log knew nothing of the bucket. A gap: it knew something that its master could
  * not go on from.
  */
 export const SNAPSHOT_FIRST = 0
 export const SNAPSHOT_GAP = 1
 /** Made by compaction: no node sent it. */
 export const SNAPSHOT_COMPACTED = 2
-/** The log missed nothing, but the segment with the image before this one is to be removed. */
+/** The log missed nothing, but the segment with the snapshot before this one is to be removed. */
 export const SNAPSHOT_RENEWED = 3
 /** None does: the bucket is not here any more. Only in a node's own log. */
 export const SNAPSHOT_DROPPED = 4

@@ -6,7 +6,7 @@ import {BUCKET_COUNT} from '../constants.ts'
 import {SNAPSHOT_DROPPED, SNAPSHOT_RENEWED, LOG_EPOCH, LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END} from './log-entry.ts'
 import type {LogLine} from './log-entry.ts'
 
-/** Nothing is known of the bucket; an image of it has begun; it is whole. */
+/** Nothing is known of the bucket; a snapshot of it has begun; it is whole. */
 export const LOG_NONE = 0
 export const LOG_BEGUN = 1
 export const LOG_WHOLE = 2
@@ -33,7 +33,7 @@ export class LogPositions {
     const state = this.state[bucket]
     const isHere = epoch === this.epoch[bucket] && seq === this.seq[bucket]
     if (kind === LOG_SNAPSHOT_BEGIN) {
-      // Until a new image ends, the old one holds.
+      // Until a new snapshot ends, the old one holds.
       if (code === SNAPSHOT_RENEWED && state === LOG_WHOLE && isHere) return true
       if (code === SNAPSHOT_DROPPED) return this.#forget(bucket)
       this.state[bucket] = LOG_BEGUN

@@ -1,7 +1,7 @@
 /**
- * An engine whose changes are written down in a log, as a data-log node does it: image first, records after, and now
- * and then the connection is lost, so that an image stays unfinished or a new one must begin. It keeps in mind what the
- * log should give back.
+ * An engine whose changes are written down in a log, as a data-log node does it: snapshot first, records after, and now
+ * and then the connection is lost, so that a snapshot stays unfinished or a new one must begin. It keeps in mind what
+ * the log should give back.
  */
 import fc from 'fast-check'
 import {BucketSnapshot} from '../../src/core/storage/keyspace/bucket-snapshot.ts'
@@ -47,7 +47,7 @@ export class Recorder {
     })
   }
 
-  /** Everything from the beginning: an image of each bucket, finished at once. */
+  /** Everything from the beginning: a snapshot of each bucket, finished at once. */
   follow(): void {
     for (let index = 0; index < this.buckets.length; index++) {
       this.begin(index)
@@ -83,7 +83,7 @@ export class Recorder {
     followed.snapshot = {walk: new BucketSnapshot(effects, followed.bucket, writer, false), writer}
   }
 
-  /** Some of the image; it may be over then. */
+  /** Some of the snapshot; it may be over then. */
   step(index: number, budget: number): void {
     const followed = this.buckets[index]!
     this.#drain(followed)

@@ -30,7 +30,7 @@ export class LogChecker implements EntryVisitor {
   readonly #positions = new LogPositions()
   /** What a table says. */
   readonly #rows = new LogPositions()
-  /** Buckets of whose image a part may be lost. */
+  /** Buckets of whose snapshot a part may be lost. */
   readonly #isTainted = new Uint8Array(BUCKET_COUNT)
   readonly #cursor = new RecordCursor()
   readonly #tell: (misfit: BucketMisfit) => void
@@ -40,7 +40,7 @@ export class LogChecker implements EntryVisitor {
     this.#tell = tell
   }
 
-  /** Something is missing here: images that have begun may not be whole. */
+  /** Something is missing here: snapshots that have begun may not be whole. */
   damage(): void {
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
       if (this.#positions.state[bucket] === LOG_BEGUN) this.#isTainted[bucket] = 1

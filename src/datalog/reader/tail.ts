@@ -72,12 +72,14 @@ export interface TailFilter {
   /** Unix ms at which the change was made (a line or note: was written). */
   readonly since?: number | undefined
   readonly until?: number | undefined
-  /** Images too: their records, and where they begin and end. Without it only those that begin after a gap are told. */
+  /**
+   * Snapshots too: their records, and where they begin and end. Without it only those that begin after a gap are told.
+   */
   readonly images: boolean
 }
 
 export interface TailSink {
-  /** The record at which the cursor stands. `isImage`: part of an image, no change of that moment. */
+  /** The record at which the cursor stands. `isImage`: part of a snapshot, no change of that moment. */
   record(record: RecordCursor, isSnapshot: boolean, entry: LoggedEntry): void
   /** Lines of one entry, at least one; those of one call have the same code. */
   lines(name: string, lines: readonly LogLine[], entry: LoggedEntry): void

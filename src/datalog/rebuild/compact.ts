@@ -49,7 +49,7 @@ import type {LogReader, LogWriter} from '../types.ts'
 
 /** Bytes that a compaction has on their way to the disk. */
 const COMPACT_PENDING_BYTES_MAX = 16 * 1024 * 1024
-/** Records written before the image is put into the log. */
+/** Records written before the snapshot is put into the log. */
 const RECORDS_PER_STEP = 1_000
 const APPEND_BYTES = 256 * 1024
 const WAIT_MS = 2
@@ -75,13 +75,13 @@ export interface LogSize {
 export interface CompactReport {
   readonly before: LogSize
   readonly after: LogSize
-  /** Buckets with an image now, and keys in them. */
+  /** Buckets with a snapshot now, and keys in them. */
   readonly buckets: number
   readonly keys: number
   /** Records that were looked at, and that are left. */
   readonly recordsBefore: number
   readonly recordsAfter: number
-  /** Buckets whose newest image was never finished: they have the state before it. */
+  /** Buckets whose newest snapshot was never finished: they have the state before it. */
   readonly unfinished: readonly number[]
 }
 
@@ -221,7 +221,7 @@ async function untilDurable(writer: LogWriter, appended: number, failure: () => 
   }
 }
 
-/** Appends an image of every bucket of which the log has the content. */
+/** Appends a snapshot of every bucket of which the log has the content. */
 class SnapshotAppender {
   readonly #writer: FolderWriter
   readonly #outline: LogOutline
@@ -259,7 +259,7 @@ class SnapshotAppender {
     }
   }
 
-  /** One bucket after the other: a kill leaves one image unfinished at most. */
+  /** One bucket after the other: a kill leaves one snapshot unfinished at most. */
   async #snapshot(store: BucketStore, bucket: number): Promise<void> {
     const {effects} = store
     effects.epoch[bucket] = this.#outline.epoch[bucket]!

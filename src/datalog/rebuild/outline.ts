@@ -3,7 +3,7 @@
  * once its SNAPSHOT_END is present, and the bucket's content is that snapshot plus the records after it.
  *
  *   entry     0        1..7       8         9...        20        21...            end
- *           BEGIN  image, records END     records      BEGIN   image (no END)
+ *           BEGIN  snapshot, records END     records      BEGIN   snapshot (no END)
  *           ^ begin               ^ whole              ^ stop
  *
  * The content stops where the next snapshot begins, even if that one was never finished. Later records follow a state
@@ -35,15 +35,15 @@ import type {LoggedEntry, LogPlace} from '../types.ts'
 export const NEVER = Infinity
 
 /**
- * Of one bucket of an outline: 0 = nothing whole is known of it, 1 = whole, 2 = whole, but a newer image was begun and
- * not finished.
+ * Of one bucket of an outline: 0 = nothing whole is known of it, 1 = whole, 2 = whole, but a newer snapshot was begun
+ * and not finished.
  */
 export const BUCKET_UNKNOWN = 0
 export const BUCKET_WHOLE = 1
 export const BUCKET_UNFINISHED = 2
 
 export interface OutlineOptions {
-  /** Unix ms: images that were finished later do not count. Default: none is too late. */
+  /** Unix ms: snapshots that were finished later do not count. Default: none is too late. */
   readonly until?: number | undefined
   /** Snapshots that were finished after the cut of their bucket do not count either. */
   readonly cuts?: Cuts | undefined
@@ -55,7 +55,7 @@ export interface OutlineOptions {
 export class LogOutline {
   /** Entry of the SNAPSHOT_BEGIN with which the content begins; NEVER: the bucket is unknown. */
   readonly begin = new Float64Array(BUCKET_COUNT).fill(NEVER)
-  /** Entry of that image's SNAPSHOT_END. */
+  /** Entry of that snapshot's SNAPSHOT_END. */
   readonly whole = new Float64Array(BUCKET_COUNT).fill(NEVER)
   /** Entry at which it stops: the next SNAPSHOT_BEGIN, or NEVER. */
   readonly stop = new Float64Array(BUCKET_COUNT).fill(NEVER)
@@ -72,7 +72,7 @@ export class LogOutline {
   end: LogPlace | null = null
   /** Unix ms of the last entry. */
   lastTime = 0
-  /** Unix ms at which the first image was finished; NEVER: none was. */
+  /** Unix ms at which the first snapshot was finished; NEVER: none was. */
   firstWholeTime = NEVER
   /** Undefined: an older kv wrote the log, and there never were functions. */
   catalog: RecordedCatalog | undefined
@@ -157,7 +157,7 @@ export class LogOutline {
         this.#goTo(bucket)
         continue
       }
-      // Before its first image nothing can be made of a bucket's records, wherever they stand.
+      // Before its first snapshot nothing can be made of a bucket's records, wherever they stand.
       if (positions.state[bucket] === LOG_NONE) continue
       const words = `record ${group.epoch[i]}.${group.seq[i]} of bucket ${bucket}`
       this.#miss(entry, bucket, words)
@@ -167,7 +167,7 @@ export class LogOutline {
     }
   }
 
-  /** The content leads to where the log stands, unless a next image was begun. */
+  /** The content leads to where the log stands, unless a next snapshot was begun. */
   #goTo(bucket: number): void {
     if (this.stop[bucket] !== NEVER || this.#positions.state[bucket] !== LOG_WHOLE) return
     this.epoch[bucket] = this.#positions.epoch[bucket]!
@@ -187,14 +187,15 @@ export class LogOutline {
     if (lines === null) throw damaged(entry.segment, entry.offset, 'its lines cannot be read')
     for (const line of lines) {
       const {bucket} = line
-      // The image that it belongs to was in a segment that is not kept any more.
+      // The snapshot that it belongs to was in a segment that is not kept any more.
       if (entry.kind !== LOG_SNAPSHOT_BEGIN && this.#positions.state[bucket] === LOG_NONE) continue
       if (!this.#follows(entry.kind, line)) {
         this.#miss(entry, bucket, `position ${line.epoch}.${line.seq} of bucket ${bucket}`)
         if (entry.kind === LOG_EPOCH) this.#positions.epoch[bucket] = line.epoch
         continue
       }
-      // Until a new image of what is whole ends, the content goes on: what there is of that image changes nothing.
+      // Until a new snapshot of what is whole ends, the content goes on: what there is of that snapshot changes
+      // nothing.
       const isRenewal = entry.kind === LOG_SNAPSHOT_BEGIN && this.#positions.state[bucket] === LOG_WHOLE
       if (entry.kind === LOG_SNAPSHOT_BEGIN && line.code === SNAPSHOT_DROPPED) this.#drop(entry, bucket)
       else if (isRenewal) this.#begun[bucket] = this.entries
@@ -206,7 +207,7 @@ export class LogOutline {
 
   /**
    * A bucket may get a new master during a renewal, for it is whole then: but of that nothing is seen here once its old
-   * image has been removed.
+   * snapshot has been removed.
    */
   #follows(kind: number, line: LogLine): boolean {
     const {state, epoch, seq} = this.#positions

@@ -44,9 +44,9 @@ export interface RebuildOptions extends Picking, Watching {
 export interface RebuildSummary {
   /** Buckets whose content is known, of those asked for. */
   readonly known: readonly number[]
-  /** Buckets of which the log has no whole image at that point. */
+  /** Buckets of which the log has no whole snapshot at that point. */
   readonly unknown: readonly number[]
-  /** Buckets that are known, but older than that point: a newer image was begun and not finished. */
+  /** Buckets that are known, but older than that point: a newer snapshot was begun and not finished. */
   readonly unfinished: readonly number[]
   /** Buckets in which records are missing (with `onDamage` only). */
   readonly gaps: readonly number[]

@@ -53,7 +53,7 @@ export interface SegmentCounts {
 
 export class SegmentTable implements EntryVisitor, SegmentCounts {
   readonly positions = new LogPositions()
-  /** Segment in which the last complete image of each bucket begins, and of its last SNAPSHOT_BEGIN; 0 = none. */
+  /** Segment in which the last complete snapshot of each bucket begins, and of its last SNAPSHOT_BEGIN; 0 = none. */
   readonly snapshot = new Uint32Array(BUCKET_COUNT)
   readonly begun = new Uint32Array(BUCKET_COUNT)
   /** Of the segment. It never falls within a log. */
@@ -69,7 +69,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   gaps = 0
   readonly #first = new Float64Array(BUCKET_COUNT)
   readonly #last = new Float64Array(BUCKET_COUNT)
-  /** 1: the bucket's last image is a renewal. */
+  /** 1: the bucket's last snapshot is a renewal. */
   readonly #isRenewed = new Uint8Array(BUCKET_COUNT)
   readonly #cursor = new RecordCursor()
   #segment = 0
@@ -154,7 +154,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
       return
     }
     this.records += count
-    // Of a bucket of which the log has no image yet, records may come with those of others; they are of no use.
+    // Of a bucket of which the log has no snapshot yet, records may come with those of others; they are of no use.
     if (this.positions.record(bucket, epoch, seq, seq + count - 1) || this.positions.state[bucket] === LOG_NONE) return
     this.#misfit ??= `record ${epoch}.${seq} of bucket ${bucket} does not follow ${this.#position(bucket)}`
   }
@@ -328,8 +328,8 @@ export function decodeFoot(body: Buffer): SegmentFoot | null {
 }
 
 /**
- * The share of renewed images in a segment's bytes, 0 to 1. Older formats do not say it, so all their image records
- * count.
+ * The share of renewed snapshots in a segment's bytes, 0 to 1. Older formats do not say it, so all their snapshot
+ * records count.
  */
 export function renewedShareOf(body: Buffer, {records, imageRecords}: SegmentFoot): number {
   if (body.readUInt16LE(0) >= SEGMENT_FORMAT_WITH_PARTS) return body.readUInt16LE(RENEWED_SHARE_OFF) / SHARE_MAX

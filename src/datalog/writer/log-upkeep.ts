@@ -73,7 +73,7 @@ interface SegmentFacts {
 }
 
 export class LogUpkeep {
-  /** The last segment for which new images were asked; 0 once it is gone. */
+  /** The last segment for which new snapshots were asked; 0 once it is gone. */
   awaited = 0
   readonly #dir: string
   readonly #fs: LogFileSystem
@@ -247,12 +247,12 @@ export class LogUpkeep {
 }
 
 /**
- * Renewed images take room, too. To make room they are worth it only if they are at most half of the log: else a limit
- * below the size of the data would have them written for ever. So, in the long run, a log writes at most twice what its
- * cluster does.
+ * Renewed snapshots take room, too. To make room they are worth it only if they are at most half of the log: else a
+ * limit below the size of the data would have them written for ever. So, in the long run, a log writes at most twice
+ * what its cluster does.
  *
- * Images that follow a gap or a move count like changes. They come again and again, and one bucket at rest would keep
- * them all.
+ * Snapshots that follow a gap or a move count like changes. They come again and again, and one bucket at rest would
+ * keep them all.
  */
 function isWorthRenewing(segments: readonly SegmentFacts[]): boolean {
   return segments.reduce((sum, {plainBytes, renewedBytes}) => sum + plainBytes - 2 * renewedBytes, 0) >= 0

@@ -154,7 +154,7 @@ export class FolderWriter implements LogWriter {
 
   /**
    * What is appended must be well-formed and follow what is there (LogPositions); records of buckets of which the log
-   * has no image yet may be among it.
+   * has no snapshot yet may be among it.
    */
   append(kind: number, bytes: Buffer | readonly Buffer[], time: number): number {
     const given = Buffer.isBuffer(bytes) ? [bytes] : bytes

@@ -27,7 +27,7 @@ export interface ScenarioResult extends SimulationResult {
   readonly steps: readonly string[]
 }
 
-/** Few keys and buckets, with as much in each that an image takes several steps. */
+/** Few keys and buckets, with as much in each that a snapshot takes several steps. */
 const DEFAULTS: SimulationOptions = {
   seed: 1,
   seconds: 2,

@@ -24,7 +24,7 @@ export interface SimulationOptions {
   /** How many buckets have a master beside those of the keys; 16,384 is a whole cluster. */
   readonly buckets?: number
   readonly clients?: number
-  /** Keys beside each key, in its bucket, so that an image takes several steps; 0 if not given. */
+  /** Keys beside each key, in its bucket, so that a snapshot takes several steps; 0 if not given. */
   readonly ballast?: number
   /** Records, about, that a process does in one step of its background work. */
   readonly workBudget?: number

@@ -80,7 +80,7 @@ const KEYS: Readonly<Record<Exclude<Kind, 'register'>, number>> = {
 }
 /** The node's clock counts whole ms, and deletes what is due with the next look at it. */
 const TTL_SLACK_MS = 2
-/** Between two requests of the data logs for new images. */
+/** Between two requests of the data logs for new snapshots. */
 const RENEW_MS = 700
 const SETTLE_MS = 2_000
 const HEAL_MS = 20_000
@@ -276,7 +276,7 @@ export class Simulation implements SimCluster {
     return {mode, disk}
   }
 
-  /** Data logs want new images again and again, as if old segments were to go. */
+  /** Data logs want new snapshots again and again, as if old segments were to go. */
   #renewSnapshots(until: number): void {
     this.schedule.after(RENEW_MS, () => {
       for (const {cluster, isPaused} of this.running()) {

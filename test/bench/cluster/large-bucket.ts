@@ -1,5 +1,5 @@
 /**
- * One large bucket through all that can happen to it: a move whose target stops half-way, new images in the node's
+ * One large bucket through all that can happen to it: a move whose target stops half-way, new snapshots in the node's
  * journal and in a data log, a restart, a savefile, compaction, `--load` and replay. A client writes wherever the
  * bucket is served, and all of it is read back wherever it has arrived.
  *
@@ -36,7 +36,7 @@ const PATIENCE = {timeoutMs: 1_800_000, intervalMs: 200}
 const LOAD_PAUSE_MS = 3
 /** Long enough to be declared down. */
 const BREAK_MS = 2_000
-/** A second: the data log wants a new image as soon as it has one. */
+/** A second: the data log wants a new snapshot as soon as it has one. */
 const KEEP_DAYS = 1 / 86_400
 
 class Journey {
@@ -96,7 +96,7 @@ class Journey {
     return target
   }
 
-  /** A node makes a new image when its journal has twice the size of its data. */
+  /** A node makes a new snapshot when its journal has twice the size of its data. */
   async #renewOwnLog(): Promise<void> {
     await this.#step('write it all over', async () => {
       for (let left = this.#bytes; left > 0; left -= BULK_BYTES) await this.content.turn(BULK_BYTES)
@@ -197,7 +197,7 @@ function addressOf({port}: NodeProcess): string {
   return `127.0.0.1:${port}`
 }
 
-/** The bucket's first image begins in the first segment, which can go only when there is another. */
+/** The bucket's first snapshot begins in the first segment, which can go only when there is another. */
 async function untilRenewed(dir: string): Promise<void> {
   await waitFor('a new image', async () => (await listSegments(dir, nodeLogFileSystem))[0]!.number > 1, PATIENCE)
 }

@@ -51,7 +51,7 @@ function compact(dir: string, fs?: LogFileSystem, segmentBytes?: number): Promis
   return compactLog(dir, {signal, ...(fs && {fs}), ...(segmentBytes !== undefined && {segmentBytes})})
 }
 
-/** Some changes of some buckets; an image that was not finished; an older one. */
+/** Some changes of some buckets; a snapshot that was not finished; an older one. */
 function recorded(): Recorder {
   const recorder = new Recorder(['{t}a', 'x', 'y', 'never', 'unfinished'])
   for (let index = 0; index < 3; index++) {

@@ -240,7 +240,7 @@ describe('the content of a log', () => {
         log.append(LOG_SNAPSHOT, setFrames(7, seq, `k${seq}`, 'v'), START_MS)
         log.lines(LOG_SNAPSHOT_END, [{bucket: 7, epoch: 1, seq}], START_MS)
       }
-      // The writer has an image more, and removes all before it, while the second reading begins.
+      // The writer has a snapshot more, and removes all before it, while the second reading begins.
       const later = log.list.splice(6)
       let reads = 0
       log.onRead = () => {

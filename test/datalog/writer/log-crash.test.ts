@@ -21,7 +21,7 @@ const OPTIONS: Partial<LogWriterOptions> = {segmentBytes: SEGMENT_BYTES, isCompr
 function makeEntries(): PlainEntry[] {
   const maker = new LogMaker(new Prng(21), [3, 7], 10)
   const entries = Array.from({length: 12}, () => maker.next())
-  // Images of both buckets, so that retention has something to remove.
+  // Snapshots of both buckets, so that retention has something to remove.
   for (const bucket of [3, 7]) entries.push(maker.begin(bucket), maker.snapshot(bucket), maker.line(4, bucket))
   return [...entries, ...Array.from({length: 10}, () => maker.records(2))]
 }

@@ -171,7 +171,7 @@ test('who reads while old segments are removed is told, and may read again', asy
   expect(count).toBeGreaterThan(10)
 })
 
-/** A whole image of a bucket, then notes, one a segment and a day. */
+/** A whole snapshot of a bucket, then notes, one a segment and a day. */
 async function dailyLog(options: Partial<LogWriterOptions>, days: number, snapshotOnDay: number): Promise<MemoryDisk> {
   const disk = new MemoryDisk()
   const writer = await openWriter(disk.fs, options)
@@ -231,7 +231,7 @@ test('retention keeps the last complete image, though a later one has begun, and
   await untilDurable(writer, 6)
   await turns(50)
   expect(numbersOf(disk)).toEqual([2, 3, 4, 5, 6])
-  // Only when the second image is whole, and that is durable and sealed, the first one may go.
+  // Only when the second snapshot is whole, and that is durable and sealed, the first one may go.
   line(LOG_SNAPSHOT_END)
   writer.append(LOG_NOTE, Buffer.from('note'), T0)
   writer.append(LOG_NOTE, Buffer.from('note'), T0)
@@ -243,7 +243,7 @@ test('retention keeps the last complete image, though a later one has begun, and
 const SNAPSHOT_BYTES = 50_000
 
 /**
- * A log with a limit of one byte, whose owner renews each image that it is asked for, except those of the buckets in
+ * A log with a limit of one byte, whose owner renews each snapshot that it is asked for, except those of the buckets in
  * `away`.
  */
 async function renewingLog(options: Partial<LogWriterOptions>) {

@@ -22,7 +22,7 @@ import {bucketOf} from '../../../src/client/routing/key-bucket.ts'
 import {connectTo, HOST, liveNode} from '../live-node.ts'
 import type {DataLogOptions, RunningNode} from '../../../src/node/options.ts'
 
-/** Each step of this takes its time on a busy machine: nodes join, images travel, disks sync. */
+/** Each step of this takes its time on a busy machine: nodes join, snapshots travel, disks sync. */
 const PATIENCE = {timeout: 120_000}
 
 function waitFor<T>(what: string, condition: () => Promise<T | undefined>): Promise<T> {
@@ -116,7 +116,7 @@ test('it goes on when its whole cluster was stopped, itself first, and started a
   const client = await connectTo(last)
   expect(await client.call('GET', 'key')).toBe('$6\r\nbefore\r\n')
   expect(await client.call('SET', 'key', 'after')).toBe('+OK\r\n')
-  // As a record, or with the new image of its bucket.
+  // As a record, or with the new snapshot of its bucket.
   await waitFor('it is written', async () => ((await valuesIn(dir, 'key')).join() === 'after' ? true : undefined))
   await again.stop('test')
   expect((await verifyLog(dir)).findings).toEqual([])

@@ -71,7 +71,7 @@ test('in the middle of a long change whose records nobody wanted', async () => {
   const copy = async (): Promise<void> => {
     expect(await client.call('COPY', '{a}list', '{a}copy', 'REPLACE')).toBe(':1\r\n')
     expect(await client.call('INCR', '{a}copies')).toBe(`:${++copies}\r\n`)
-    // An image goes on only between long changes.
+    // A snapshot goes on only between long changes.
     await sleep(5)
   }
   await meanwhile([node], 6, [copy])

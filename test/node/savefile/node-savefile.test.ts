@@ -196,7 +196,7 @@ describe('SAVE and BGSAVE', () => {
 
 describe('a file written while the node is being written to', {tags: ['ci']}, () => {
   const PAIRS = 40
-  /** More than the records of one turn, so that its image is taken in slices. */
+  /** More than the records of one turn, so that its snapshot is taken in slices. */
   const LARGE_BUCKET = 6000
 
   async function keepWriting(client: RawConnection, until: () => boolean): Promise<number> {

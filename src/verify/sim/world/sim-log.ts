@@ -62,7 +62,7 @@ export class SimLog {
     this.#incarnation++
   }
 
-  /** A function that gives a bucket's content as the log has it, once for each; null if no image of it is whole. */
+  /** A function that gives a bucket's content as the log has it, once for each; null if no snapshot of it is whole. */
   rebuild(): (bucket: number) => Buffer | null {
     const engine = new Engine({nodeId: '', seed: 1, now: 0}, {requestWork: () => undefined} as unknown as Host)
     const replay = new Replay(engine.effects)
@@ -79,7 +79,7 @@ export class SimLog {
     }
   }
 
-  /** Where the last image of the bucket begins that is whole. */
+  /** Where the last snapshot of the bucket begins that is whole. */
   #lastSnapshot(bucket: number): number {
     let begun = -1
     let whole = -1

@@ -1,4 +1,4 @@
-/** A node's own log takes the image of a large bucket once, and no faster than its disk does. */
+/** A node's own log takes the snapshot of a large bucket once, and no faster than its disk does. */
 import {expect, test} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'

@@ -1,4 +1,4 @@
-/** Where the images in a node's own log begin and end, and what it needs of its old files. */
+/** Where the snapshots in a node's own log begin and end, and what it needs of its old files. */
 import {expect, test} from 'vitest'
 import {Journal} from '../../../../src/core/cluster/replication/journal.ts'
 import {JournalContent} from '../../../../src/core/cluster/replication/journal-content.ts'

@@ -1,5 +1,5 @@
 /**
- * Streams against a plain model, their records against themselves, and images of them that are written while they
+ * Streams against a plain model, their records against themselves, and snapshots of them that are written while they
  * change.
  *
  * @module-tag scaled

@@ -370,7 +370,7 @@ test('images: one of a bucket in which a job is at work waits for it', () => {
   expect(snapshot.step(1000)).toBe(0)
   expect(writer.pendingBytes).toBe(0)
   finish(subject, subject.client)
-  // Half an image, then another job.
+  // Half a snapshot, then another job.
   expect(snapshot.step(1000)).toBe(0)
   subject.client.send('rename', '{t}copy', '{t}renamed')
   expect(snapshot.step(1000)).toBe(0)

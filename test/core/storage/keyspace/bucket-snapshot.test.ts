@@ -1,5 +1,5 @@
 /**
- * The image of a bucket: clients go on changing it, its replicas get every record meanwhile, and no step is long.
+ * The snapshot of a bucket: clients go on changing it, its replicas get every record meanwhile, and no step is long.
  *
  * @module-tag scaled
  */

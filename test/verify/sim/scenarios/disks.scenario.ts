@@ -123,7 +123,7 @@ function setKey(stage: Stage, i: number, bucket: number, name: string, value = '
   stage.node(i).request([encodeCommand(['SET', `{${tag.toString()}}${name}`, value])], () => undefined)
 }
 
-/** Changes in each step of the image; its bucket first, so that the log before it is not needed any more. */
+/** Changes in each step of the snapshot; its bucket first, so that the log before it is not needed any more. */
 function* changedMeanwhile(stage: Stage): Script {
   const {bucket, source} = stage.cast()
   const {cluster} = stage.node(source)

@@ -120,7 +120,7 @@ function* loseReplica(stage: Stage, loss: Loss): Script {
   yield stage.must('another node has a copy', () => stage.map.copyCount(bucket) === 2, COPY_WAIT_MS_MIN + SERVED_MS)
 }
 
-/** The target holds up replies from the moment at which its image is acknowledged, before the map has it in sync. */
+/** The target holds up replies from the moment at which its snapshot is acknowledged, before the map has it in sync. */
 function* breakAtEnd(stage: Stage, isPair: boolean): Script {
   const heavy = new Heavy(stage)
   const {bucket, source, others} = heavy.cast

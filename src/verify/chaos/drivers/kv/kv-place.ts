@@ -17,7 +17,8 @@ import type {NodeEvent} from '../../../../cli/node/run.ts'
 const PASSING: ReadonlySet<string> = new Set(['E_JOIN', 'E_PORT_IN_USE', 'E_DATA_DIR_IN_USE', 'E_LOG_IN_USE'])
 
 /**
- * Old files of the data log go all the time: what is compared at the end stands on images that it asked for meanwhile.
+ * Old files of the data log go all the time: what is compared at the end stands on snapshots that it asked for
+ * meanwhile.
  */
 const KEEP_LITTLE = ['--segment-size', '1mb', '--keep-bytes', '4mb']
 

@@ -1,5 +1,5 @@
 /**
- * The image of a bucket while its lists grow, shrink, are packed and rebuilt: it must end as they do.
+ * The snapshot of a bucket while its lists grow, shrink, are packed and rebuilt: it must end as they do.
  *
  * @module-tag scaled
  */
