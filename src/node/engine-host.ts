@@ -62,7 +62,7 @@ type ClusterPast = () => Pick<HostFacts, 'othersAt' | 'hasLeft'>
 export class EngineHost implements Host {
   readonly #options: NodeOptions
   readonly #log: NodeLog
-  /** Unix ms. */
+  /** When the node started, in Unix ms. It is shifted when the wall clock is set, so that the uptime stays right. */
   #startedAt = Date.now()
   readonly #runId = randomBytes(20).toString('hex')
   #parts: HostParts | null = null

@@ -106,7 +106,9 @@ export interface NodeOptions extends SettingOptions {
   readonly secret?: string
   /** If true, buckets whose only copy was lost with this node's previous process start again empty. */
   readonly acceptsLoss?: boolean
-  /** A thread tells other nodes when this one is busy, so that they wait for it; default true. */
+  /**
+   * If true (the default), a thread notifies the peers while this node is busy, so that they do not declare it down.
+   */
   readonly hasWatchdog?: boolean
   /** The script that produces an RDB for SYNC. If absent, SYNC is refused. */
   readonly rdbProgram?: string

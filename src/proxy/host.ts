@@ -42,7 +42,7 @@ export interface Channel {
 }
 
 export interface ChannelListener {
-  /** The next call overwrites `bytes`. */
+  /** `bytes` is a shared buffer, which the next read overwrites. */
   receive(bytes: Buffer, length: number, channel: Channel): void
   /** The other end has closed its side, and may still read. */
   ended(channel: Channel): void

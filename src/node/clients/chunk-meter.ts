@@ -37,7 +37,7 @@ export function meterChunk(
   lastCommand.usec += tookUs
   countForwarded(lastCommand, session, 'usec', tookUs)
   if (latency.isTracking) (lastCommand.latency ??= new LatencyHistogram()).add(tookUs / count)
-  // A command that blocks is logged when it is answered.
+  // A command that blocks goes to the slow log only when it is answered, so keep its time until then.
   if (count === 1 && engine.blocking.has(session)) session.blockedUs = tookUs
   else if (slowlog.takes(tookUs) && !isOwnPoll(session, lastCommand.fullName))
     slowlog.add(

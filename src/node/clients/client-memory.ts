@@ -42,7 +42,7 @@ interface Size {
 
 export class ClientMemory {
   evictedCount = 0
-  /** Bytes, or percent of `maxmemory`; 0 = no limit. */
+  /** The limit in bytes, or in percent of `maxmemory`. 0 means no limit. */
   #limit = 0
   #isPercent = false
   readonly #host: ClientMemoryHost
@@ -74,7 +74,7 @@ export class ClientMemory {
 
   /** Schedules a measurement of a client whose memory may have grown. Runs on the request path. */
   note(client: MeasuredClient): void {
-    // A forwarded session counts on the node that its client is connected to.
+    // Skip forwarded sessions: their memory is counted on the node that the client is connected to.
     if (this.#limit === 0 || client.session.entryNode !== '') return
     if (this.#changed.size === 0) setImmediate(this.#measureChanged)
     this.#changed.add(client)

@@ -62,7 +62,7 @@ export class Connection implements ClientConnection, Recipient {
   isWaiting = false
   #parkedRequest: Request | null = null
   readonly #backlog = new Backlog()
-  /** Null until the client closes its side. */
+  /** Tracks the remaining requests of a client that has closed its side. Null until then. */
   #leaving: LeavingClient | null = null
   /** Where this connection's replies begin in the turn's writer, while it is being served. */
   #replyStart = 0
@@ -73,7 +73,7 @@ export class Connection implements ClientConnection, Recipient {
   #endsWithReply = false
   /** The request that was executed last in this turn. */
   #lastRequest: Request | null = null
-  /** The request that is WAITING, for the command logs. */
+  /** The request that awaits a late reply (verdict WAITING), kept for the slow log and COMMANDLOG. */
   #late: LateRequest | null = null
   #commandsBefore = 0
   /**
@@ -186,7 +186,7 @@ export class Connection implements ClientConnection, Recipient {
     }
   }
 
-  /** Answers the request that was WAITING. */
+  /** Sends the late reply to the waiting request (verdict WAITING), and resumes serving the connection. */
   complete(write: (out: ReplyWriter) => void): void {
     if (this.#isClosed || this.#isEnding) return
     const {writer} = this.#pool.turn
@@ -206,7 +206,7 @@ export class Connection implements ClientConnection, Recipient {
     }
   }
 
-  /** Answers the request that was WAITING with these bytes, which are not copied. */
+  /** Like `complete`, with a reply that is already encoded. The pieces are not copied. */
   completeWith(pieces: readonly Buffer[]): void {
     if (this.#isClosed || this.#isEnding) return
     this.#meterLate(pieces.reduce((sum, {length}) => sum + length, 0))
@@ -231,7 +231,7 @@ export class Connection implements ClientConnection, Recipient {
     if (this.#output.hasMessages && !this.#owesAnswer) this.#output.addMessages()
     this.#replyStart = writer.pos
     writer.rawRange(bytes, from, to - from)
-    // The invalidations of a tracking client's own write come next, and must leave with this reply.
+    // No early flush for a tracking client: the invalidations for its own write must be sent with this reply.
     this.#queue(null, this.session.tracking === null)
   }
 
@@ -581,7 +581,7 @@ export class Connection implements ClientConnection, Recipient {
     const {turn} = this.#pool
     const start = this.#replyStart
     const isEmpty = turn.writer.pos === start
-    // An empty piece matters only for its barrier, which holds back the replies that are relayed later.
+    // Queue an empty piece only if it has a barrier, which must delay the replies that are relayed later.
     if (isEmpty && barrier === null && this.#output.isDelaying) return this.#pool.turn.endSoon()
     if (this.#output.isDelaying) {
       this.#isTooSlow(this.#output.owedBytes)

@@ -1,5 +1,5 @@
 /**
- * Client connections whose held replies the cluster core has released or abandoned. They are handled at the end of a
+ * Client connections whose delayed replies the cluster core has released or abandoned. They are handled at the end of a
  * turn, never in the middle of another connection's replies.
  */
 import type {Session} from '../../core/execution/session/session.ts'

@@ -3,10 +3,10 @@
  * before the value that it concerns, nor a message before the confirmation of the subscription.
  *
  *   reply   -> the turn's piece -> sent at the end of the turn
- *                               -> held, if it still waits for disks, replicas or a lease then
- *                               (core/cluster/replication/gate.ts)
- *           -> held, behind a held reply
- *   message -> held, behind held replies
+ *                               -> delayed, if it still waits for disks, replicas or a lease then
+ *                                  (core/cluster/replication/gate.ts)
+ *           -> delayed, behind a delayed reply
+ *   message -> delayed, behind delayed replies
  *           -> kept while the session is being served or awaits a reply: it follows that reply, in the same piece
  *           -> posted: sent after the turn's pieces, or before the session's next one
  *

@@ -24,7 +24,7 @@ import type {ClusterDriver} from './cluster-driver.ts'
 const PAUSE_MS_MIN = 25
 const PAUSE_MS_MAX = 1_000
 
-/** False for a member, which returns to its own cluster. */
+/** True if the node must wait as `--bootstrap-expect` requires. A member does not: it returns to its own cluster. */
 export function mustBootstrap({bootstrapExpect, join = []}: NodeOptions, {state, facts}: Stored): boolean {
   return bootstrapExpect !== undefined && join.length > 0 && (state === null || hasLeft(facts))
 }

@@ -109,7 +109,7 @@ export async function keepWishes(
       .saveFacts({clusterId: '', replicas, ...(wantsPassword && {wantsPassword}), ...lists, ...joined})
       .finally(() => storage.close())
   } catch {
-    // The disk is full or gone. The node still stops gracefully.
+    // Ignore a full or missing disk, so that the node still stops gracefully.
   }
 }
 
@@ -188,7 +188,7 @@ export function factsOf(
   }
 }
 
-/** A member's address, and what `kv cluster check` needs for the line that starts the member again. */
+/** Returns a member's address, and the details from which `kv cluster check` builds the command to restart it. */
 function startFacts({host, port, standalonePort, sentinelPort, isVoterOnly, log}: MemberInfo): NodeAddress {
   const ports = {...(standalonePort && {standalonePort}), ...(sentinelPort && {sentinelPort})}
   return {host, port, ...ports, ...(isVoterOnly && {isVoterOnly}), ...(log && {log})}

@@ -36,7 +36,7 @@ assert(WALL_STEP_MS < LEASE_MARGIN_MS, 'what is not noticed must not outlast a l
 export interface Clocks {
   /** Monotonic ms. This clock may stand still while the machine is suspended. */
   monotonic(): number
-  /** Unix ms. */
+  /** The wall clock, in Unix ms. */
   wall(): number
   /** Ms since the machine booted, including suspends. Null on platforms that have no exact value. */
   uptime(): number | null

@@ -1,8 +1,8 @@
 /**
  * The cluster's part in a turn of the event loop. It runs in one callback, after all sockets were read:
  *
- *   apply the peers' packets -> flush the core -> one write to each peer -> write the log -> replies leave
- *   (clients/turn.ts)
+ *   apply the peers' packets -> flush the core -> one write to each peer -> write the log
+ *   -> send the replies (clients/turn.ts)
  *
  * So a master's replicas work while it writes its log, and a replica acknowledges before it writes its own. Packets
  * wait for this callback so that a turn can limit how many bytes of them it applies. With `--fsync always` they do not

@@ -2,8 +2,8 @@
  * The data log of a data-log node. It writes what the core's recorder receives to a folder (src/datalog), and tells the
  * core what is durable.
  *
- *   core -> append -> [queue until the cluster's id is known] -> LogWriter -> durable(number) -> core ->
- *   acknowledgements to masters
+ *   core -> append -> [queue until the cluster's id is known] -> LogWriter
+ *   -> durable(number) -> core -> acknowledgements to masters
  *
  * A node that joins for the first time does not know its cluster's id yet. It receives nothing before it is admitted,
  * so it opens the folder with the first entry. A restarted node opens it at once, because it must tell the masters the

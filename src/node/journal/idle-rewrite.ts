@@ -16,7 +16,7 @@ export interface Activity {
 }
 
 export class IdleRewrite {
-  /** The journal's small entries since its last rewrite. */
+  /** The number of small entries written to the journal since its last rewrite. */
   smallEntries = 0
   #work = 0
   #idleSeconds = 0

@@ -5,7 +5,7 @@
  *   start   this incarnation is added to log/lives.json -> the log is read into the empty engine -> the cluster decides
  *           whether that data is valid (core/cluster/map/returning-members.ts)
  *   then    core -> append -> writeNow before the turn's replies leave -> synced, at once or within a second -> the
- *           core is told
+ *           core is notified
  *   fails   nothing is appended or buffered -> the folder is reopened once a second, until a write is durable -> the
  *           core gets the log's position and continues from it (core/cluster/replication/journal.ts). Damaged data is
  *           moved aside, since everything is still in memory

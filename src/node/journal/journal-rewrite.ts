@@ -1,8 +1,8 @@
 /**
  * Rewrites a node's journal before it has grown too large: for BGREWRITEAOF, or on an idle node (idle-rewrite.ts).
  *
- *   a new segment begins -> every bucket gets a new snapshot -> that segment is sealed, which makes them durable ->
- *   upkeep removes the older ones
+ *   a new segment begins -> every bucket gets a new snapshot -> that segment is sealed, which makes them durable
+ *   -> upkeep removes the older segments
  *
  * The old files stay valid until the last step, so a crash or failure at any point loses nothing.
  */

@@ -93,7 +93,7 @@ function isOfRedis({load = [], hasClusterKeys, skipsUnsupported}: NodeOptions): 
   return count > 0 || hasClusterKeys === true || skipsUnsupported === true
 }
 
-/** Returns how many keys had expired. */
+/** Applies each bucket's records from its chosen source. Returns how many keys had already expired. */
 async function apply(engine: Engine, all: readonly Rebuilt[], {sourceOf}: Choice): Promise<number> {
   const replay = new Replay(engine.effects)
   for (const [index, rebuilt] of all.entries()) {

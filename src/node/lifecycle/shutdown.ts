@@ -136,7 +136,7 @@ export class Shutdown {
   #loggedLeft: string | undefined
   /** The failure that made the node stop, or null. */
   #failure: string | null = null
-  /** What has become of the node's buckets, once it has stopped. */
+  /** The fate of the node's buckets, which is final once the node has stopped. */
   departure: Departure = {path: 'in-place'}
 
   constructor(parts: ShutdownParts) {

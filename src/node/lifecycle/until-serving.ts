@@ -3,7 +3,7 @@
  * node that joins gets its buckets later.
  *
  * Clients that connect meanwhile are kept waiting, because that is brief and spares them an error. But a node whose
- * cluster has no majority waits for an operator. Its clients must be told so, and its `CLUSTER STATE` says what it
+ * cluster has no majority waits for an operator. Its clients must get errors, and its `CLUSTER STATE` shows what it
  * waits for.
  */
 import {setTimeout as sleep} from 'node:timers/promises'

@@ -142,7 +142,9 @@ export class SourceConnection implements StreamReader, ReplySink {
     this.#send(args, take ? {kind: 'own', take} : OWN)
   }
 
-  /** Sends an internal request that must succeed. If the reply is an error, the connection is dropped. */
+  /**
+   * Sends an internal request that the client's requests wait for. If it fails, the connection ends and they never run.
+   */
   #require(args: readonly Argument[], then?: () => void): void {
     this.#ask(args, (reply) => {
       if (reply.toString('latin1', 0, 1) === '-') this.#lose(`${String(args[0])}: ${reply.toString().slice(1, -2)}`)

@@ -39,7 +39,7 @@ export const TURNED_AWAY = 'it turned us away: '
 
 export type LinkState = 'connecting' | 'greeting' | 'proving' | 'deciding' | 'open' | 'ending' | 'closed'
 
-/** What a connection carries: the cluster's packets, sessions of clients, or notices that a node is busy. */
+/** A connection carries the cluster's packets, clients' sessions, or notices that a node is busy. */
 export type LinkPurpose = 'cluster' | 'tunnel' | 'watchdog'
 
 /** The frame types that may be received in each state. */

@@ -288,7 +288,7 @@ export class PeerNet {
     dialer.stop()
     const link = this.#open.get(peer.id)
     if (link && link.expectedId !== null) link.sayGoodbye()
-    // `disconnected` may have called setPeers.
+    // The `disconnected` callback may already have added the peer again through `setPeers`.
     if (!this.#dialers.has(peer.id)) this.#addPeer(peer)
   }
 

@@ -2,7 +2,7 @@
 
 let last = process.memoryUsage()
 
-/** On Linux the reading needs a file descriptor. Without a free one, this returns the last reading. */
+/** On Linux `process.memoryUsage` needs a file descriptor. If none is free, this returns the previous reading. */
 export function memoryUse(): NodeJS.MemoryUsage {
   try {
     last = process.memoryUsage()

@@ -6,7 +6,7 @@ import type {HostFacts} from '../../core/execution/host.ts'
 
 export const SYSTEM = `${type()} ${release()} ${machine()}`
 
-/** A reading opens two files of /proc, which is too slow for every INFO. Redis also samples its RSS this often. */
+/** Memory statistics are cached for this long, as in Redis: reading two files of /proc is too slow for every INFO. */
 const SAMPLE_MS = 100
 let sample: {readonly at: number; readonly facts: ReturnType<HostFacts['memory']>} | null = null
 

@@ -47,7 +47,7 @@ export class Saver {
   readonly #engine: Engine
   path: string
   isSaving = false
-  /** Unix ms of the last save that succeeded, or of the start. */
+  /** The time of the last successful save, or else of the node's start, in Unix ms. */
   lastSaveAt: number
   lastSaveOk = true
   /** True once the savefile of a graceful stop is written. No later save may replace it. */

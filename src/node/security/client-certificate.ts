@@ -16,8 +16,8 @@ export function certificateRefusal(shown: Shown, {authClients}: TlsSettings): st
 }
 
 /**
- * Logs the session in as the user that its certificate names. An unknown or disabled user leaves the session logged
- * out. The Sentinel port has no users.
+ * Logs the session in as the user that its certificate names. An unknown or disabled user leaves the login unchanged.
+ * The Sentinel port has no users.
  */
 export function identify(session: Session, shown: Shown, {isNameUser}: TlsSettings, users: Users): void {
   if (shown === null || typeof shown === 'string' || session.isOfSentinelPort) return

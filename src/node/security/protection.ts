@@ -14,7 +14,7 @@ export function beginProtection({restrictions}: Engine, {configuration}: NodeOpt
   restrictions.disableForGood(configuration?.protection?.disabledCommands ?? [])
 }
 
-/** Errors: E_CONFIG. */
+/** Throws E_CONFIG if the configuration file asks for protection, and the default user has no password. */
 export function requireProtected({users}: Engine, options: NodeOptions): void {
   if (!users.isOpen) return
   const {password, closedTcp, protectedMode} = options.configuration?.protection ?? {}

@@ -64,7 +64,7 @@ export function requireUsers(
   table: CommandTable,
   configuration?: Configuration,
 ): readonly StoredUser[] {
-  // The rules depend on this setting, and the node reads them before it applies its settings.
+  // Look this setting up directly: the users' rules depend on it, and are parsed before settings are applied.
   const channels = configuration?.settings.findLast(({name}) => name === 'acl-pubsub-default')
   const users = readUsers(file, table, channels?.value.toLowerCase() === 'allchannels')
   if (typeof users !== 'string') return users

@@ -19,7 +19,7 @@ const TLS_HANDSHAKE_MS = 10_000
 const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface Port {
-  /** Plain text is refused even without --tls-only. */
+  /** If true, this port refuses plain text even without --tls-only. */
   readonly isOnlyTls?: boolean
   readonly asksForCertificate: boolean
   /** The error that is sent to a plain-text connection if the port requires TLS. */

@@ -42,7 +42,7 @@ export interface KnownCommand {
   readonly kind: Kind
   /** A script can return any error, so the proxy cannot infer the node's state from its errors. */
   readonly isScript: boolean
-  /** When its requests may take a lane (core/routing/plain.ts). */
+  /** Whether the command's requests are plain, and so may take a lane (core/routing/plain.ts). */
   readonly plain: 'always' | 'withOneKey' | 'never'
   readonly mayWake: boolean
   /** Null if the command has no subcommands. */

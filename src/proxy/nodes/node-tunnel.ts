@@ -18,7 +18,7 @@ export class NodeTunnel implements ChannelListener {
   readonly #channel: Channel
   readonly #decoder = new ReplyDecoder({onReply: (reply) => this.#take(reply), onPush: () => undefined})
   readonly #refused: (error: string) => void
-  /** Null during the handshake. */
+  /** The tunnel, or null during the handshake. */
   #tunnel: Tunnel | null = null
   #awaitedCount: number
   /** When the tunnel was dialled or last sent a heartbeat, by the clock's `nowMs`. */

@@ -27,7 +27,7 @@ export class StreamChannel implements Channel, StreamReader {
   }
 
   flush(): void {
-    // The tunnel sends at the end of the turn.
+    // Nothing to do: the tunnel sends at the end of the turn.
   }
 
   setPaused(isPaused: boolean): void {

@@ -57,7 +57,7 @@ export class Conversation {
     this.flight = new Flight(host, this.queue, this.transaction, this.settings)
   }
 
-  /** Gives the oldest request this complete reply. */
+  /** Answers the oldest request with this complete reply. */
   answer(bytes: Buffer, from = 0, to = bytes.length): void {
     const request = this.queue.head!
     const {ownReply} = request
@@ -102,7 +102,9 @@ export class Conversation {
     if (queue.head === null && !transaction.isOpen) queue.recycle()
   }
 
-  /** Answers every waiting request without a node. Nothing may be in flight. */
+  /**
+   * Answers all queued requests locally, mostly with errors, because no node is available. Nothing may be in flight.
+   */
   giveUp(): void {
     const {queue, transaction, flight} = this
     while (queue.head !== null && queue.head.kind !== 'quit' && !this.owner.isOver) {

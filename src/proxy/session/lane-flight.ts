@@ -19,7 +19,9 @@ import type {Conversation} from './conversation.ts'
 import type {Link} from './link.ts'
 import type {QueuedRequest} from './request-queue.ts'
 
-/** Each failed batch in a row doubles the number of flights that avoid the lanes, up to this. */
+/**
+ * After a failed lane batch, the next flights avoid the lanes. Each further failure doubles their number, up to this.
+ */
 const DETOURS_MAX = 64
 /** The limit for a lane's name, user and password, so that its opening fits one tunnel frame even if fully escaped. */
 const TEXT_CHARS_MAX = 4096

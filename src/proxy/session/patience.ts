@@ -5,7 +5,7 @@ import {DATABASE_PATIENCE_MS} from '../../constants.ts'
 
 /** This many retries have no pause, because the next attempt fixes a reset connection, a stale stamp or a wrong tag. */
 const TRIES_AT_ONCE = 3
-/** The pause is this share of the time waited so far, so it adds little to a failover. */
+/** The pause between retries is this fraction of the time waited so far, so it adds little to a failover. */
 const PAUSE_SHARE = 1 / 25
 const PAUSE_MS_MIN = 2
 const PAUSE_MS_MAX = 100
