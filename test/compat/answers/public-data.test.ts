@@ -2,12 +2,16 @@
 import {existsSync, readdirSync, readFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {isDeepStrictEqual} from 'node:util'
-import {beforeEach, expect, test} from 'vitest'
+import {beforeEach, expect, onTestFinished, test} from 'vitest'
 import {TestEngine} from '../../core/support.ts'
 import {readInto} from '../../rdb/support.ts'
 import {importInto, nodeWithDatabases} from '../../redis-files/support.ts'
 import {callOnce} from '../../support/database-nodes.ts'
 import {OUTSIDE_DATA} from '../../support/paths.ts'
+import type {FileSink, KeyHead} from '../../../src/rdb/read-file.ts'
+import {readRdb} from '../../../src/redis-files/rdb-part.ts'
+import {FileBytes} from '../../../src/redis-files/file-bytes.ts'
+import {ValueDigest, type Digest} from '../../../src/redis-files/value-digest.ts'
 import {SKIPPED_INDEXES} from '../../../src/rdb/skip.ts'
 
 const read = (path: string): Buffer => readFileSync(join(OUTSIDE_DATA, path))
@@ -75,6 +79,48 @@ test.each([
   const findings = readInto(subject, read(`rdb-modules/${name}`))
   expect([findings.keys, findings.unsupportedLines(), [...findings.notes]]).toEqual([keys, [], notes])
   expect(subject.connectTo(0).run(...request.split(' '))).toEqual(reply)
+})
+
+/** Collects the digests that `kv migrate verify` computes from the old server's snapshot. */
+class SnapshotDigests extends ValueDigest implements FileSink {
+  readonly byKey = new Map<string, Digest>()
+  #head: KeyHead | null = null
+
+  beginKey(head: KeyHead): void {
+    this.#head = head
+  }
+
+  endKey(): void {
+    this.byKey.set(this.#head!.name.view().toString(), this.take(this.#head!.type))
+  }
+
+  unsupported(what: string): void {
+    throw new Error(`kv cannot hold ${what}`)
+  }
+
+  library(): void {}
+
+  aux(): void {}
+}
+
+test.each([
+  ['RedisJSON/backward.rdb', 'JSON.NUMINCRBY simple $.a 1'],
+  ['dragonfly/redis_json.rdb', 'JSON.ARRPOP json-arr'],
+  ['modules.rdb', 'BF.ADD b z'],
+])("migrate verify's digests of %s equal kv's, until a key changes", async (name, change) => {
+  const [subject, snapshot] = [new TestEngine(), new SnapshotDigests()]
+  const client = subject.connectTo(0)
+  readInto(subject, read(`rdb-modules/${name}`))
+  const file = await FileBytes.open(join(OUTSIDE_DATA, 'rdb-modules', name))
+  onTestFinished(() => file.close())
+  Array.from(readRdb(file, snapshot, true))
+  const ownDigest = (key: string): Digest =>
+    new ValueDigest().ofPayload(Buffer.from(client.run('DUMP', key) as string, 'latin1'))
+  const differing = (): string[] =>
+    [...snapshot.byKey].filter(([key, digest]) => !isDeepStrictEqual(digest, ownDigest(key))).map(([key]) => key)
+  expect([snapshot.byKey.size, differing()]).toEqual([client.run('DBSIZE'), []])
+  client.run(...change.split(' '))
+  expect(differing()).toEqual([change.split(' ')[1]])
 })
 
 test("an append-only file with a release candidate's FUNCTION commands is loaded", async () => {

@@ -2,6 +2,7 @@
 import {describe, expect, test} from 'vitest'
 import {tagBucket} from '../../../../src/base/database-tag.ts'
 import {SEARCH_CURSORS_MAX} from '../../../../src/constants.ts'
+import {roomFields} from '../../../../src/core/commands/cluster/cluster-room.ts'
 import {Searcher, failing} from './support.ts'
 import type {Plain} from '../../support.ts'
 
@@ -125,7 +126,7 @@ describe('memory', () => {
     s.subject.settle()
     expect(s.keys('all')).toEqual(failing(/^OOM The index idx does not fit/))
     expect([s.info('indexing'), s.info('Index Errors')]).toEqual([1, expect.arrayContaining(['OOM failure'])])
-    expect(JSON.parse(s.subject.run('CLUSTER', 'STATE') as string)).toMatchObject({
+    expect(roomFields(s.engine)).toMatchObject({
       unbuiltIndexes: [{name: 'idx', lacksRoom: true}],
     })
     expect(memory.usedBytes).toBeLessThan(1.11 * before)
