@@ -5,8 +5,7 @@
  * every member supports the new level, because an older process cannot rejoin afterwards.
  *
  *   1  release 0.1
- *   2  the entries `level` and `password`; records of parts (record/op.ts); format 2 of savefiles, data logs and Raft's
- *      files
+ *   2  the entries `level` and `password`; records of parts (record/op.ts); format 2 of Raft's files
  *   3  the entries `returned`, `recovered`, `fsync` and `disk`: nodes keep their data on disk, and restart with it;
  *      `given-up`: a cluster continues without most of its voters
  *   4  `recovered` names the copies that are behind

@@ -1,7 +1,7 @@
 /**
  * Tracks the state that follows from the replies a client has received, and that its next node connection must restore:
- * settings, transaction and subscriptions. Every reply passes through `answer`, whether it comes from a node or from
- * the proxy, so this state always matches the client's view.
+ * settings, transaction and subscriptions. The state changes when a request is answered, by a node or by the proxy, so
+ * it matches the client's view. Most replies pass through `answer`. Code that sends one in another way calls `finish`.
  *
  * Hot path: `npm run bench -- proxy`.
  */

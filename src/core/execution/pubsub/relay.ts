@@ -44,7 +44,7 @@ export class PeerRelay implements Relay {
   #bytes = 0
   #wasMember = false
   #hasMetPeers = false
-  /** The links that have been sent a packet since the last beat. */
+  /** The links that `#greet` has handled since the last beat. Packets with messages do not count. */
   readonly #greeted = new Set<Link>()
   /** All three are monotonic ms. */
   #startedAt: number | null = null
