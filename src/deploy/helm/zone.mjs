@@ -1,4 +1,5 @@
-// Runs before the node. A pod cannot see the labels of its machine, so this asks the API server and writes the zone to a file that kv.conf includes.
+// Runs before the node. A pod cannot see the labels of its machine, so this asks the API server and writes the zone to
+// a file that kv.conf includes.
 import {readFileSync, writeFileSync} from 'node:fs'
 
 const [machine, label, tokenFile, output] = process.argv.slice(2)
