@@ -50,7 +50,7 @@ export interface LogLine {
   readonly bucket: number
   readonly epoch: number
   readonly seq: number
-  /** Of SNAPSHOT_BEGIN: IMAGE_*. Else 0. */
+  /** In a SNAPSHOT_BEGIN, the reason for the snapshot, such as SNAPSHOT_FIRST. Otherwise 0. */
   readonly code: number
 }
 

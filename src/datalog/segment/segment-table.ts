@@ -43,7 +43,7 @@ export interface SegmentCounts {
   readonly blocks: number
   /** Of RECORDS: changes. */
   readonly records: number
-  /** Of SNAPSHOT; a record of PARTS counts once for each part. */
+  /** The number of records in SNAPSHOT entries. A PARTS record counts once for each part. */
   readonly imageRecords: number
   /** Lines of SNAPSHOT_BEGIN. */
   readonly images: number

@@ -18,8 +18,8 @@ function hello(c: Context, more = ''): void {
   const {databases, roles, cluster} = engine
   const {forwarding, onUnknownOutcome} = databases
   const state = forwarding?.sendsBatches ? 'on' : roles.isPassing ? 'passing' : 'older'
-  // It may not know the feature level yet. `older` would make the sender give up its batches in doubt, and send writes
-  // without a header.
+  // A node that has not joined may not know the feature level yet. `older` would make the sender give up its batches in
+  // doubt, and send writes without a header.
   if (state === 'older' && isWaiting(engine)) return c.fail('LOADING This node has not joined its cluster yet')
   forwarding?.takeBatches(session)
   out.simple(helloText({state, stamp: cluster?.appliedIndex ?? 0, onUnknownOutcome}) + more)

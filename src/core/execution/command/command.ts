@@ -331,7 +331,7 @@ export function answersWhileLoading({spec, fullName}: Command): boolean {
 function bitsOf(spec: CommandSpec, parent: CommandSpec | undefined, fullName: string): number {
   const has = (flag: CommandFlag): boolean => spec.flags.includes(flag)
   // Scripts may call blocking commands, which then do not block.
-  // They may not write to all buckets, because that could not be undone.
+  // Scripts may not write to all buckets, because that could not be undone.
   const isNoScript =
     (has('noscript') && !has('blocking')) || has('admin') || has('no_multi') || (has('write') && !spec.keys)
   return (
