@@ -88,12 +88,24 @@ async function startRedis(name: string, rounds: number, settings: readonly strin
   }
 }
 
+/**
+ * Every third victim is the Raft leader, whose kill also needs an election. Chance would give one contender more of
+ * these slower failovers than another.
+ */
+async function victimOf(contender: Contender, masters: readonly Node[]): Promise<Node> {
+  const leader = await contender.leader()
+  const isLeadersTurn = contender.times.length % 3 === 2
+  const due = masters.filter(({port}) => (port === leader) === isLeadersTurn)
+  const candidates = due.length > 0 ? due : masters
+  return candidates[Math.floor(Math.random() * candidates.length)]!
+}
+
 /** Kills a master and measures; then brings it back. */
 async function round(contender: Contender): Promise<void> {
   const nodes = contender.nodes()
   const ranges = await rangesOf(nodes[0]!.port)
   const masters = nodes.filter(({port}) => ranges.some(({master}) => master === port))
-  const victim = masters[Math.floor(Math.random() * masters.length)]!
+  const victim = await victimOf(contender, masters)
   const buckets = ranges
     .filter(({master}) => master === victim.port)
     .flatMap(({first, last}) => Array.from({length: last - first + 1}, (_, i) => first + i))
