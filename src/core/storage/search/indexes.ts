@@ -18,12 +18,22 @@ const NONE: readonly Upkeep[] = []
 
 /** A tree of prefixes. Its first level is the type, the second the database, and each further one a byte. */
 class Prefix {
-  readonly next = new Map<number, Prefix>()
   readonly indexes: Upkeep[] = []
+  /** Most levels have one or two children, which a loop finds sooner than a Map does. */
+  readonly #steps: number[] = []
+  readonly #children: Prefix[] = []
 
-  child(step: number): Prefix {
-    if (!this.next.has(step)) this.next.set(step, new Prefix())
-    return this.next.get(step)!
+  child(step: number): Prefix | undefined {
+    const steps = this.#steps
+    for (let i = 0; i < steps.length; i++) if (steps[i] === step) return this.#children[i]
+    return undefined
+  }
+
+  addChild(step: number): Prefix {
+    const child = new Prefix()
+    this.#steps.push(step)
+    this.#children.push(child)
+    return child
   }
 }
 
@@ -93,7 +103,7 @@ export class Indexes implements KeyWatcher, UpkeepOwner {
   /** Hot path for every change of a hash or document while an index exists: `npm run bench -- search`. */
   covering(node: number): readonly Upkeep[] {
     const {memory} = this.effects.keyspace
-    const ofType = this.#prefixes.next.get(fullTypeOf(memory, node))
+    const ofType = this.#prefixes.child(fullTypeOf(memory, node))
     if (ofType === undefined) return NONE
     const bytes = pageBytes(memory, node)
     const from = keyOffset(memory, node)
@@ -101,7 +111,7 @@ export class Indexes implements KeyWatcher, UpkeepOwner {
     const owner = ownerOfTag(this.#spread, tagOf(bytes, from, end - from))
     let found = NONE
     let at = from + hiddenBytes(owner, bytes, from)
-    for (let prefix = ofType.next.get(owner); prefix; prefix = at < end ? prefix.next.get(bytes[at++]!) : undefined)
+    for (let prefix = ofType.child(owner); prefix; prefix = at < end ? prefix.child(bytes[at++]!) : undefined)
       if (prefix.indexes.length > 0)
         found = found === NONE ? prefix.indexes : [...new Set([...found, ...prefix.indexes])]
     return found
@@ -179,7 +189,7 @@ function prefixTree(all: readonly Upkeep[]): Prefix {
   for (const upkeep of all) {
     for (const text of new Set(upkeep.index.schema.prefixes)) {
       const steps = [upkeep.keys.type, upkeep.keys.owner, ...Buffer.from(text, 'latin1')]
-      steps.reduce((prefix, step) => prefix.child(step), root).indexes.push(upkeep)
+      steps.reduce((prefix, step) => prefix.child(step) ?? prefix.addChild(step), root).indexes.push(upkeep)
     }
   }
   return root
