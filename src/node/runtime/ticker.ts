@@ -3,9 +3,12 @@
  * the loop while there is any.
  */
 import {ClockWatch} from '../../base/clock-watch.ts'
+import {threadCpuUsage} from '../../threads/thread-cpu.ts'
+import {CoreWatch} from './core-watch.ts'
 import {LoopMeter} from './loop-meter.ts'
 import {Rate} from './rate.ts'
 import type {Engine} from '../../core/engine.ts'
+import type {JobPace} from '../../core/execution/waiting/job-pace.ts'
 import type {Collector} from './garbage-collection.ts'
 import type {NodeClock} from '../cluster/node-clock.ts'
 
@@ -27,6 +30,7 @@ export class Ticker {
     CLOCK_STEP_MS,
   )
   readonly #onClockSet: (stepMs: number) => void
+  readonly #core = new CoreWatch()
   #timer: NodeJS.Timeout | null = null
   /** Resumes background work after a pause that throttles the sending of snapshots to peers. */
   #restTimer: NodeJS.Timeout | null = null
@@ -73,12 +77,14 @@ export class Ticker {
     engine.stats.latency.note('background-work', engine.now, ended - began)
     const restMs = engine.cluster?.master.copier.pace.worked(began, ended) ?? 0
     if (restMs > 0) this.#restTimer ??= setTimeout(this.#endRest, Math.ceil(restMs))
-    if (engine.parking.pace.hasWorked) this.#restJobs()
+    this.#restJobs(engine.parking.pace)
+    // With a core to itself, the thread serves clients between two steps, so a rest would only slow searches down.
+    if (this.#core.isCrowded) this.#restJobs(engine.search.pace)
     engine.cluster?.flush(ended)
   }
 
-  #restJobs(): void {
-    const {pace} = this.#engine.parking
+  #restJobs(pace: JobPace): void {
+    if (!pace.hasWorked) return
     pace.hasWorked = false
     if (pace.isResting) return
     pace.isResting = true
@@ -109,5 +115,7 @@ export class Ticker {
     this.#collector.tick(now)
     this.operations.look(this.#engine.stats.commandsEver, monotonic)
     this.loop.look(monotonic)
+    const {user, system} = threadCpuUsage()
+    this.#core.look({now: monotonic, busy: this.loop.busyUs / 1000, cpu: (user + system) / 1000})
   }
 }

@@ -64,7 +64,8 @@ function taskOf(
 
 /** The job has no bucket, so it parks nothing. It gates its own reply. */
 export function startSearchJob(c: Context, body: (job: JobContext) => Steps<ReplyHead | void>): void {
-  startSteps(c, {isReadOnly: true, bucket: -1, isSearch: true}, (job) => withErrorReply(job, body(job)))
+  const pace = c.session.inTransaction ? undefined : c.engine.search.pace
+  startSteps(c, {isReadOnly: true, bucket: -1, isSearch: true, pace}, (job) => withErrorReply(job, body(job)))
 }
 
 function* withErrorReply(job: JobContext, steps: Steps<ReplyHead | void>): Steps<ReplyHead | void> {

@@ -36,7 +36,7 @@ export interface JobOptions {
   /** As `Job.isSearch`. */
   readonly isSearch?: boolean
   /** Makes the job rest between its steps. Do not set it for a command that may run in a transaction or script. */
-  readonly pace?: JobPace
+  readonly pace?: JobPace | undefined
   /** As `Job.answersItself`. */
   readonly answersItself?: (isDone: boolean) => boolean
 }

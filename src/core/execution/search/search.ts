@@ -1,5 +1,6 @@
 /** The engine's search state: the indexes, and the data that search commands keep between requests. */
 import {Indexes} from '../../storage/search/indexes.ts'
+import {JobPace} from '../waiting/job-pace.ts'
 import {Cursors} from './cursors.ts'
 import {Shares} from './shares.ts'
 import type {Member} from '../../cluster/map/member.ts'
@@ -37,6 +38,8 @@ export class Search {
   readonly indexes: Indexes
   readonly cursors: Cursors
   readonly shares: Shares
+  /** The driver lets long searches rest while the node shares its core with other processes. */
+  readonly pace = new JobPace()
   /** Running queries register here, and are called with each bucket that this node stops serving. */
   readonly lossListeners = new Set<(bucket: number) => void>()
   /** The setting `search-timeout`. */

@@ -1,7 +1,7 @@
 /**
- * Paces jobs that no application waits for, such as the scan of `kv keys`. After each of their steps the driver lets
- * them rest, so the thread sleeps most of the time. A thread that never sleeps is preempted for milliseconds by the
- * system, and then every client waits.
+ * Paces one kind of long job, such as the scan of `kv keys`. After each of their steps the driver lets these jobs rest,
+ * so the thread sleeps much of the time. A thread that never sleeps is preempted for milliseconds by the system, and
+ * then every client waits.
  */
 export class JobPace {
   /** Set by a paced job when it takes a step, and cleared by the driver. */
