@@ -23,7 +23,8 @@ export function withOwnConfig(
   log: NodeLog,
 ): RecordedCatalog | undefined {
   if (!catalog?.config) {
-    const lacks = 'a savefile, or a backup or log of kv 0.7 or older, has no settings and no fsync mode'
+    // Savefiles never have settings. Backups and logs lack them if kv 0.7 or older wrote them.
+    const lacks = 'the loaded data has no settings and no fsync mode, so this node keeps its own'
     log.warn({}, `${lacks}: check them with kv config get and kv cluster fsync`)
     return catalog
   }
