@@ -123,7 +123,7 @@ function benchPlan(flags: BenchFlags, script: BenchScript | undefined): Omit<Ben
   if (mix.some(({name}) => name === 'script') !== (script !== undefined)) {
     throw new KvError(
       'E_USAGE',
-      '--script and "script" in --mix need each other.',
+      '--script needs "script" in --mix, and "script" in --mix needs --script.',
       'For example: --script limit.lua --mix get:9,script:1',
     )
   }

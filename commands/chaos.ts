@@ -24,8 +24,8 @@ export default class Chaos extends BaseCommand {
     happened to prove anything, or that the machine was overloaded. Ctrl-C heals the faults, stops everything and still
     writes the report. The evidence of a violation is kept in the report folder.
 
-    A long run need not be one sitting. --pause-after pauses it, and so does Ctrl-C if it is planned for more than 10
-    minutes. --resume continues it with the same nodes and data, and gives one verdict for all sittings.
+    You can pause a long run with --pause-after, or with Ctrl-C if the run is planned for more than 10 minutes.
+    --resume continues it with the same nodes and data, and gives one verdict for the whole run.
 
     --driver sim tests simulated clusters, where a seed reproduces a run exactly. --driver redis tests a cluster of
     redis-server or valkey-server processes. --attach tests a running cluster. You then supply a command that stops and
@@ -67,7 +67,7 @@ export default class Chaos extends BaseCommand {
     }),
     spread: Flags.boolean({
       default: false,
-      description: 'As --standalone, but the first database is spread over all nodes. It goes with --proxy too.',
+      description: 'As --standalone, but the first database is spread over all nodes. You can add --proxy.',
     }),
     proxy: Flags.boolean({
       default: false,
@@ -110,7 +110,7 @@ export default class Chaos extends BaseCommand {
     }),
     'pause-after': Flags.string({
       helpValue: 'time',
-      description: 'Pause the run when this sitting has lasted so long.',
+      description: 'Pause the run after this time. --resume continues it.',
     }),
     resume: Flags.string({helpValue: 'dir', description: 'Continue the paused run in this report folder.'}),
     driver: Flags.option({options: DRIVERS, default: 'kv' as const, description: 'The system to test.'})(),

@@ -25,7 +25,7 @@ export default class Dashboard extends BaseCommand {
     port: wholeNumber({
       min: 0,
       max: 65_535,
-      description: `Port of the page; without it ${DASHBOARD_PORT}, or a free one if that is taken.`,
+      description: `Port of the page. Default: ${DASHBOARD_PORT}, or a free one if that is taken.`,
     }),
   }
 

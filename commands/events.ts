@@ -31,7 +31,7 @@ export default class Events extends BaseCommand {
     ...clusterFlags,
     since: Flags.string({
       helpValue: 'time',
-      description: 'Only events from then on: ISO (UTC), Unix ms, or 2h for so long ago.',
+      description: 'Only events since this time: ISO (UTC), Unix ms, or an age such as 2h.',
     }),
     kind: Flags.string({helpValue: 'kind,...', description: `Only these kinds: ${KIND_NAMES.join(', ')}.`}),
     follow: Flags.boolean({char: 'f', description: 'Follow new events until Ctrl-C.'}),

@@ -147,9 +147,7 @@ async function askOwner(client: Router, seed: Address, request: readonly Argumen
   return client.sendTo(seed, pinned)
 }
 
-/**
- * BLPOP, XREAD and their kin wait for as long as they say themselves; then the node has the usual time. 0: for ever.
- */
+/** The reply timeout. A blocking command such as BLPOP adds its own timeout to the usual one. 0: no limit. */
 function patienceMs(request: readonly Argument[], timeoutMs: number): number {
   const ms = timeoutMs + (waitingCommand(request)?.wait?.ms ?? 0)
   return timeoutMs === 0 || ms > 2 ** 30 ? 0 : ms

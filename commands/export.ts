@@ -26,14 +26,15 @@ export default class Export extends BaseCommand {
     The file has all keys as of one moment, with expiries, databases and functions, but no users. Redis 7.0 or later and
     Valkey load it. Clients keep working, as during kv backup.
 
-    Redis and Valkey share no form for hashes whose fields expire. If there are any, choose one with --field-expiry.
+    Redis and Valkey use different formats for hashes whose fields expire. If you have such hashes, choose the format
+    with --field-expiry.
     The command needs memory for the largest database, and room in TMPDIR for the data. It never replaces a file.
   `
   static override examples = [
     '<%= config.bin %> export dump.rdb',
     {description: 'From a backup:', command: '<%= config.bin %> export dump.rdb --from kv.backup'},
     {
-      description: "Redis 8.8's file for Valkey:",
+      description: 'Convert a file of Redis 8.8 for Valkey:',
       command: '<%= config.bin %> export valkey.rdb --from redis.rdb --field-expiry valkey',
     },
   ]
@@ -53,7 +54,7 @@ export default class Export extends BaseCommand {
     }),
     'field-expiry': Flags.option({
       options: ['redis', 'valkey', 'drop'] as const,
-      description: 'For which server hashes with expiring fields are written; with drop the fields never expire.',
+      description: 'The format for hashes whose fields expire. With drop, the fields lose their expiries.',
     })(),
     'cluster-keys': Flags.boolean({
       description: 'Write all keys under their stored names, so that {1}name is not taken for a key of database 1.',

@@ -75,7 +75,7 @@ export default class ProxyCommand extends BaseCommand {
       options: ['resubscribe', 'close'] as const,
       default: 'resubscribe' as const,
       description:
-        'What happens to a subscriber whose node is lost. Only close tells it that it may have missed messages.',
+        'What the proxy does when the node of a subscriber is lost. Only with close can the client notice a gap.',
     })(),
     'allow-open': Flags.boolean({
       description:

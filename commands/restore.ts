@@ -86,7 +86,7 @@ export default class Restore extends BaseCommand {
       helpValue: 'bucket:epoch.seq',
       exclusive: ['until', 'before-event'],
       dependsOn: ['db'],
-      description: 'The same for any change that kv log tail shows.',
+      description: 'Like --before-event, but for any change that kv log tail shows.',
     }),
     'accept-loss': Flags.boolean({description: 'Go on if the files lack buckets; those stay empty.'}),
     'allow-open': Flags.boolean({description: 'Restore protected data into a cluster that needs no password.'}),

@@ -12,7 +12,7 @@ import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 import {MORE_ROOM} from '../../src/cli/cluster/room.ts'
 import {EXIT, KvError} from '../../src/errors.ts'
 
-const UNEVEN = `The spread stays uneven, because some nodes have no memory for their share. ${MORE_ROOM}`
+const UNEVEN = `The nodes stay unbalanced, because some have no memory for their share. ${MORE_ROOM}`
 
 export default class BucketsRebalance extends BaseCommand {
   static override summary = 'Spread masters and replicas evenly over the nodes.'
@@ -20,7 +20,7 @@ export default class BucketsRebalance extends BaseCommand {
     The cluster rebalances by itself when nodes join or leave. Use this command after you have moved buckets by hand.
     Clients keep working. The command waits until the rebalance is done; if you interrupt it, the rebalance continues.
 
-    It fills no node above 90% of its memory limit. If the spread stays uneven for that reason, it exits 7.
+    It fills no node above 90% of its memory limit. It exits 7 if the nodes stay unbalanced for that reason.
   `
   static override examples = [
     '<%= config.bin %> buckets rebalance',
@@ -70,7 +70,7 @@ export default class BucketsRebalance extends BaseCommand {
   async #showPlan(link: ClusterLink): Promise<unknown> {
     const state = await link.state({withPlan: true})
     requireCluster(state)
-    if (!state.plan) throw new KvError('E_PROTOCOL', 'The node did not say what it would do.')
+    if (!state.plan) throw new KvError('E_PROTOCOL', 'The node did not return a rebalance plan.')
     this.print(planTables(state, state.plan, this.style))
     if (state.plan.lacksRoom) this.note(UNEVEN)
     return {dryRun: true, ...state.plan}

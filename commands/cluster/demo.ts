@@ -34,7 +34,7 @@ export default class ClusterDemo extends BaseCommand {
 
     You can stop or kill a node, and the others keep serving its data. If you kill all nodes at once, as in a power
     cut, the demo restarts them from their data dirs. These folders are deleted when the demo ends. The demo also runs a
-    proxy (kv proxy), whose clients notice the death of no node.
+    proxy (kv proxy), which hides the death of any node from its clients.
 
     With --detach the command returns at once and the nodes keep running, in memory only and without the proxy. Stop each with kv node stop.
   `
@@ -58,7 +58,7 @@ export default class ClusterDemo extends BaseCommand {
       min: 0,
       max: 65_535,
       helpValue: 'port',
-      description: `The same for Sentinel clients, with the master name mymaster; ${SENTINEL_PORT} unless --port is given.`,
+      description: `First port for Sentinel clients (master name mymaster); ${SENTINEL_PORT} unless --port is given.`,
     }),
     nodes: wholeNumber({default: 3, min: 1, max: 20, description: 'How many nodes.'}),
     replicas: wholeNumber({default: 1, min: 0, max: 4, description: 'Replicas per bucket.'}),
@@ -184,10 +184,12 @@ export default class ClusterDemo extends BaseCommand {
     )
     this.print(`${indent(lines.join('\n'))}\n`)
     this.print(
-      `To a client that knows no cluster, all of it is one Redis with the same keys:\n\n  redis-cli -u ${this.style.green(demoUrl(demo.nodes[0]!))} GET greeting\n`,
+      `A non-cluster client sees one Redis server with the same keys:\n\n` +
+        `  redis-cli -u ${this.style.green(demoUrl(demo.nodes[0]!))} GET greeting\n`,
     )
     this.print(
-      `Through ${isDetached ? 'a' : 'its'} proxy, that client notices the death of no node:\n\n  ${this.style.green(proxy)}\n`,
+      `Through ${isDetached ? 'a' : 'its'} proxy, that client does not notice when a node dies:\n\n` +
+        `  ${this.style.green(proxy)}\n`,
     )
     this.print(`Search its five planets:\n\n  ${demoSearchLine(demo.nodes[0]!.standalonePort!)}\n`)
     this.print(`Watch it in a browser:\n\n  ${this.style.green(dashboard)}\n`)

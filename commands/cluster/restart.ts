@@ -31,7 +31,7 @@ export default class ClusterRestart extends BaseCommand {
     The next node stops when this one has caught up, so clients keep working.
 
     The command halts at the first node that stays away, and exits 124. Run it again to continue, also after Ctrl-C. It
-    remembers its progress for a day, in a file of your user.
+    remembers its progress for a day, in a file under XDG_STATE_HOME (default ~/.local/state).
   `
   static override examples = [
     '<%= config.bin %> cluster restart',

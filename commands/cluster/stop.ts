@@ -17,8 +17,8 @@ export default class ClusterStop extends BaseCommand {
     All nodes refuse new writes, finish the ones under way, sync their journals and exit. No data moves. Start them again in any
     order, with the same flags. With one replica and three voters, the cluster survives the loss of any one disk meanwhile.
 
-    Every node needs a data dir, and the cluster must keep logs. Otherwise the command refuses (exit code 6). It exits 7 if
-    it could not see every node stop.
+    Every node needs a data dir, and the fsync mode must be always or everysec. Otherwise the command refuses (exit
+    code 6). It exits 7 if it could not see every node stop.
   `
   static override examples = ['<%= config.bin %> cluster stop --node 127.0.0.1:7379']
   static override flags = {

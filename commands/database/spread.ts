@@ -43,7 +43,7 @@ export default class DatabaseSpread extends BaseCommand {
         'Move the keys instead of copying them. Clients cannot read them meanwhile, and there is no --abort.',
     }),
     abort: Flags.boolean({exclusive: ['offline'], description: 'Give up an unfinished run, and take writes again.'}),
-    yes: Flags.boolean({char: 'y', description: 'Do not ask before closing a database that has keys.'}),
+    yes: Flags.boolean({char: 'y', description: 'Do not ask before blocking writes to a database that has keys.'}),
   }
 
   async run(): Promise<unknown> {

@@ -15,7 +15,7 @@ export default class MigrateAbort extends BaseCommand {
   static override summary = 'End a migration before its cutover, and stay with the old server.'
   static override description = prose`
     It lifts the fence of a cutover that has not finished, stops the follower, and deletes the copied keys from kv.
-    Move applications back to the old server's address first: it asks if some still use kv's.
+    Move applications back to the old server's address first. The command asks for confirmation if some still use kv.
   `
   static override examples = ['<%= config.bin %> migrate abort']
   static override flags = {

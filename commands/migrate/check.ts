@@ -40,7 +40,7 @@ export default class MigrateCheck extends BaseCommand {
     this.print(`Keys      ${counted(keys, 'key')}`)
     this.print(`Memory    about ${formatBytes(memoryBytes)} for each copy (kv keeps ${copies}), ${where}`)
     this.print(`Eviction  ${policy ?? 'not known'}`)
-    this.print(`Users     ${users?.join(', ') ?? 'not listed, so none come along'}\n`)
+    this.print(`Users     ${users?.join(', ') ?? 'the server does not list them, so none are copied'}\n`)
     for (const {severity, text, hint} of findings) {
       const label = severity === 'blocker' ? this.style.red('Blocker:') : this.style.yellow('Warning:')
       this.print(`${label} ${personalHint([text, hint ?? ''].join(' ').trim())}`)

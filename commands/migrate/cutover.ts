@@ -28,7 +28,7 @@ export default class MigrateCutover extends BaseCommand {
     'max-pause': Flags.string({
       default: '3s',
       helpValue: 'time',
-      description: 'Give up after holding requests for so long. A request that has waited 5s gets an error.',
+      description: 'Give up after holding requests for this long. A request that has waited 5s gets an error.',
     }),
     'no-fence': Flags.boolean({
       description: 'For a server that forbids CONFIG. Writes that it takes afterwards are lost.',

@@ -20,7 +20,7 @@ export default class MigrateStart extends BaseCommand {
   static override summary = 'Copy a running Redis or Valkey, and follow its writes until the cutover.'
   static override description = prose`
     It runs until kv migrate cutover or kv migrate abort, and waits out failovers on both sides. If it stops, run it again:
-    it resumes, and applies nothing twice. Users, functions and the eviction policy come along.
+    it resumes, and applies nothing twice. It also copies users, functions and the eviction policy.
 
     Meanwhile the standalone port passes its commands to the old server, so applications can move to kv's address one by one.
   `
@@ -40,7 +40,7 @@ export default class MigrateStart extends BaseCommand {
     }),
     replace: Flags.boolean({
       description:
-        "Delete the keys that kv has in the buckets of the old server's keys, also if that server has far fewer.",
+        "Delete kv's keys in the buckets that the migration fills, even if the old server has far fewer keys.",
     }),
     'allow-open': Flags.boolean({
       description: 'Start although a login may do more in kv than on the old server, such as one without a password.',

@@ -44,7 +44,7 @@ export default class NodeRemove extends BaseCommand {
       const {id, name, lostBuckets, text} = planRemoval(await link.state(), args.node)
       await confirm({text, isGiven: flags.yes})
       await untilInterrupted((signal) => removeNode(link, id, {timeoutMs, signal}))
-      this.print(`${name} is forgotten.`)
+      this.print(`${name} was removed from the cluster.`)
       return {removed: id, lostBuckets}
     })
   }

@@ -142,7 +142,8 @@ export default class NodeStart extends NodeCommand {
       min: 1,
       helpValue: 'count',
       description:
-        'For nodes that start together with the same --join: wait until one of them has a cluster, or create one when all of this many answer.',
+        'The number of nodes that start together with the same --join. The node joins if one of them has a cluster. ' +
+        'Otherwise they create a cluster when all of them answer.',
     }),
     replicas: wholeNumber({
       min: 0,
@@ -168,13 +169,16 @@ export default class NodeStart extends NodeCommand {
       helpValue: 'path',
       multiple: true,
       description:
-        'Create a cluster from this backup, data log, data dir, savefile, RDB or append-only file; of several, the newest copy of each bucket. With --join and --accept-loss: restore only what that cluster has lost.',
+        'Create a cluster from this backup, data log, data dir, savefile, RDB or append-only file. If you name ' +
+        'several, kv takes the newest copy of each bucket. With --join and --accept-loss, kv restores only the ' +
+        'buckets that the cluster has lost.',
     }),
     ...redisFileFlags,
     'allow-open': Flags.boolean({
       dependsOn: ['load'],
       description:
-        'Serve the loaded data without a password, although it had one, or an older log does not say and other machines reach the node.',
+        'Serve the loaded data without a password, although it had one. A node that other machines can reach also ' +
+        'needs this flag for an older log that does not record whether there was a password.',
     }),
     ...settingFlags(LIMITS),
     'redirect-time': Flags.string({
@@ -272,6 +276,6 @@ function spreadIndex(index: number, databases = DATABASES_DEFAULT): number {
   throw new KvError(
     'E_USAGE',
     `--spread names database ${index}, and the last one is ${databases - 1}.`,
-    'Name that, or raise --databases.',
+    'Name a lower database, or raise --databases.',
   )
 }

@@ -14,8 +14,8 @@ const THREAD = new URL(`./sync-thread${import.meta.url.endsWith('.ts') ? '.ts' :
 /** How long the loop may stand still for a disk, ms. */
 const WAIT_MS = 2
 /**
- * After a sync that took longer none is waited for during so many times as long: on a slow disk the loop hardly ever
- * stands still in vain.
+ * After a sync that took longer than WAIT_MS, the loop blocks for no sync during this multiple of that sync's duration.
+ * So on a slow disk it rarely blocks for nothing.
  */
 const REST_SHARE = 10
 

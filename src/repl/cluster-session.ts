@@ -53,7 +53,7 @@ export class ClusterSession {
   #isMultiPending = false
 
   /**
-   * `named`: the addresses by which the seeds were found. Errors: E_CONNECT and its kin if none of the seeds answers.
+   * `named`: the addresses by which the seeds were found. Errors: E_CONNECT and related codes if no seed answers.
    */
   static async connect(
     seeds: readonly Address[],

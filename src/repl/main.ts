@@ -47,7 +47,10 @@ export interface RunConsole {
 const NO_SELECT =
   'This console is on a cluster port, where SELECT reaches no database. For the keys of one, start `kv repl --db N`.'
 
-/** Resolves to true if nothing went wrong, or a person saw it. Errors: E_CONNECT and its kin if no node answers. */
+/**
+ * Resolves to true if no command failed, or if a person saw the failure. Errors: E_CONNECT and related codes if no node
+ * answers.
+ */
 export async function runConsole(options: RunConsole): Promise<boolean> {
   const {access, errorStyle, seeds, db, named} = options
   const note = (text: string): void => void process.stderr.write(`${errorStyle.dim(text)}\n`)

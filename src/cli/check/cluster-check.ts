@@ -166,7 +166,7 @@ const LACKS: readonly (readonly [what: string, danger: string, flag: string])[] 
   ['secret', 'Anyone who can reach their peer ports can join and get a copy of the data', '--secret-file FILE'],
 ]
 
-/** Nodes that other machines reach, and that let in everybody: the cluster is well, and its data is not safe. */
+/** Warns of nodes that other machines can reach without a password or secret. The cluster still counts as healthy. */
 export function lacksNotes(witnesses: readonly Witness[]): string[] {
   return LACKS.flatMap(([what, danger, flag]) => {
     const open = witnesses.filter(({state}) => state?.lacks?.includes(what))

@@ -60,8 +60,8 @@ export async function checkMembers(
 }
 
 /**
- * What was seen last, and E_TIMEOUT as `late` if it was not well in time. Errors: those of the first look,
- * E_INTERRUPTED.
+ * Returns the last check's result, with E_TIMEOUT in `late` if the cluster was not healthy in time. Errors: those of
+ * the first check, E_INTERRUPTED.
  */
 export async function whenWell(
   link: ClusterLink,

@@ -29,7 +29,8 @@ function outsideProblem(state: ClusterState, asked: Asked): Problem {
     const others = waitsFor.map(formatAddress)
     const text = state.hasLeft
       ? `${name} handed its data to the other nodes when it stopped, and waits for them: start ${others.join(' and ')} as before. The one that stopped last has the data.`
-      : `${name} waits for its cluster: start ${listed(others)}. It serves nothing before more than half of the voters run. ${goneText(asked.address)}`
+      : `${name} waits for its cluster: start ${listed(others)}. ` +
+        `It serves nothing until more than half of the voters run. ${goneText(asked.address)}`
     const first = state.members.find((member) => addressOf(member) === others[0]) ?? waitsFor[0]!
     return {kind, severity: 'outage', text, command: startCommand(first, asked.address)}
   }

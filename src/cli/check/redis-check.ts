@@ -81,7 +81,7 @@ class RedisCheck {
     if (redis!.disagrees)
       return risk(
         'disagrees',
-        `${name} has other masters for some slots than ${this.#asked}.`,
+        `${name} and ${this.#asked} disagree on the masters of some slots.`,
         this.#on(member, 'CLUSTER NODES'),
       )
     if (syncing === 0) return null

@@ -34,8 +34,8 @@ export interface Survivor {
 }
 
 /**
- * All that answer, the one that was named first. Errors: E_CONNECT and its kin if that one does not; E_REPLY, E_AUTH of
- * any that is there and says no.
+ * Returns all nodes that answer, beginning with the named one. Errors: E_CONNECT and related codes if that node does
+ * not answer; E_REPLY or E_AUTH if a running node refuses the request.
  */
 export async function survey(seeds: readonly Address[], access: Access): Promise<Survivor[]> {
   const first = await firstOf(seeds, access)

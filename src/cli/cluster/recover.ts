@@ -106,7 +106,7 @@ export function nameOf(member: Left): string {
 export function planLines({from, survivors, givenUp, kept, older, lost}: RecoveryPlan): string[] {
   const names = (members: readonly Left[]): string => members.map(nameOf).join(', ')
   const lines = [
-    `Survivors: ${names(survivors)}${survivors.length > 1 ? `, by what ${formatAddress(from.address)} knows` : ''}`,
+    `Survivors: ${names(survivors)}${survivors.length > 1 ? `, according to ${formatAddress(from.address)}` : ''}`,
     `Removed:   ${names(givenUp)}. They can rejoin only as new nodes, not with their old disks`,
   ]
   if (kept !== '')

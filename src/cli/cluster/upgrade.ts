@@ -39,7 +39,8 @@ export function requireLevel({newest, late}: Levels): void {
 }
 
 /**
- * Where an upgrade stands, and the next step of it; null: nowhere. It is no problem: a cluster of two versions is well.
+ * Describes an unfinished upgrade and its next step, or returns null. This is a note and not a problem, because a
+ * cluster of two versions is healthy.
  */
 export function levelNote(state: ClusterState): string | null {
   const {now, newest, late} = levelsOf(state)

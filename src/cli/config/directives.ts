@@ -54,7 +54,10 @@ function dropFence(values: FileValues): void {
   const given = values.flags.get('min-replicas')
   if (given?.values[0] !== String(FENCE_REPLICAS)) return
   values.flags.delete('min-replicas')
-  values.note(given, 'kv ignores this line, the fence of a cutover. If the file had another number there, put it back.')
+  values.note(
+    given,
+    'kv ignores this line: it is the fence that kv migrate cutover wrote. If it replaced your value, put that back.',
+  )
 }
 
 function readFlag({flags, file}: FileValues, flag: string, shapes: FlagShapes, directive: Directive): void {

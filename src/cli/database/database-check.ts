@@ -90,7 +90,9 @@ export function checkText(
 ): string {
   const seen = `Saw ${counted(requests, 'request')} of database ${database}.`
   if (findings.length === 0)
-    return `${seen} ${requests === 0 ? 'That says nothing: run this while the application works.' : 'A spread database would run them all alike.'}`
+    return requests === 0
+      ? `${seen} Run this while the application is in use.`
+      : `${seen} None would differ in a spread database.`
   const rows = findings.map(({effect, count, what, keys}) => [
     EFFECTS[effect],
     formatCount(count),

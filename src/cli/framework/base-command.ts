@@ -119,7 +119,7 @@ function refuseSlips(raw: Interfaces.ParserOutput['raw'], flags: Named): void {
       throw new KvError(
         'E_USAGE',
         `--${flag} is empty.`,
-        'Is the variable set that it comes from? Or leave the flag out.',
+        'If its value comes from a variable, set that variable. Or leave the flag out.',
       )
     const {helpValue} = (flags[flag] ?? {}) as {readonly helpValue?: string}
     const isPath = helpValue === 'file' || helpValue === 'dir' || helpValue === 'path'

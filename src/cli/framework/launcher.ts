@@ -9,5 +9,5 @@ export function launcher(): string {
     const path = fileURLToPath(new URL(`${up}bin/run.js`, import.meta.url))
     if (existsSync(path)) return path
   }
-  throw new KvError('E_INTERNAL', 'The launcher of kv, bin/run.js, is not where it belongs.')
+  throw new KvError('E_INTERNAL', 'The launcher of kv, bin/run.js, is missing.', 'Install kv again.')
 }

@@ -22,7 +22,7 @@ export interface TailOptions {
   readonly lines: number | undefined
   readonly follows: boolean
   readonly onDamage: ((damage: LogDamage) => void) | undefined
-  /** Ends it, in good order. */
+  /** Stops the output. The lines that were already read are still printed. */
   readonly signal: AbortSignal
 }
 

@@ -128,7 +128,7 @@ export function injectedBugsOf(env: NodeJS.ProcessEnv): ReadonlySet<string> {
       'Unset it, or set KV_ALLOW_PLANTS=1 too.',
     )
   }
-  process.stderr.write(`*** KV_PLANT=${names.join(',')}: this node is wrong on purpose. ***\n`)
+  process.stderr.write(`*** KV_PLANT=${names.join(',')}: this node has bugs on purpose. ***\n`)
   return new Set(names)
 }
 

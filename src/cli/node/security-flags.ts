@@ -43,7 +43,7 @@ export const securityFlags = {
     'The file for ACL LOAD and ACL SAVE. A new cluster starts with its users, and a later start applies its edits.',
   ),
   'rescue-password-file': file(
-    'For when no user can log in: with this password, the user kv-rescue may do everything on this node.',
+    'Use this if no user can log in. With this password, the user kv-rescue may do everything on this node.',
   ),
 }
 

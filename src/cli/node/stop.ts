@@ -106,7 +106,7 @@ async function isLogBehind(connection: Connection): Promise<boolean> {
 }
 
 function stillLogging(address: Address): KvError {
-  const text = `${formatAddress(address)} still writes its data to its journal, and was not asked to stop.`
+  const text = `${formatAddress(address)} is still writing its data to its journal, and was not asked to stop.`
   return new KvError('E_TIMEOUT', text, 'Run this again, or give it longer with --timeout.')
 }
 

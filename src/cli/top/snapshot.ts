@@ -60,10 +60,7 @@ export class ClusterPoller {
     this.#connections.clear()
   }
 
-  /**
-   * Errors: none, they are part of the answer; the password's and the address' (E_AUTH, E_USAGE) are the user's to
-   * mend.
-   */
+  /** Returns most errors as part of the snapshot. Throws E_AUTH and E_USAGE, which only the user can fix. */
   async look(): Promise<Snapshot> {
     const time = Date.now()
     try {

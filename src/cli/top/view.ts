@@ -95,7 +95,7 @@ function headLines({model, width}: Frame): Line[] {
   const leader = state === null ? undefined : memberById(state, state.leader)
   const ops = nodes.reduce((sum, {opsPerSecond}) => sum + (opsPerSecond ?? 0), 0)
   const sick = nodes.filter(({status}) => status === 'down' || status === 'silent').length
-  const ok = sick === 0 ? '' : ` (${sick} not well)`
+  const ok = sick === 0 ? '' : ` (${sick} not answering)`
   const facts = [
     `${formatCount(nodes.length)} node${nodes.length === 1 ? '' : 's'}${ok}`,
     `${formatCount(ops)} ops/s`,

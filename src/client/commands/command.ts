@@ -146,7 +146,7 @@ export async function pinnedArgs(
   return pinned
 }
 
-/** The first key of a command whose other arguments say where its keys stand: XREAD, LMPOP and their kin. */
+/** The first key of a command whose key positions depend on its other arguments, such as XREAD or LMPOP. */
 export function movableKey(args: readonly Buffer[]): Buffer | undefined {
   const places = keyPlaces(textOf(args[0]!).toLowerCase())
   const [first] = places.first === 0 ? keysAt(places, args.length, (place) => textOf(args[place]!)) : []

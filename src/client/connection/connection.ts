@@ -63,7 +63,7 @@ export interface ReplySink {
 export interface Pending {
   readonly sink: ReplySink
   readonly isText: boolean
-  /** Pushes that answer it, if it is one of SUBSCRIBE's kin; else 0. */
+  /** The number of pushes that answer SUBSCRIBE or a related command; 0 for any other request. */
   pushes: number
   /** Monotonic ms; both 0 until it is handed to the socket. */
   sentMs: number
@@ -200,8 +200,8 @@ export class Connection {
   }
 
   /**
-   * Sends SUBSCRIBE or one of its kin; resolves when the node has confirmed every channel. Errors: as `call`. RESP3
-   * only.
+   * Sends SUBSCRIBE or a related command, and resolves when the node has confirmed every channel. Needs RESP3.
+   * Errors: as `call`.
    */
   async subscribe(args: readonly Argument[]): Promise<void> {
     const reply = await new Promise<Reply>((resolve, reject) =>

@@ -58,7 +58,7 @@ export function toIsDone(reply: Reply): boolean {
   return reply === null ? false : unexpected(reply, 'OK')
 }
 
-/** What TTL and its kin say: -2 is null (not there), -1 Infinity (never). */
+/** Converts the reply of PTTL or a related command: -2 (missing) becomes null, and -1 (no expiry) Infinity. */
 export function toTtlMs(reply: Reply): number | null {
   const ms = toInteger(reply)
   return ms === -2 ? null : ms === -1 ? Infinity : ms

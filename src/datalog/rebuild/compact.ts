@@ -86,7 +86,7 @@ export interface CompactReport {
 }
 
 /**
- * Compacts the log in a folder. Errors: E_LOG and its kin, E_LOG_IN_USE while a process writes it, E_TEMP_FILE,
+ * Compacts the log in a folder. Errors: E_LOG and related codes, E_LOG_IN_USE while a process writes it, E_TEMP_FILE,
  * E_INTERRUPTED. Whatever the error, the log has the same content as before.
  */
 export async function compactLog(dir: string, options: CompactOptions): Promise<CompactReport> {

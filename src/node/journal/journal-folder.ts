@@ -85,7 +85,7 @@ export class JournalFolder implements JournalSink {
   #count = 0
   /** The system's error text while the journal cannot be written, otherwise ''. */
   #problem = ''
-  #mending: Promise<void> = Promise.resolve()
+  #reopening: Promise<void> = Promise.resolve()
   #stopped = new AbortController()
   /** Aborting this ends the pause between two tries of a failed disk. */
   #retryPause = new AbortController()
@@ -250,7 +250,7 @@ export class JournalFolder implements JournalSink {
     await this.#opening
     this.#stopped.abort()
     this.#retryPause.abort()
-    await this.#mending
+    await this.#reopening
     this.#stopped = new AbortController()
     // Setting a problem makes `append` discard entries while the journal is closing.
     this.#problem = 'it is closed'
@@ -330,11 +330,11 @@ export class JournalFolder implements JournalSink {
     const {message, hint} = logError(this.dir, error)
     this.#log.error({dir: this.dir, error: message, hint}, 'this node cannot write its data to disk')
     this.#host?.failed(this.#problem)
-    this.#mending = this.#mend(writer)
+    this.#reopening = this.#reopen(writer)
   }
 
   /** Retries opening the folder until it can be written. */
-  async #mend(broken: FolderWriter | null): Promise<void> {
+  async #reopen(broken: FolderWriter | null): Promise<void> {
     const {signal} = this.#stopped
     await broken?.close()
     while (!signal.aborted) {

@@ -215,8 +215,8 @@ class Copy {
       const text = `No node that answers here serves ${counted(BUCKET_COUNT - assigned, 'bucket')}. There is no backup.`
       throw new KvError('E_TIMEOUT', text, 'See `kv cluster check`, then run this again.')
     }
-    const text = `The nodes did not give their last changes within a pause of ${maxPauseMs} ms. There is no backup.`
-    throw new KvError('E_TIMEOUT', text, 'Run this closer to the nodes, or allow a longer one with --max-pause.')
+    const text = `The nodes did not send their last changes within a pause of ${maxPauseMs} ms. There is no backup.`
+    throw new KvError('E_TIMEOUT', text, 'Run this closer to the nodes, or allow a longer pause with --max-pause.')
   }
 }
 

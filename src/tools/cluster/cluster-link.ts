@@ -46,7 +46,7 @@ export class ClusterLink {
     return this.#connection?.isOpen === true
   }
 
-  /** Errors: E_CONNECT and its kin if no node answers, E_REPLY if what answers is no node of a cluster, E_PROTOCOL. */
+  /** Errors: E_CONNECT and related codes if no node answers, E_REPLY if the server is in no cluster, E_PROTOCOL. */
   async state(options: {readonly withPlan?: boolean} = {}): Promise<ClusterState> {
     const reply = await this.#send(['CLUSTER', 'STATE', ...(options.withPlan ? ['PLAN'] : [])])
     if (isError(reply) && /^ERR unknown subcommand/i.test(reply.text)) return this.#redisState()
@@ -140,7 +140,7 @@ export class ClusterLink {
       const text = `${name} is ${reply.text.slice('LOADING '.length)}.`
       throw new KvError('E_CONNECT', text, 'Start every node that its --join names.')
     }
-    throw new StillReading('E_CONNECT', `${name} still reads its data from disk.`, 'Try again when it has finished.')
+    throw new StillReading('E_CONNECT', `${name} is still reading its data.`, 'Try again when it has finished.')
   }
 
   async #ask(attempt: Connection | Address, args: readonly (string | Buffer)[]): Promise<Reply> {

@@ -42,7 +42,9 @@ export class SpreadCheck {
     const {link, database} = this.#options
     const counts = [...new Set(await databaseCounts(this.#state, link))]
     if (counts.length > 1) {
-      const text = `The nodes have different numbers of databases (${counts.join(', ')}), and spreading fixes that number.`
+      const text =
+        `The nodes have different numbers of databases (${counts.join(', ')}). ` +
+        'Spreading freezes that number for good.'
       throw new KvError('E_TARGET', text, 'Restart them, one by one, with the same --databases.')
     }
     const [databases = 0] = counts

@@ -38,7 +38,7 @@ export async function abortMigration({target, source, confirm, ...options}: Abor
   if (clients > 0 && migration.phase !== 'aborting') {
     const lifted = hasFence && fenced.length === 0 ? 'The fence is lifted. ' : ''
     await confirm(
-      `${lifted}kv still passes the commands of ${counted(clients, 'client')}, which would find empty databases.`,
+      `${lifted}kv still forwards the commands of ${counted(clients, 'client')}, which would then see empty databases.`,
     )
   }
   const follower = newId()

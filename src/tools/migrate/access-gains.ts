@@ -52,7 +52,7 @@ function gainOf(name: string, own: Rules, old: Rules): Gain | null {
   const user = printable(name)
   if (own.passwords === null && !(old.isOn && old.passwords === null)) {
     const hint =
-      name === DEFAULT_USER ? 'Start the nodes with --password-file.' : `Give it one with \`kv user set ${user}\`.`
+      name === DEFAULT_USER ? 'Start the nodes with --password-file.' : `Set a password with \`kv user set ${user}\`.`
     return {text: `kv's user ${user} needs no password, and the old server does not let that login in.`, hint}
   }
   if (old.isOn && isWithin(own, old)) return null

@@ -69,7 +69,8 @@ export async function carrySettings(target: Target, source: Source, master: Addr
       const reply = await connection.send(['CONFIG', 'SET', name, value]).finally(() => connection.close())
       if (isError(reply)) return void notes.push(`kv refuses ${name} ${printable(value)}: ${reply.text}`)
     }
-    if (!isShared) notes.push(`Set ${name} to ${printable(value)} until the nodes restart. Add it to their settings.`)
+    if (!isShared)
+      notes.push(`kv has set ${name} to ${printable(value)} until the nodes restart. Add it to their settings.`)
   }
   const own = replyText(await target.link.call(['INFO', 'memory']))
   if (policy && !own?.includes(`maxmemory_policy:${policy}\r`)) await set('maxmemory-policy', policy, shared.length > 0)

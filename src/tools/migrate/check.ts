@@ -127,7 +127,7 @@ async function sourceFindings(
     )
   if (hasPsync && major < 5)
     findings.push(
-      warning('old-version', `${product} replicates scripts as such, and the follower stops at the first one.`),
+      warning('old-version', `${product} replicates scripts, not their effects, so any script stops the follower.`),
     )
   const minReplicas = await source.setting(shard.master, 'min-replicas-to-write')
   if (minReplicas === null)

@@ -111,7 +111,7 @@ async function giveUp({target, source}: CutoverOptions, tried: Migration, error:
   const {code, message, hint} = error instanceof KvError ? error : new KvError('E_INTERNAL', String(error))
   const why = message.replace(/\.?$/, '.').replace(' Nothing was changed.', '')
   if (after === null) {
-    const text = `${why} kv does not say whether it has taken over, so the old server may still be fenced.`
+    const text = `${why} It is unknown whether kv has taken over, so the old server may still be fenced.`
     const ways = 'When `kv migrate status` answers, run `kv migrate cutover` or `kv migrate abort`.'
     const byHand = tried.fenced.map(liftCommand).join('; ')
     throw new KvError(code, text, byHand === '' ? ways : `${ways} If kv is gone for good: ${byHand}`)

@@ -112,7 +112,11 @@ export class Source {
       }
       master = {host: info.get('master_host') ?? '', port: Number(info.get('master_port'))}
     }
-    throw new KvError('E_MIGRATION', `${formatAddress(seed)} is a replica, and leads to no master.`, 'Name the master.')
+    throw new KvError(
+      'E_MIGRATION',
+      `${formatAddress(seed)} is a replica whose master was not found.`,
+      'Name the master.',
+    )
   }
 
   readonly #askSentinel = async (seed: Address): Promise<Shard[]> => {

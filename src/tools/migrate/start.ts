@@ -137,7 +137,7 @@ async function run(options: StartOptions, checked: Checked, dir: string, scans: 
       throw new KvError('E_MIGRATION', 'The migration has changed meanwhile.', 'See `kv migrate status`.')
     if (isActive(now) && !scans) return own
     if (isActive(now) && (now.master !== null || now.fenced.length > 0))
-      throw new KvError('E_MIGRATION', 'This migration follows the old server.', 'Run `kv migrate abort` first.')
+      throw new KvError('E_MIGRATION', 'A migration without --scan is under way.', 'Run `kv migrate abort` first.')
     return {...own, phase: 'copying', databases, buckets: formatBuckets(checked.buckets), fenced: [], isTidy: false}
   })
   onNote(`${isActive(before) ? 'Resuming' : 'Copying'} ${sourceInWords(checked)}.`)

@@ -103,7 +103,7 @@ function refuseUnfit({keys}: TargetFacts, mode: ReplayMode): void {
   throw new KvError(
     'E_TARGET',
     `The target is not empty, it has ${counted(keys)}; nothing was written.`,
-    'With --mode overwrite the keys of the log replace those of the target, which keeps its others.',
+    'With --mode overwrite the keys of the log replace those in the target, and its other keys stay.',
   )
 }
 

@@ -31,7 +31,7 @@ export interface TargetFacts extends DatabaseLayout {
   readonly product: string
   readonly isCluster: boolean
   readonly masters: number
-  /** HPEXPIREAT and its kin are there. */
+  /** The target has HPEXPIREAT and related commands. */
   readonly hasFieldExpiry: boolean
   /** PEXPIRETIME is there; else only PTTL, which is less exact. */
   readonly hasExpireTime: boolean
@@ -91,7 +91,7 @@ export class ReplayTarget {
         const pauseMs = backoffMs(BACKOFF, failures, PAUSE_MS_MAX)
         if (!isTemporary(error, WAITED_OUT) || performance.now() + pauseMs > endMs) throw error
         // Not cut short in the middle of a key if it can be helped: Ctrl-C ends it at the next key.
-        if (signal?.aborted) throw new KvError('E_INTERRUPTED', `Interrupted while this lasted: ${error.message}`)
+        if (signal?.aborted) throw new KvError('E_INTERRUPTED', `Interrupted during a retry: ${error.message}`)
         await sleep(pauseMs)
       }
       await this.#client.refresh().catch(() => undefined)

@@ -62,7 +62,7 @@ function requireFlush(history: readonly HistoryEvent[], id: number): HistoryEven
     throw new KvError('E_USAGE', `Event ${id} is not a flush: ${event.text}.`, `${LIST} ${byTime}`)
   throw new KvError(
     'E_USAGE',
-    `Event ${id} is from below feature level 9, so the log does not mark that flush.`,
+    `Event ${id} happened before feature level 9, so the log does not mark that flush.`,
     byTime,
   )
 }

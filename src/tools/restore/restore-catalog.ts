@@ -22,7 +22,8 @@ export async function checkCatalog(
 ): Promise<RestoreOutlook> {
   const outlook = await target.outlook(catalogOf(source)).catch((error: unknown) => {
     if (!(error instanceof ReplyError && error.word === 'ERR')) throw error
-    const text = `The functions or users of the file do not go together with the cluster's: ${error.message.slice('ERR '.length)}.`
+    const why = error.message.slice('ERR '.length)
+    const text = `The functions or users of the file conflict with the cluster's: ${why}.`
     throw new KvError('E_TARGET', text, "Delete the cluster's own with FUNCTION DELETE or `kv user delete`.")
   })
   const isOlderLog = source.kind === 'log' && source.catalog?.needsPassword === undefined

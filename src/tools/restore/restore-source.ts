@@ -128,7 +128,7 @@ function requireOfDatabase({before, database}: SourceChoice, tag: number): void 
   const place = tag === SPREAD_TAG ? 'spread over all buckets' : `in bucket ${tagBucket(tag)}`
   throw new KvError(
     'E_USAGE',
-    `The record ${formatPosition(position)} is not of database ${database}, which was ${place} then.`,
+    `The record ${formatPosition(position)} does not belong to database ${database}, which was ${place} then.`,
   )
 }
 
@@ -142,13 +142,13 @@ function refuseUnfit(contents: readonly Content[], {until, before, clusterId}: S
     if (before && kind !== 'log')
       throw new KvError(
         'E_USAGE',
-        `${path} is a ${kind}, which has only one moment.`,
+        `${path} is a ${kind}, so it has no earlier states to go back to.`,
         'Name the folder of a data log, or use --db N --replace.',
       )
     if (clusterId !== undefined && own !== clusterId)
       throw new KvError(
         'E_USAGE',
-        `${path} is of another cluster than the event.`,
+        `${path} comes from a different cluster than the event.`,
         "Name this cluster's data log, or that log's cluster with --node.",
       )
   }

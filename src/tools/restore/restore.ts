@@ -188,7 +188,7 @@ class Run {
     if (isCache) this.#restore = {...this.#restore, isCache}
     if (!(await lackOfRoom(options, growth))) return []
     const lack = await lackOfRoom(options, growth, {isCache})
-    if (!lack) return ['The cache is full with this data, so its nodes evict a few keys.']
+    if (!lack) return ['This data fills the cache, so its nodes evict a few keys.']
     const {code, message, hint} = tooSmall(lack, into)
     throw new KvError(code, `${message} Nothing was written.`, hint)
   }

@@ -24,7 +24,7 @@ function addressOfUrl(text: string): Address {
   if (db)
     throw new KvError(
       'E_USAGE',
-      `The address names database ${db}, where a node is wanted.`,
+      `The address names database ${db}, but this command needs a node.`,
       'Write host:port, with the cluster port of the node.',
     )
   if (password === undefined) return address

@@ -48,7 +48,7 @@ export interface Incident {
 export interface Check {
   /** "every ledger key is read through every node". */
   readonly what: string
-  /** `skipped`: there is nothing to look at; `missed`: there is, and the tester could not look, so the run is void. */
+  /** `skipped`: there was nothing to check. `missed`: the tester could not check, so the run is inconclusive. */
   readonly result: 'ok' | 'wrong' | 'skipped' | 'missed'
   /** Figures, or what is wrong, or why it was not looked at. */
   readonly detail: string
@@ -71,7 +71,7 @@ export interface Usage {
 
 export interface RunRecord {
   readonly verdict: Verdict
-  /** Why it is void, or what is wrong; empty for a pass. */
+  /** The violations, or why the run is inconclusive. Empty for a pass. */
   readonly reasons: readonly string[]
   readonly kvVersion: string
   readonly system: string

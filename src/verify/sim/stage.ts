@@ -21,7 +21,7 @@ import type {Member} from '../../core/cluster/map/member.ts'
 /** What a script waits for; if it does not come within this time the scenario has failed. */
 export interface Step {
   readonly name: string
-  /** The scenario demands it; else it is what the scenario hangs on, and without it the run is void. */
+  /** True: kv must reach this step. False: it is a precondition, and a run that misses it is inconclusive. */
   readonly isDemand: boolean
   /** Virtual ms. */
   readonly withinMs: number

@@ -71,7 +71,7 @@ test('moves and stops leave fewer copies or are refused, and the commands say so
   const isShort = async (): Promise<boolean> => (await run(second, 'cluster', 'check')).text.includes('because no node')
   await waitFor('the check names the lack of memory', isShort, WAIT)
   expect((await run(first, 'cluster', 'check', '--wait', '--timeout', '1s')).exit).toBe(124)
-  expect(await run(first, 'buckets', 'rebalance')).toEqual({exit: 7, text: expect.stringContaining('stays uneven')})
+  expect(await run(first, 'buckets', 'rebalance')).toEqual({exit: 7, text: expect.stringContaining('stay unbalanced')})
   expect((await run(first, 'events', '--kind', 'memory')).text).toContain('No node has room')
 
   const adminPort = await freePort()

@@ -31,6 +31,6 @@ test('--wait asks a node that reads its data again, until its timeout', {tags: [
   )
   onTestFinished(() => server.stop())
   const flags = {node: `127.0.0.1:${server.address.port}`}
-  await expect(withCluster(flags, (link) => whenWell(link, flags, 1_000))).rejects.toThrow('still reads its data')
+  await expect(withCluster(flags, (link) => whenWell(link, flags, 1_000))).rejects.toThrow('still reading its data')
   expect(server.requests.filter(([name]) => name === 'CLUSTER').length).toBeGreaterThan(1)
 })

@@ -32,7 +32,7 @@ const after = (...keys: readonly Key[]): Ui | null =>
 describe('lines', () => {
   test('the table of nodes, sick ones in red, the chosen one under the cursor', () => {
     const lines = frameLines(frame())
-    expect(lines[0]).toEqual({text: '3 nodes (2 not well)   300 ops/s   leader 10.0.0.1:7379', look: 'warn'})
+    expect(lines[0]).toEqual({text: '3 nodes (2 not answering)   300 ops/s   leader 10.0.0.1:7379', look: 'warn'})
     expect(lines[1]!.text).toBe('under way: balancing')
     expect(lines[2]!.text).toMatch(
       /^NODE +ROLE +STATE +MASTERS +COPIES +OPS\/S +P50 +P99 +MEMORY +CLIENTS +BEHIND +LOG$/,

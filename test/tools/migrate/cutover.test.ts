@@ -135,7 +135,7 @@ test('abort lifts the fence of a dead cutover, and leaves the old server as it w
   expect(await callOnce(kv.address.port, 'DBSIZE')).toBe(':0\r\n')
   await mover.follow(urlOf(old))
   expect(await client.call('INCR', 'n')).toBe(':3\r\n')
-  await expect(mover.abort(no)).rejects.toThrow('still passes the commands of 1 client')
+  await expect(mover.abort(no)).rejects.toThrow('still forwards the commands of 1 client')
 })
 
 test('the follower gives up a cutover that has outlasted its time', async () => {

@@ -185,7 +185,7 @@ test("another cluster's log and a log that lacks a segment are refused, and noth
   const event = await flushed(() => say('FLUSHDB'))
   cpSync(dir, holed, {recursive: true, filter: (path) => path === dir || path.endsWith(PLAIN_SUFFIX)})
   rmSync(`${holed}/${readdirSync(holed).sort()[1]}`)
-  expect(await failureOf(undo(event, {paths: [foreign]}))).toMatch(/^E_USAGE .* is of another cluster/)
+  expect(await failureOf(undo(event, {paths: [foreign]}))).toMatch(/^E_USAGE .* comes from a different cluster/)
   expect(await failureOf(undo(event, {paths: [holed]}))).toMatch(/^E_LOG_MISSING /)
   expect(await say('DBSIZE')).toBe(':0')
 })

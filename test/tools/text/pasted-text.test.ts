@@ -118,7 +118,7 @@ test('whole numbers of flags', async () => {
 
 test('what a shell left of a line is seen', async () => {
   const empty = await kv(['node', 'start', '--port', '0', '--data-dir', ''])
-  expect([empty.exit, empty.stderr]).toEqual([2, expect.stringContaining('--data-dir is empty. Is the variable set')])
+  expect([empty.exit, empty.stderr]).toEqual([2, expect.stringContaining('--data-dir is empty. If its value comes')])
   const home = await kv(['node', 'start', '--port', '0', '--data-dir=~/kv'])
   expect([home.exit, home.stderr]).toEqual([2, expect.stringContaining('Write "$HOME/kv".')])
 })

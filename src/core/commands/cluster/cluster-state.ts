@@ -191,9 +191,9 @@ function membersLine(engine: ClusterPort, member: Member, moves: readonly Move[]
 }
 
 /**
- * What is under way. While copies that were there are missing it stands in a field of its own, and those of the first
- * version say that nothing is: its `kv cluster check` takes whatever is under way for a reason to be content, and the
- * operator who relies on that loses the buckets that have one copy.
+ * The moves and the balancing in progress. While lost copies are being restored, they go into `underWay`, and the
+ * fields that kv's first version reads show no activity. That version's `kv cluster check` exits 0 if anything is in
+ * progress, and an operator who relied on it could lose the buckets that have only one copy.
  */
 function activity(map: ClusterMap, moves: readonly Move[], lacksCopies: boolean): object {
   const underWay = {isBalancing: map.isBalancing, moves}

@@ -193,7 +193,7 @@ export class Follower implements ShardOwner {
   }
 
   async untilCopying(signal: AbortSignal): Promise<void> {
-    // A change of its own also voids one to `following` that may still be under way.
+    // Always propose a change: it also invalidates an earlier change to `following` that may still be in flight.
     for (let isAgreed = false; !isAgreed; isAgreed = this.#migration.phase === 'copying') {
       signal.throwIfAborted()
       if (isHeld(this.#migration)) await sleep(HEARTBEAT_MS)

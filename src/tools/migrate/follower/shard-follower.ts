@@ -184,7 +184,7 @@ export class ShardFollower {
     return this.#linked({loop, link: outer}, async (link) => {
       if (link.hasSnapshot) {
         await this.#untilApplied(loop)
-        throw new NeedsSnapshot('it cannot go on from where the follower is')
+        throw new NeedsSnapshot("it cannot resume from the follower's offset")
       }
       const {replicationId} = link.position
       if (replicationId !== spool.state!.replicationId) await spool.update({replicationId})

@@ -71,11 +71,11 @@ export async function loadSnapshot(options: LoadOptions): Promise<Findings> {
 async function requireFit(findings: Findings, {bytes}: KeySizes, options: LoadOptions): Promise<void> {
   const {target, buckets, databases} = options
   if (findings.unsupported.size > 0) {
-    const text = `The old server has what kv cannot hold: ${findings.unsupportedLines().join('; ')}.`
+    const text = `The old server has data that kv cannot hold: ${findings.unsupportedLines().join('; ')}.`
     throw new KvError(
       'E_UNSUPPORTED',
       text,
-      'Delete that there and run `kv migrate start` again, or `kv migrate abort`.',
+      'Delete that data on the old server and run `kv migrate start` again, or `kv migrate abort`.',
     )
   }
   if (databases > 0 && findings.databases.length > databases) throw tooFewDatabases(findings.databases.length - 1)
@@ -87,7 +87,7 @@ async function requireFit(findings: Findings, {bytes}: KeySizes, options: LoadOp
 
 export function tooFewDatabases(index: number): KvError {
   const hint = `Run \`kv migrate abort\`, restart the nodes with --databases ${index + 1}, and start again.`
-  return new KvError('E_TARGET', `The old server uses database ${index}, which is not followed.`, hint)
+  return new KvError('E_TARGET', `The old server uses database ${index}, which the migration does not copy.`, hint)
 }
 
 /** Two masters would send the same key, and no order between their streams is known. */

@@ -332,7 +332,7 @@ export class StreamReplay {
 function cannotFollow(name: string): KvError {
   const cure = name.startsWith('eval')
     ? 'It replicates scripts instead of their effects. Upgrade it to Redis 5, or stop its writes and use --scan.'
-    : 'Stop using that there.'
+    : 'Stop using that command on the old server.'
   const text = `The old server has sent ${name.replace(/[^ -~]/g, '?').toUpperCase()}, which kv cannot follow.`
   return new KvError('E_MIGRATION', text, `${cure} Then run \`kv migrate start\` again.`)
 }

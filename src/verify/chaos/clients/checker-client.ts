@@ -23,7 +23,7 @@ const WORKER = new URL(`./checker-worker${import.meta.url.endsWith('.ts') ? '.ts
 export interface CheckerEvents {
   /** Something is wrong with what was answered; at once, the first within a batch of its last operation. */
   onFinding?(finding: Finding): void
-  /** The checker died: from here on nothing is checked, the run is void. Not called for what `finish` rejects with. */
+  /** Called when the checker dies, which makes the run inconclusive. Not called for an error that `finish` throws. */
   onFailure?(error: Error): void
 }
 

@@ -259,7 +259,7 @@ class Pipe implements Rider {
   }
 
   #finish(how: 'end' | 'reset'): void {
-    // What has ended in good order has said all; that it is then closed adds nothing.
+    // Keep the first ending: a stream that ended gracefully has sent everything, so its later close changes nothing.
     this.#end ??= how
     this.#pump()
   }

@@ -36,11 +36,11 @@ export interface Ending {
   makeClient(first: Address | undefined): WorkClient & {close(): void}
 }
 
-/** Ends the faults and waits until all is well; clients go on meanwhile. `patienceMs`: for the faults to end. */
+/** Ends the faults within `patienceMs`, and waits until the cluster is healthy. Clients keep working meanwhile. */
 export async function healAll({driver, prefix}: Ending, patienceMs: number): Promise<Check[]> {
   const timeoutMs = CHAOS_HEAL_TIMEOUT_MS
   const keys = bucketKeys(prefix)
-  // What still hangs then is an ailment of the cluster, or the tester's own trouble: the run is void at least.
+  // A fault that does not end in time is a problem of the cluster or of the tester. The run is inconclusive at best.
   const isOver = await endsWithin(patienceMs, driver.heal())
   const beganMs = performance.now()
   const stuck = await writeAll(driver, keys, timeoutMs)

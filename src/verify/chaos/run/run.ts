@@ -155,7 +155,7 @@ export class ChaosRun {
     }
   }
 
-  /** Runs it all. Errors: those of the driver's start that are the user's to mend. */
+  /** Performs the whole run. Errors: those of the driver's start that the user must fix. */
   async run(): Promise<RunRecord> {
     const {driver, events} = this.#o
     this.#cutShort = await Promise.race([driver.start().then(() => '', whyNotUp), this.#halt.promise])

@@ -99,7 +99,7 @@ export class Faults {
     })
   }
 
-  /** No more faults; what is broken is mended. */
+  /** Stops injecting faults, and undoes the active ones. */
   stop(): void {
     this.#isStopped = true
     this.#stops.end()

@@ -12,7 +12,7 @@ const LEASES_MS = [LEASE_MS_MIN, LEASE_MS_DEFAULT, LEASE_MS_MAX]
 
 /**
  * A firewall rejects the node's traffic with these peers. To them it looks like a crash, but clients still reach it.
- * The end of it mends the whole network.
+ * Ending this fault heals the whole network.
  */
 export function rejectPeers(sim: SimCluster, node: SimNode, peers = sim.running()): Restore {
   sim.trace(`fault: a firewall rejects peers of ${node.id.slice(0, 4)}`)

@@ -83,7 +83,7 @@ export function slowDownDisks({disk, schedule}: SimCluster, random: Prng): boole
   return true
 }
 
-/** Nothing gets from these to the others, nor back if it is both ways. The end of it mends the whole network. */
+/** Blocks traffic from these nodes to the others, and back if `isBothWays`. Ending it heals the whole network. */
 export function cutOff(sim: SimCluster, inside: readonly string[], isBothWays: boolean): Restore {
   const outside = sim
     .running()

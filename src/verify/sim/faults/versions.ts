@@ -53,7 +53,7 @@ export class Versions {
     })
   }
 
-  /** What the operator does: one node after the other stops in good order, and comes back as another version. */
+  /** Acts as the operator: stops one node after the other gracefully, and restarts it with another version. */
   #step(random: Prng): void {
     const sim = this.#sim
     const nodes = sim.running().filter(({isPaused}) => !isPaused)

@@ -93,7 +93,7 @@ export class AttachedDriver implements Driver {
     return this.#book.records
   }
 
-  /** Looks at the cluster. Errors: E_CONNECT and its kin; E_REPLY if it is none. */
+  /** Finds the cluster's nodes. Errors: E_CONNECT and related codes; E_REPLY if the server is in no cluster. */
   async start(): Promise<void> {
     const {nodes, version} = await attachedState(this.#options.attach, this.access)
     this.#version = version

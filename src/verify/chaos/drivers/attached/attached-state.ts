@@ -29,7 +29,7 @@ export interface AttachedState {
   readonly version: string
 }
 
-/** Errors: E_CONNECT and its kin if it does not answer, E_REPLY if it is no node of a cluster. */
+/** Errors: E_CONNECT and related codes if the server does not answer, E_REPLY if it is in no cluster. */
 export async function attachedState(address: Address, access: Access | undefined): Promise<AttachedState> {
   const timeouts = {connectTimeoutMs: TIMEOUT_MS, replyTimeoutMs: TIMEOUT_MS}
   const connection = await Connection.connect(address, {...timeouts, ...access})

@@ -36,7 +36,7 @@ export async function planRestartAfterCheck(tools: KvFaultTools): Promise<FaultP
       begin: () => first.kill(),
       finish: async (wait) => {
         await cluster.start(first)
-        await untilContent(tools, first)
+        await untilHealthy(tools, first)
         await next.kill()
         await wait(downMs)
         await cluster.start(next)
@@ -45,8 +45,8 @@ export async function planRestartAfterCheck(tools: KvFaultTools): Promise<FaultP
   }
 }
 
-/** Errors: E_TIMEOUT if it is not content in time. */
-async function untilContent({cluster}: KvFaultTools, {address}: ProcessPlace): Promise<void> {
+/** Waits until `kv cluster check` would exit 0. Errors: E_TIMEOUT. */
+async function untilHealthy({cluster}: KvFaultTools, {address}: ProcessPlace): Promise<void> {
   const flags = {node: formatAddress(address), ...cluster.tls}
   const link = linkTo(flags)
   const until = performance.now() + TIMEOUT_MS

@@ -197,9 +197,8 @@ export class KvDriver implements Driver {
   }
 
   /**
-   * Stops one node after the other in good order, the log node first, until none is left; the last one writes its
-   * savefile. Resolves to the name of the last. Not while a fault is on. Errors: E_INTERNAL if one does not end in good
-   * order.
+   * Stops all nodes gracefully, one by one and the log node first. The last one writes its savefile. Resolves to that
+   * node's name. Do not call this during a fault. Errors: E_INTERNAL if a node does not stop gracefully.
    */
   async stopAll(): Promise<string> {
     const log = this.#cluster.log

@@ -79,7 +79,7 @@ async function planJoin(tools: KvFaultTools): Promise<FaultPlan | null> {
         await wait(staysMs)
         await leaveForGood(tools, place)
       } finally {
-        // One that could not join, or leave in good order, is not left behind.
+        // Do not leave a node running if it could not join, or could not leave gracefully.
         await place.kill()
         place.state = 'off'
         place.wipe()
@@ -89,8 +89,8 @@ async function planJoin(tools: KvFaultTools): Promise<FaultPlan | null> {
 }
 
 /**
- * Its data dir goes with it. One that could not leave in good order is forgotten by the others like one that lost its
- * disk.
+ * Makes a node leave, and deletes its data dir. If it cannot leave gracefully, the others remove it like a node that
+ * has lost its disk.
  */
 async function leaveForGood(tools: KvFaultTools, place: ProcessPlace): Promise<void> {
   const {nodeId} = place

@@ -154,7 +154,7 @@ export class KvPlace extends ProcessPlace {
     return [...own, ...founding, ...ports, ...joining, '--log-level', 'info', '--json', '--stop-with-parent']
   }
 
-  /** Written by the last node of a cluster that stops in good order. */
+  /** Written by the last node of a cluster that stops gracefully. */
   get saveFile(): string {
     return join(this.dataDir, 'kv.save')
   }

@@ -32,7 +32,7 @@ export async function statesOf(places: readonly Asked[]): Promise<Map<string, Cl
   return states
 }
 
-/** Errors: E_CONNECT and its kin, E_PROTOCOL. */
+/** Errors: E_CONNECT and related codes, E_PROTOCOL. */
 export async function stateOf(place: Asked): Promise<ClusterState> {
   const text = await ask(place, ['CLUSTER', 'STATE'], REPLY_TIMEOUT_MS)
   return parseState(text, place.address)
@@ -88,7 +88,8 @@ type HashLine = readonly [bucket: number, epoch: number, seq: number, hash: stri
 
 /**
  * Position and hash of every copy that the map counts as in sync; one that its node does not have is there with an
- * empty hash. `placeOf`: of a member's id. Errors: E_CONNECT and its kin if a node that has copies does not answer.
+ * empty hash. `placeOf` finds a member by its id. Errors: E_CONNECT and related codes if a node that has copies does
+ * not answer.
  */
 export async function hashesOf(
   state: ClusterState,

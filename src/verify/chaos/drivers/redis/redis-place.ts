@@ -75,7 +75,7 @@ export class RedisPlace extends ProcessPlace {
     return this.endedEarly(running)
   }
 
-  /** One request to its own port, whatever lies on the links. Errors: E_REPLY, E_CONNECT and its kin. */
+  /** Sends one request to the server's own port, past any link fault. Errors: E_REPLY, E_CONNECT and related codes. */
   async ask(...request: readonly string[]): Promise<string> {
     const connection = await Connection.connect(
       {host: '127.0.0.1', port: this.#redis.ownPort},
