@@ -5,7 +5,7 @@ import {SearchError} from '../../../search/arguments.ts'
 import {ROW_BITS} from '../../../search/index/segment.ts'
 import {parseSchema} from '../../../search/schema/parse-schema.ts'
 import {SHARD_ROWS} from '../../../search/vector/vector-store.ts'
-import {tagOf} from '../../../base/database-tag.ts'
+import {prefixLength, tagOf} from '../../../base/database-tag.ts'
 import {fullTypeOf, keyLength, keyOffset, pageBytes} from '../keyspace/node.ts'
 import {Upkeep, type UpkeepOwner} from './upkeep.ts'
 import type {Effects} from '../changes/effects.ts'
@@ -14,6 +14,7 @@ import type {KeyWatcher} from '../keyspace/key-watcher.ts'
 /** Above so many queued names, writers do the indexing. */
 const QUEUED_MAX = 100
 const CATCH_UP_COST_MAX = 5_000
+const TAG_OPEN = '{'.charCodeAt(0)
 const NONE: readonly Upkeep[] = []
 
 /** A tree of prefixes. Its first level is the type, the second the database, and each further one a byte. */
@@ -49,6 +50,8 @@ export class Indexes implements KeyWatcher, UpkeepOwner {
   #stored: readonly StoredIndex[] = []
   #spread: Spread | null = null
   #prefixes = new Prefix()
+  /** Indexed by byte: 1 if the name of an indexed key can begin with it. */
+  readonly #firstBytes = new Uint8Array(256)
   /** The indexes that may have work, in the order of their turns, and those that have too much. */
   readonly #busy = new Set<Upkeep>()
   readonly #behind = new Set<Upkeep>()
@@ -75,6 +78,9 @@ export class Indexes implements KeyWatcher, UpkeepOwner {
       this.#behind.delete(upkeep)
     }
     this.#prefixes = prefixTree(this.all)
+    const prefixes = this.all.flatMap(({index}) => index.schema.prefixes)
+    this.#firstBytes.fill(prefixes.includes('') ? 1 : 0)
+    for (const prefix of prefixes) if (prefix !== '') this.#firstBytes[prefix.charCodeAt(0)] = 1
     this.effects.keyspace.watcher = this.all.length > 0 ? this : null
     this.effects.ticketOf.forEach(
       (ticket, bucket) => ticket !== 0 && this.all.length > 0 && this.changedBuckets.add(bucket),
@@ -100,7 +106,6 @@ export class Indexes implements KeyWatcher, UpkeepOwner {
     return this.all.find(({keys, stored}) => keys.owner === owner && hasIndexName(stored, name))
   }
 
-  /** Hot path for every change of a hash or document while an index exists: `npm run bench -- search`. */
   covering(node: number): readonly Upkeep[] {
     const {memory} = this.effects.keyspace
     const ofType = this.#prefixes.child(fullTypeOf(memory, node))
@@ -117,12 +122,26 @@ export class Indexes implements KeyWatcher, UpkeepOwner {
     return found
   }
 
+  /** False if no prefix begins as the key's name does. Hot path for every change: `npm run bench -- search`. */
+  #mayCover(node: number): boolean {
+    const {memory} = this.effects.keyspace
+    const bytes = pageBytes(memory, node)
+    const from = keyOffset(memory, node)
+    const first = bytes[from]!
+    if (this.#firstBytes[first] === 1) return true
+    return first === TAG_OPEN && this.#firstBytes[bytes[from + prefixLength(bytes, from)]!] === 1
+  }
+
   willAdd(bucket: number, node: number): void {
-    for (const upkeep of this.covering(node)) this.#note(upkeep, bucket, upkeep.keys.nameOf(node), 0)
+    if (this.#mayCover(node)) this.#noteAll(bucket, node, 0)
   }
 
   willChange(bucket: number, node: number): void {
-    for (const upkeep of this.covering(node)) this.#note(upkeep, bucket, upkeep.keys.nameOf(node), node)
+    if (this.#mayCover(node)) this.#noteAll(bucket, node, node)
+  }
+
+  #noteAll(bucket: number, node: number, old: number): void {
+    for (const upkeep of this.covering(node)) this.#note(upkeep, bucket, upkeep.keys.nameOf(node), old)
   }
 
   /** The document goes at once, so that eviction sees all that it has gained. */
