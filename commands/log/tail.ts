@@ -34,8 +34,8 @@ export default class LogTail extends BaseCommand {
     With -f the command prints the last ten lines (see --lines and --since) and then follows the log. It takes no lock,
     so it works on a running log.
 
-    Bucket snapshots are hidden unless you add --images. A snapshot that was needed because of a gap is always
-    reported.
+    Bucket snapshots are hidden unless you add --snapshots. A snapshot that was needed because of a gap is always
+    reported. The output marks the lines of a snapshot with the word "image".
   `
   static override examples = [
     '<%= config.bin %> log tail ./log -f',
@@ -65,7 +65,7 @@ export default class LogTail extends BaseCommand {
       description: 'Only changes since this time: ISO (UTC), Unix ms, or an age such as 2h.',
     }),
     until: Flags.string({helpValue: 'time', description: 'Only changes up to this time.'}),
-    images: Flags.boolean({description: 'Also show bucket snapshots, marked as such.'}),
+    snapshots: Flags.boolean({aliases: ['images'], description: 'Also show bucket snapshots.'}),
     salvage: Flags.boolean({description: 'Continue past damage in the log (folders only).'}),
     ...accessFlags,
   }
@@ -79,7 +79,7 @@ export default class LogTail extends BaseCommand {
       ops: requireOps(flags.op),
       since: timeOf('since', flags.since),
       until: timeOf('until', flags.until),
-      images: flags.images,
+      images: flags.snapshots,
     }
     const log = await openSource(args.log, flags)
     const output = new LineOutput()

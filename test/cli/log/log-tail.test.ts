@@ -233,9 +233,14 @@ describe('what is chosen', () => {
 })
 
 describe('kv log tail', () => {
+  test('--images is an alias of --snapshots', async () => {
+    const {stdout} = await kv(['log', 'tail', await folderOf(everyKind()), '--images'])
+    expect(stdout.trimEnd().split('\n')).toEqual(person(everyKind()))
+  })
+
   test('shows a folder; a reader that leaves ends it quietly', async () => {
     const dir = await folderOf(everyKind())
-    const all = await kv(['log', 'tail', dir, '--images'])
+    const all = await kv(['log', 'tail', dir, '--snapshots'])
     expect(all).toMatchObject({exit: 0, stderr: ''})
     expect(all.stdout.trimEnd().split('\n')).toEqual(person(everyKind()))
     expect(hasEscapes(all.stdout)).toBe(false)
