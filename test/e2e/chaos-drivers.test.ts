@@ -179,7 +179,7 @@ test(
     // One was replaced by a new node; the one that joined has gone again. Both ended in good order.
     const after = await states(driver)
     expect([after.length, after.filter(({self}) => !former.has(self)).length]).toEqual([3, 1])
-    expect(events.filter((text) => text.includes('ended its stop'))).toEqual([])
+    expect(events.filter((text) => text.includes('did not stop gracefully'))).toEqual([])
     driver.freeze()
   },
   TIMEOUT_MS,

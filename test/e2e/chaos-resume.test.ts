@@ -65,7 +65,10 @@ test('sittings that end by time, by a kill and by Ctrl-C give one verdict, witho
   interrupted.process.kill('SIGINT')
   expect(await interrupted.exited, interrupted.stdout()).toBe(130)
   const before = recordIn(folder)
-  expect(before).toMatchObject({verdict: 'void', reasons: [expect.stringMatching(/^it is paused after .* of 30 s$/)]})
+  expect(before).toMatchObject({
+    verdict: 'void',
+    reasons: [expect.stringMatching(/^the run is paused after .* of 30 s$/)],
+  })
 
   const last = chaos('--resume', folder, '--nodes', '3')
   expect(await last.exited, last.stdout()).toBe(0)

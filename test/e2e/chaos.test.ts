@@ -86,7 +86,7 @@ test('clients that know no cluster pass while the masters of their databases are
   )
   expect(await run.child.exited, run.child.stdout()).toBe(0)
   expect(recordOf(run).command).toContain('--standalone')
-  expect(run.child.stdout()).toMatch(/ok +no client is told MOVED or CROSSSLOT/)
+  expect(run.child.stdout()).toMatch(/ok +no client gets a MOVED or CROSSSLOT error/)
 })
 
 test('clients of a proxy see no error while nodes are killed and cut off', async () => {
@@ -124,7 +124,7 @@ describe('a planted bug is found within two minutes:', () => {
     expect(verdict).toBe('violation')
     expect(findings[0]!.operations.length).toBeGreaterThan(1)
     expect(evidence).toMatchObject({values: expect.any(Object), lastFaults: expect.any(Array)})
-    expect(run.child.stdout()).toMatch(/^Again: .*--seed 7.*--plant /m)
+    expect(run.child.stdout()).toMatch(/^Repeat: .*--seed 7.*--plant /m)
   })
 })
 
@@ -218,7 +218,7 @@ describe('bad input is refused before anything is started:', {tags: ['ci']}, () 
   test.each([
     [['--faults', 'kil'], /no fault "kil".*Did you mean kill/],
     [['--nodes', '2', '--faults', 'kill'], /needs at least 3 nodes, and there are 2/],
-    [['--attach', '127.0.0.1:1'], /--attach wants --on-fault/],
+    [['--attach', '127.0.0.1:1'], /--attach needs --on-fault/],
     [['--plant', 'ack-before-replicas'], /Did you mean ack-before-replica\?/],
   ])('%s', async (flags, text) => {
     const run = startChaos(...flags)
@@ -232,7 +232,7 @@ test('simulated clusters: seeds pass, and a planted bug comes with the command t
   expect(await good.child.exited, good.child.stdout()).toBe(0)
   const bad = startChaos('--driver', 'sim', '--seeds', '40', '--plant', 'ack-before-replica')
   expect(await bad.child.exited).toBe(8)
-  const again = /^Again: \S+ chaos (.*)$/m.exec(bad.child.stdout())![1]!.split(' ')
+  const again = /^Repeat: \S+ chaos (.*)$/m.exec(bad.child.stdout())![1]!.split(' ')
   expect(again).toContain('--seeds')
   const once = startChaos(...again.filter((_, i) => again[i] !== '--report' && again[i - 1] !== '--report'))
   expect(await once.child.exited).toBe(8)

@@ -97,8 +97,9 @@ export function planResumed(folder: string, given: Partial<ChaosFlags>, kvVersio
   const own = {...saved.flags, report: folder}
   for (const [name, value] of Object.entries(given)) {
     if (OF_SITTING.has(name) || JSON.stringify(value) === JSON.stringify(own[name as keyof ChaosFlags])) continue
-    const message = `The run in ${folder} was not started with this --${name === 'plants' ? 'plant' : name}, and all its sittings test the same.`
-    throw new KvError('E_USAGE', message, `Leave it out. The run is: ${saved.record.command}`)
+    const flag = name === 'plants' ? 'plant' : name
+    const message = `The run in ${folder} was not started with this --${flag}, and --resume cannot change it.`
+    throw new KvError('E_USAGE', message, `Leave it out. The run was started with: ${saved.record.command}`)
   }
   const flags = {...own, 'pause-after': given['pause-after'], yes: given.yes ?? false}
   return {...planChaos(flags, kvVersion), sitting: {flags, pauseAfterMs: pauseAfterMs(flags), saved}}
@@ -124,7 +125,7 @@ function tlsFilesOf(flags: ChaosFlags): TlsFiles {
   const {driver, ca, cert, 'cert-key': key} = flags
   if (driver !== 'kv') throw new KvError('E_USAGE', 'TLS is for kv processes, and for --attach.', 'Leave out --driver.')
   if (ca === undefined || cert === undefined || key === undefined) {
-    const hint = 'Add --ca, --cert and --cert-key, of a certificate for IP:127.0.0.1.'
+    const hint = 'Add --ca, --cert and --cert-key, with a certificate for IP:127.0.0.1.'
     throw new KvError('E_USAGE', 'The nodes that the tester starts need a certificate for TLS.', hint)
   }
   return {ca: resolve(ca), cert: resolve(cert), 'cert-key': resolve(key)}
@@ -142,8 +143,8 @@ function targetOf(flags: ChaosFlags): Target {
     if (onFault === undefined) {
       throw new KvError(
         'E_USAGE',
-        '--attach wants --on-fault: the nodes of a cluster that runs already are yours to stop and start.',
-        'Give a command; it is called with the fault, begin or end, and host:port.',
+        '--attach needs --on-fault, because the tester cannot stop and start the nodes of your cluster by itself.',
+        'Add --on-fault CMD. The tester calls it as CMD stop|kill|pause begin|end HOST:PORT.',
       )
     }
     const address = isUrl(attach) ? requireAddress(attach) : parseAddress(attach, DEFAULT_PORT)
@@ -154,11 +155,7 @@ function targetOf(flags: ChaosFlags): Target {
   if (onFault !== undefined) throw new KvError('E_USAGE', '--on-fault is for --attach.')
   if (passwordFile !== undefined) throw new KvError('E_USAGE', '--password-file is for --attach.')
   if (flags.proxy && wantsTls(flags))
-    throw new KvError(
-      'E_USAGE',
-      'The tester starts its proxies without TLS.',
-      'Leave out --proxy, or the flags of TLS.',
-    )
+    throw new KvError('E_USAGE', 'The tester starts its proxies without TLS.', 'Leave out --proxy, or the TLS flags.')
   if (wantsTls(flags)) return {kind: 'kv', tls: tlsFilesOf(flags)}
   if (server !== undefined && driver !== 'redis') throw new KvError('E_USAGE', '--server is for --driver redis.')
   if (seeds !== undefined && driver !== 'sim')
@@ -177,7 +174,7 @@ function isForAll(flags: ChaosFlags): boolean {
 
 function faultsOf(flags: ChaosFlags, target: Target): FaultKind[] {
   const {nodes, replicas, 'log-node': hasLogNode} = flags
-  if (target.kind === 'attached') return parseFaults(flags.faults, ATTACHED_FAULTS, 'a cluster that is attached')
+  if (target.kind === 'attached') return parseFaults(flags.faults, ATTACHED_FAULTS, '--attach')
   if (target.kind === 'redis') return parseFaults(flags.faults, REDIS_FAULTS, '--driver redis')
   // "All" are those that this cluster can have; what is named must be possible.
   const known = isForAll(flags) ? allFaults(hasLogNode, namesOf(flags)) : FAULT_KINDS
@@ -224,7 +221,7 @@ export function requireInjectedBugs(names: readonly string[], known: readonly st
     throw new KvError(
       'E_USAGE',
       `There is no planted bug "${name}".`,
-      near === undefined ? `There are ${known.join(', ')}.` : `Did you mean ${near}?`,
+      near === undefined ? `Choose from ${known.join(', ')}.` : `Did you mean ${near}?`,
     )
   }
 }

@@ -47,12 +47,12 @@ export interface Settings {
 export function parseFaults(text: string, known: readonly FaultKind[], system: string): FaultKind[] {
   const names = typedList(text.toLowerCase())
   if (names.length === 0)
-    throw new KvError('E_USAGE', '--faults names no fault.', `Write some of ${known.join(', ')}, or all, or none.`)
+    throw new KvError('E_USAGE', '--faults names no fault.', `Choose from ${known.join(', ')}, all, or none.`)
   if (names.includes('none')) return []
   for (const name of names) {
     if (name === 'all' || known.includes(name as FaultKind)) continue
     const near = nearest(name, known)
-    const hint = near === undefined ? `There are ${known.join(', ')}.` : `Did you mean ${near}?`
+    const hint = near === undefined ? `Choose from ${known.join(', ')}.` : `Did you mean ${near}?`
     throw new KvError('E_USAGE', `There is no fault "${name}" for ${system}.`, hint)
   }
   return names.includes('all') ? [...known] : known.filter((kind) => names.includes(kind))
@@ -64,10 +64,10 @@ const MESSAGE = 'message'
 /** Kinds of keys, `message`, or `all`. `canSubscribe`: the tester starts kv processes. Errors: E_USAGE. */
 export function parseWork(text: string, canSubscribe: boolean): Pick<Settings, 'work' | 'hasSubscribers'> {
   const names = typedList(text.toLowerCase())
-  const known = `There are ${ALL_KINDS.join(', ')}, ${MESSAGE}, and all.`
-  if (names.length === 0) throw new KvError('E_USAGE', '--work names nothing.', known)
+  const known = `Choose from ${ALL_KINDS.join(', ')}, ${MESSAGE}, or all.`
+  if (names.length === 0) throw new KvError('E_USAGE', '--work names no workload.', known)
   const unknown = names.find((name) => ![...ALL_KINDS, MESSAGE, 'all'].includes(name))
-  if (unknown !== undefined) throw new KvError('E_USAGE', `Clients cannot work with "${unknown}".`, known)
+  if (unknown !== undefined) throw new KvError('E_USAGE', `There is no workload "${unknown}".`, known)
   const hasSubscribers = names.includes(MESSAGE)
   if (hasSubscribers && !canSubscribe)
     throw new KvError(
@@ -98,13 +98,13 @@ export function durationOf(
     if (text === undefined) continue
     const amount = Number(text)
     if (text.trim() === '' || !Number.isFinite(amount) || amount < 0) {
-      throw new KvError('E_USAGE', `--${flag} wants a number such as 6 or 0.5, not "${text}".`)
+      throw new KvError('E_USAGE', `--${flag} needs a number such as 6 or 0.5, not "${text}".`)
     }
     sum += amount * unit
   }
   const isGiven = parts.some(([text]) => text !== undefined)
   if (isGiven && sum < 1_000)
-    throw new KvError('E_USAGE', 'A run takes a second at least.', 'Give --seconds, --minutes or --hours.')
+    throw new KvError('E_USAGE', 'A run must last at least one second.', 'Give --seconds, --minutes or --hours.')
   return isGiven ? Math.round(sum) : noneMs
 }
 

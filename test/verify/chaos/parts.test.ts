@@ -56,7 +56,7 @@ describe('a plan', () => {
     const {settings, command} = planChaos({...FLAGS, work: 'score, Queue'}, '1')
     expect(settings.work).toEqual(['queue', 'score'])
     expect(command).toContain("--work 'score, Queue'")
-    expect(() => planChaos({...FLAGS, work: 'queues'}, '1')).toThrow('cannot work with "queues"')
+    expect(() => planChaos({...FLAGS, work: 'queues'}, '1')).toThrow('There is no workload "queues"')
   })
 
   test('has subscribers by default or by name, if the tester starts kv processes', () => {
@@ -122,15 +122,15 @@ describe('a plan', () => {
     ['too few nodes', {nodes: 2}, /needs at least 3 nodes, and there are 2/],
     ['no replica for faults that lose memory', {replicas: 0, faults: 'kill'}, /replica/],
     ['log faults without a log node', {faults: 'log-kill'}, /log-node/],
-    ['--attach without --on-fault', {attach: 'h:1'}, /--attach wants --on-fault/],
+    ['--attach without --on-fault', {attach: 'h:1'}, /--attach needs --on-fault/],
     ['--on-fault alone', {'on-fault': 'x'}, /--on-fault is for --attach/],
     ['--password-file alone', {'password-file': 'x'}, /--password-file is for --attach/],
     ['an address that is none', {attach: 'a b', 'on-fault': 'x'}, /not an address/],
     ['--attach and another driver', {attach: 'h:1', 'on-fault': 'x', driver: 'redis'}, /exclude each other/],
     ['--server for kv', {server: 'redis-server'}, /--driver redis/],
     ['--seeds for kv', {seeds: 5}, /--driver sim/],
-    ['a time that is none', {minutes: 'x'}, /--minutes wants a number/],
-    ['no time', {seconds: '0'}, /a second at least/],
+    ['a time that is none', {minutes: 'x'}, /--minutes needs a number/],
+    ['no time', {seconds: '0'}, /at least one second/],
     ['faults too often', {every: '1ms'}, /--every must be/],
     ['a rate of nothing', {rate: '0'}, /--rate must be/],
     ['plants in Redis', {driver: 'redis', plants: ['x']}, /--plant is for/],
@@ -223,7 +223,7 @@ describe('what a person sees', () => {
     const lines = screenLines(status, PLAIN, 80)
     expect(lines.join('\n')).toContain('n1 up   n2 paused')
     expect(lines.join('\n')).toContain('pause n2 for 9 s (5 s)')
-    expect(lines.join('\n')).toContain('100,000 operations checked, no violations, checker 40 behind')
+    expect(lines.join('\n')).toContain('100,000 operations checked, no violations, 40 waiting to be checked')
     for (const line of screenLines(status, PLAIN, 30)) expect(line.length).toBeLessThanOrEqual(30)
   })
 
@@ -259,7 +259,7 @@ describe('what a person sees', () => {
     const text = conclusionLines(record, {files: ['out/report.html'], trouble: undefined}, PLAIN).join('\n')
     expect(text).toContain('VIOLATION  1 violation in 100,000 checked operations under 2 faults')
     expect(text).toMatch(/kill +1 +0 +900 ms +900 ms/)
-    expect(text).toContain('Again: kv chaos --seed 7')
+    expect(text).toContain('Repeat: kv chaos --seed 7')
     expect(text).toContain('out/report.html')
     expect(text).toContain('Left out, for lack of time: leave, slow.')
   })
@@ -290,7 +290,10 @@ test('contents differ where a value does, or is missing', () => {
     ['a', '1'],
     ['b', 'x'],
   ])
-  expect(differences(expected, found)).toEqual({count: 2, first: ['b: 2, and there x', 'c: 3, and there (nothing)']})
+  expect(differences(expected, found)).toEqual({
+    count: 2,
+    first: ['b: expected 2, found x', 'c: expected 3, found (nothing)'],
+  })
 })
 
 test('figures add up', () => {

@@ -142,7 +142,7 @@ describe.concurrent('a run', () => {
 
   test('is void if a fault never came about', async () => {
     const {record} = await runTrial({prepare: (driver) => (driver.forbidden = ['pause']), patienceMs: 15_000})
-    expect(record).toMatchObject({verdict: 'void', reasons: ['never happened: pause']})
+    expect(record).toMatchObject({verdict: 'void', reasons: ['these faults never took place: pause']})
   })
 
   test('ends, and is void, when a fault is stuck', async () => {
@@ -159,7 +159,7 @@ describe.concurrent('a run', () => {
       meddle: (driver) => void setTimeout(() => (driver.forbidden = []), 2 * SETTINGS.durationMs),
     })
     expect(record.verdict, record.reasons.join()).toBe('pass')
-    expect(record.events.map(({text}) => text)).toContain('time is over, but not for pause')
+    expect(record.events.map(({text}) => text)).toContain('time is up, but the run waits for these faults: pause')
   })
 
   test('is void if hardly anything was answered', async () => {
@@ -245,7 +245,7 @@ describe.concurrent('a run', () => {
     const {record} = await runTrial({settings: {faults: []}, prepare, patienceMs: 200})
     expect(record).toMatchObject({
       verdict: 'void',
-      reasons: [expect.stringMatching(/all faults end when they are told to/)],
+      reasons: [expect.stringMatching(/the tester can end all faults/)],
     })
   })
 
@@ -262,7 +262,7 @@ describe.concurrent('a run', () => {
     const {record} = await runTrial({settings: {faults: []}, prepare})
     expect(record).toMatchObject({
       verdict: 'void',
-      reasons: ['not all could be checked at the end: no node answers'],
+      reasons: ['the final checks could not finish: no node answers'],
     })
   })
 })

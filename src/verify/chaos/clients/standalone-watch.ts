@@ -59,7 +59,7 @@ export class StandaloneWatch {
   checks(): Check[] {
     const isHidden = this.#redirects.count === 0
     const hidden: Check = {
-      what: 'no client is told MOVED or CROSSSLOT',
+      what: 'no client gets a MOVED or CROSSSLOT error',
       result: isHidden ? 'ok' : 'wrong',
       detail: isHidden ? '' : this.#redirects.describe('time'),
     }
@@ -67,7 +67,7 @@ export class StandaloneWatch {
   }
 
   #gapCheck(): Check {
-    const what = 'databases take writes again after a kill'
+    const what = 'databases accept writes again after a kill'
     const kills = this.#driver.faults.filter(({kind, error}) => KILLS.has(kind) && error === '')
     const gaps = kills.flatMap((kill) => {
       // Replies that were on their way still arrive after the kill.
@@ -76,7 +76,7 @@ export class StandaloneWatch {
       const isAlone = own.every((gap) => this.#around(gap).every((fault) => fault === kill || isPlanned(fault)))
       return own.length > 0 && isAlone ? [Math.max(...own.map((gap) => gap.endedMs - gap.beganMs))] : []
     })
-    if (gaps.length === 0) return {what, result: 'skipped', detail: 'no kill held one up without another fault'}
+    if (gaps.length === 0) return {what, result: 'skipped', detail: 'no gap in writes was due to a kill alone'}
     const worst = Math.max(...gaps)
     const target = `target ${ms(CHAOS_KILL_GAP_TARGET_MS)}${worst > CHAOS_KILL_GAP_TARGET_MS ? ': missed' : ''}`
     const figures = `median gap ${ms(median(gaps))}, worst ${ms(worst)}`

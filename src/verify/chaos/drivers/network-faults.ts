@@ -26,7 +26,7 @@ export const NETWORK_FAULTS: Readonly<Record<NetworkKind, Planner>> = {
     const isDeaf = prng.below(2) === 0
     const rest = withOutsiders(cluster, others)
     const links = isDeaf ? linksTo(rest, [one]) : linksTo([one], rest)
-    const note = isDeaf ? `${one} hears nobody` : `no node hears ${one}`
+    const note = isDeaf ? `all traffic to ${one} cut` : `all traffic from ${one} cut`
     return planLinks(cluster, prng, {effects: [{kind: 'cut'}], links, places: [one], note})
   },
   'isolate-leader': async ({cluster, prng}) => {
@@ -87,14 +87,14 @@ function ring(cluster: FaultyCluster, prng: Prng, names: readonly string[]): Fau
     return apart === 1 || apart === order.length - 1
   }
   const links = linksTo(names, names).filter(([a, b]) => !isNeighbour(a, b))
-  const note = `ring ${order.join(' - ')} cut down to neighbours`
+  const note = `ring ${order.join(' - ')}: each node reaches only its neighbours`
   return planLinks(cluster, prng, {effects: [{kind: 'cut'}], links, places: order, note})
 }
 
 /** Nothing comes through between this place and any other. */
 export function isolate(cluster: FaultyCluster, prng: Prng, name: string, kind: 'cut' | 'late'): FaultPlan {
   const others = cluster.places.map((place) => place.name).filter((other) => other !== name)
-  const note = kind === 'cut' ? `${name} cut off from all` : `all to and from ${name} held back, then delivered,`
+  const note = kind === 'cut' ? `${name} cut off from all others` : `all traffic to and from ${name} held back`
   const links = linksBetween([name], withOutsiders(cluster, others))
   return planLinks(cluster, prng, {effects: [{kind}], links, places: [name], note})
 }
@@ -121,7 +121,7 @@ async function slow({cluster, prng}: FaultTools): Promise<FaultPlan | null> {
   if (shape !== 1) effects.push({kind: 'slow', delayMs})
   if (shape !== 0) effects.push(dribble)
   const parts = effects.map((effect) =>
-    effect.kind === 'slow' ? `${effect.delayMs} ms later` : `${dribble.bytes} bytes every ${dribble.everyMs} ms`,
+    effect.kind === 'slow' ? `${effect.delayMs} ms delay` : `${dribble.bytes} bytes every ${dribble.everyMs} ms`,
   )
   const note = `${one} <-> ${isPair ? other : 'all'}: ${parts.join(', ')}`
   const places = isPair ? [one, other] : [one]

@@ -94,7 +94,8 @@ async function planStop(tools: FaultTools): Promise<FaultPlan | null> {
 /** Waits for the end that a SIGTERM asked for; resolves to the exit code. One that is not 0 is an event. */
 export async function orderlyEnd(tools: FaultTools, place: ProcessPlace): Promise<number | null> {
   const code = await place.exited()
-  if (code !== 0) tools.event(`${place.name} ended its stop with ${code === null ? 'a signal' : `exit code ${code}`}`)
+  if (code !== 0)
+    tools.event(`${place.name} did not stop gracefully (${code === null ? 'killed' : `exit code ${code}`})`)
   return code
 }
 
@@ -135,7 +136,7 @@ async function planKillInStop(tools: FaultTools): Promise<FaultPlan | null> {
       const isKilled = await killWhenAllowed(tools.cluster, place)
       await wait(downMs)
       await tools.cluster.start(place)
-      if (!isKilled) throw new Error('it had stopped before it could be killed')
+      if (!isKilled) throw new Error('the node stopped before it could be killed')
     },
   })
 }

@@ -122,7 +122,7 @@ export class Processes {
 
   /** Errors: those of the disk. A program that cannot be started ends at once with code 1. */
   start({name, command, args, env, hasChannel}: Launch): Running {
-    if (this.#isOver) throw new KvError('E_INTERRUPTED', `${name} is not started any more: the run is over.`)
+    if (this.#isOver) throw new KvError('E_INTERRUPTED', `${name} was not started, because the run is over.`)
     notePlace(this.#folder, name, this.token)
     const log = openSync(this.logFile(name), 'a')
     try {

@@ -24,8 +24,8 @@ export function leftOutLines({faults, leftOut}: Pick<Settings, 'faults' | 'leftO
   if (leftOut.length === 0) return []
   const seconds = timeFor(faults.length + leftOut.length) / 1_000
   return [
-    `There is no time for these faults, and this run says nothing about them: ${leftOut.join(', ')}.`,
-    `With --seconds ${seconds} there is time for all; --faults names those that you want.`,
+    `This run is too short for these faults, and does not test them: ${leftOut.join(', ')}.`,
+    `Use --seconds ${seconds} to test all faults, or choose some with --faults.`,
   ]
 }
 
@@ -44,7 +44,7 @@ export function conclusionLines(record: RunRecord, report: WrittenReport, style:
     '',
     ...faultTable(record, style),
     ...(record.leftOut.length > 0 ? [`Left out, for lack of time: ${record.leftOut.join(', ')}.`] : []),
-    ...(verdict === 'pass' ? [] : [resume === undefined ? `Again: ${command}` : `Continue: ${resume}`]),
+    ...(verdict === 'pass' ? [] : [resume === undefined ? `Repeat: ${command}` : `Continue: ${resume}`]),
     ...report.files.map((file) => `Report: ${file}`),
     ...(report.trouble === undefined ? [] : [style.red(`No report: ${report.trouble}.`)]),
   ]
@@ -95,10 +95,10 @@ function faultTable(record: RunRecord, style: ChalkInstance): string[] {
   if (rows.length === 0) return []
   const columns = [
     {title: 'FAULT'},
-    {title: 'FIRED', align: 'right'},
+    {title: 'INJECTED', align: 'right'},
     {title: 'FAILED', align: 'right'},
-    {title: 'AWAY, MEDIAN', align: 'right'},
-    {title: 'WORST', align: 'right'},
+    {title: 'MEDIAN OUTAGE', align: 'right'},
+    {title: 'WORST OUTAGE', align: 'right'},
   ] as const
   return [renderTable(columns, rows, style.bold), '']
 }

@@ -15,13 +15,13 @@ const RULES: Readonly<Record<Rule, {readonly what: string; readonly claim: strin
     claim: 'linearizable; each value is replaced by at most one compare-and-set',
   },
   ledger: {what: 'ledger: keys written once', claim: 'still there whenever they were read'},
-  cell: {what: 'keys that are deleted and expire', claim: 'linearizable, nothing comes back'},
-  counter: {what: 'counters', claim: 'each increment counted once, no number twice'},
+  cell: {what: 'keys that are deleted and expire', claim: 'linearizable; no deleted or expired value comes back'},
+  counter: {what: 'counters', claim: 'each increment counted once, no result returned twice'},
   pair: {what: 'transactions over two keys', claim: 'atomic'},
   queue: {what: 'queues', claim: 'each job taken once or still there, in order'},
   stream: {
     what: 'streams with consumer groups',
-    claim: 'no entry lost; each delivered once a group, and pending until it is acknowledged',
+    claim: 'no entry lost; each delivered once per group, and pending until it is acknowledged',
   },
 }
 export const RULE_NAMES = Object.keys(RULES) as readonly Rule[]
@@ -51,12 +51,14 @@ export function head(record: RunRecord): Markup {
   const asked = Object.entries(settings).map(([name, value]) => `${name} ${String(value)}`)
   return markup`<header>
 <span class="verdict ${verdict}">${verdictText(verdict)}</span>
-<h1>${title}${wrong === 0 ? '' : `, ${plural(wrong, 'check')} wrong at the end`}</h1>
-<p class="soft">${record.systemVersion} tested by kv ${record.kvVersion} for ${duration(record.durationMs)}${inSittings(record)}, begun ${startText(record.startedAt)}. ${record.machine}. Seed ${record.seed}.</p>
+<h1>${title}${wrong === 0 ? '' : `, ${plural(wrong, 'failed check')}`}</h1>
+<p class="soft">${record.systemVersion} tested by kv ${record.kvVersion}
+for ${duration(record.durationMs)}${inSittings(record)}, started ${startText(record.startedAt)}.
+${record.machine}. Seed ${record.seed}.</p>
 ${reasonList(verdict, reasons)}
 <p class="note">${record.resume === undefined ? 'To run it again:' : 'To continue it:'}</p>
 <pre>${record.resume ?? record.command}</pre>
-<p class="note">As it was set: ${asked.join(', ')}</p>
+<p class="note">Settings: ${asked.join(', ')}</p>
 </header>
 ${cards(record)}`
 }
@@ -84,10 +86,10 @@ function cards(record: RunRecord): Markup {
   const figures: [string, string, boolean][] = [
     [count(totals.findings), totals.findings === 1 ? 'violation' : 'violations', totals.findings > 0],
     [count(checkedCount(record)), 'operations checked', false],
-    [count(rate), 'of them in a second', false],
-    [count(firedCount(record)), 'faults fired', false],
+    [count(rate), 'operations per second', false],
+    [count(firedCount(record)), 'faults injected', false],
     [outages.length === 0 ? 'none' : duration(worst), 'longest unavailability of a key', false],
-    [duration(latencies[latencies.length >> 1] ?? 0), '99th percentile, median over all seconds', false],
+    [duration(latencies[latencies.length >> 1] ?? 0), 'p99 latency, median over all seconds', false],
   ]
   return markup`<div class="cards">${figures.map(([figure, name, isWrong]) => {
     return markup`<div class="card ${isWrong ? 'wrong' : ''}"><b>${figure}</b><span>${name}</span></div>`
@@ -108,7 +110,7 @@ export function scope(record: RunRecord): Markup {
   return markup`<div class="columns">
 <section class="panel"><h3>What was checked</h3><ul class="list">${ruleItems}
 ${done.map(checkItem)}</ul></section>
-<section class="panel"><h3>What was not</h3><ul class="list">${notChecked(record)}</ul></section>
+<section class="panel"><h3>What was not checked</h3><ul class="list">${notChecked(record)}</ul></section>
 </div>`
 }
 
@@ -132,14 +134,14 @@ function notChecked({totals, checks, faults, verdict, leftOut}: RunRecord): Mark
   const items = checks.filter((check) => !wasLookedAt(check)).map(({what, detail}) => `${what}: ${detail}`)
   if (leftOut.length > 0) items.push(`Faults for which the run was too short: ${leftOut.join(', ')}`)
   if (unused.length > 0) items.push(`No operations on: ${unused.map(ruleText).join('; ')}`)
-  if (vain.length > 0) items.push(`Faults that were tried and never worked: ${vain.join(', ')}`)
+  if (vain.length > 0) items.push(`Faults that the tester tried but never completed: ${vain.join(', ')}`)
   if (totals.undecided > 0) {
-    items.push(`${plural(totals.undecided, 'key')} with too many operations at once to judge all of them: undecided`)
+    items.push(`${plural(totals.undecided, 'key')} with too many concurrent operations to check completely`)
   }
   if (totals.unknown > 0) {
-    items.push(`Whether ${plural(totals.unknown, 'operation')} without an answer happened: either is taken as right`)
+    items.push(`Whether ${plural(totals.unknown, 'operation')} without a reply took effect: the tester allows for both`)
   }
-  if (verdict === 'violation') items.push('A key after something was found on it')
-  items.push('Clocks that jump or drift, and disks that lie about what they wrote: the simulator has those')
+  if (verdict === 'violation') items.push('Operations on a key after its first violation')
+  items.push('Clocks that jump or drift, and disks that lie about what they wrote: the simulator tests those')
   return items.map((item) => markup`<li class="skipped">${item}</li>`)
 }

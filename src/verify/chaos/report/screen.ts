@@ -81,7 +81,7 @@ export function screenLines(status: Status, style: ChalkInstance, columns: numbe
   const clip = (text: string): string => (text.length > columns ? `${text.slice(0, columns - 1)}…` : text)
   const {findings} = totals
   const verdict = `${findings === 0 ? 'no' : formatCount(findings)} violation${findings === 1 ? '' : 's'}`
-  const behind = backlog > 0 ? `, checker ${formatCount(backlog)} behind` : ''
+  const behind = backlog > 0 ? `, ${formatCount(backlog)} waiting to be checked` : ''
   const rates = last ?? {ok: 0, failed: 0, unknown: 0, p50Ms: 0, p99Ms: 0, maxMs: 0}
   const counted = clip(
     `  ${formatCount(operationCount(totals))} operations checked, ${verdict}${behind}; ${memoryMb} MB`,

@@ -29,7 +29,7 @@ const BANDS_MAX = 120
 
 export function overTime(record: RunRecord): Markup {
   const {samples, durationMs} = record
-  if (samples.length === 0) return markup`<h2>Over time</h2><p class="note">No second of the run was sampled.</p>`
+  if (samples.length === 0) return markup`<h2>Over time</h2><p class="note">This run has no per-second samples.</p>`
   const faults = record.faults.filter(({error}) => error === '')
   // Of a run of hours they would be one grey surface; the rows below show them all the same.
   const bands = faults.length > BANDS_MAX ? [] : faults.map((fault) => bandOf(fault, durationMs))
@@ -63,7 +63,7 @@ ${legend(...groups.map((name): [string, string] => [groupClass(name), name]))}
 
 function latencyChart({samples, durationMs}: RunRecord, bands: readonly Band[]): Markup {
   return chart({
-    label: 'Latency of what was answered',
+    label: 'Latency of answered operations',
     height: 200,
     durationMs,
     bands,
@@ -79,15 +79,17 @@ function latencyChart({samples, durationMs}: RunRecord, bands: readonly Band[]):
 
 export function faultTables(record: RunRecord): Markup {
   const figures = faultFigures(record)
-  if (figures.length === 0) return markup`<h2>Faults</h2><p class="note">No fault was made.</p>`
+  if (figures.length === 0) return markup`<h2>Faults</h2><p class="note">No fault was recorded.</p>`
   return markup`<h2>Faults</h2>
-<p class="note">Unavailability: the longest time in which no operation on some key succeeded, in a fault or within 5 s of its end. Overlapping faults are each charged the full time.</p>
+<p class="note">A fault's outage is the longest time in which no operation on some key succeeded,
+during the fault or within 5 s of its end. If faults overlap, the whole outage counts for each of them.</p>
 <div class="columns">
-<section class="panel"><h3>What each cost</h3><div class="scroll"><table>
-<tr><th>fault</th><th class="number">fired</th><th class="number">in vain</th><th class="number">median</th><th class="number">worst</th></tr>
+<section class="panel"><h3>Outages by fault</h3><div class="scroll"><table>
+<tr><th>fault</th><th class="number">injected</th><th class="number">failed</th>
+<th class="number">median</th><th class="number">worst</th></tr>
 ${figures.map(costRow)}
 </table></div></section>
-<section class="panel"><h3>What else was happening</h3><div class="scroll"><table class="cover">
+<section class="panel"><h3>What each fault overlapped with</h3><div class="scroll"><table class="cover">
 <tr><th>fault</th>${PHASES.map((phase) => markup`<th class="number">${phase}</th>`)}</tr>
 ${figures.map((one) => coverRow(one, Math.max(1, ...figures.flatMap(({phases}) => Object.values(phases)))))}
 </table></div></section>
@@ -140,7 +142,9 @@ export function findings({findings: all, totals}: RunRecord): Markup | null {
   const more =
     rest > 0 ? markup`<p class="note">${plural(rest, 'more violation')} on other keys: see report.json.</p>` : null
   return markup`<h2>Violations</h2>
-<p class="note">Beginnings and ends are drawn in their order, equally far apart. Red: what contradicts each other; blue: writes; grey: reads; pale to the right edge: the outcome is unknown; dashed: it certainly did not.</p>
+<p class="note">Each bar is an operation. Starts and ends are drawn in order, evenly spaced and not to scale.
+Red: operations that contradict each other; blue: writes; grey: reads;
+pale, up to the right edge: the outcome is unknown; dashed: failed, and certainly not applied.</p>
 ${shown.map(findingPanel)}
 ${more}`
 }
@@ -151,7 +155,8 @@ function findingPanel(finding: Finding): Markup {
   return markup`<article class="panel finding"><h3>${key}: ${reason}</h3><p class="note">${ruleText(rule)}</p>
 ${timeline(finding)}
 <details><summary>${plural(all.length, 'operation')} as a table</summary><div class="scroll"><table>
-<tr><th class="number">began</th><th class="number">took</th><th>client</th><th>node</th><th>what</th><th>outcome</th><th class="number">stamps</th></tr>
+<tr><th class="number">began</th><th class="number">took</th><th>client</th><th>node</th><th>operation</th>
+<th>outcome</th><th class="number">order of start and end</th></tr>
 ${rows}
 </table></div></details></article>`
 }
@@ -174,11 +179,11 @@ export function logs({events, faults, durationMs}: RunRecord): Markup {
   const eventRows = events.map(
     ({atMs, text}) => markup`<tr><td class="number">${clock(atMs)}</td><td>${text}</td></tr>`,
   )
-  return markup`<h2>All that happened</h2>
+  return markup`<h2>Faults and events</h2>
 <details class="panel"><summary>${plural(faults.length, 'fault')} in ${duration(durationMs)}</summary><div class="tall"><table>
 <tr><th class="number">at</th><th class="number">for</th><th>fault</th><th>where</th><th>note</th></tr>
 ${faultRows}</table></div></details>
 <details class="panel"><summary>${plural(events.length, 'event')}</summary><div class="tall"><table>
-<tr><th class="number">at</th><th>what</th></tr>
+<tr><th class="number">at</th><th>event</th></tr>
 ${eventRows}</table></div></details>`
 }

@@ -58,7 +58,7 @@ export async function checkAftermath(
   let content: Content | undefined
   let last = ''
   const revived = await checked(
-    'all nodes, without power at once, recover the same data from their disks',
+    'after a power cut of all nodes, they recover the same data from their disks',
     async () => {
       if (options.fsync === 'no') return null
       const before = await read(driver.addresses())
@@ -174,7 +174,7 @@ async function withReplay(
     })
     const {verified, refused} = report
     const bad = verified.differing.count + refused.count
-    if (bad > 0) throw new Error(`${bad} keys were not brought over as they are in the log`)
+    if (bad > 0) throw new Error(`${bad} keys were refused by the fresh cluster, or differ from the data log`)
     return `${await look(fresh.addresses())}, ${formatCount(report.summary.records)} records`
   } catch (error) {
     // To whoever talked to it, a node that met a bug looks like one that is only late.

@@ -48,7 +48,7 @@ export async function backUpUnderLoad(
   const taken = driver.linked((link) => takeBackup({link, path, maxPauseMs: PAUSE_MS, ...limits, ...NO_PROGRESS}))
   await taken.catch(() => undefined)
   return () =>
-    checked('a backup under load, restored into a fresh cluster, is read as a part of the history', async () => {
+    checked('a backup taken under load is restored, and its keys are checked against the history', async () => {
       const fresh = new KvDriver({...options, ...FRESH, tls: driver.tls, folder: join(options.folder, 'from-backup')})
       const end = (): void => void fresh.end()
       signal.addEventListener('abort', end, {once: true})

@@ -101,7 +101,7 @@ export function differences(
     const other = found.get(key) ?? '(nothing)'
     if (other === value) continue
     count++
-    if (first.length < NAMES_MAX) first.push(`${key}: ${brief(value)}, and there ${brief(other)}`)
+    if (first.length < NAMES_MAX) first.push(`${key}: expected ${brief(value)}, found ${brief(other)}`)
   }
   return {count, first}
 }

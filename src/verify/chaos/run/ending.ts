@@ -53,17 +53,17 @@ export async function healAll({driver, prefix}: Ending, patienceMs: number): Pro
     detail:
       stuck.length === 0
         ? `all ${formatCount(BUCKET_COUNT)} after ${seconds(tookMs)}, ${target}`
-        : `${formatCount(stuck.length)} buckets took no write within ${seconds(timeoutMs)}`,
+        : `${formatCount(stuck.length)} buckets accepted no write within ${seconds(timeoutMs)}`,
   }
   const left = await ailmentsLeft(driver, beganMs + timeoutMs)
   const healed: Check = {
-    what: 'the cluster heals: all nodes are members, all buckets have their copies, nothing moves',
+    what: 'the cluster heals: all nodes are members, all buckets have their copies, no bucket is moving',
     result: left.length === 0 ? 'ok' : 'wrong',
     detail: left.length === 0 ? `after ${seconds(performance.now() - beganMs)}` : left.slice(0, NAMES_MAX).join('; '),
   }
   if (isOver) return [writable, healed]
   const late = `some are still active after ${seconds(patienceMs)}`
-  return [writable, healed, {what: 'all faults end when they are told to', result: 'missed', detail: late}]
+  return [writable, healed, {what: 'the tester can end all faults', result: 'missed', detail: late}]
 }
 
 /** What still ails the cluster at `untilMs`, on performance.now(); empty as soon as nothing does. */
@@ -118,14 +118,14 @@ async function readKeys(
 function readCheck(what: string, unread: readonly string[], all: string): Check {
   if (unread.length === 0) return {what, result: 'ok', detail: all}
   const names = unread.slice(0, NAMES_MAX).join(', ')
-  return {what, result: 'wrong', detail: `of ${all} ${unread.length} gave no answer: ${names}`}
+  return {what, result: 'wrong', detail: `${unread.length} reads failed (${all}): ${names}`}
 }
 
 /** While nobody writes, all copies of a bucket are at the same place and hold the same. */
 export async function compareCopies({driver, copies}: Ending): Promise<Check> {
   const what = 'all copies of each bucket are equal'
   const hashes = await driver.hashes()
-  if (hashes === null) return {what, result: 'skipped', detail: `${driver.version} cannot tell`}
+  if (hashes === null) return {what, result: 'skipped', detail: `not supported for this cluster (${driver.version})`}
   const wrong: string[] = []
   let buckets = 0
   for (const [bucket, all] of Map.groupBy(hashes, (copy) => copy.bucket)) {
@@ -145,17 +145,17 @@ export async function compareCopies({driver, copies}: Ending): Promise<Check> {
 
 /** A process that ends by itself has met a bug, also if nobody was the worse for it. */
 export function countCrashes({crashes}: Driver): Check {
-  const what = 'no process ended by itself, or had an internal error'
-  if (!crashes) return {what, result: 'skipped', detail: 'the result is unknown'}
+  const what = 'no process exited by itself or had an internal error'
+  if (!crashes) return {what, result: 'skipped', detail: 'the tester does not watch these processes'}
   const isOk = crashes.length === 0
   return {what, result: isOk ? 'ok' : 'wrong', detail: isOk ? '' : crashes.slice(0, NAMES_MAX).join('; ')}
 }
 
 export function decided(totals: CheckerTotals): Check {
   const {undecided} = totals
-  const what = 'every history is decided'
+  const what = 'the history of every key is checked completely'
   if (undecided === 0) return {what, result: 'ok', detail: `${formatCount(operationCount(totals))} operations`}
-  return {what, result: 'skipped', detail: `${undecided} keys took too long to search: neither right nor wrong`}
+  return {what, result: 'skipped', detail: `${undecided} keys took too long to check, so their result is unknown`}
 }
 
 function stateOf({epoch, seq, hash}: CopyHash): string {

@@ -122,7 +122,7 @@ export class Nemesis {
       if (this.#tried.get(kind)?.error !== '') this.#tried.set(kind, record)
       return true
     } catch (error) {
-      this.#o.event(`${kind} could not be begun: ${(error as Error).message}`)
+      this.#o.event(`${kind} could not be injected: ${(error as Error).message}`)
       return false
     }
   }

@@ -31,7 +31,7 @@ export async function untilOver(
     const leftMs = untilMs - clock.now()
     const {missing} = nemesis
     if (leftMs <= 0 && (missing.length === 0 || leftMs < -Math.min(OVERTIME_MS, maxMs))) return 'over'
-    if (leftMs <= 0 && !isLate) event(`time is over, but not for ${missing.join(', ')}`)
+    if (leftMs <= 0 && !isLate) event(`time is up, but the run waits for these faults: ${missing.join(', ')}`)
     isLate = leftMs <= 0
     const why = await Promise.race([halt, sleep(isLate ? POLL_MS : Math.min(leftMs, POLL_MS), null)])
     if (why !== null) return why

@@ -56,7 +56,7 @@ const CLOSE_MS = 50
 /** One client in so many is stubborn. */
 const STUBBORN_ONE_IN = 4
 const PAUSED = 'paused'
-const INTERRUPTED = 'it was interrupted, so not all was checked'
+const INTERRUPTED = 'the run was interrupted before all checks were done'
 
 export class ChaosRun {
   readonly #o: RunOptions
@@ -198,8 +198,8 @@ export class ChaosRun {
     if (this.#mustPreserve()) return this.#preserve()
     if (why !== 'over' && !this.#isPausing) return this.#leaveEarly(why)
     const ending = endsWithin(CHAOS_END_TIMEOUT_MS, this.#end()).then(
-      (isOver) => (isOver ? '' : `it was still ${this.#phase} after ${seconds(CHAOS_END_TIMEOUT_MS)}`),
-      (error: unknown) => `not all could be checked at the end: ${(error as Error).message}`,
+      (isOver) => (isOver ? '' : `the run was still ${this.#phase} after ${seconds(CHAOS_END_TIMEOUT_MS)}`),
+      (error: unknown) => `the final checks could not finish: ${(error as Error).message}`,
     )
     this.#cutShort = await Promise.race([ending, this.#interrupted.promise])
   }
@@ -215,7 +215,7 @@ export class ChaosRun {
     await new Promise<void>((resolve) => this.#workload.load(first, resolve))
     await this.#o.memory
       ?.fill()
-      .catch((error: Error) => this.#halt.resolve(`the nodes were not filled: ${error.message}`))
+      .catch((error: Error) => this.#halt.resolve(`the tester could not fill the nodes' memory: ${error.message}`))
   }
 
   async #end(): Promise<void> {
@@ -268,7 +268,7 @@ export class ChaosRun {
   /** A wrong answer: what shows it is kept as it is. */
   async #preserve(): Promise<void> {
     const {driver, events} = this.#o
-    events.add('an answer was wrong; faults stop, all processes are stopped where they are')
+    events.add('a reply was wrong: the tester injects no more faults, and suspends the processes that it started')
     this.#workload.stop()
     this.#service.close()
     this.#evidence = await gatherEvidence(driver, this.#findings, this.#o.settings)
@@ -316,7 +316,7 @@ export class ChaosRun {
     }
     const judged = judgeRun({...proof, kinds: this.#isPausing ? [] : settings.faults})
     const isPaused = this.#isPausing && judged.verdict === 'pass'
-    const paused = `it is paused after ${duration(workedMsOf(seen))} of ${duration(settings.durationMs)}`
+    const paused = `the run is paused after ${duration(workedMsOf(seen))} of ${duration(settings.durationMs)}`
     return {
       ...judged,
       ...about,

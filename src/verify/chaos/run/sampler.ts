@@ -62,7 +62,7 @@ export class Sampler {
     this.#lookAtFaults()
     if (meter.samples.length % USAGE_EVERY_SAMPLES !== 1) return
     void this.usage.look(Math.round(clock.now()))
-    this.#lookAtDisk().catch((error: Error) => events.add(`the disk cannot be looked at: ${error.message}`))
+    this.#lookAtDisk().catch((error: Error) => events.add(`cannot read the free disk space: ${error.message}`))
   }
 
   /** A stuck fault may keep all nodes down and hold back all other faults. That time would count as tested. */

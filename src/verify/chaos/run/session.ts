@@ -66,7 +66,7 @@ export interface SessionOutcome {
 }
 
 const PAUSING =
-  'Stopping. It checks what was done, so that the run can continue later. A second Ctrl-C gives up this sitting.'
+  'Stopping. The tester checks the data first, so that the run can continue. A second Ctrl-C discards this sitting.'
 
 /** Errors: E_REFUSED (leftovers, a paused run), E_REPORT, those of the driver's start. */
 export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<SessionOutcome> {
@@ -111,7 +111,7 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
     // The logs say why a cluster did not come up.
     const isKept = record.verdict === 'violation' || (!running.hasWorked && !signals.signal.aborted)
     if (ui.isWatched && record.findings.length > 0 && !signals.signal.aborted) {
-      ui.note('The processes are stopped where they are. Ctrl-C ends them.')
+      ui.note('The processes are suspended, so that you can inspect them. Ctrl-C ends them.')
       await signals.next()
     }
     await driver.end()
@@ -205,7 +205,7 @@ async function prepareFolder(
     throw new KvError(
       'E_REFUSED',
       `An earlier run left processes that still run: ${names}.`,
-      'With --yes they are ended first.',
+      'Add --yes to kill them first.',
     )
   }
   const saved = sitting?.saved
@@ -223,9 +223,10 @@ async function prepareFolder(
   }
   const free = await freeBytes(clusterFolder)
   if (free >= CHAOS_DISK_FREE_BYTES_MIN) return
+  const needed = formatBytes(CHAOS_DISK_FREE_BYTES_MIN)
   throw new KvError(
     'E_REPORT',
-    `The disk of ${folder} has ${formatBytes(free)} left; the nodes need ${formatBytes(CHAOS_DISK_FREE_BYTES_MIN)} at least.`,
+    `The disk of ${folder} has ${formatBytes(free)} left; the nodes need at least ${needed}.`,
     'Name another folder with --report.',
   )
 }

@@ -34,7 +34,9 @@ export function judgeRun(evidence: Evidence): {readonly verdict: Verdict; readon
 
 function wrongs({findings, checks}: Evidence): string[] {
   const found = findings.map(({key, reason}) => `${key}: ${reason}`)
-  const failed = checks.filter(({result}) => result === 'wrong').map(({what, detail}) => `Not so: ${what}. ${detail}`)
+  const failed = checks
+    .filter(({result}) => result === 'wrong')
+    .map(({what, detail}) => `Failed check: ${what}. ${detail}`)
   return [...found, ...failed]
 }
 
@@ -43,10 +45,10 @@ function voids({checks, totals, kinds, faults, rate, workedMs, cutShort}: Eviden
   for (const {what, result, detail} of checks)
     if (result === 'missed') reasons.push(`could not be checked: ${what}. ${detail}`)
   const wanted = Math.max(CHAOS_OPERATIONS_MIN, Math.round(CHAOS_RATE_SHARE_MIN * rate * (workedMs / 1000)))
-  if (totals.ok < wanted) reasons.push(`only ${totals.ok} operations were answered; ${wanted} would be the least`)
+  if (totals.ok < wanted) reasons.push(`only ${totals.ok} operations were answered; a pass needs at least ${wanted}`)
   if (totals.reads === 0) reasons.push('no read was answered')
   const fired = new Set(faults.filter(({error}) => error === '').map(({kind}) => kind))
   const silent = kinds.filter((kind) => !fired.has(kind))
-  if (silent.length > 0) reasons.push(`never happened: ${silent.join(', ')}`)
+  if (silent.length > 0) reasons.push(`these faults never took place: ${silent.join(', ')}`)
   return reasons
 }

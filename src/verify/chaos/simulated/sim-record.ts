@@ -16,7 +16,7 @@ export function simRecord(
 ): RunRecord {
   const {failure, checked} = totals
   const {settings, target, command} = plan
-  const voids = isInterrupted ? ['it was interrupted', ...voidsOf(totals)] : voidsOf(totals)
+  const voids = isInterrupted ? ['the run was interrupted', ...voidsOf(totals)] : voidsOf(totals)
   const reasons = failure ? wrongs(failure).map((text) => `seed ${failure.seed}, ${text}`) : voids
   return {
     ...about,
@@ -62,12 +62,10 @@ function checksOf({seeds, events, failure, faults}: SimTotals): Check[] {
     {
       what: 'every simulated cluster holds its invariants after every event, heals, and has given no wrong answer',
       result: failure ? 'wrong' : 'ok',
-      detail: failure
-        ? `seed ${failure.seed} does not`
-        : `${formatCount(seeds)} clusters, ${formatCount(events)} events`,
+      detail: failure ? `seed ${failure.seed} failed` : `${formatCount(seeds)} clusters, ${formatCount(events)} events`,
     },
     {
-      what: 'faults came about',
+      what: 'faults were injected',
       result: count > 0 ? 'ok' : 'skipped',
       detail: kinds.map(([kind, one]) => `${kind} ${formatCount(one)}`).join(', '),
     },

@@ -46,7 +46,7 @@ export function forgetSavedRun(folder: string): Promise<void> {
 /** Errors: E_NOT_FOUND, E_REPORT (damaged), E_USAGE (another version). */
 export function readSavedRun(folder: string, kvVersion: string): SavedRun {
   if (!hasSavedRun(folder)) {
-    const hint = 'A run is saved when Ctrl-C or --pause-after pauses it, and until it has its verdict.'
+    const hint = 'A run is saved when Ctrl-C or --pause-after pauses it, and is kept until it has a verdict.'
     throw new KvError('E_NOT_FOUND', `${folder} has no paused run.`, hint)
   }
   let text: string
@@ -59,7 +59,7 @@ export function readSavedRun(folder: string, kvVersion: string): SavedRun {
   if (!text.startsWith(`${sumOf(body)}\n`)) throw damaged(folder, 'run.json does not match its checksum')
   const saved = JSON.parse(body) as SavedRun
   if (saved.kvVersion === kvVersion) return saved
-  const message = `The run in ${folder} tests kv ${saved.kvVersion}, and this is ${kvVersion}. A verdict is about one version.`
+  const message = `The run in ${folder} tests kv ${saved.kvVersion} and cannot continue with kv ${kvVersion}.`
   throw new KvError('E_USAGE', message, `Continue with kv ${saved.kvVersion}. ${START_AGAIN}`)
 }
 
@@ -104,5 +104,5 @@ function sumOf(text: string): string {
 
 function damaged(folder: string, words: string): KvError {
   const message = `The paused run in ${join(folder, SAVED)} is damaged: ${words}.`
-  return new KvError('E_REPORT', message, `Put a copy of that folder back. ${START_AGAIN}`)
+  return new KvError('E_REPORT', message, `Restore that folder from a copy. ${START_AGAIN}`)
 }

@@ -110,15 +110,15 @@ describe('the page', () => {
 
   test('what was not checked is said', () => {
     const page = reportHtml(makeRecord())
-    const part = page.slice(page.indexOf('What was not'), page.indexOf('<h2>Violations'))
+    const part = page.slice(page.indexOf('What was not checked'), page.indexOf('<h2>Violations'))
     expect(part).toContain('The data log is replayed into a fresh cluster: redis has none')
     expect(part).toContain('No operations on: transactions over two keys')
-    expect(part).toContain('1 key with too many operations at once to judge all of them: undecided')
-    expect(part).toContain('Whether 1,200 operations without an answer happened')
+    expect(part).toContain('1 key with too many concurrent operations to check completely')
+    expect(part).toContain('Whether 1,200 operations without a reply took effect')
   })
 
   test('a check that is wrong at the end is in the first line', () => {
-    expect(reportHtml(makeRecord())).toMatch(/<h1>[^<]*, 1 check wrong at the end<\/h1>/)
+    expect(reportHtml(makeRecord())).toMatch(/<h1>[^<]*, 1 failed check<\/h1>/)
   })
 
   test('nothing of the run is taken for markup', () => {

@@ -19,7 +19,7 @@ import type {Settings} from '../../settings.ts'
 import type {KvCluster} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 
-const WHAT = 'copying pushes no node over its memory limit, and evicts no key'
+const WHAT = 'copying buckets pushes no node over its memory limit, and evicts no key'
 const FILLER_BYTES_PER_NODE = 16 * 2 ** 20
 const VALUE = 'f'.repeat(8_000)
 /** Far beyond the end of any run. The expiry lets `volatile-lru` evict the filler. */

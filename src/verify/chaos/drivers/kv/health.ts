@@ -21,13 +21,13 @@ export async function ailmentsOf(cluster: KvCluster): Promise<string[]> {
 function ailmentsAt({name, nodeId}: KvPlace, state: ClusterState | undefined, newest: ClusterState): string[] {
   if (!state) return []
   const ailments: string[] = []
-  if (state.self !== nodeId) ailments.push(`${name} is another node than it was.`)
+  if (state.self !== nodeId) ailments.push(`${name} has an unexpected node id.`)
   if (!state.isAdmitted) ailments.push(`${name} is not a member.`)
   if (state.revision !== newest.revision) ailments.push(`${name} does not know the newest cluster map.`)
   if (state.leader === null) ailments.push(`${name} knows no leader.`)
   if (!state.hasLease) ailments.push(`${name} has no lease.`)
   for (const member of state.members)
-    if (!member.isConnected) ailments.push(`${name} is not connected with ${member.host}:${member.port}.`)
+    if (!member.isConnected) ailments.push(`${name} is not connected to ${member.host}:${member.port}.`)
   return ailments
 }
 
@@ -35,7 +35,7 @@ function mapAilments(state: ClusterState, cluster: KvCluster, expected: readonly
   const ailments: string[] = []
   const buckets = {
     'are lost': state.lost,
-    'have no master that runs': state.down,
+    'have no running master': state.down,
     'have too few copies': state.underReplicated,
   }
   for (const [what, ranges] of Object.entries(buckets))

@@ -222,14 +222,14 @@ export class KvDriver implements Driver {
    */
   async startLast(name: string): Promise<Address> {
     const place = this.#cluster.places.find((other) => other.name === name)
-    if (!place) throw new KvError('E_NOT_FOUND', `There is no place ${name}.`)
+    if (!place) throw new KvError('E_NOT_FOUND', `There is no node ${name}.`)
     await place.start(() => [])
     return place.address
   }
 }
 
 function requireGraceful({name}: Place, code: number | null): void {
-  if (code !== 0) throw new KvError('E_INTERNAL', `${name} ended its stop with exit code ${code ?? 'none'}.`)
+  if (code !== 0) throw new KvError('E_INTERNAL', `${name} did not stop gracefully (exit code ${code ?? 'none'}).`)
 }
 
 /** As package.json has it. */

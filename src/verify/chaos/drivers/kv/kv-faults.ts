@@ -97,7 +97,7 @@ async function leaveForGood(tools: KvFaultTools, place: ProcessPlace): Promise<v
   place.beginStop()
   let code = await orderlyEnd(tools, place)
   while (code === 0 && (await hasStayed(tools, nodeId))) {
-    tools.event(`${place.name} stopped in place, because it had no leader or no node had room; it tries again`)
+    tools.event(`${place.name} stopped without leaving (no leader, or no node had room); the tester tries again`)
     await tools.cluster.start(place)
     await pause(LEAVE_AGAIN_MS)
     place.beginStop()
@@ -145,7 +145,7 @@ async function planLogKill(tools: KvFaultTools): Promise<FaultPlan | null> {
   const damage = prng.below(2) === 0 ? prng.fork() : null
   return claim(place, {
     places: [place.name],
-    note: `${damage ? 'its power goes' : 'SIGKILL'}, started again after ${seconds(downMs)}`,
+    note: `${damage ? 'power cut' : 'SIGKILL'}, started again after ${seconds(downMs)}`,
     begin: async () => {
       await place.kill()
       if (damage) place.losePower(damage)

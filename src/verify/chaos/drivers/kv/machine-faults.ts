@@ -46,7 +46,7 @@ export async function planSleep(tools: FaultTools<KvCluster>): Promise<FaultPlan
   let hear = (): void => undefined
   return claim(place, {
     places: [place.name],
-    note: `its machine sleeps for ${seconds(ms)}, and hears its peers ${unheardMs} ms after it woke`,
+    note: `its machine sleeps for ${seconds(ms)}; its links return ${unheardMs} ms after it wakes`,
     begin: () => {
       hear = cluster.disturb({kind: 'late'}, linksBetween([place.name], withOutsiders(cluster, others)))
       place.sleep()

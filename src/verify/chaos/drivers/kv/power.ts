@@ -40,11 +40,11 @@ export async function planPower(tools: KvFaultTools): Promise<FaultPlan | null> 
   return {
     isAlone: true,
     places: names,
-    note: `${who} lose their power at once, and what they had not synced; started again after ${seconds(downMs)}`,
+    note: `power cut of ${who}: unsynced writes may be lost; started again after ${seconds(downMs)}`,
     begin: async () => {
       for (const place of places) place.isBusy = true
       const unsynced = await cutPower(cluster, places, damage, takesAllCopies)
-      tools.event(`the power goes when ${formatBytes(unsynced)} are not synced`)
+      tools.event(`power cut with ${formatBytes(unsynced)} not synced`)
     },
     finish: async (wait) => {
       await wait(downMs)

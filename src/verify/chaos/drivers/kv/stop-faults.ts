@@ -77,7 +77,7 @@ export async function planStopAll(tools: KvFaultTools): Promise<FaultPlan | null
   return {
     isAlone: true,
     places: places.map(({name}) => name),
-    note: `${how}; ${lost ? `the disk of ${lost.name} is lost; ` : ''}they start one after the other`,
+    note: `${how}; ${lost ? `the disk of ${lost.name} is lost; ` : ''}nodes restart one by one`,
     begin: () => places.forEach((place) => (place.isBusy = true)),
     finish: async (wait) => {
       try {

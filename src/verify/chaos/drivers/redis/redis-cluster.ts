@@ -160,7 +160,7 @@ export class RedisCluster implements FaultyCluster {
   async #until(isDone: () => Promise<boolean>, otherwise: string): Promise<void> {
     const until = this.#options.now() + MEND_TIMEOUT_MS
     while (!(await isDone())) {
-      if (this.#isOver || this.#options.now() > until) throw new KvError('E_TIMEOUT', `Not in time: ${otherwise}.`)
+      if (this.#isOver || this.#options.now() > until) throw new KvError('E_TIMEOUT', `Timed out: ${otherwise}.`)
       await pause(POLL_MS)
     }
   }

@@ -49,7 +49,7 @@ export function redisAilments(places: readonly RedisPlace[], views: readonly Red
     if (self.masterId !== '' && !isLinkUp) ailments.push(`${place.name} is not in sync with its master.`)
     if (nodes.length !== places.length) ailments.push(`${place.name} knows ${nodes.length} nodes.`)
     const failed = nodes.filter(({flags}) => flags.some((flag) => flag.startsWith('fail') || flag === 'handshake'))
-    if (failed.length > 0) ailments.push(`To ${place.name} ${failed.length} nodes are not there.`)
+    if (failed.length > 0) ailments.push(`${place.name} sees ${failed.length} nodes as failing or in handshake.`)
   }
   const all = copiesOf(views)
   const slots = all.reduce((sum, {master}) => sum + master.self.slots.length, 0)
