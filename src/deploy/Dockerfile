@@ -1,16 +1,18 @@
 # From the root of the checkout:
 #
 #   docker build -f src/deploy/Dockerfile -t kv:0.9.0 .
-#   mkdir keys && for f in password secret; do openssl rand -hex 32 > keys/$f; done        # user 1000 must be able to read them
+#   # user 1000 must be able to read these two files:
+#   mkdir keys && for f in password secret; do openssl rand -hex 32 > keys/$f; done
 #   docker run --stop-timeout 600 --memory 2g -e KV_MAX_MEMORY=60% -v kv1:/data -v "$PWD/keys:/run/secrets:ro" -p 6379:6379 kv:0.9.0
 #
-# KV_* variables add flags to the default command. With `node start --config FILE` the image runs from a configuration file instead.
+# KV_* variables add flags to the default command.
+# With `node start --config FILE` the image runs from a configuration file instead.
 FROM node:24-slim AS build
 WORKDIR /kv
 COPY package.json package-lock.json ./
 # The workspace only supplies Node.js, which the image already has.
 RUN npm ci --ignore-scripts --workspaces=false
-# Named one by one, so that node_modules and data dirs of the checkout stay out.
+# The sources are listed one by one, to keep the checkout's node_modules and data dirs out of the image.
 COPY tsconfig.json tsconfig.build.json ./
 COPY bin ./bin
 COPY commands ./commands

@@ -6,7 +6,7 @@
 #   docker compose exec kv1 kv cluster check
 #
 # Applications in this project connect to proxy:6379, which hides the failure of any node, or to kv:6379.
-# Those on the machine connect to the proxy at 127.0.0.1:6382, or to a node at 6379, 6380 or 6381.
+# Applications on the host connect to the proxy at 127.0.0.1:6382, or to a node at 6379, 6380 or 6381.
 # `docker compose --profile log up` adds a data-log node.
 name: kv
 
@@ -15,7 +15,7 @@ x-node: &node
   pull_policy: never
   command: [node, start, --bootstrap-expect, '3', --join, 'kv1:7379,kv2:7379,kv3:7379']
   restart: unless-stopped
-  # A stopping node hands its masters over first.
+  # A stopping node hands its buckets over first.
   stop_grace_period: 10m
   mem_limit: 2g
   secrets: [secret]
@@ -62,7 +62,7 @@ services:
     stop_grace_period: 20s
     environment:
       KV_NODE: kv1:6379,kv2:6379,kv3:6379
-      # The proxy's own login reads no keys. It gets no cluster secret.
+      # The proxy's own login reads no keys. The proxy does not get the cluster secret.
       KV_PASSWORD: ${KV_PASSWORD:?write it to .env}
     healthcheck: *ready
     ports: ['127.0.0.1:6382:6379']

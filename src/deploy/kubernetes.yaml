@@ -1,4 +1,5 @@
-# Three nodes without Helm. The chart in helm/ adds TLS, users, Sentinel, zones and backups. Create the password and the cluster secret first:
+# Three nodes without Helm. The chart in helm/ adds TLS, users, Sentinel, zones and backups.
+# Create the password and the cluster secret first:
 #   kubectl create secret generic kv --from-literal=password="$(openssl rand -base64 24)" --from-literal=secret="$(openssl rand -base64 24)"
 #   kubectl apply -f src/deploy/kubernetes.yaml
 apiVersion: v1
@@ -32,7 +33,7 @@ kind: PodDisruptionBudget
 metadata:
   name: kv
 spec:
-  # One at a time: a bucket has two copies.
+  # Evict only one pod at a time, because a bucket has two copies.
   maxUnavailable: 1
   selector:
     matchLabels: {app: kv}
@@ -55,7 +56,7 @@ spec:
         prometheus.io/scrape: 'true'
         prometheus.io/port: '9121'
     spec:
-      # SIGTERM hands the masters over; until that is done the pod must not be killed.
+      # On SIGTERM the node hands its buckets over. The pod must not be killed before that is done.
       terminationGracePeriodSeconds: 600
       # The image runs as user 1000, who must be able to write to a new volume.
       securityContext:
@@ -84,7 +85,8 @@ spec:
             - {name: KV_DATA_DIR, value: /data/node}
             - {name: KV_SAVE_FILE, value: /data/kv.save}
             - {name: KV_MAX_MEMORY, value: 60%}
-            # Before you remove a pod by scaling down: kubectl exec POD -- kv exec --password-file /etc/kv/password CONFIG SET on-stop leave
+            # Before you remove a pod by scaling down, run:
+            #   kubectl exec POD -- kv exec --password-file /etc/kv/password CONFIG SET on-stop leave
             - {name: KV_ON_STOP, value: restart}
             - {name: KV_PASSWORD_FILE, value: /etc/kv/password}
             - {name: KV_SECRET_FILE, value: /etc/kv/secret}
@@ -123,7 +125,8 @@ spec:
         resources:
           requests: {storage: 8Gi}
 ---
-# Proxies as a service: its clients notice the failure of no node, but they do notice that of their proxy. proxy-sidecar.yaml avoids that too.
+# Proxies as a service: they hide node failures from their clients. A client still notices when its proxy fails.
+# To avoid that too, see proxy-sidecar.yaml.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,7 @@
-# An application with `kv proxy` in its pod, for the cluster of kubernetes.yaml. With the Helm chart the service is kv:6379.
-# The application connects to 127.0.0.1:6379, and notices the failure of no node. Sidecar containers need Kubernetes 1.29.
+# An application with `kv proxy` in its pod, for the cluster of kubernetes.yaml.
+# With the Helm chart, the cluster's service is kv:6379.
+# The application connects to 127.0.0.1:6379, and the proxy hides node failures from it.
+# Sidecar containers need Kubernetes 1.29.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -12,13 +14,14 @@ spec:
       labels: {app: app}
     spec:
       initContainers:
-        # It starts before the application, and stops after it.
+        # The proxy starts before the application, and stops after it.
         - name: kv-proxy
           restartPolicy: Always
           image: kv:0.9.0
           args: [proxy, --node, 'kv-standalone:6379', --admin-host, 0.0.0.0, --admin-port, '9121']
           env:
-            # The proxy's own login reads no keys. Better: KV_USER with a user that has only +kvbatch|nodes +kvbatch|tunnel.
+            # The proxy's own login reads no keys, so it is safer to set KV_USER to a user
+            # that has only +kvbatch|nodes +kvbatch|tunnel.
             - name: KV_PASSWORD
               valueFrom: {secretKeyRef: {name: kv, key: password}}
           startupProbe:

@@ -10,10 +10,12 @@ image:
 
 # The number of pods. Three or more survive the loss of any one.
 nodes: 3
-# Replicas of each bucket, and when a write reaches the disks. Both count only when the cluster is created; later, use `kv cluster replicas` and `kv cluster fsync`.
+# Replicas of each bucket, and when a write reaches the disks. Both apply only when the cluster is created.
+# To change them later, use `kv cluster replicas` and `kv cluster fsync`.
 bucketReplicas: 1
 fsync: everysec
-# The number of the database that is spread over all nodes, such as 0. It too counts only then; later, use `kv database spread`.
+# The number of the database that is spread over all nodes, such as 0. It applies only when the cluster is created.
+# To change it later, use `kv database spread`.
 spreadDatabase: ''
 
 resources:
@@ -23,16 +25,17 @@ resources:
 maxMemory: 60%
 maxMemoryPolicy: noeviction
 
-# More directives, in redis.conf syntax. They come last, so they win.
+# More directives, in redis.conf syntax. They come last, so they override the chart's own.
 config: ''
 
 storage:
-  # Three and a half times the data of a node.
+  # Allow three and a half times the data of one node.
   size: 10Gi
   className: ''
 
 auth:
-  # A Secret of yours with the keys `password` (of the user default) and `secret` (for the nodes). Default: the name of the StatefulSet.
+  # A Secret of yours with the keys `password` (of the user default) and `secret` (for the nodes).
+  # Default: the name of the StatefulSet.
   secretName: ''
 
 users:
@@ -40,7 +43,8 @@ users:
   secretName: ''
 
 tls:
-  # A Secret of yours with the keys `tls.crt`, `tls.key` and `ca.crt`, as cert-manager writes it. With it all ports refuse plain text.
+  # A Secret of yours with the keys `tls.crt`, `tls.key` and `ca.crt`, as cert-manager writes it.
+  # If you set it, all ports accept only TLS.
   secretName: ''
 
 sentinel:
@@ -49,16 +53,19 @@ sentinel:
   # The key in the auth Secret that has the password of the sentinel port. With '' the port needs none.
   passwordKey: password
 
-# `kv proxy` as a service, whose clients notice the failure of no node. For a proxy in the application's own pod, see src/deploy/proxy-sidecar.yaml.
+# `kv proxy` as a service, which hides node failures from its clients.
+# For a proxy in the application's own pod, see src/deploy/proxy-sidecar.yaml.
 proxy:
   enabled: false
   replicas: 2
-  # The proxy's own user, who needs only +kvbatch|nodes +kvbatch|tunnel, and the key in the auth Secret that has its password.
+  # The proxy's own user, and the key in the auth Secret that has its password.
+  # The user needs only +kvbatch|nodes +kvbatch|tunnel.
   user: default
   passwordKey: password
-  # With tls.secretName: a Secret of the same kind and CA, with a certificate for the proxies' service. A node's key would let a proxy pass for a node.
+  # With tls.secretName: a Secret of the same kind and CA, with a certificate for the proxies' service.
+  # Do not reuse the nodes' Secret: with their key, a proxy could impersonate a node.
   tlsSecretName: ''
-  # error or close. With '' the cluster's setting counts.
+  # What a client gets when its write may or may not have run: error or close. With '' the cluster's setting applies.
   onUnknownOutcome: ''
   resources:
     requests: {cpu: 250m, memory: 128Mi}
@@ -66,9 +73,10 @@ proxy:
 # A data-log node, which keeps every change of the cluster on a volume of its own.
 dataLog:
   enabled: false
-  # With sync, writes wait for its disk.
+  # With sync, writes wait until they are on the data-log node's disk.
   ack: async
-  # Older files are deleted, and so are those above keepBytes, a size such as 40gb. The node stops when its volume is full.
+  # The node deletes files older than keepDays, and old files above the total size keepBytes (such as 40gb), once
+  # they are no longer needed. It stops when its volume is full.
   keepDays: 7
   keepBytes: ''
   size: 50Gi
@@ -77,8 +85,9 @@ dataLog:
     requests: {cpu: 250m, memory: 256Mi}
 
 zones:
-  # A label of the Kubernetes nodes, such as topology.kubernetes.io/zone. Pods and the copies of each bucket are spread over its values.
-  # Reading it takes a ClusterRole. With '' each machine is a zone.
+  # A label of the Kubernetes nodes, such as topology.kubernetes.io/zone.
+  # Pods and the copies of each bucket are spread over its values.
+  # Reading the label needs a ClusterRole. With '' each machine is a zone.
   label: ''
 
 disruptionBudget:
@@ -88,7 +97,7 @@ disruptionBudget:
 backup:
   enabled: false
   schedule: '0 3 * * *'
-  # Older files are deleted after each backup that succeeds.
+  # The number of backups to keep. Older ones are deleted after each backup that succeeds.
   keep: 7
   # The user that takes the backup, and the key in the auth Secret that has its password.
   user: default

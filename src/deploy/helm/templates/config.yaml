@@ -9,7 +9,7 @@ metadata:
 data:
   kv.conf: |
     {{- include "kv.conf" . | nindent 4 }}
-  # A file of its own, so that more or fewer nodes do not restart the running ones.
+  # A separate file, so that changing the number of nodes does not restart the running pods.
   nodes.conf: |
     bootstrap-expect {{ .Values.nodes }}
     join {{ include "kv.addresses" . }}

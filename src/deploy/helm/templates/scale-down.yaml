@@ -1,4 +1,5 @@
-{{- /* Kubernetes sends SIGTERM both to restart a pod and to remove it. This job tells the pods that an upgrade will remove to leave the cluster. */ -}}
+{{- /* Kubernetes sends SIGTERM both to restart a pod and to remove it.
+Before an upgrade removes pods, this job sets them to leave the cluster when they stop. */ -}}
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -20,7 +21,7 @@ spec:
         - name: scale-down
           {{- include "kv.containerSettings" . | nindent 10 }}
           command: [sh, -c]
-          # The surplus pods have the highest numbers. Three in a row that do not answer end the search.
+          # The surplus pods have the highest numbers. The search ends after three in a row do not answer.
           args:
             - |
               i={{ .Values.nodes }} missed=0
