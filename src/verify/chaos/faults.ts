@@ -1,12 +1,10 @@
 /**
- * The table of faults. Help texts, reports, the check for enough nodes and the fault budget all come from it. The
- * drivers implement the faults.
+ * What each kind of fault needs. The check for enough nodes and the fault budget read this table. The drivers implement
+ * the faults, and docs/chaos.md describes them.
  */
 import type {FaultKind} from './driver.ts'
 
 export interface FaultTraits {
-  /** For people: what is done. */
-  readonly does: string
   /** The memory of a process goes with it: the budget allows it only while every bucket has another in-sync copy. */
   readonly losesMemory: boolean
   /** Data nodes that are needed for it to make sense, and for the cluster to go on. */
@@ -24,49 +22,34 @@ const CUT = {...PLAIN, nodesMin: 3}
 const LOG = {...PLAIN, nodesMin: 1, needsLogNode: true}
 
 /**
- * In the order of what they find (docs/chaos.md): a run that has no time for all has the first ones, and each run
- * begins with them.
+ * The most effective faults come first. Each run begins with them, and a run that is too short for all kinds leaves out
+ * the last ones.
  */
 export const FAULTS: Readonly<Record<FaultKind, FaultTraits>> = {
-  partition: {...CUT, does: 'the nodes fall into two halves, or into a ring in which each hears only its neighbours'},
-  kill: {...CRASH, does: 'SIGKILL; after a while it is started again'},
-  'log-kill': {...LOG, does: 'SIGKILL of the data-log node, or its power goes; after a while it is started again'},
-  move: {...PLAIN, does: 'buckets are moved to another node by hand'},
-  pause: {...CUT, does: 'SIGSTOP for 0.5, 1 or 3 times the failure timeout, then SIGCONT'},
-  'isolate-leader': {...CUT, does: 'the leader is cut off from all others'},
-  bounce: {...CRASH, does: 'SIGKILL, and started again at once, within 50 ms'},
-  power: {
-    ...CUT,
-    does: 'several nodes, or all, lose their power in one moment, and what they had not synced; they come back with what is on their disks',
-  },
-  busy: {
-    ...CUT,
-    does: 'the thread that serves clients computes for 1 to 5 s, and sometimes for longer than the cluster waits',
-  },
-  'one-way': {...CUT, does: 'nothing that one node sends reaches the others, or nothing of theirs reaches it'},
-  late: {...PLAIN, does: 'everything to and from a node is held back, then delivered'},
-  join: {...PLAIN, nodesMin: 1, does: 'a new node joins, stays for a while, and leaves again'},
-  stop: {...PLAIN, does: 'SIGTERM; after its graceful stop it is started again with its data dir'},
-  restart: {...CRASH, losesMemory: false, does: 'kv node stop --restart; after a while it is started again'},
-  'stop-all': {
-    ...CUT,
-    does: 'kv cluster stop, or SIGTERM to all; one disk is lost, and the nodes start one after the other',
-  },
-  'restart-after-check': {
-    ...CRASH,
-    does: 'SIGKILL of a node, which is started again; when kv cluster check exits 0, SIGKILL of the next one at once',
-  },
-  sleep: {...CUT, does: 'the machine of a node sleeps: its process is stopped, and its monotonic clock stops'},
-  'disk-full': {...CUT, does: 'the disk of a node is full for a while'},
-  'kill-in-stop': {
-    ...CRASH,
-    does: 'SIGTERM, and SIGKILL before its graceful stop ends; after a while it is started again',
-  },
-  wipe: {...CRASH, does: 'SIGKILL; its data dir is emptied, and it is started again as a new node'},
-  slow: {...PLAIN, does: 'the links of a node are slow, or deliver a few bytes at a time'},
-  leave: {...CUT, does: 'a node leaves permanently; later one with an empty data dir joins in its place'},
-  'log-cut': {...LOG, does: 'the data-log node is cut off from all others'},
-  'log-pause': {...LOG, does: 'SIGSTOP of the data-log node for 0.5, 1 or 3 times the failure timeout, then SIGCONT'},
+  partition: CUT,
+  kill: CRASH,
+  'log-kill': LOG,
+  move: PLAIN,
+  pause: CUT,
+  'isolate-leader': CUT,
+  bounce: CRASH,
+  power: CUT,
+  busy: CUT,
+  'one-way': CUT,
+  late: PLAIN,
+  join: {...PLAIN, nodesMin: 1},
+  stop: PLAIN,
+  restart: {...CRASH, losesMemory: false},
+  'stop-all': CUT,
+  'restart-after-check': CRASH,
+  sleep: CUT,
+  'disk-full': CUT,
+  'kill-in-stop': CRASH,
+  wipe: CRASH,
+  slow: PLAIN,
+  leave: CUT,
+  'log-cut': LOG,
+  'log-pause': LOG,
 }
 
 export const FAULT_KINDS = Object.keys(FAULTS) as readonly FaultKind[]

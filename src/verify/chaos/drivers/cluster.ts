@@ -65,7 +65,7 @@ export async function untilWell(
   for (;;) {
     const left = await ailments()
     if (left.length === 0) return
-    if (now() > until) throw new KvError('E_TIMEOUT', `The cluster did not come up: ${left.join(' ')}`)
+    if (now() > until) throw new KvError('E_TIMEOUT', `Not all nodes were healthy in time. ${left.join(' ')}`)
     await pause(POLL_MS)
   }
 }

@@ -5,7 +5,7 @@ import {renderTable} from '../../../cli/output/table.ts'
 import {counted, formatCount} from '../../../tools/text/units.ts'
 import {timeFor} from '../faults.ts'
 import {faultFigures} from './fault-figures.ts'
-import {claimOf} from './head.ts'
+import {claimOf, firedCount} from './head.ts'
 import type {WrittenReport} from './write-report.ts'
 import type {Check, RunRecord, Verdict} from '../run-record.ts'
 import type {Settings} from '../settings.ts'
@@ -64,9 +64,10 @@ function queueLines({totals: {jobs = NO_JOBS}, findings}: RunRecord): string[] {
 }
 
 /** `0 violations in 12,345 checked operations under 7 faults`. */
-export function summary({verdict, reasons, totals, faults, settings}: RunRecord): string {
+export function summary(record: RunRecord): string {
+  const {verdict, reasons, totals} = record
   const violations = verdict === 'violation' ? reasons.length : 0
-  const fired = faults.filter(({error}) => error === '').length + Number(settings['simulatedFaults'] ?? 0)
+  const fired = firedCount(record)
   return `${counted(violations, 'violation')} in ${formatCount(operationCount(totals))} checked operations under ${counted(fired, 'fault')}`
 }
 

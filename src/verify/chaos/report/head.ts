@@ -35,8 +35,8 @@ export function checkedCount({totals}: RunRecord): number {
   return RULE_NAMES.reduce((sum, rule) => sum + totals.operations[rule], 0)
 }
 
-export function firedCount({faults}: RunRecord): number {
-  return faults.filter(({error}) => error === '').length
+export function firedCount({faults, settings}: RunRecord): number {
+  return faults.filter(({error}) => error === '').length + Number(settings['simulatedFaults'] ?? 0)
 }
 
 export function verdictText(verdict: Verdict): string {
@@ -127,7 +127,7 @@ function checkItem(check: Check): Markup {
   return markup`<li class="${isSlow || isGrowing ? 'slow' : result}">${claimOf(check)} <span class="${result === 'wrong' ? 'wrong-text' : 'soft'}">${detail}</span></li>`
 }
 
-function notChecked({totals, checks, faults, verdict, leftOut}: RunRecord): Markup[] {
+function notChecked({totals, checks, faults, verdict, leftOut, settings}: RunRecord): Markup[] {
   const fired = new Set(faults.filter(({error}) => error === '').map(({kind}) => kind))
   const vain = [...new Set(faults.map(({kind}) => kind))].filter((kind) => !fired.has(kind))
   const unused = RULE_NAMES.filter((rule) => totals.operations[rule] === 0)
@@ -142,6 +142,7 @@ function notChecked({totals, checks, faults, verdict, leftOut}: RunRecord): Mark
     items.push(`Whether ${plural(totals.unknown, 'operation')} without a reply took effect: the tester allows for both`)
   }
   if (verdict === 'violation') items.push('Operations on a key after its first violation')
-  items.push('Clocks that jump or drift, and disks that lie about what they wrote: the simulator tests those')
+  if (!('simulatedFaults' in settings))
+    items.push('Clocks that jump or drift, and disks that lie about what they wrote: the simulator tests those')
   return items.map((item) => markup`<li class="skipped">${item}</li>`)
 }

@@ -110,7 +110,8 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
     let report = await writeRecord(plan.folder, record)
     // The logs say why a cluster did not come up.
     const isKept = record.verdict === 'violation' || (!running.hasWorked && !signals.signal.aborted)
-    if (ui.isWatched && record.findings.length > 0 && !signals.signal.aborted) {
+    const isSuspended = record.findings.length > 0 && plan.target.kind !== 'attached'
+    if (ui.isWatched && isSuspended && !signals.signal.aborted) {
       ui.note('The processes are suspended, so that you can inspect them. Ctrl-C ends them.')
       await signals.next()
     }

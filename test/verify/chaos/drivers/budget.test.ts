@@ -1,8 +1,10 @@
 /** The fault budget: what it must refuse, and that it does not refuse what is safe. */
 import fc from 'fast-check'
+import {readFileSync} from 'node:fs'
 import {describe, expect, test} from 'vitest'
 import {calmPlaces, whyNotAway, whyNotLose, type BudgetFacts} from '../../../../src/verify/chaos/budget.ts'
-import {FAULT_KINDS, FAULTS, requireNodes} from '../../../../src/verify/chaos/faults.ts'
+import {FAULT_KINDS, requireNodes} from '../../../../src/verify/chaos/faults.ts'
+import {REPO_ROOT} from '../../../support/paths.ts'
 
 /** Three nodes, all healthy; each pair of them has some buckets. */
 function facts(change: Partial<BudgetFacts> = {}): BudgetFacts {
@@ -137,7 +139,9 @@ describe('enough nodes', () => {
     expect(requireNodes([], 1, 0)).toBeNull()
   })
 
-  test('every fault is explained', () => {
-    for (const kind of FAULT_KINDS) expect(FAULTS[kind].does.length).toBeGreaterThan(20)
+  test('the manual explains every fault', () => {
+    const page = readFileSync(`${REPO_ROOT}src/docs/chaos.md`, 'utf8')
+    const table = page.slice(page.indexOf('## Faults'), page.indexOf('## Final checks'))
+    expect(FAULT_KINDS.filter((kind) => !table.includes(`\`${kind}\``))).toEqual([])
   })
 })

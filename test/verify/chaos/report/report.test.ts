@@ -117,6 +117,12 @@ describe('the page', () => {
     expect(part).toContain('Whether 1,200 operations without a reply took effect')
   })
 
+  test('a simulation counts its faults, and does not refer to the simulator for more', () => {
+    const page = reportHtml(makeRecord({faults: [], settings: {simulatedFaults: 12}}))
+    expect(page).toMatch(/<h1>[^<]* under 12 faults/)
+    expect(page).not.toContain('the simulator tests those')
+  })
+
   test('a check that is wrong at the end is in the first line', () => {
     expect(reportHtml(makeRecord())).toMatch(/<h1>[^<]*, 1 failed check<\/h1>/)
   })
