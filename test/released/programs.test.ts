@@ -23,6 +23,7 @@ async function outputOf(release: string, library: string): Promise<unknown> {
 describe.each([
   ['41c8c0f', [true, 'hello', false, '30', 1, [true, true, 'E_REPLY']]],
   ['67e6455', [true, 'hello', 2, 2, 5, ['jobs']]],
+  ['0.8.0', [Object.entries({ada: 120, bob: 95}), ['lamp'], 'mail', ['OK', 1], [true, 'E_REPLY', 'text'], 'hello']],
 ])('the program of %s', (release, wanted) => {
   test("with today's library", {tags: ['ci']}, async () => {
     expect(await outputOf(release, REPO_ROOT)).toEqual(wanted)

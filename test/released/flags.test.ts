@@ -1,0 +1,57 @@
+/**
+ * A script that was written for a release finds its commands and flags in this version.
+ *
+ * @module-tag ci
+ */
+import {readFileSync} from 'node:fs'
+import {join} from 'node:path'
+import {expect, test} from 'vitest'
+import {REPO_ROOT} from '../support/paths.ts'
+import {readJson} from './bundle.ts'
+import {RELEASES} from './releases.ts'
+
+interface Input {
+  readonly type?: string
+  readonly char?: string
+  readonly aliases?: readonly string[]
+  readonly options?: readonly string[]
+  readonly required?: boolean
+  readonly multiple?: boolean
+}
+
+interface Command {
+  readonly id: string
+  readonly flags: Readonly<Record<string, Input>>
+  readonly args: Readonly<Record<string, Input>>
+}
+
+const MANIFEST = '.oclif.manifest.json'
+
+function commandsOf(manifest: string): Command[] {
+  return Object.values((JSON.parse(manifest) as {commands: Record<string, Command>}).commands)
+}
+
+/** Each way to write a flag or an argument, as a line of text. A flag without a list of options takes any value. */
+function spellings({id, flags, args}: Command): string[] {
+  const ofFlags = Object.entries(flags).flatMap(([name, {type, char, aliases = [], options = [], multiple}]) =>
+    [name, ...aliases, ...(char ? [char] : [])].flatMap((one) =>
+      [type, ...options, ...(multiple ? ['repeated'] : [])].map((detail) => `--${one} ${detail}`),
+    ),
+  )
+  return ['', ...ofFlags, ...Object.keys(args).map((_, i) => `argument ${i}`)].map((text) => `${id} ${text}`)
+}
+
+function requirements({id, flags, args}: Command): string[] {
+  const inputs = [...Object.entries(flags), ...Object.values(args).entries()]
+  return inputs.filter(([, {required}]) => required).map(([name]) => `${id} ${name}`)
+}
+
+test.each(RELEASES)('every command line of %s is still accepted', (release) => {
+  const files = readJson<Record<string, string>>(join(import.meta.dirname, release, 'program.json.zst'))
+  const then = commandsOf(files[MANIFEST]!)
+  const now = commandsOf(readFileSync(join(REPO_ROOT, MANIFEST), 'utf8'))
+  expect(then.length).toBeGreaterThan(10)
+  expect(new Set(then.flatMap(spellings)).difference(new Set(now.flatMap(spellings)))).toEqual(new Set())
+  const kept = now.filter(({id}) => then.some((command) => command.id === id))
+  expect(new Set(kept.flatMap(requirements)).difference(new Set(then.flatMap(requirements)))).toEqual(new Set())
+})
