@@ -121,8 +121,8 @@ export interface Driver {
   hashes(): Promise<readonly CopyHash[] | null>
   /** The map or its like as every place sees it, as JSON; for the evidence. Never throws. */
   describe(): Promise<unknown>
-  /** Stops every process where it is (SIGSTOP), so that the evidence stays. */
-  freeze(): void
+  /** Suspends every process (SIGSTOP), to keep the evidence. Absent if the tester does not own the processes. */
+  freeze?(): void
   /** Ends everything that it started, at once; nothing of it survives. May be called at any time, twice too. */
   end(): Promise<void>
 }

@@ -272,7 +272,7 @@ export class ChaosRun {
     this.#workload.stop()
     this.#service.close()
     this.#evidence = await gatherEvidence(driver, this.#findings, this.#o.settings)
-    driver.freeze()
+    driver.freeze?.()
   }
 
   async #leaveEarly(why: string): Promise<void> {

@@ -110,7 +110,7 @@ export async function runSession(plan: SessionPlan, ui: SessionUi): Promise<Sess
     let report = await writeRecord(plan.folder, record)
     // The logs say why a cluster did not come up.
     const isKept = record.verdict === 'violation' || (!running.hasWorked && !signals.signal.aborted)
-    const isSuspended = record.findings.length > 0 && plan.target.kind !== 'attached'
+    const isSuspended = record.findings.length > 0 && driver.freeze !== undefined
     if (ui.isWatched && isSuspended && !signals.signal.aborted) {
       ui.note('The processes are suspended, so that you can inspect them. Ctrl-C ends them.')
       await signals.next()

@@ -240,9 +240,6 @@ export class AttachedDriver implements Driver {
     return {places: this.#places, says: await this.#nodes().catch(() => null)}
   }
 
-  /** They are not our processes: the evidence is what was heard of them. */
-  freeze(): void {}
-
   /** Undoes what is still on: the cluster is left as it was found. */
   async end(): Promise<void> {
     this.#book.close()
