@@ -6,11 +6,12 @@ import {isError, type Reply} from '../src/client/protocol/reply.ts'
 import {ReplyError} from '../src/client/errors.ts'
 import {askAllMasters, isAboutAllKeys} from '../src/cli/exec/all-keys.ts'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
-import {dataTarget, refuseWideFlush} from '../src/cli/connection/data-target.ts'
+import {dataTarget, isWideFlush, refuseWideFlush} from '../src/cli/connection/data-target.ts'
 import {refuseEndlessCommand} from '../src/cli/exec/streaming-commands.ts'
 import {amountOf, connectFlags, databaseFlags} from '../src/cli/framework/flags.ts'
 import {formatReply, jsonReply, pairedScores, rawReply} from '../src/cli/output/format-reply.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
+import {confirmOnTerminal} from '../src/cli/input/confirm.ts'
 import {readStdin} from '../src/cli/input/stdin.ts'
 import {evalRequest} from '../src/cli/exec/script-file.ts'
 import {KvError} from '../src/errors.ts'
@@ -24,11 +25,14 @@ export default class Exec extends BaseCommand {
     RANDOMKEY, FLUSHALL and FLUSHDB cover the whole cluster, and SAVE and BGSAVE go to every master. To ask a single
     node, use the console: on NODE DBSIZE.
 
+    Without --db, those commands cover the keys of all databases. So FLUSHDB then empties all of them; on a terminal,
+    kv asks first.
+
     Put kv's flags before the data command. Everything after it is sent as data. If that includes one of the flags
     below, kv warns, or asks on a terminal; a -- before the data command turns that off.
 
-    On a terminal, replies are shown with their types, as in redis-cli, and streams as tables. A pipe gets the raw
-    bytes. An error reply goes to stderr, and the command exits 1.
+    On a terminal, replies are shown with their types, as in redis-cli, and streams and search results as tables. A
+    pipe gets the raw bytes. An error reply goes to stderr, and the command exits 1.
 
     -x reads the last argument from stdin, byte for byte. Use it for large, secret or binary values. A lone "-" is an
     ordinary argument. --exact prints a value byte for byte, without the newline that a pipe or file otherwise gets
@@ -92,6 +96,11 @@ export default class Exec extends BaseCommand {
     const target = await dataTarget(flags)
     const {seeds, access, db} = target
     await refuseWideFlush(target, words[0]!)
+    // If the check fails, as for a user who may not ask for the cluster's state, the request itself may still work.
+    if (await isWideFlush(target, words[0]!).catch(() => false)) {
+      this.note('Without --db, FLUSHDB empties all databases. To empty only database 0, add --db 0.')
+      await confirmOnTerminal(false)
+    }
     const client = Router.forTool(seeds, {...access, db, replyTimeoutMs})
     const {reply: answer, from} = await reachableSeed(client, seeds)
       .then((seed) => (isAboutAllKeys(words[0]!) ? askCluster(client, seed, request) : askOwner(client, seed, request)))
@@ -114,10 +123,9 @@ export default class Exec extends BaseCommand {
 
   async #show(words: readonly string[], reply: Reply): Promise<string> {
     // Scripts, which take bare bytes, do not load what makes tables.
-    const {showStream} = await import('../src/repl/show.ts')
-    return (
-      showStream(words, reply, {style: this.style, columns: process.stdout.columns || Infinity}) ?? formatReply(reply)
-    )
+    const {showResults, showStream} = await import('../src/repl/show.ts')
+    const screen = {style: this.style, columns: process.stdout.columns || Infinity}
+    return showResults(words, reply, screen) ?? showStream(words, reply, screen) ?? formatReply(reply)
   }
 }
 

@@ -48,9 +48,9 @@ export function showReply(reply: Reply, {style, columns}: Screen, words: readonl
 }
 
 /** Undefined unless the reply has search results whose fields fit side by side. Long values are cut. */
-function showResults(words: readonly string[], reply: Reply, {style, columns}: Screen): string | undefined {
+export function showResults(words: readonly string[], reply: Reply, {style, columns}: Screen): string | undefined {
   const table = resultTable(words, reply)
-  if (table === undefined) return undefined
+  if (table === undefined || table.rows.length > REPL_SHOWN_ITEMS_MAX) return undefined
   const textOf = (cell: Reply): string => (isList(cell) ? cell.map(textOf).join(', ') : (cellOf(cell) ?? ''))
   const rows = table.rows.map((row) => new Map(row.map(([name, value]) => [textOf(name), textOf(value)])))
   const titles = [...new Set(rows.flatMap((row) => [...row.keys()]))]

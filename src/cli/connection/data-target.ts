@@ -20,6 +20,8 @@ export interface DataTarget {
   readonly namesZero?: boolean
 }
 
+type FlushTarget = Pick<DataTarget, 'seeds' | 'access' | 'namesZero'>
+
 /** Errors: E_USAGE. */
 export function typedServers(text: string): Servers {
   const parts = typedList(text).map((part) => cleanTyped(part).replace(/\/+$/, ''))
@@ -46,17 +48,19 @@ export async function dataTarget(flags: ConnectFlags & {readonly db?: number | u
 }
 
 /** On a cluster port FLUSHDB empties every database, which nobody means who has named database 0. Errors: E_REFUSED. */
-export async function refuseWideFlush(
-  {seeds, access, namesZero}: Pick<DataTarget, 'seeds' | 'access' | 'namesZero'>,
-  command: string,
-): Promise<void> {
-  if (!namesZero || command.toUpperCase() !== 'FLUSHDB') return
+export async function refuseWideFlush(target: FlushTarget, command: string): Promise<void> {
+  if (!target.namesZero || !(await isWideFlush(target, command))) return
+  const text = 'The address is a cluster port, where FLUSHDB would empty every database. Nothing was deleted.'
+  throw new KvError('E_REFUSED', text, 'To empty database 0, add --db 0. To empty everything, send FLUSHALL.')
+}
+
+/** True for a FLUSHDB on a cluster port of a cluster that has databases. Errors: those of `findStandalonePorts`. */
+export async function isWideFlush({seeds, access}: FlushTarget, command: string): Promise<boolean> {
+  if (command.toUpperCase() !== 'FLUSHDB') return false
   const ports = await findStandalonePorts(seeds, 0, access).catch((error: unknown) => {
     // A cluster without standalone ports has no other databases.
     if (error instanceof ClientError && error.code === 'E_USAGE') return seeds
     throw error
   })
-  if (seeds.includes(ports[0]!)) return
-  const text = 'The address is a cluster port, where FLUSHDB would empty every database. Nothing was deleted.'
-  throw new KvError('E_REFUSED', text, 'To empty database 0, add --db 0. To empty everything, send FLUSHALL.')
+  return !seeds.includes(ports[0]!)
 }
