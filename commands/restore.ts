@@ -44,8 +44,8 @@ export default class Restore extends BaseCommand {
     With --db, only the keys of that database are restored, into a cluster that keeps serving. The database must be
     empty, unless you add --replace. A data log can give the keys as of an earlier time.
 
-    With --undo, a data log brings back the keys that a FLUSHDB or FLUSHALL has deleted. All databases keep serving, and
-    keys that were written since the flush stay.
+    With --undo, a data log brings back the keys and search indexes that a FLUSHDB or FLUSHALL has deleted. All
+    databases keep serving, and keys that were written since the flush stay.
   `
   static override examples = [
     '<%= config.bin %> restore kv.backup',

@@ -34,7 +34,7 @@ test('a restart, --load, a restore and the undo of a flush keep an index, and ex
   const kv = async ({address}: typeof first, ...args: string[]): Promise<string> => {
     const result = await run(`${REPO_ROOT}bin/kv`, [...args, '--node', `127.0.0.1:${address.port}`])
     expect(result.exit, result.stderr).toBe(0)
-    return result.stdout
+    return result.stdout + result.stderr
   }
   await kv(restored, 'restore', path, '--yes')
   await kv(restored, 'restore', path, '--db', '0', '--into', '3', '--yes')
@@ -45,6 +45,10 @@ test('a restart, --load, a restore and the undo of a flush keep an index, and ex
   expect(await send(restarted.plain, requestsOf('FLUSHDB; FT._LIST'))).toEqual(['+OK\r\n', '*0\r\n'])
   const events = await kv(restarted, 'events', '--json')
   const [, id] = /"id": ?(\d+),[^{}]*"kind": ?"flush"/.exec(events)!
-  await kv(restarted, 'restore', `${dataDir}/log`, '--undo', id!, '--yes')
+  const undo = (): Promise<string> => kv(restarted, 'restore', `${dataDir}/log`, '--undo', id!, '--yes')
+  expect(await undo()).toContain('This brings back the search index idx.')
   expect(await send(restarted.plain, SEARCH)).toEqual(FOUND)
+  expect(await undo()).not.toContain('search index')
+  await send(restarted.plain, requestsOf('FT.DROPINDEX idx; FT.CREATE idx SCHEMA t TAG'))
+  expect(await undo()).toContain('idx has another definition now, and keeps it. Before the flush it was: SCHEMA t TEXT')
 })

@@ -6,7 +6,9 @@ import {formatPosition, reaches, type RecordPosition} from '../../record/log-pos
 import {GroupReader, type Group} from '../groups.ts'
 import type {LoggedEntry, LogPlace} from '../types.ts'
 
-const OTHER_TIME = '`kv log list` shows the times that it covers. Choose one of them with --db N --until TIME.'
+const OTHER_TIME =
+  '`kv log list` shows the times that it covers. Choose one of them with --db N --until TIME. ' +
+  'If none is early enough, restore a backup.'
 
 /** At most one record in each bucket. */
 export interface CutChoice {
@@ -37,10 +39,10 @@ export async function findCuts(entries: AsyncIterable<LoggedEntry>, choice: CutC
     if (search.open.size === 0 && search.marksLeft <= 0) return search.cuts
   }
   const [position] = search.open.values()
-  if (position) throw lacks(position, 'it ends before that change')
+  if (position) throw lacks(position, 'it ends before that change, or began after it')
   const found = search.cuts.size
   if (found === 0) {
-    const text = 'The log does not have that flush: it has missed it, ends before it, or no longer keeps it.'
+    const text = 'The log does not have that flush: it was not running then, or no longer keeps that time.'
     throw new KvError('E_NOT_FOUND', text, OTHER_TIME)
   }
   if (choice.acceptsLoss) return search.cuts

@@ -88,6 +88,12 @@ export class RestoreTarget {
     if (indexes.length > 0) await this.#call(['KVINDEXES', 'ADD', JSON.stringify(indexes)])
   }
 
+  /** For each index, what has its name in the cluster: `none`, the `same` definition, or an `other` one. */
+  async compareIndexes(indexes: readonly StoredIndex[]): Promise<(string | undefined)[]> {
+    const reply = indexes.length > 0 ? await this.#call(['KVINDEXES', 'CHECK', JSON.stringify(indexes)]) : []
+    return (reply as Reply[]).map(replyText)
+  }
+
   /** By bucket. */
   async digests(buckets: readonly number[]): Promise<Map<number, string>> {
     const digests = new Map<number, string>()

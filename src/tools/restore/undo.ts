@@ -7,6 +7,7 @@
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {tagBucket} from '../../base/database-tag.ts'
+import {printable} from '../../base/monitoring/printable.ts'
 import {SPREAD_TAG, databaseOfTag, isLive, ownerOfTag, tagOfDatabase} from '../../base/spread.ts'
 import {BUCKET_COUNT} from '../../constants.ts'
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
@@ -24,12 +25,14 @@ import {lackOfRoom, tooSmall} from './restore-room.ts'
 import {withRestoreSource, type RestoreSource} from './restore-source.ts'
 import {RestoreTarget, type TargetOptions} from './restore-target.ts'
 import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
+import type {StoredIndex} from '../../base/search/stored-index.ts'
 import type {BucketStore} from '../../datalog/rebuild/bucket-store.ts'
 import {renamedIndexes, type Renaming} from '../../datalog/restore/renaming.ts'
 import {addressOf, type ClusterState} from '../cluster/cluster-state.ts'
 import type {RestoreOptions} from './restore.ts'
 
 const TURN_KEYS = 2_000
+const DEFINITION_CHARS_MAX = 1_000
 const CURES = new Map([
   ['OOM', 'Raise the limit with `kv config set maxmemory SIZE`. '],
   ['NOPERM', 'Log in as a user who may write all keys. '],
@@ -76,10 +79,11 @@ export function undoFlush(options: UndoOptions): Promise<UndoResult> {
     if (!options.acceptsLoss) requireRunningLog(state)
     return withParts(options, state, readings(events), async (parts) => {
       const expiredAt = Date.now()
+      const indexes = parts.flatMap(({source, tags}) => renamedIndexes(source.catalog, tags))
       const plan = {
         events,
         databases: parts.flatMap(({tags}) => (tags ? databaseOfTag(state, tags.to) : [])).sort((a, b) => a - b),
-        remarks: [...new Set(parts.flatMap(({source}) => source.remarks))],
+        remarks: [...new Set(parts.flatMap(({source}) => source.remarks)), ...(await indexRemarks(indexes, target))],
         ...(await measure(contentsOf(parts, expiredAt, options), options)),
       }
       await options.announce(plan)
@@ -92,6 +96,20 @@ export function undoFlush(options: UndoOptions): Promise<UndoResult> {
       }
     })
   })
+}
+
+async function indexRemarks(indexes: readonly StoredIndex[], target: RestoreTarget): Promise<string[]> {
+  const states = await target.compareIndexes(indexes)
+  const shown = (text: string): string => printable(Buffer.from(text, 'latin1').toString(), DEFINITION_CHARS_MAX)
+  const remarks = indexes.flatMap(({name, args}, i) => {
+    if (states[i] === 'same') return []
+    if (states[i] === 'none') return `This brings back the search index ${shown(name)}.`
+    return (
+      `The search index ${shown(name)} has another definition now, and keeps it. ` +
+      `Before the flush it was: ${shown(args.join(' '))}`
+    )
+  })
+  return [...new Set(remarks)]
 }
 
 /** Errors: E_TARGET. */

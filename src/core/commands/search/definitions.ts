@@ -125,14 +125,17 @@ function list(c: Context): void {
 /**
  * For `kv restore` and `kv migrate`, whose fences keep FT commands out. The argument is a JSON list of `StoredIndex`.
  *
- *   KVINDEXES ADD list   adds those whose names are free
- *   KVINDEXES SET list   makes them the only indexes of the databases. One that is there already is not built again
+ *   KVINDEXES ADD list     adds those whose names are free
+ *   KVINDEXES SET list     makes them the only indexes of the databases. One that is there already is not built again
+ *   KVINDEXES CHECK list   changes nothing. It says for each one what has its name now: `none`, `same` or `other`
  */
 function kvindexes(c: Context, [mode]: string[]): void {
   const offered = decodeCatalog(Buffer.from(`{"libraries":[],"scripts":[],"indexes":${c.text(2)}}`))?.indexes
-  const replaces = new Arguments([mode!], 'KVINDEXES').oneOf(['ADD', 'SET']) === 'SET'
+  const wantedMode = new Arguments([mode!], 'KVINDEXES').oneOf(['ADD', 'SET', 'CHECK'])
+  const replaces = wantedMode === 'SET'
   if (!requireAllKeys(c)) return
   if (!offered) return c.fail(ERR_SYNTAX)
+  if (wantedMode === 'CHECK') return compareIndexes(c, offered)
   for (const {args} of offered) checkedSchema(args)
   const textOf = ({name, tag, args}: StoredIndex): string => JSON.stringify([name, tag, args])
   const wanted = new Set(offered.map(textOf))
@@ -140,6 +143,14 @@ function kvindexes(c: Context, [mode]: string[]): void {
     const kept = indexes.filter((one) => !replaces || one.tag === NO_TAG || wanted.has(textOf(one)))
     return [...kept, ...indexesToAdd({indexes: kept, spread}, offered, token)]
   })
+}
+
+function compareIndexes({engine: {search, databases}, out}: Context, offered: readonly StoredIndex[]): void {
+  out.array(offered.length)
+  for (const one of offered) {
+    const own = search.indexes.find(ownerOfIndex(databases.spread, one), one.name)?.stored
+    out.simple(!own ? 'none' : JSON.stringify(own.args) === JSON.stringify(one.args) ? 'same' : 'other')
+  }
 }
 
 export const DEFINITION_HANDLERS = {

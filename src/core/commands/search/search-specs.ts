@@ -144,6 +144,6 @@ export const SEARCH_SPECS: readonly CommandSpec[] = [
   internal('kvindexes', 3, ['admin', 'no_multi'], '7.2.4', {
     level,
     summary: 'Installs the definitions of indexes for kv restore and kv migrate.',
-    args: [oneOf('mode', 'ADD', 'SET'), text('definitions')],
+    args: [oneOf('mode', 'ADD', 'SET', 'CHECK'), text('definitions')],
   }),
 ]
