@@ -112,7 +112,8 @@ async function untilBack(cores: readonly Process[], options: RestartOptions): Pr
         `${next}. Then ${AGAIN} If you remove it instead, add --from-start.`,
       )
     }
-    onProgress(isOpen ? 'starting' : `waiting ${Math.ceil(leftMs / 1000)} s more for its supervisor to start it`)
+    const seconds = Math.ceil(leftMs / 1000)
+    onProgress(isOpen ? 'starting' : `stopped; start it within ${seconds} s, unless a supervisor does`)
   }
 }
 

@@ -241,7 +241,10 @@ export class Shutdown {
     if (lack !== '') parts.log.error({saved: isSaved}, `${lack}: only other nodes or a savefile can have them`)
     const exit = {exitCode: hasFailed ? EXIT.failed : exitCodeOf(options), reason: `${cause}${lost}`}
     this.#isOver = true
-    parts.log.info({cause, keys, saved: isSaved}, STOPPED[this.departure.path])
+    parts.log.info(
+      {cause, keys, saved: isSaved, ...(isLogged && keys > 0 && {inJournal: true})},
+      STOPPED[this.departure.path],
+    )
     this.#settle(exit)
     return exit
   }
