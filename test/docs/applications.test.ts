@@ -84,6 +84,7 @@ async function replies(database: number, ...requests: string[]): Promise<PlainRe
 
 test('every example on the page has a test below', () => {
   const names = ['visits.py', 'greeting.mjs', 'settings.py', 'jobs.rb', 'tasks.py', 'mail.mjs', 'agent.mjs']
+  names.push('books.py', 'nearest.mjs')
   expect(FILES.map(({name}) => name)).toEqual(names)
   expect(PAGE.match(/^```(?!sh$)\w+$/gm)).toHaveLength(names.length)
 })
@@ -147,4 +148,10 @@ test('LangGraph', async () => {
   await expectOutput(quoted('node agent.mjs'), quoted('Turn 1'))
   await expectOutput(quoted('node agent.mjs'), quoted('Turn 2'))
   expect((await replies(4, 'FT._LIST'))[0]).toContain('checkpoints')
+})
+
+test('search', async () => {
+  needsPrograms('python3-redis')
+  await expectOutput(quoted('python3 books.py'), quoted('book:2'))
+  await expectOutput(quoted('node nearest.mjs'), quoted('The Time Machine'))
 })
