@@ -13,7 +13,7 @@ import {freePort} from '../support/ports.ts'
 import {tempDir} from '../support/temp.ts'
 import {send, WRITES} from './content.ts'
 import {VersionedNode, unpackProgram} from './program.ts'
-import {LATEST} from './releases.ts'
+import {LATEST, missingOf} from './releases.ts'
 import {CODE, TYPE_READS, TYPE_WRITES, requestsOf} from './types.ts'
 
 const NOW = join(REPO_ROOT, 'bin/kv')
@@ -48,10 +48,10 @@ async function jsonOf(kv: string, words: readonly string[]): Promise<unknown> {
   return JSON.parse(stdout)
 }
 
-async function reportedFields(kv: string, commands: readonly string[][]): Promise<Set<string>> {
+async function reportedFields(kv: string, commands: readonly string[][]): Promise<string[]> {
   const fields: string[] = []
   for (const words of commands) fields.push(...fieldsOf(await jsonOf(kv, words), words.slice(0, 2).join(' ')))
-  return new Set(fields)
+  return fields
 }
 
 function contentOf(node: VersionedNode, reads = [...inBoth(KEY_READS), ...SHARED_READS]): Promise<string[]> {
@@ -113,8 +113,8 @@ test(`the data and the scripts of a cluster of ${LATEST} work with this version`
   await Promise.all([...nodes, logNode].map((node) => node.start(ports)))
   await jsonOf(NOW, onCluster(['cluster', 'check', '--wait']))
   expect(await contentOf(first)).toEqual(wanted)
-  expect(fields.difference(await reportedFields(NOW, reports))).toEqual(new Set())
+  expect(missingOf(fields, await reportedFields(NOW, reports))).toEqual([])
   await jsonOf(NOW, onCluster(['cluster', 'upgrade', '--yes']))
   expect(await contentOf(first)).toEqual(wanted)
-  expect(fields.difference(await reportedFields(then, reports))).toEqual(new Set())
+  expect(missingOf(fields, await reportedFields(then, reports))).toEqual([])
 })

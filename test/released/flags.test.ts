@@ -8,7 +8,7 @@ import {join} from 'node:path'
 import {expect, test} from 'vitest'
 import {REPO_ROOT} from '../support/paths.ts'
 import {readJson} from './bundle.ts'
-import {RELEASES} from './releases.ts'
+import {RELEASES, missingOf} from './releases.ts'
 
 interface Input {
   readonly type?: string
@@ -51,7 +51,7 @@ test.each(RELEASES)('every command line of %s is still accepted', (release) => {
   const then = commandsOf(files[MANIFEST]!)
   const now = commandsOf(readFileSync(join(REPO_ROOT, MANIFEST), 'utf8'))
   expect(then.length).toBeGreaterThan(10)
-  expect(new Set(then.flatMap(spellings)).difference(new Set(now.flatMap(spellings)))).toEqual(new Set())
+  expect(missingOf(then.flatMap(spellings), now.flatMap(spellings))).toEqual([])
   const kept = now.filter(({id}) => then.some((command) => command.id === id))
-  expect(new Set(kept.flatMap(requirements)).difference(new Set(then.flatMap(requirements)))).toEqual(new Set())
+  expect(missingOf(kept.flatMap(requirements), then.flatMap(requirements))).toEqual([])
 })

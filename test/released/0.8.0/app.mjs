@@ -23,9 +23,9 @@ const results = await client.pipeline().set('a', 'text').increment('a').get('a')
 seen.push(results.map(({value, error}) => error?.code ?? value))
 const news = await client.subscribe(['news'])
 await client.publish('news', 'hello')
-for await (const {message} of news) {
+for await (const {type, message} of news) {
   seen.push(message)
-  break
+  if (type !== 'gap') break
 }
 await client.close()
 console.log(JSON.stringify(seen))
