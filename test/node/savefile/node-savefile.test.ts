@@ -333,7 +333,7 @@ describe('of a cluster that ended', {tags: ['release']}, () => {
     const {address} = await liveNode()
     const error = await refusalOf({...last, join: [address]})
     expect(error).toMatchObject({code: 'E_SAVEFILE', message: expect.stringContaining(last.saveFile!) as string})
-    expect(error.hint).toMatch(/without --join/)
+    expect(error.hint).toMatch(/into the running cluster with kv log replay/)
     expect(existsSync(last.saveFile!)).toBe(true)
   })
 })
