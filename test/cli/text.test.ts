@@ -173,6 +173,14 @@ describe('progress', () => {
       'at 10000 and then some\n',
     ])
   })
+
+  test('elsewhere: an unchanged line is repeated only every thirty seconds', () => {
+    const written: string[] = []
+    let nowMs = 0
+    const progress = new Progress({write: (text) => written.push(`${nowMs} ${text}`)}, () => nowMs)
+    for (; nowMs <= 45_000; nowMs += 5_000) progress.update(() => (nowMs < 45_000 ? 'two left' : 'one left'))
+    expect(written).toEqual(['5000 two left\n', '35000 two left\n', '45000 one left\n'])
+  })
 })
 
 describe('replies', () => {

@@ -6,6 +6,7 @@ import {isRichTerminal} from './style.ts'
 
 const TERMINAL_INTERVAL_MS = 100
 const PLAIN_INTERVAL_MS = 5_000
+const PLAIN_REPEAT_MS = 30_000
 const PLAIN_FIRST_MS = 2_000
 const CLEAR_LINE = '\r\x1b[2K'
 
@@ -22,6 +23,7 @@ export class Progress {
   readonly #now: () => number
   #lastMs: number
   #isShown = false
+  #lastLine = {text: '', atMs: 0}
 
   constructor(output: ProgressOutput = process.stderr, now: () => number = () => performance.now()) {
     this.#output = output
@@ -37,11 +39,18 @@ export class Progress {
     if (nowMs - this.#lastMs < (this.#isRich ? TERMINAL_INTERVAL_MS : PLAIN_INTERVAL_MS)) return
     this.#lastMs = nowMs
     if (!this.#isRich) {
-      this.#output.write(`${text()}\n`)
+      this.#writeLine(text(), nowMs)
       return
     }
     this.#isShown = true
     this.#output.write(CLEAR_LINE + text().slice(0, (this.#output.columns || 80) - 1))
+  }
+
+  /** A line that says nothing new is repeated less often: it only shows that the command still runs. */
+  #writeLine(text: string, nowMs: number): void {
+    if (text === this.#lastLine.text && nowMs - this.#lastLine.atMs < PLAIN_REPEAT_MS) return
+    this.#lastLine = {text, atMs: nowMs}
+    this.#output.write(`${text}\n`)
   }
 
   /** Takes the line away, so that the next output starts on an empty one. */
