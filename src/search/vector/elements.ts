@@ -58,7 +58,11 @@ function parseArray(json: string): unknown[] {
 /** Why these bytes are no vector of the field, or null. */
 export function vectorProblem(options: VectorOptions, vector: string): string | null {
   const size = options.dimensions * ELEMENT_BYTES[options.type]
-  if (vector.length !== size) return `blob size (${vector.length}) does not match index's expected size (${size}).`
+  if (vector.length !== size)
+    return (
+      `blob size (${vector.length}) does not match index's expected size (${size}). ` +
+      `The field takes ${options.dimensions} ${options.type} numbers as bytes, ${ELEMENT_BYTES[options.type]} for each.`
+    )
   const numbers = unpackVector(options, vector)
   for (let i = 0; i < options.dimensions; i++)
     if (!(Math.abs(numbers[i]!) <= MAGNITUDE_MAX))

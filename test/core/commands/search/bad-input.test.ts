@@ -38,7 +38,7 @@ test('requests past a limit, and features that kv lacks, are refused by name', (
     [`FT.SEARCH idx ${'x'.repeat(300_000)}`, /at most 256 KB/],
     ['FT.SEARCH idx', /^Syntax error/, `@g:{${' '.repeat(200_000)}}`],
     ['FT.SEARCH idx * LIMIT 0 99999999999', /^LIMIT exceeds/],
-    ['FT.SEARCH idx', /blob size \(4\)/, '*=>[KNN 1 @v $q]', 'PARAMS', 2, 'q', floats([1])],
+    ['FT.SEARCH idx', /blob size \(4\).* 2 FLOAT32 numbers/, '*=>[KNN 1 @v $q]', 'PARAMS', 2, 'q', floats([1])],
     ['FT.SEARCH idx', /element 1 is NaN/, '*=>[KNN 1 @v $q]', 'PARAMS', 2, 'q', floats([1, Number.NaN])],
     ['FT.SEARCH idx * HIGHLIGHT', /not support HIGHLIGHT/],
     ['FT.CREATE x LANGUAGE german SCHEMA t TEXT', /not support LANGUAGE german/],
