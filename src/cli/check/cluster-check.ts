@@ -142,7 +142,9 @@ function redundancyProblems(state: ClusterState, {address}: Asked): Problem[] {
   const wanted = state.replicas + 1
   if (usable.length >= wanted) return []
   const nodes = usable.length === 1 ? 'is 1 node' : `are ${usable.length} nodes`
-  const text = `${wanted} copies of each bucket are configured, but there ${nodes} to keep them.`
+  const text =
+    `${wanted} copies of each bucket are configured, but there ${nodes} to keep them. ` +
+    'Start another node. To keep it for good, give it a fixed --port and a --data-dir.'
   return [
     {kind: 'too-few-nodes', severity: 'risk', text, command: `kv node start --port 0 --join ${shellAddress(address)}`},
   ]
