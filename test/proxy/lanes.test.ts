@@ -6,7 +6,7 @@ import {SILENT_LOG} from '../../src/node/log.ts'
 import {startNode} from '../../src/node/node.ts'
 import {Proxy} from '../../src/proxy/proxy.ts'
 import {NODE_OPTIONS} from '../support/database-nodes.ts'
-import {encodeCommand, rawConnection, type RawConnection} from '../support/raw-connection.ts'
+import {connectionWithOwnAddress, encodeCommand, type RawConnection} from '../support/raw-connection.ts'
 import {waitFor} from '../support/wait.ts'
 import {pipeline} from './proxy-process.ts'
 import type {Channel, ChannelListener} from '../../src/proxy/host.ts'
@@ -35,7 +35,7 @@ class WatchedProxy extends Proxy {
 }
 
 async function connectTo(port: number, ...requests: string[]): Promise<RawConnection> {
-  const connection = await rawConnection(port)
+  const connection = await connectionWithOwnAddress(port)
   onTestFinished(() => connection.close())
   await pipeline(connection, ...requests)
   return connection

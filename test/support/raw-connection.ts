@@ -193,6 +193,16 @@ export async function rawConnection(port: number, host = '127.0.0.1'): Promise<R
   return new RawConnection(socket)
 }
 
+/**
+ * Connects from an address that no other connection has, so that `CLIENT KILL ADDR` matches only this one. Linux gives
+ * the same local port to connections with different destinations, unless the socket is bound before it connects.
+ */
+export async function connectionWithOwnAddress(port: number): Promise<RawConnection> {
+  const socket = connect({port, host: '127.0.0.1', localAddress: '127.0.0.1'})
+  await once(socket, 'connect')
+  return new RawConnection(socket)
+}
+
 /** Opens a connection, does one thing, closes it. */
 export async function withConnection<T>(port: number, use: (connection: RawConnection) => Promise<T>): Promise<T> {
   const connection = await rawConnection(port)

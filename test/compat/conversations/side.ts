@@ -1,6 +1,6 @@
 /** The clients of one conversation on one of the two compared servers. A side performs steps, and judges nothing. */
 import {setImmediate as nextTurn} from 'node:timers/promises'
-import {encodeCommand, rawConnection, type Arg} from '../../support/raw-connection.ts'
+import {connectionWithOwnAddress, encodeCommand, type Arg} from '../../support/raw-connection.ts'
 import {sleep} from '../../support/wait.ts'
 import {Client} from './client.ts'
 import type {Random} from '../../support/random.ts'
@@ -43,7 +43,7 @@ export class Side {
     const {ports} = this.target
     switch (action.kind) {
       case 'connect': {
-        const connection = await rawConnection(ports[this.#connectionCount++ % ports.length]!)
+        const connection = await connectionWithOwnAddress(ports[this.#connectionCount++ % ports.length]!)
         return void this.clients.set(action.client, new Client(connection))
       }
       case 'stop reading':
