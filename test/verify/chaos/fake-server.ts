@@ -86,6 +86,8 @@ export class FakeCluster {
       return '+OK\r\n'
     }
     if (name === 'EXEC') return this.#exec(session)
+    // Like a Redis without modules, these servers have no search.
+    if (name.startsWith('FT.')) return unknownCommand(name)
     const bucket = keyBucket(Buffer.from(words[1]!), 0, words[1]!.length)
     if (bucket % this.addresses.length !== i) {
       session.isSpoilt = true
@@ -145,12 +147,24 @@ export class FakeCluster {
   #hash(name: string, key: string, words: readonly string[]): string {
     const fields = (this.#find(key)?.value ?? new Map()) as Map<string, string>
     if (name === 'HSET') {
-      this.#put(key, new Map(fields).set(words[2]!, words[3]!), Infinity)
-      return ':1\r\n'
+      const changed = new Map(fields)
+      for (let i = 2; i < words.length; i += 2) changed.set(words[i]!, words[i + 1]!)
+      this.#put(key, changed, Infinity)
+      return `:${changed.size - fields.size}\r\n`
+    }
+    if (name === 'HDEL') {
+      const kept = new Map([...fields].filter(([field]) => !words.includes(field, 2)))
+      if (kept.size > 0) this.#put(key, kept, Infinity)
+      else this.#entries.delete(key)
+      return `:${fields.size - kept.size}\r\n`
+    }
+    if (name === 'HMGET') {
+      const values = words.slice(2).map((field) => bulk(fields.get(field) ?? null))
+      return `*${values.length}\r\n${values.join('')}`
     }
     if (name === 'HGET') return bulk(fields.get(words[2]!) ?? null)
     if (name === 'HGETALL') return `*${2 * fields.size}\r\n${[...fields].flat().map(bulk).join('')}`
-    return `-ERR unknown command '${name}'\r\n`
+    return unknownCommand(name)
   }
 
   #add(key: string, amount: number): string {
@@ -173,6 +187,10 @@ export class FakeCluster {
   #slots(): string {
     return `*1\r\n*3\r\n:0\r\n:${BUCKET_COUNT - 1}\r\n*2\r\n${bulk(HOST)}:${this.addresses[0]!.port}\r\n`
   }
+}
+
+function unknownCommand(name: string): string {
+  return `-ERR unknown command '${name}'\r\n`
 }
 
 function bulk(text: string | null): string {
