@@ -350,8 +350,9 @@ export class ClusterDriver implements ClusterHost {
     const wasAlone = none.isElsewhere && keptAddresses(facts).length === 0 && namesOthers(join, facts)
     if (wasAlone) await this.#untilAdmitted(RETURN_TIMEOUT_MS)
     const {users, libraries, indexes} = this.cluster.map.catalog
-    if (!wasAlone || this.#engine.keyspace.keyCount + users.length + libraries.length + indexes.length > 0)
-      throw noneToJoin(none)
+    const isEmpty = this.#engine.keyspace.keyCount + users.length + libraries.length + indexes.length === 0
+    // A node that knows its cluster only from its data, such as a data log, has no cluster of one that admits it.
+    if (!wasAlone || !this.cluster.isAdmitted || !isEmpty) throw noneToJoin(none)
     this.#log.info({}, 'this data dir has an empty cluster of one node, which gives way to the cluster in --join')
     await this.meet(...join)
   }
