@@ -23,11 +23,6 @@ function chaos(...flags: string[]): Child {
   return startChild(join(REPO_ROOT, 'bin/kv'), ['chaos', ...flags])
 }
 
-/** A sitting with faults that must pass gets slowed clocks, because an overloaded machine makes it inconclusive. */
-function slowedChaos(...flags: string[]): Child {
-  return startChild('bash', [join(REPO_ROOT, 'test/verify/chaos/slowed.sh'), '3', ...flags])
-}
-
 function recordIn(folder: string): RunRecord {
   return JSON.parse(readFileSync(join(folder, 'report.json'), 'utf8')) as RunRecord
 }
@@ -54,11 +49,11 @@ async function resumeUntilRunning(folder: string): Promise<Child> {
 
 beforeAll(async () => {
   paused = join(tempDir('chaos').path, 'report')
-  const child = slowedChaos(...RUN, '--report', paused, '--pause-after', '5s')
+  const child = chaos(...RUN, '--report', paused, '--pause-after', '5s')
   expect(await child.exited, child.stdout()).toBe(3)
   expect(child.stdout()).toMatch(/^PAUSED: no verdict yet/m)
   expect(child.stdout()).toContain(`chaos --resume ${paused}`)
-}, 300_000)
+}, 120_000)
 
 test('sittings that end by time, by a kill and by Ctrl-C give one verdict, without the killed one', async () => {
   const folder = copyOfPaused()
@@ -75,7 +70,7 @@ test('sittings that end by time, by a kill and by Ctrl-C give one verdict, witho
     reasons: [expect.stringMatching(/^the run is paused after .* of 30 s$/)],
   })
 
-  const last = slowedChaos('--resume', folder, '--nodes', '3')
+  const last = chaos('--resume', folder, '--nodes', '3')
   expect(await last.exited, last.stdout()).toBe(0)
   const {verdict, sittings, totals, checks, samples, usage} = recordIn(folder)
   expect(verdict).toBe('pass')
@@ -88,7 +83,7 @@ test('sittings that end by time, by a kill and by Ctrl-C give one verdict, witho
   )
   expect(usage!.some(({name, memoryMb, diskMb, files}) => name === 'n1' && memoryMb * diskMb * files > 0)).toBe(true)
   expect(readdirSync(folder).sort()).toEqual(['report.html', 'report.json'])
-}, 600_000)
+}, 300_000)
 
 test('a key that has changed between two sittings is a violation, and the run cannot be continued again', async () => {
   const folder = copyOfPaused()
