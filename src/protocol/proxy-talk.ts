@@ -3,7 +3,7 @@
  * have them since 0.9. Only TUNNEL needs a login and a permission.
  *
  *   STATUS                      the reply of HELLO, a space, and a `NodeStatus` in JSON
- *   ATTACH token previous user isMove
+ *   ATTACH token previous user move
  *                               marks the connection as that of one client of a proxy. The reply is an `Entry`
  *   MESSAGE name attempt publisher generation
  *                               no reply. Names the next request, so that its messages arrive once however often it
@@ -13,8 +13,8 @@
  *                               `Opening`
  *   ACTIVE command              no reply. The client has run this command on a lane
  *
- * `token` is a secret name of the connection, and `previous` that of the client's last connection. `isMove` is 1 if the
- * client has just left a node that still runs, where its messages may be under way.
+ * `token` is a secret name of the connection, and `previous` that of the client's last connection. `move` is a value of
+ * `MOVE`.
  *
  * A notice is a RESP3 push, also on a RESP2 connection: `>1 +kv-KIND TEXT`. Only attached connections get notices.
  *
@@ -31,6 +31,15 @@ import type {ClientLimits} from './client-limits.ts'
 
 /** A node has refused the request without running it. */
 export const ERR_LOADING = 'LOADING Redis is loading the dataset in memory'
+
+/** Says how a client comes to a node. */
+export const MOVE = {
+  none: '0',
+  /** The client has just left a node that still runs, where its messages may be under way. */
+  plain: '1',
+  /** That node has also said goodbye to a subscriber. The subscriptions up to REPLAY are those that it had there. */
+  withSubscriptions: '2',
+} as const
 
 export interface NodeStatus {
   /** How long the node's own clients would now wait for a master. */

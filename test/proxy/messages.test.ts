@@ -6,7 +6,7 @@
 import {expect, onTestFinished, test} from 'vitest'
 import {ProcessCluster} from '../e2e/support/processes.ts'
 import {plainReply} from '../support/plain-reply.ts'
-import {encodeCommand, type RawConnection} from '../support/raw-connection.ts'
+import {encodeCommand, withConnection, type RawConnection} from '../support/raw-connection.ts'
 import {tempDir} from '../support/temp.ts'
 import {waitFor} from '../support/wait.ts'
 import {ProxyProcess, pipeline} from './proxy-process.ts'
@@ -22,6 +22,17 @@ const WAYS: readonly ((text: string) => string[])[] = [
   (text) => [`SADD ${text} member`],
   (text) => ['MULTI', `PUBLISH news ${text}`, 'EXEC'],
 ]
+
+const COUNTS = ['PUBLISH news counted', 'PUBSUB SHARDNUMSUB news', 'PUBSUB CHANNELS', 'PUBSUB NUMPAT']
+
+/** Asks a node for the counts of subscribers until `isOver`, and returns the different answers. */
+function countsOn(port: number, isOver: () => boolean): Promise<string[]> {
+  return withConnection(port, async (connection) => {
+    const answers = new Set<string>()
+    while (!isOver()) answers.add(String(await pipeline(connection, ...COUNTS)))
+    return [...answers]
+  })
+}
 
 async function started(count: number, onStop?: 'restart'): Promise<{cluster: ProcessCluster; proxy: ProxyProcess}> {
   const cluster = new ProcessCluster()
@@ -57,9 +68,11 @@ for (const fault of ['restarts', 'leaves', 'is killed'] as const) {
       while (sent[i]!.length < limit) await pipeline(publisher, ...WAYS.flatMap((way) => way(next())))
     })
     await waitFor('messages flow', () => sent.every(({length}) => length > 60))
+    const counting = countsOn(cluster.nodes[0]!.standalonePort, () => limit < Infinity)
     await (fault === 'is killed' ? cluster.nodes[1]!.kill() : cluster.nodes[1]!.stop())
     limit = Math.max(...sent.map(({length}) => length)) + 60
-    await Promise.all(publishing)
+    const [counts] = await Promise.all([counting, ...publishing])
+    if (fault !== 'is killed') expect(counts).toEqual(['3,news,3,news,1'])
     for (const publisher of publishers) await pipeline(publisher, 'PUBLISH news end')
     for (const subscriber of subscribers) {
       const texts: string[] = []

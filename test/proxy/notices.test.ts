@@ -2,6 +2,7 @@
 import {describe, expect, test} from 'vitest'
 import {DATABASE_PATIENCE_MS, PRESUMED_BLOCKED_MS} from '../../src/constants.ts'
 import {DEFAULT_CLIENT_LIMITS} from '../../src/protocol/client-limits.ts'
+import {MOVE} from '../../src/protocol/proxy-talk.ts'
 import {Rig} from './rig.ts'
 import type {Policy} from '../../src/proxy/host.ts'
 
@@ -214,6 +215,15 @@ describe('a planned stop', () => {
     rig.node.say(notice('blocked'), notice('goodbye'))
     rig.pass(DATABASE_PATIENCE_MS + 200)
     expect(rig.read()).toMatch(/^-CLUSTERDOWN/)
+  })
+
+  test.each([
+    ['says goodbye', (rig: Rig) => rig.node.say(notice('goodbye')), MOVE.withSubscriptions],
+    ['dies', (rig: Rig) => rig.node.die(), MOVE.none],
+  ])('the next node learns whether it takes over a subscriber, if the last one %s', (_, end, move) => {
+    const rig = subscriber()
+    end(rig)
+    expect(rig.node.got()).toContain(`KVBATCH ATTACH t2 t1 default ${move}`)
   })
 
   test.each(['resumed', 'open'])('a changed password keeps its login only if the node says %s', (entry) => {

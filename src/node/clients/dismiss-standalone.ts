@@ -45,6 +45,8 @@ export async function dismissStandalone(server: ClientServer, isForced: () => bo
   })
   for (const connection of remaining()) connection.end()
   for (const connection of connections.values()) if (connection.session.isOfSentinelPort) connection.end()
+  // The peers must hear of the moving subscribers before this node disconnects from them.
+  engine.relay?.flush()
 }
 
 function mayEnd({isBusy, isWaiting, router, session}: Connection): boolean {

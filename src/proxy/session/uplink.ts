@@ -10,7 +10,7 @@
 import {encodeRequest} from '../../client/protocol/encoder.ts'
 import {HELLO_REQUEST, parseHello} from '../../protocol/kvbatch.ts'
 import {DATABASE_PATIENCE_MS} from '../../constants.ts'
-import {NOTICE_START, type Entry, type Replay} from '../../protocol/proxy-talk.ts'
+import {MOVE, NOTICE_START, type Entry, type Replay} from '../../protocol/proxy-talk.ts'
 import {CONNECT_MS} from '../limits.ts'
 import {turnsAway} from '../nodes/probe.ts'
 import {Link} from './link.ts'
@@ -86,19 +86,21 @@ export class Uplink implements ChannelListener {
     if (policy.hasCertificate) this.#ask(RESET, (text, isError) => isError && this.#fail(text))
     if (client.isRemote) this.#ask(PING, (text) => this.#checkProtection(text))
     this.#askHello()
-    if (endpoint.status !== null) this.#attach(link)
+    const subscribing = this.#talk.subscriptions.requests()
+    if (endpoint.status !== null) this.#attach(link, subscribing.length > 0)
     for (const [i, request] of settings.requests().entries()) {
       const isLogin = i === 0 && settings.hasLogin
       this.#ask(request, (text, isError) => isError && !(isLogin && link.entry === 'resumed') && this.#refused(text))
     }
-    this.#subscribe(link)
+    this.#subscribe(link, subscribing)
   }
 
-  #attach(link: Link): void {
+  #attach(link: Link, isSubscriber: boolean): void {
     const {settings} = this.#talk
     const isMove = (this.#isMove || this.#hadGoodbye) && this.#host.clock.nowMs - this.heardAtMs < DELIVERY_MS
+    const move = this.#hadGoodbye && isSubscriber ? MOVE.withSubscriptions : isMove ? MOVE.plain : MOVE.none
     link.token = this.#host.newToken()
-    const args = [link.token, this.#lastToken, Buffer.from(settings.user, 'latin1'), isMove ? '1' : '0']
+    const args = [link.token, this.#lastToken, Buffer.from(settings.user, 'latin1'), move]
     this.#ask(encodeRequest(['KVBATCH', 'ATTACH', ...args]), (text, isError) => {
       // Tolerate a node without ATTACH: at a shared address, the probe may have reached a newer node than this one.
       if (isError) return
@@ -109,9 +111,8 @@ export class Uplink implements ChannelListener {
     })
   }
 
-  #subscribe({endpoint}: Link): void {
-    const {subscriptions, cursor, owner} = this.#talk
-    const requests = subscriptions.requests()
+  #subscribe({endpoint}: Link, requests: readonly Buffer[]): void {
+    const {cursor, owner} = this.#talk
     for (const request of requests) this.#ask(request, (text, isError) => isError && this.#refused(text))
     const replay = cursor.resume(requests.length > 0 && endpoint.status !== null)
     if (replay === null) return void (requests.length > 0 && this.#talk.noteGap())

@@ -116,7 +116,7 @@ export const BATCH_COMMAND: CommandSpec = {
       name: 'attach',
       arity: 6,
       summary: 'Marks the connection as that of a client of kv proxy.',
-      args: [text('token'), text('previous'), text('user'), text('is-move')],
+      args: [text('token'), text('previous'), text('user'), text('move')],
       run: attach,
     },
     {

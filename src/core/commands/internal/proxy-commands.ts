@@ -3,7 +3,7 @@ import {LEVEL_NOTICES} from '../../../base/feature-level.ts'
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {DEFAULT_CLIENT_LIMITS} from '../../../protocol/client-limits.ts'
 import {parseCursor} from '../../../protocol/message-ids.ts'
-import type {Entry, NodeStatus, Replay} from '../../../protocol/proxy-talk.ts'
+import {MOVE, type Entry, type NodeStatus, type Replay} from '../../../protocol/proxy-talk.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
 
 const TOKEN = /^[\w-]{16,64}$/
@@ -31,7 +31,9 @@ export function attach(c: Context): void {
   const user = engine.handedLogins.take(c.latin1(3), c.latin1(4))
   const entry: Entry = user !== null ? 'resumed' : session.isAuthenticated ? 'open' : 'locked'
   session.proxyToken = token
-  session.hasMoved = c.integer(5) === 1
+  const move = c.latin1(5)
+  session.hasMoved = move !== MOVE.none
+  session.isResubscribing = move === MOVE.withSubscriptions
   if (user !== null) {
     session.user = user
     session.isAuthenticated = true
@@ -44,6 +46,7 @@ export function replay(c: Context): void {
   const {session, engine} = c
   const {relay, pubsub, cluster, host} = engine
   if (session.proxyToken === null || session.subscriptions === null) return c.fail(ERR_ONLY_PROXY)
+  session.isResubscribing = false
   if (relay === null || cluster === null) return c.out.simple('unsure' satisfies Replay)
   const cursor = parseCursor(c.latin1(2))
   const takenAt = cluster.now - c.integer(3)

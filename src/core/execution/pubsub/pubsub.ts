@@ -17,6 +17,7 @@ import {noticeOf} from '../../../protocol/proxy-talk.ts'
 import {TO_ALL, TO_CLUSTER_PORT, TO_CLUSTER_SHARD, TO_STANDALONE, TO_STANDALONE_SHARD} from './message.ts'
 import {CHANNEL, PATTERN, SHARD} from '../session/subscriptions.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
+import {ARRIVES, LEAVES} from './moving-subscribers.ts'
 import {Registry, ShardRegistry, subscriptionCount} from './registry.ts'
 import type {Message} from './message.ts'
 import type {MessageSource} from '../session/running-batch.ts'
@@ -33,6 +34,7 @@ export interface Relay {
   readonly cursor: Cursor
   /** Queues a copy of the message for the other nodes. Returns its place, or null if no other node gets it. */
   publish(message: Message): Place | null
+  readonly roster: {noteMove(kind: Kind, name: string, change: number): void}
 }
 
 /** The approximate memory overhead of a held message. */
@@ -78,6 +80,7 @@ export class PubSub {
 
   /** Subscribes the session, and writes the confirmation to `out`. */
   subscribe(session: Session, kind: Kind, name: string, out: ReplyWriter): void {
+    if (session.isResubscribing) this.relay?.roster.noteMove(kind, name, ARRIVES)
     this.registry(kind, session).add(session, name)
     confirm(out, SUBSCRIBED[kind], name, subscriptionCount(session, kind))
   }
@@ -100,6 +103,13 @@ export class PubSub {
     for (const [kind, names] of session.subscriptions.names.entries()) {
       for (const name of [...names]) this.registry(kind as Kind, session).remove(session, name)
     }
+  }
+
+  /** Ends the subscriptions of a session that its proxy will move to another node. They go on counting until then. */
+  handOver(session: Session): void {
+    for (const [kind, names] of session.subscriptions?.names.entries() ?? [])
+      for (const name of names) this.relay?.roster.noteMove(kind as Kind, name, LEAVES)
+    this.forget(session)
   }
 
   /**

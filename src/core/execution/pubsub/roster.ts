@@ -3,17 +3,20 @@
  * each PUBLISH a round trip, and a script cannot wait. So each node reports its changes in the turn that confirms the
  * subscription. A cluster without a standalone port sends no reports.
  *
- *   SUBSCRIBERS   number u32, then any number of: kind u8, count u32, nameLength u32, name
+ *   SUBSCRIBERS   number u32, then any number of: kind u8, count i32, nameLength u32, name
  *                 number 0: the receiver discards the sender's earlier reports
+ *                 kind + 128, since 0.9: `count` is a signed number of moves (moving-subscribers.ts)
  *                 an empty body: the sender has missed a report, and asks for a full one
  *
  * The packets are loose. One without names is sent periodically, so that the loss of the last packet is detected too.
  */
+import {LEVEL_NOTICES} from '../../../base/feature-level.ts'
 import {matchesGlob} from '../../../base/glob.ts'
 import {RELAY_GATHER_BYTES, RELAY_QUEUE_BYTES_MAX} from '../../../constants.ts'
 import {LEVEL_DATABASES} from '../database/databases.ts'
 import {MESSAGE_SUBSCRIBERS} from '../../cluster/peer/message.ts'
 import {PATTERN, hearsWrites} from '../session/subscriptions.ts'
+import {MovingSubscribers} from './moving-subscribers.ts'
 import type {Link} from '../../cluster/peer/link.ts'
 import type {PubSub} from './pubsub.ts'
 import type {Kind} from '../session/subscriptions.ts'
@@ -27,6 +30,7 @@ const ROSTER_BEAT_MS = 1_000
 const SILENCE_MS = 2 * ROSTER_BEAT_MS
 const NUMBER_BYTES = 4
 const HEAD_BYTES = 9
+const MOVES = 128
 const NOTHING = Buffer.alloc(0)
 
 interface Heard {
@@ -45,10 +49,13 @@ export class Roster {
   /** This node's registries, indexed by kind. */
   readonly #registries: readonly Registry[]
   readonly #changed = [new Set<string>(), new Set<string>(), new Set<string>()]
+  /** The moves to and from this node that it has not reported yet, by kind and name. */
+  readonly #moved = [new Map<string, number>(), new Map<string, number>(), new Map<string, number>()]
+  readonly #moving = new MovingSubscribers()
   /** For each peer, the number of packets sent to it since the start of its last full report. */
   readonly #told = new Map<Link, number>()
   readonly #heard = new Map<Link, Heard>()
-  /** The live nodes that serve clients, as of the last tick. */
+  /** The live nodes that serve clients, as of the last tick. A node that has left counts until it disconnects. */
   #peers: readonly Link[] = []
   /** Monotonic ms of the last tick. */
   #now = 0
@@ -74,8 +81,8 @@ export class Roster {
 
   /** True if a subscriber on any node, this one included, may get the keyspace notification of a write. */
   get hearsWrites(): boolean {
-    const isHere = this.#registries.some(({eventNames}) => eventNames > 0)
-    return isHere || this.#peers.some((link) => (this.#heard.get(link)?.eventNames ?? 0) > 0)
+    if (this.#moving.eventNames > 0 || this.#registries.some(({eventNames}) => eventNames > 0)) return true
+    return this.#peers.some((link) => (this.#heard.get(link)?.eventNames ?? 0) > 0)
   }
 
   /** False for a peer that is still reading the cluster map after its start, or is stalled or cut off. */
@@ -84,19 +91,26 @@ export class Roster {
   }
 
   count(kind: Kind, name: string): number {
-    return this.#peers.reduce((sum, link) => sum + (this.#heard.get(link)?.counts[kind]!.get(name) ?? 0), 0)
+    let sum = this.#moving.counts[kind]!.get(name) ?? 0
+    for (const link of this.#peers) sum += this.#heard.get(link)?.counts[kind]!.get(name) ?? 0
+    return Math.max(sum, 0)
+  }
+
+  /** The counts of each peer, and of the subscribers that are between two nodes. */
+  #countsOf(kind: Kind): Map<string, number>[] {
+    return [...this.#peers.flatMap((link) => this.#heard.get(link)?.counts[kind] ?? []), this.#moving.counts[kind]!]
   }
 
   /** The subscribed names on the other nodes. A name is listed once for each node that has it. */
   names(kind: Kind): string[] {
-    return this.#peers.flatMap((link) => [...(this.#heard.get(link)?.counts[kind]!.keys() ?? [])])
+    return this.#countsOf(kind).flatMap((counts) => [...counts.keys()])
   }
 
   /**
    * Counts the distinct names on all nodes, including this one. To save time, it does not iterate over the largest set.
    */
   countNames(kind: Kind): number {
-    const theirs = this.#peers.flatMap((link) => this.#heard.get(link)?.counts[kind] ?? [])
+    const theirs = this.#countsOf(kind).filter(({size}) => size > 0)
     const [most, ...others] = [this.#registries[kind]!.byName, ...theirs].sort((a, b) => b.size - a.size)
     const added = new Set<string>()
     for (const names of others) for (const name of names.keys()) if (!most!.has(name)) added.add(name)
@@ -105,24 +119,31 @@ export class Roster {
 
   /** Counts the other nodes' subscriptions to patterns that match the channel. */
   countMatching(channel: Buffer): number {
-    let sum = 0
-    for (const link of this.#peers) {
-      for (const [pattern, count] of this.#heard.get(link)?.counts[PATTERN] ?? []) {
-        if (matchesGlob(Buffer.from(pattern, 'latin1'), channel)) sum += count
-      }
-    }
-    return sum
+    let sum = sumMatching(this.#moving.counts[PATTERN]!, channel)
+    for (const link of this.#peers) sum += sumMatching(this.#heard.get(link)?.counts[PATTERN] ?? [], channel)
+    return Math.max(sum, 0)
+  }
+
+  /** Call this in the turn in which a moving subscriber ends or restores the subscription on this node. */
+  noteMove(kind: Kind, name: string, change: number): void {
+    if (this.#peers.length === 0 || this.#c.map().level < LEVEL_NOTICES) return
+    this.#moving.add(kind, name, change, this.#now)
+    this.#moved[kind]!.set(name, (this.#moved[kind]!.get(name) ?? 0) + change)
   }
 
   /** `now`: monotonic ms. */
   tick(now: number): void {
     this.#now = now
-    const {members, level} = this.#c.map()
+    this.#moving.expire(now)
+    const map = this.#c.map()
+    const {members, level} = map
+    const former = this.#peers.filter(({isConnected, peerId}) => isConnected && this.#c.links.isFormer(peerId, map))
     const isWanted = level >= LEVEL_DATABASES && members.some((member) => member?.standalonePort !== undefined)
-    this.#peers = (isWanted ? members : []).flatMap((member) => {
+    const current = (isWanted ? members : []).flatMap((member) => {
       const link = member && !member.isDown && hasSubscribers(member) && this.#c.links.ofMember(member.index)
       return link && link.isConnected ? [link] : []
     })
+    this.#peers = [...current, ...former]
     for (const link of this.#heard.keys()) if (link.isClosed) this.#heard.delete(link)
     for (const link of this.#told.keys()) if (!this.#peers.includes(link)) this.#told.delete(link)
     if (now - this.#beatAt < ROSTER_BEAT_MS && this.#told.size === this.#peers.length) return
@@ -134,10 +155,11 @@ export class Roster {
     if (!this.#isDue) return
     this.#isDue = false
     const changes = this.#encode(this.#changed)
-    for (const names of this.#changed) names.clear()
+    for (const names of [...this.#changed, ...this.#moved]) names.clear()
     for (const link of this.#peers) {
       if (this.#c.host.queuedBytes(link.peerId) > RELAY_QUEUE_BYTES_MAX) this.#told.delete(link)
-      else this.#tell(link, this.#told.has(link) ? changes : this.#encode(this.#registries.map((one) => one.names())))
+      else if (this.#told.has(link)) this.#tell(link, changes)
+      else this.#tell(link, [...this.#encode(this.#registries.map((one) => one.names())), ...changes])
     }
   }
 
@@ -157,14 +179,11 @@ export class Roster {
     let bytes = 0
     for (const [kind, names] of namesByKind.entries()) {
       for (const name of names) {
-        const line = Buffer.allocUnsafe(HEAD_BYTES + name.length)
-        line[0] = kind
-        line.writeUInt32LE(this.#registries[kind]!.of(name)?.size ?? 0, 1)
-        line.writeUInt32LE(name.length, 5)
-        line.write(name, HEAD_BYTES, 'latin1')
+        const moves = this.#moved[kind]!.get(name)
         if (bytes >= packets.length * RELAY_GATHER_BYTES) packets.push([])
-        packets.at(-1)!.push(line)
-        bytes += line.length
+        packets.at(-1)!.push(lineOf(kind, this.#registries[kind]!.of(name)?.size ?? 0, name))
+        if (moves) packets.at(-1)!.push(lineOf(kind + MOVES, moves, name))
+        bytes += HEAD_BYTES + name.length
       }
     }
     return packets.map((lines) => Buffer.concat([Buffer.alloc(NUMBER_BYTES), ...lines]))
@@ -180,17 +199,36 @@ export class Roster {
     if (heard?.next !== number) return link.sendLoose(MESSAGE_SUBSCRIBERS, NOTHING)
     heard.next++
     for (let at = NUMBER_BYTES; at + HEAD_BYTES <= body.length;) {
-      const counts = heard.counts[body[at]!]
-      const count = body.readUInt32LE(at + 1)
+      const kind = body[at]! % MOVES
+      const counts = heard.counts[kind]
+      const count = body.readInt32LE(at + 1)
       const end = at + HEAD_BYTES + body.readUInt32LE(at + 5)
       if (counts === undefined || end > body.length) return
       const name = body.toString('latin1', at + HEAD_BYTES, end)
-      if (hearsWrites(body[at]!, name)) heard.eventNames += Number(count > 0) - Number(counts.has(name))
-      if (count === 0) counts.delete(name)
-      else counts.set(name, count)
+      if (body[at]! >= MOVES) this.#moving.add(kind, name, count, this.#now)
+      else {
+        if (hearsWrites(kind, name)) heard.eventNames += Number(count > 0) - Number(counts.has(name))
+        if (count === 0) counts.delete(name)
+        else counts.set(name, count)
+      }
       at = end
     }
   }
+}
+
+function lineOf(kind: number, count: number, name: string): Buffer {
+  const line = Buffer.allocUnsafe(HEAD_BYTES + name.length)
+  line[0] = kind
+  line.writeInt32LE(count, 1)
+  line.writeUInt32LE(name.length, 5)
+  line.write(name, HEAD_BYTES, 'latin1')
+  return line
+}
+
+function sumMatching(counts: Iterable<[string, number]>, channel: Buffer): number {
+  let sum = 0
+  for (const [pattern, count] of counts) if (matchesGlob(Buffer.from(pattern, 'latin1'), channel)) sum += count
+  return sum
 }
 
 export function hasSubscribers({isVoterOnly, log, standalonePort}: MemberInfo): boolean {

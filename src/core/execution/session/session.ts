@@ -130,6 +130,8 @@ export class Session implements Watcher {
    * True if a proxy has just moved the client here, so that messages it published may still be in flight from any node.
    */
   hasMoved = false
+  /** True while a proxy restores the subscriptions that a stopping node has handed over. */
+  isResubscribing = false
 
   inTransaction = false
   /**
