@@ -36,7 +36,11 @@ export async function untilJoined(lines: readonly Line[]): Promise<ClusterState>
     const {isAdmitted, members} = await stateOf(line)
     return isAdmitted && members.filter(({isDown}) => !isDown).length === 3
   }
-  for (const line of lines) await waitFor('the node is one of three members', () => hasJoined(line), PATIENCE)
+  for (const line of lines) {
+    await waitFor(`${line.address} is one of three members`, () => hasJoined(line), PATIENCE).catch((error: Error) => {
+      throw new Error([error.message, ...lines.map(({address, child}) => `${address}:\n${child.stderr()}`)].join('\n'))
+    })
+  }
   return stateOf(lines[0]!)
 }
 
