@@ -12,6 +12,7 @@ import {startChild, type Child} from '../support/child.ts'
 import {REPO_ROOT} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'
 import {sleep, waitFor, within} from '../support/wait.ts'
+import {slowedClocks} from './support/slowed-clocks.ts'
 import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
 /** For runs that are not about what load does: the default keeps two cores busy. */
@@ -26,11 +27,8 @@ function startChaos(...flags: readonly string[]): Run {
   return startChaosIn({}, ...flags)
 }
 
-/** A run that must pass gets slowed clocks, because an overloaded machine makes it inconclusive. */
 function startSlowed(env: Readonly<Record<string, string>>, ...flags: readonly string[]): Run {
-  const folder = join(tempDir('chaos').path, 'report')
-  const script = join(REPO_ROOT, 'test/verify/chaos/slowed.sh')
-  return {child: startChild('bash', [script, '3', '--report', folder, '--seed', '7', ...flags], {env}), folder}
+  return startChaosIn({...env, ...slowedClocks()}, ...flags)
 }
 
 function startChaosIn(env: Readonly<Record<string, string>>, ...flags: readonly string[]): Run {
