@@ -33,7 +33,7 @@
  *      the call `database-sizes`; the marks of flushes, and DBFLUSH with arguments; KVSPREADPUT with records;
  *      lanes in tunnels; JSON documents and Bloom filters, and their records;
  *      the entry `indexes`, and the field of that name in catalogs; DBSEARCH; the calls `use-cursor` and
- *      `index-readiness`
+ *      `index-readiness`; moves in rosters of subscribers
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on
  * unchanged everywhere: hello, join, map and snapshot. Their incarnations have 16 digits. Later ones have four more,
