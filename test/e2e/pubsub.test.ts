@@ -101,3 +101,23 @@ describe('stock clients', () => {
     await cluster.close()
   })
 })
+
+// This test comes last, because it stops a node.
+test('a node that has left the cluster relays messages both ways for as long as it has clients', async () => {
+  const [staying, leaving] = [await connect(nodes.ports[0]!), await connect(nodes.ports[2]!)]
+  const [listener, leavingListener] = [await connect(nodes.ports[0]!), await connect(nodes.ports[2]!)]
+  await call(listener, 'SUBSCRIBE', 'from')
+  await call(leavingListener, 'SUBSCRIBE', 'to')
+  const stopped = nodes.nodes[2]!.stop()
+  const [sent, received]: [string[], Plain[]] = [[], []]
+  for (let i = 0; ; i++) {
+    if ((await call(leaving, 'PUBLISH', 'from', i).catch(() => null)) === null) break
+    expect(await receive(listener)).toEqual(['message', 'from', `${i}`])
+    await call(staying, 'PUBLISH', 'to', sent[sent.push(`${i}`) - 1]!)
+    received.push(await receive(leavingListener).catch(() => 'closed'))
+  }
+  await stopped
+  expect(sent.length).toBeGreaterThan(1)
+  // The last message may have crossed the close.
+  expect(received.slice(0, -1)).toEqual(sent.slice(0, -1).map((text) => ['message', 'to', text]))
+})

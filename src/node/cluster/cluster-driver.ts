@@ -20,7 +20,6 @@ import {GIVEN_UP, nameBetweenNodes, type Past} from '../../core/cluster/map/line
 import {KvError} from '../../errors.ts'
 import {requireSpreadFits} from '../lifecycle/loaded-config.ts'
 import {foundingWith, type Brought} from '../lifecycle/loaded-data.ts'
-import {dismissStandalone} from '../clients/dismiss-standalone.ts'
 import {endDuty} from '../journal/data-log.ts'
 import {TURNED_AWAY} from '../peer/peer-link.ts'
 import {PeerNet} from '../peer/peer-net.ts'
@@ -435,7 +434,10 @@ export class ClusterDriver implements ClusterHost {
     return depart(this.#engine, kind, {log: this.#log, isForced: leaving.isForced, leave})
   }
 
-  /** Hands all buckets to other nodes and leaves the cluster. Resolves to false if no node can take them. */
+  /**
+   * Hands all buckets to other nodes and leaves the cluster. Resolves to false if no node can take them. The node stays
+   * connected to its peers until `end`, because its clients still publish, subscribe and have requests forwarded.
+   */
   async #leave(cluster: Cluster, leaving: Leaving): Promise<boolean> {
     if (cluster.logDuty) return endDuty(cluster.logDuty, leaving.isForced)
     const isOut = await leaveCluster(cluster, leaving)
@@ -444,10 +446,6 @@ export class ClusterDriver implements ClusterHost {
     // note lists stale copies.
     await this.#staleLogs?.update(cluster)
     await this.#saveFacts(true)
-    // Dismiss standalone clients before disconnecting the peers, because their last requests are forwarded to them.
-    await dismissStandalone(this.server, leaving.isForced)
-    // Disconnect now. The other nodes keep their connections open until this node knows that it was removed.
-    this.#net.setPeers([])
     return true
   }
 
