@@ -24,6 +24,8 @@ test('a member that comes back alone answers, and serves when the others are the
     'all three vote',
     async () => (await watcher.call('CLUSTER', 'STATE')).split('"isVoter":true').length === 4,
   )
+  // The leader reports the voters before any disk has them. A later change returns once a majority has stored both.
+  expect(await watcher.call('ACL', 'SETUSER', 'later')).toBe('+OK\r\n')
   const all = [first, ...others]
   for (const {process} of all) process.kill('SIGKILL')
   await Promise.all(all.map(({exited}) => exited))
