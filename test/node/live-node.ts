@@ -52,6 +52,19 @@ export function isAtRest(state: string): boolean {
   return ['"underReplicated":""', '"moves":[]', '"isBalancing":false'].every((part) => state.includes(part))
 }
 
+/**
+ * Counts the keys of a cluster, with a connection to each of its nodes. It first waits until they all have the same
+ * cluster map: a node that lags does not yet count the buckets that it was just given.
+ */
+export async function countKeys(nodes: readonly RawConnection[]): Promise<number> {
+  const askAll = (...request: string[]): Promise<string[]> => Promise.all(nodes.map((node) => node.call(...request)))
+  await waitFor('all nodes have the same cluster map', async () => {
+    const states = await askAll('CLUSTER', 'STATE')
+    return states.every(isAtRest) && new Set(states.map((state) => /"revision":\d+/.exec(state)![0])).size === 1
+  })
+  return (await askAll('DBSIZE')).reduce((sum, size) => sum + Number(size.slice(1)), 0)
+}
+
 /** Sends requests at once and returns their replies, as Latin-1. */
 export async function pipeline(connection: RawConnection, requests: readonly (readonly Arg[])[]): Promise<string[]> {
   connection.write(Buffer.concat(requests.map(encodeCommand)))

@@ -10,7 +10,7 @@ import {keepWishes} from '../../../src/node/cluster/cluster-facts.ts'
 import {freePort} from '../../support/ports.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, fill, HOST, isAtRest, nodeChild, type NodeChild} from '../live-node.ts'
+import {connectTo, countKeys, fill, HOST, isAtRest, nodeChild, type NodeChild} from '../live-node.ts'
 
 const KEYS = 500
 
@@ -33,8 +33,7 @@ test.each([
   const told = isTold ? {join: ports.slice(0, 2).map((port) => ({host: HOST, port}))} : {}
   await Promise.all(order.map((index) => nodeChild({...places[index], ...told})))
   await untilWhole(ports[0]!)
-  const sizes = await Promise.all(ports.map(async (port) => (await connectTo(port)).call('DBSIZE')))
-  expect(sizes.reduce((sum, size) => sum + Number(size.slice(1)), 0)).toBe(KEYS)
+  expect(await countKeys(await Promise.all(ports.map(connectTo)))).toBe(KEYS)
 })
 
 test('a stop in good order does not fail because the number of copies cannot be kept', async () => {

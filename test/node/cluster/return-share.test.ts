@@ -6,7 +6,7 @@
 import {expect, test} from 'vitest'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
-import {connectTo, fill, HOST, isAtRest, nodeChild, pipeline} from '../live-node.ts'
+import {connectTo, countKeys, fill, HOST, isAtRest, nodeChild, pipeline} from '../live-node.ts'
 import type {RawConnection} from '../../support/raw-connection.ts'
 
 const KEYS = 20_000
@@ -47,8 +47,7 @@ test('a node of three comes back from its disk for a small part of its data', {t
   expect(whole).toBeGreaterThan((KEYS * VALUE_BYTES) / 2)
   expect(again / whole).toBeLessThan(0.1)
   // What it was given is what the others have: all keys are there, once.
-  const sizes = await Promise.all([...others, back].map((node) => node.call('DBSIZE')))
-  expect(sizes.reduce((sum, size) => sum + Number(size.slice(1)), 0)).toBe(KEYS)
+  expect(await countKeys([...others, back])).toBe(KEYS)
   const values = await Promise.all(
     [...others, back].map((node) =>
       pipeline(
