@@ -45,6 +45,14 @@ async function untilWhole(node: RunningNode): Promise<void> {
   )
 }
 
+/** Waits until the entries that the log has received so far are on its disk. */
+async function untilDurable(node: RunningNode): Promise<void> {
+  const written = Number(await info(node, 'log_entries_written'))
+  await waitFor('its entries are durable', async () =>
+    Number(await info(node, 'log_entries_durable')) >= written ? true : undefined,
+  )
+}
+
 /** The values in the bucket of this key, as a replay would bring them. */
 async function valuesIn(dir: string, key: string, summary: object = {}): Promise<string[]> {
   const rebuilt = await rebuildLog(await openLogReader(dir))
@@ -133,6 +141,8 @@ test('old files go though it misses nothing: it asks for new images', PATIENCE, 
   let written = 0
   await waitFor('the first file is gone', async () => {
     await client.call('SET', 'key', `${++written} ${value}`)
+    // On a busy machine the client would outrun the log, and each batch of snapshots would wait behind that backlog.
+    await untilDurable(log)
     return existsSync(join(dir, '0000000001.kvlog')) ? undefined : true
   })
   expect(await info(log, 'log_gaps_total')).toBe('0')
