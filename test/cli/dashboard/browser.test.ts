@@ -5,7 +5,7 @@
  * @module-tag release
  */
 import {mkdirSync, writeFileSync} from 'node:fs'
-import {expect, onTestFinished, test} from 'vitest'
+import {expect, onTestFailed, onTestFinished, test} from 'vitest'
 import {PageServer} from '../../../src/cli/dashboard/page-server.ts'
 import {ProcessCluster, type NodeProcess} from '../../e2e/support/processes.ts'
 import {connectTo, fill} from '../../node/live-node.ts'
@@ -37,7 +37,9 @@ class Page {
 
   async shows(selector: string, pattern: RegExp): Promise<void> {
     const isShown = async (): Promise<boolean> => pattern.test(await this.browser.textOf(selector))
-    await waitFor(`${selector} shows ${pattern}`, isShown, {timeoutMs: 60_000})
+    await waitFor(`${selector} shows ${pattern}`, isShown, {timeoutMs: 60_000}).catch(async (error: unknown) => {
+      throw new Error(`${String(error)}. It shows: ${await this.browser.textOf(selector)}`)
+    })
   }
 
   /** Kills the node. Resolves with the ms until the page shows that, both in the list of nodes and in the verdict. */
@@ -75,6 +77,7 @@ test('the page shows a kill within 2 s, the recovery, an outage, and names as te
   const victim = cluster.nodes[0]!
   const dashboard = startKv(['dashboard', '--node', `127.0.0.1:${victim.port}`, '--port', '0', '--json'])
   onTestFinished(() => void dashboard.process.kill('SIGKILL'))
+  onTestFailed(() => console.log(`kv dashboard printed: ${dashboard.stdout()}${dashboard.stderr()}`))
   const page = await Page.open(await waitFor('its address', () => /"url":"(.*)"/.exec(dashboard.stdout())?.[1]))
   const {browser} = page
   await page.shows('#verdict', /^Healthy\s*3 nodes/)
