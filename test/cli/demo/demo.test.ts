@@ -77,8 +77,10 @@ describe('kv cluster demo', () => {
     onTestFinished(() => other.stop())
     const taken = String(other.address.port)
     const {child, demo} = await startDemo(await freePort(), ['--nodes', '1', '--standalone-port', taken])
-    await waitFor('it says why', () => child.stderr().includes('\n'))
-    expect(child.stderr()).toBe(`Another program uses port ${taken}, so the demo takes a free one instead.\n`)
+    // A start that takes more than 2 s also prints its progress.
+    const notes = (): string => child.stderr().replaceAll(/^.*\.\.\.\n/gm, '')
+    await waitFor('it says why', () => notes().includes('\n'))
+    expect(notes()).toBe(`Another program uses port ${taken}, so the demo takes a free one instead.\n`)
     expect((await kv(['exec', '-n', demo.url, 'MSET', 'a', '1', 'b', '2'])).stdout).toBe('OK\n')
     expect(other.requests).toEqual([])
     const master = await callOnce(demo.nodes[0]!.sentinelPort, 'SENTINEL', 'get-master-addr-by-name', 'mymaster')
