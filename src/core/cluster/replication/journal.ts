@@ -21,7 +21,7 @@
  * While the disk fails (`fail`), nothing is written or buffered. With `always`, only what is already durable is
  * acknowledged. With `everysec`, the node continues as if it had no disk. When the disk works again (`resume`), each
  * bucket's position in the log is compared with memory. The log continues if they are equal, and otherwise gets a new
- * snapshot.
+ * snapshot. A bucket that has left this node meanwhile is logged as dropped, or a restart would load it again.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {bytesOf, joinRows} from '../../../record/frame-rows.ts'
@@ -41,7 +41,7 @@ import {LOG_WHOLE, type LogPositions} from '../../../record/log-position.ts'
 import {AwaitedTurns} from './awaited-turns.ts'
 import {DiskWindow, PORTIONS_FOR_CHANGES, PORTIONS_FOR_SNAPSHOTS, PORTIONS_MAX} from './disk-window.ts'
 import {JournalSnapshots} from './journal-snapshots.ts'
-import {COPY_KEPT, COPY_SYNCING, COPY_WHOLE} from './copy-state.ts'
+import {COPY_KEPT, COPY_STALE, COPY_SYNCING, COPY_WHOLE} from './copy-state.ts'
 import type {LogLine, JournalSink} from '../../../record/log-entry.ts'
 import type {FsyncMode} from '../../../base/fsync-mode.ts'
 import type {Effects} from '../../storage/changes/effects.ts'
@@ -184,13 +184,14 @@ export class Journal {
     this.#state[bucket] = OFF
     if (!this.isOn) {
       if (isWhole) this.#line(LOG_SNAPSHOT_BEGIN, bucket)
-    } else if (copy >= COPY_KEPT) {
+    } else if (copy >= COPY_KEPT || (copy === COPY_STALE && isWhole)) {
       const effects = this.#effects
       const isSame = isWhole && epoch[bucket] === effects.epoch[bucket] && seq[bucket] === effects.settledSeq(bucket)
       if (isSame) this.#state[bucket] = WHOLE
       else this.#beginSnapshot(bucket)
       if (!isSame && this.mode === 'always') this.#owed.add(bucket)
     } else if (copy === COPY_SYNCING) this.#line(LOG_SNAPSHOT_BEGIN, bucket)
+    else if (isWhole && !this.kept.has(bucket)) this.#line(LOG_SNAPSHOT_BEGIN, bucket, SNAPSHOT_DROPPED)
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Where the snapshots in a node's own log begin and end, and what it needs of its old files. */
-import {expect, test} from 'vitest'
+import {describe, expect, test} from 'vitest'
 import {Journal} from '../../../../src/core/cluster/replication/journal.ts'
 import {JournalContent} from '../../../../src/core/cluster/replication/journal-content.ts'
 import {ReplicaSets} from '../../../../src/core/cluster/replication/replica-sets.ts'
@@ -9,7 +9,7 @@ import {SegmentTable} from '../../../../src/datalog/segment/segment-table.ts'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {Stage} from '../../server-support.ts'
 import {LOG_BEGUN, LOG_WHOLE} from '../../../../src/record/log-position.ts'
-import {COPY_WHOLE} from '../../../../src/core/cluster/replication/copy-state.ts'
+import {COPY_NONE, COPY_STALE, COPY_WHOLE} from '../../../../src/core/cluster/replication/copy-state.ts'
 import type {LogEntry} from '../../../../src/record/log-entry.ts'
 
 const ALONE = {flushChanges: () => undefined, onFull: () => undefined}
@@ -91,4 +91,51 @@ test('a change of the turn in which the log is switched on is in the image, and 
   while (journal.work(100));
   journal.flush()
   expect([table.records, table.positions.seq[bucket], table.positions.state[bucket]]).toEqual([1, 2, LOG_WHOLE])
+})
+
+describe('after a disk failure', () => {
+  /** Returns a journal with both buckets whose disk has just failed. */
+  function failedJournal(): {journal: Journal; resume: (copyOfMoved: number) => void; load: () => readonly number[]} {
+    const table = new SegmentTable()
+    const content = new JournalContent(new Stage().engine.effects)
+    const append = (kind: number, body: Buffer): number => {
+      expect([table.takeOwn(kind, [body], 1, 0), content.take(kind, body)]).toEqual([null, null])
+      return table.blocks
+    }
+    const journal = new Journal(new Stage().engine.effects, {append, hurry: () => undefined}, [], ALONE)
+    const copies = new Uint8Array(BUCKET_COUNT).fill(COPY_WHOLE, KEPT, MOVED + 1)
+    journal.follow('everysec', copies)
+    journal.flush()
+    journal.fail()
+    const load = (): readonly number[] => {
+      journal.flush()
+      return content.end()
+    }
+    return {journal, load, resume: (copy) => journal.resume(table.positions, copies.with(MOVED, copy))}
+  }
+
+  test('a restart does not load a bucket that moved away meanwhile', () => {
+    const {journal, resume, load} = failedJournal()
+    journal.forget(MOVED, true)
+    resume(COPY_NONE)
+    expect(load()).toEqual([KEPT])
+  })
+
+  test('a stopping node still has the copy that it keeps only in its log', () => {
+    const {journal, resume, load} = failedJournal()
+    journal.keep(MOVED)
+    journal.forget(MOVED, true)
+    resume(COPY_NONE)
+    expect(load()).toEqual([KEPT, MOVED])
+  })
+
+  test('a stale copy survives the deletion of old files, until the node discards it', () => {
+    const {journal, resume, load} = failedJournal()
+    resume(COPY_STALE)
+    journal.renew([MOVED])
+    while (journal.work(100));
+    expect(load()).toEqual([KEPT, MOVED])
+    journal.forget(MOVED, true)
+    expect(load()).toEqual([KEPT])
+  })
 })
