@@ -24,7 +24,7 @@ import {ELSEWHERE, ERR_OUT_OF_MEMORY, PARKED} from '../context.ts'
 import {isOpenSentinelTalk} from './sentinel-access.ts'
 import {isFromBrowser, onlyForSubscribers, unknownCommand, unknownSubcommand} from './unknown.ts'
 import {LEVEL_DATABASES, ERR_NO_CLUSTER} from '../database/databases.ts'
-import {eachQueued, enterDatabase} from './enter-database.ts'
+import {eachQueued, enterDatabase, isMasterHere} from './enter-database.ts'
 import {declaresNoWrites} from '../script/no-writes.ts'
 import {REFUSE, RUN} from '../waiting/pause.ts'
 import {ROLE_SERVING} from '../../cluster/replication/roles.ts'
@@ -82,6 +82,7 @@ export function admit(c: Context, found: Command): boolean {
 function findsRoom(c: Context, isQueued: boolean): boolean {
   const {command, session} = c
   const {eviction} = c.engine
+  if (isQueued && isForwardedTransaction(c)) return true
   // Queueing a command takes memory too, so any queued command needs room.
   if (((command.bits & IS_DENY_OOM) !== 0 || isQueued) && !eviction.makeRoom()) return refuse(c, ERR_OUT_OF_MEMORY)
   const isAdding =
@@ -89,6 +90,15 @@ function findsRoom(c: Context, isQueued: boolean): boolean {
   if (isQueued || !isAdding || !eviction.isOver || !eviction.isShared || !eviction.helpers!.parks(session)) return true
   c.verdict = PARKED
   return false
+}
+
+/**
+ * True if the transaction goes to another node, or comes from one. Only its master's memory limit applies to it, and
+ * only at EXEC, because the client gets no other reply from that master.
+ */
+function isForwardedTransaction(c: Context): boolean {
+  const {session} = c
+  return session.database !== NO_DATABASE && (session.entryNode !== '' || !isMasterHere(c, selectedDatabase(session)))
 }
 
 /** Returns true if the request was redirected, or is parked until the node knows its bucket's master. */

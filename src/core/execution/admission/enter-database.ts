@@ -19,6 +19,7 @@ import {MANY_BUCKETS, NO_BUCKET} from '../session/session.ts'
 import {abortTransaction} from './transaction-queue.ts'
 import {tagKeys, untagKeys} from '../command/tagging.ts'
 import {NOT_ALL_HERE, isElsewhere, isOnlyHere} from '../database/reach.ts'
+import {spreadBucketOf} from '../database/spread-buckets.ts'
 import {SWAPPED_KEYS_MAX} from '../../../constants.ts'
 import {indexAt, reachOf, MANY_DATABASES, NO_DATABASE} from '../command/database-indexes.ts'
 import {isPassedWithoutKeys} from '../database/following.ts'
@@ -52,6 +53,13 @@ export function enterDatabase(c: Context, command: Command): boolean {
   c.bucket = database.bucket
   tagKeys(command, c.request, database.prefix)
   return true
+}
+
+/** True if this node is the master of that database. In the spread one, it must be the master of the request's keys. */
+export function isMasterHere({engine, command, request}: Context, index: number): boolean {
+  const database = engine.databases.of(index)
+  const bucket = database.isSpread ? spreadBucketOf(command, request) : database.bucket
+  return bucket >= 0 && !isElsewhere(engine.roles, bucket)
 }
 
 function sendOn(c: Context): false {

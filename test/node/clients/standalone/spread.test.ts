@@ -4,7 +4,7 @@
  * @module-tag ci
  */
 import {hash} from 'node:crypto'
-import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'
+import {afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test} from 'vitest'
 import {keyBucket} from '../../../../src/base/crc16.ts'
 import {tagBucket} from '../../../../src/base/database-tag.ts'
 import * as rules from '../../../../src/protocol/spread-rules.ts'
@@ -12,6 +12,7 @@ import {DatabaseNodes, callOnce} from '../../../support/database-nodes.ts'
 import {plainReply, type PlainReply} from '../../../support/plain-reply.ts'
 import {waitFor} from '../../../support/wait.ts'
 import {connectTo, pipeline} from '../../live-node.ts'
+import type {RunningNode} from '../../../../src/node/options.ts'
 import type {Arg, RawConnection} from '../../../support/raw-connection.ts'
 
 type Line = string | readonly Arg[]
@@ -64,6 +65,24 @@ beforeAll(() => cluster.start(3, {spread: 0}), 60_000)
 afterAll(() => cluster.stop())
 beforeEach(async () => {
   client = await open(1, 'FLUSHALL', 'CONFIG SET spread-transactions refuse')
+})
+
+test.each([0, 1])('a transaction in database %i gets OOM only if its master is full', async (database) => {
+  const [master, other] = [await cluster.masterOf(1), await cluster.otherThanMasterOf(1)]
+  const limit = (node: RunningNode, bytes: number): Promise<unknown> =>
+    callOnce(node.address.port, 'CONFIG', 'SET', 'maxmemory', String(bytes))
+  const transact = async (node: RunningNode): Promise<unknown[]> =>
+    send(await open(cluster.nodes.indexOf(node), `SELECT ${database}`), 'MULTI', `INCR ${NEIGHBOUR}`, 'PING', 'EXEC')
+  onTestFinished(async () => void (await Promise.all([limit(master, 0), limit(other, 0)])))
+  await fill()
+
+  await limit(other, 1)
+  expect(await transact(other)).toEqual(['OK', 'QUEUED', 'QUEUED', ['1', 'PONG']])
+
+  await limit(master, 1)
+  expect((await transact(other)).at(-1)).toMatch(/^EXECABORT .*OOM/)
+  expect((await transact(master)).join()).toMatch(/^OK,OOM .*,EXECABORT /)
+  expect(await send(client, `SELECT ${database}`, `GET ${NEIGHBOUR}`)).toEqual(['OK', '1'])
 })
 
 describe('keys', () => {
