@@ -7,10 +7,25 @@ export function formatBuckets(buckets: readonly number[]): string {
   for (let i = 0; i < buckets.length; i++) {
     const first = buckets[i]!
     while (i + 1 < buckets.length && buckets[i + 1] === buckets[i]! + 1) i++
-    const last = buckets[i]!
-    parts.push(first === last ? `${first}` : `${first}-${last}`)
+    parts.push(formatRange(first, buckets[i]!))
   }
   return parts.join(',')
+}
+
+/** Returns the ranges of each owner's buckets. `owners` has one owner for each bucket. */
+export function formatByOwner(owners: Uint8Array): Map<number, string> {
+  const texts = new Map<number, string>()
+  for (let first = 0, last = 0; first < owners.length; first = ++last) {
+    const owner = owners[first]!
+    while (last + 1 < owners.length && owners[last + 1] === owner) last++
+    const [before, range] = [texts.get(owner), formatRange(first, last)]
+    texts.set(owner, before === undefined ? range : `${before},${range}`)
+  }
+  return texts
+}
+
+function formatRange(first: number, last: number): string {
+  return first === last ? `${first}` : `${first}-${last}`
 }
 
 /** All buckets of which this is true, ascending. */

@@ -2,12 +2,17 @@
 import fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../src/constants.ts'
-import {formatBuckets, parseBuckets} from '../../src/base/bucket-ranges.ts'
+import {formatBuckets, formatByOwner, parseBuckets} from '../../src/base/bucket-ranges.ts'
 
 test('neighbours become one range, others stand alone', () => {
   expect(formatBuckets([0, 1, 2, 7, 9, 10, 16_383])).toBe('0-2,7,9-10,16383')
   expect(formatBuckets([])).toBe('')
   expect(formatBuckets(Array.from({length: BUCKET_COUNT}, (_, i) => i))).toBe('0-16383')
+})
+
+test('each owner gets the ranges of its own buckets', () => {
+  const owners = new Uint8Array(BUCKET_COUNT).fill(3, 1, 10).fill(255, 5, 6)
+  expect(Object.fromEntries(formatByOwner(owners))).toEqual({0: '0,10-16383', 3: '1-4,6-9', 255: '5'})
 })
 
 test('a text gives back its buckets', () => {

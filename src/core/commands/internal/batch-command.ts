@@ -9,7 +9,8 @@ import {newcomer, type Member} from '../../cluster/map/member.ts'
 import {helpReply} from '../shared/help.ts'
 import {text} from '../shared/spec-builders.ts'
 import {attach, replay, statusOf, strayNote, tunnel} from './proxy-commands.ts'
-import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
+import {formatByOwner} from '../../../base/bucket-ranges.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
 
@@ -37,6 +38,7 @@ function nodes(c: Context): void {
   // The spread database has no master of its own.
   const masterOf = (index: number): number | undefined => (cluster ? cluster.map.master[databases.of(index).bucket] : 0)
   const served = Map.groupBy(databases.indexes, masterOf)
+  const buckets = hasBuckets ? formatByOwner(cluster?.map.master ?? new Uint8Array(BUCKET_COUNT)) : null
   out.array(listed.length)
   for (const member of listed) {
     const indexes = served.get(member.index) ?? []
@@ -47,8 +49,7 @@ function nodes(c: Context): void {
     out.bulkString(stateOf(member))
     out.array(indexes.length)
     for (const index of indexes) out.integer(index)
-    if (hasBuckets)
-      out.bulkString(formatBuckets(bucketsWhere((one) => (cluster?.map.master[one] ?? 0) === member.index)))
+    if (buckets) out.bulkString(buckets.get(member.index) ?? '')
   }
 }
 
