@@ -6,6 +6,7 @@
  *   its period  |== at most `maxMs` ==|-- `afterMs` --|
  */
 import {DISK_RETRY_MS, RETURN_EVERYSEC_MS} from '../../../constants.ts'
+import {cached} from './cached.ts'
 import {areLinked, majorityAround, mustServe, type Moment, type Period, type Route} from './moments.ts'
 
 /** The slowest failover that the manual allows. A cluster has as long to serve again when an outage ends. */
@@ -86,7 +87,7 @@ export type Cause = keyof typeof RULES
 /** Returns a function that gives the periods of a cause on this route. */
 export function periodsOn(moments: readonly Moment[], route: Route): (cause: Cause) => Period[] {
   const scenes = scenesOf(moments, route)
-  return (cause) => {
+  return cached((cause: Cause) => {
     const {find, maxMs = Infinity, afterMs = FAILOVER_MS}: Rule = RULES[cause]
     const periods: Period[] = []
     const open = new Map<string, number>()
@@ -101,7 +102,7 @@ export function periodsOn(moments: readonly Moment[], route: Route): (cause: Cau
     for (const scene of scenes) advance(scene.moment.atMs, find(scene))
     advance(Infinity, [])
     return periods
-  }
+  })
 }
 
 /** Adds the time that a cluster may need to serve again. */
@@ -109,10 +110,13 @@ export function withRecovery({beganMs, endedMs}: Period): Period {
   return {beganMs, endedMs: endedMs + FAILOVER_MS}
 }
 
+const faultsText = cached((moment: Moment) => JSON.stringify({...moment, atMs: 0}), new WeakMap())
+
+/** Leaves out the moments that change nothing for this route. Most moments only move other buckets. */
 function scenesOf(moments: readonly Moment[], route: Route): Scene[] {
   let known: readonly string[] | undefined
   let awaited: readonly string[] = []
-  return moments.map((moment) => {
+  const scenes = moments.map((moment) => {
     const listed = route.bucket === null ? [] : moment.copiesOf(route.bucket)
     // A map that names no copy is no excuse: the copies are still where they were.
     if (listed.length > 0) known = listed
@@ -121,6 +125,9 @@ function scenesOf(moments: readonly Moment[], route: Route): Scene[] {
     awaited = copies.every(isDown) ? copies : awaited.filter(isDown)
     return {moment, route, copies, awaited}
   })
+  const isSame = (a: Scene, b: Scene): boolean =>
+    faultsText(a.moment) === faultsText(b.moment) && a.copies.join() === b.copies.join()
+  return scenes.filter((scene, i) => i === 0 || !isSame(scene, scenes[i - 1]!))
 }
 
 /** The living nodes and the links that the tester holds up. */

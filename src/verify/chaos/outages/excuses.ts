@@ -7,8 +7,9 @@
 import {DATABASE_PATIENCE_MS} from '../../../constants.ts'
 import {READS} from '../../workload/sender.ts'
 import {CHAOS_WAIT_MS} from '../limits.ts'
+import {cached} from './cached.ts'
 import {BUSY_MASTER_MS, IN_TRANSIT_MS, periodsOn, withRecovery, type Cause} from './causes.ts'
-import {EVERY_BUCKET, areLinked, momentsIn, sampleBuckets, type Moment, type Period} from './moments.ts'
+import {EVERY_BUCKET, areLinked, momentsIn, sampleBuckets, type Moment, type Period, type Route} from './moments.ts'
 import type {Trouble} from './trouble.ts'
 
 /** A transaction through a proxy that has to connect first takes up to eight round trips. */
@@ -39,12 +40,31 @@ interface Case {
   readonly periodsOf: (cause: Cause) => readonly Period[]
 }
 
-/** Null: the trouble is a violation. */
-export function excuseOf(trouble: Trouble, moments: readonly Moment[], stalls: readonly Period[]): Excuse | null {
-  const buckets =
-    trouble.bucket === EVERY_BUCKET ? new Set(momentsIn(moments, trouble).flatMap(sampleBuckets)) : [trouble.bucket]
-  const ofBuckets = Array.from(buckets, (bucket) => periodsOn(moments, {...trouble, bucket}))
-  const periodsOf = (cause: Cause): Period[] => ofBuckets.flatMap((periods) => periods(cause))
+/**
+ * Returns a function that gives a trouble's excuse, or null for a violation. That function caches its work, so it is
+ * valid only until `moments` changes.
+ */
+export function excusesFrom(
+  moments: readonly Moment[],
+  stalls: readonly Period[],
+): (trouble: Trouble) => Excuse | null {
+  const periodsOnRoute = cached((route: string) => periodsOn(moments, JSON.parse(route) as Route))
+  return (trouble) => {
+    const {port, entries} = trouble
+    const ofBuckets = bucketsOf(trouble, moments).map((bucket) =>
+      periodsOnRoute(JSON.stringify({port, entries, bucket})),
+    )
+    const periodsOf = cached((cause: Cause) => ofBuckets.flatMap((periods) => periods(cause)))
+    return excuseOf({trouble, moments, periodsOf}, stalls)
+  }
+}
+
+function bucketsOf(trouble: Trouble, moments: readonly Moment[]): Route['bucket'][] {
+  if (trouble.bucket !== EVERY_BUCKET) return [trouble.bucket]
+  return [...new Set(momentsIn(moments, trouble).flatMap(({copiesOf}) => sampleBuckets(copiesOf)))]
+}
+
+function excuseOf({trouble, moments, periodsOf}: Case, stalls: readonly Period[]): Excuse | null {
   const excuse = judge({trouble, moments, periodsOf})
   if (excuse !== null) return excuse
   // A stall acts like a lost majority, and delays the recovery from every other cause.

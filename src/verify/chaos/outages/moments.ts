@@ -2,7 +2,8 @@
  * The tester's record of what it did to processes and links. Only the leader, the voters and the places of the copies
  * come from the cluster map, so a cluster that fails by itself earns no excuse.
  */
-import {bucketsWhere} from '../../../base/bucket-ranges.ts'
+import {BUCKET_COUNT} from '../../../constants.ts'
+import {cached} from './cached.ts'
 
 /** Nodes and proxies have the names of their places. */
 export interface Moment {
@@ -56,13 +57,11 @@ export function momentsIn(moments: readonly Moment[], {beganMs, endedMs}: Period
   return moments.filter(({atMs}, i) => atMs <= endedMs && (moments[i + 1]?.atMs ?? Infinity) > beganMs)
 }
 
-/** An outage fails thousands of requests, and each asks for the same few groups. */
-const groups = new WeakMap<Moment, ReadonlyMap<string, readonly string[]>>()
+const majoritiesAt = cached(findMajorities, new WeakMap())
 
 /** The working nodes that this one reaches, if they all reach each other and have a majority. Otherwise none. */
 export function majorityAround(moment: Moment, node: string): readonly string[] {
-  if (!groups.has(moment)) groups.set(moment, findMajorities(moment))
-  return groups.get(moment)!.get(node) ?? []
+  return majoritiesAt(moment).get(node) ?? []
 }
 
 function findMajorities(moment: Moment): Map<string, readonly string[]> {
@@ -108,13 +107,10 @@ export function describeMoment(moment: Moment, bucket: number | null): string {
 /** In place of a route's bucket: a search needs all of them. */
 export const EVERY_BUCKET = -1
 
-const samples = new WeakMap<Moment['copiesOf'], number[]>()
-
-/** One bucket for each set of copies that the cluster has at this moment. */
-export function sampleBuckets({copiesOf}: Moment): number[] {
-  const buckets = samples.get(copiesOf) ?? [
-    ...new Map(bucketsWhere(() => true).map((bucket) => [copiesOf(bucket).join(), bucket])).values(),
-  ]
-  samples.set(copiesOf, buckets)
-  return buckets
-}
+/** One bucket for each set of copies that this cluster map has. */
+export const sampleBuckets = cached((copiesOf: Moment['copiesOf']): number[] => {
+  const textOf = cached((copies: readonly string[]) => copies.join())
+  const samples = new Map<string, number>()
+  for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) samples.set(textOf(copiesOf(bucket)), bucket)
+  return [...samples.values()]
+}, new WeakMap())

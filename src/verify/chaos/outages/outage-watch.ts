@@ -4,7 +4,7 @@
  */
 import {formatAddress, type Address} from '../../../base/address.ts'
 import {counted, formatCount} from '../../../tools/text/units.ts'
-import {excuseOf, STALL, type Excuse} from './excuses.ts'
+import {excusesFrom, STALL, type Excuse} from './excuses.ts'
 import {EVERY_BUCKET, describeMoment, momentsIn, type Route} from './moments.ts'
 import type {Clock} from '../../workload/types.ts'
 import type {Driver} from '../driver.ts'
@@ -57,8 +57,9 @@ export class OutageWatch {
     const {moments = [], stalls = []} = this.#driver
     const due = this.#waiting.filter(({endedMs}) => endedMs <= untilMs)
     this.#waiting = this.#waiting.filter(({endedMs}) => endedMs > untilMs)
+    const excuseOf = excusesFrom(moments, stalls)
     for (const trouble of due) {
-      const excuse = excuseOf(trouble, moments, stalls)
+      const excuse = excuseOf(trouble)
       this.#counts.set(excuse, (this.#counts.get(excuse) ?? 0) + 1)
       if (excuse === null || excuse === STALL) this.#report(trouble, excuse === STALL)
     }

@@ -1,6 +1,6 @@
 import {describe, expect, test} from 'vitest'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
-import {excuseOf, STALL, type Excuse} from '../../../../src/verify/chaos/outages/excuses.ts'
+import {excusesFrom, STALL, type Excuse} from '../../../../src/verify/chaos/outages/excuses.ts'
 import {CALM, cutOff, killed, NODES, NOW_MS, since, stopped} from './record.ts'
 import {EVERY_BUCKET, type Moment, type Period} from '../../../../src/verify/chaos/outages/moments.ts'
 import type {Trouble} from '../../../../src/verify/chaos/outages/trouble.ts'
@@ -30,7 +30,7 @@ const TWO_MASTERS = [since(900, killed('n1')), since(400, {...killed('n1', 'n2')
 function judge(port: Port, [seen, ...moments]: Story, stalls: Period[] = []): Excuse | null {
   const entries = port === 'proxy' ? ['p1'] : seen.kind === 'gap' ? ['n5', 'n4'] : ['n5']
   const usual = {kind: 'error', commands: [], text: '', bucket: 1, beganMs: NOW_MS, endedMs: NOW_MS} as const
-  return excuseOf({...usual, port, entries, ...seen}, [CALM, ...moments], stalls)
+  return excusesFrom([CALM, ...moments], stalls)({...usual, port, entries, ...seen})
 }
 
 /** A long fault that ended so many ms ago. */

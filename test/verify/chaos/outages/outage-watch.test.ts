@@ -1,4 +1,4 @@
-import {expect, test} from 'vitest'
+import {expect, test, vi} from 'vitest'
 import {OutageWatch} from '../../../../src/verify/chaos/outages/outage-watch.ts'
 import {Stalls} from '../../../../src/verify/chaos/outages/stalls.ts'
 import {CALM, killed, NOW_MS, since} from './record.ts'
@@ -37,6 +37,14 @@ test('a trouble in a stall is no pass, and hides no violation', () => {
   expect(watch.check().result).toBe('missed')
   watch.complain({...SLOW, waitedMs: 9_000})
   expect(watch.check().result).toBe('wrong')
+})
+
+test('the troubles of one route share one pass over the record, because judging them holds up all links', () => {
+  const copiesOf = vi.fn(CALM.copiesOf)
+  const watch = watchOf([CALM, since(2_000, {...killed('n1'), copiesOf})])
+  for (let i = 0; i < 1_000; i++) watch.complain(SLOW)
+  expect(watch.check().detail).toBe('1,000 excused: a failover')
+  expect(copiesOf).toHaveBeenCalledOnce()
 })
 
 test.each([

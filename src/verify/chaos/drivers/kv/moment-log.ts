@@ -2,6 +2,7 @@
 import {LEASE_MS_DEFAULT} from '../../../../constants.ts'
 import {pause} from '../../deadline.ts'
 import {CHAOS_RECORD_KEPT_MS} from '../../limits.ts'
+import {cached} from '../../outages/cached.ts'
 import {processorWaits, Stalls} from '../../outages/stalls.ts'
 import {stateOf} from './kv-states.ts'
 import type {ClusterState} from '../../../../tools/cluster/cluster-state.ts'
@@ -13,6 +14,8 @@ const RECORD_MS = 50
 const ASK_MS = 300
 /** A node that has read its journal counts as running after this time, so a slow admission excuses no outage. */
 const ADMISSION_MS = 3_000
+
+type Range = ClusterState['ranges'][number]
 
 export class MomentLog {
   /** Oldest first. */
@@ -61,7 +64,10 @@ export class MomentLog {
     const nameOf = (id: string | null): string => this.#cluster.placeOf(id)?.name ?? ''
     const names = new Map(members.map(({slot, id}) => [slot, nameOf(id)]))
     this.#revision = revision
-    this.#copiesOf = (bucket) => slotsOf(ranges, bucket).flatMap((slot) => names.get(slot) ?? [])
+    const copiesIn = cached((range: Range | null) =>
+      (range ? [range[2], ...range[3]] : []).flatMap((slot) => names.get(slot) ?? []),
+    )
+    this.#copiesOf = (bucket) => copiesIn(rangeOf(ranges, bucket))
     // The voters change without a new revision, and a follower may know older ones.
     if (term < this.#term || (term === this.#term && leader !== from.nodeId)) return
     this.#term = term
@@ -110,13 +116,13 @@ export function faultsOf(
 }
 
 /** A binary search, because each failed request looks its bucket up in every moment. */
-function slotsOf(ranges: ClusterState['ranges'], bucket: number): number[] {
+function rangeOf(ranges: readonly Range[], bucket: number): Range | null {
   for (let [low, high] = [0, ranges.length - 1]; low <= high;) {
     const middle = (low + high) >> 1
-    const [first, last, master, replicas] = ranges[middle]!
+    const [first, last] = ranges[middle]!
     if (bucket < first) high = middle - 1
     else if (bucket > last) low = middle + 1
-    else return [master, ...replicas]
+    else return ranges[middle]!
   }
-  return []
+  return null
 }
