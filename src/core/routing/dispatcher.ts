@@ -14,12 +14,14 @@ import {LEVEL_NOTICES, LEVEL_RECEIPTS} from '../../base/feature-level.ts'
 import {RetrySessions} from '../../protocol/retry-sessions.ts'
 import {lookAtLease} from './cut-off.ts'
 import {requestOf} from '../../resp/request.ts'
+import {awaitAllDeliveries} from '../execution/cluster-wide/delivery.ts'
 import {isElsewhere} from '../execution/database/reach.ts'
 import {NO_BUCKET, type Session} from '../execution/session/session.ts'
 import {spreadBucketOf} from '../execution/database/spread-buckets.ts'
 import {writeKeys} from '../execution/tracking/tracking.ts'
 import {BatchReceiver} from './batch-receiver.ts'
 import {BatchSender} from './sender/batch-sender.ts'
+import {DeliveryRounds} from './entry/delivery-rounds.ts'
 import {Forwarder, type ForwarderDispatch} from './entry/forwarder.ts'
 import {ForwardedSession} from './master/forwarded-session.ts'
 import {NOTE_INVALIDATE, writeNote} from './stream-protocol.ts'
@@ -64,6 +66,7 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   readonly loop: EventLoop
   readonly retrySessions: RetrySessions
   readonly stamps = new Stamps()
+  readonly deliveryRounds = new DeliveryRounds((done) => awaitAllDeliveries(this.engine, done))
   readonly switchPause: SwitchPause
   readonly tunnels: TunnelPool
   readonly queues: QueuePool = new QueuePool(this)

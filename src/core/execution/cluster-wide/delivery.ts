@@ -38,3 +38,11 @@ export function awaitDelivery(engine: ClusterPort, publisher: number, done: () =
   const peers = calls.peers.filter(({index}) => index === publisher)
   calls.call(peers, DELIVER, null, done, (peer) => isListening(engine, peer))
 }
+
+/** Like `awaitDelivery`, for the messages of all nodes. */
+export function awaitAllDeliveries(engine: ClusterPort, done: () => void): void {
+  let left = 2
+  const ended = (): void => void (--left === 0 && done())
+  deliverOwn(engine, ended)
+  engine.calls.call(engine.calls.peers, DELIVER, null, ended, (peer) => isListening(engine, peer))
+}

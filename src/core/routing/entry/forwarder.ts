@@ -20,7 +20,7 @@ import {endTransaction} from '../../execution/admission/transaction-queue.ts'
 import {BatchSender, type Addressee} from '../sender/batch-sender.ts'
 import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {BLOCKED_NOTICE} from '../../../protocol/proxy-talk.ts'
-import {MessageOrder} from './message-order.ts'
+import {MessageOrder, type OrderDispatch} from './message-order.ts'
 import {leavesReceiptKey} from '../older/older-attempts.ts'
 import {putBackOf} from './put-back.ts'
 import {SessionStreams} from '../outgoing/session-streams.ts'
@@ -43,7 +43,7 @@ import type {SwitchPause} from './switch-pause.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Request} from '../../../resp/request.ts'
 
-export interface ForwarderDispatch extends PutBackDispatch, LaneDispatch {
+export interface ForwarderDispatch extends PutBackDispatch, LaneDispatch, OrderDispatch {
   readonly switchPause: SwitchPause
   readonly queues: QueuePool
   readonly listeners: Set<Listening>

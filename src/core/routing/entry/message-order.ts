@@ -24,21 +24,29 @@ import {notifiesOfWrites} from '../waking.ts'
 import {spreadBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {Command} from '../../execution/command/command.ts'
+import type {DeliveryRounds} from './delivery-rounds.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {ClientConnection} from '../host.ts'
 
 const PUBLISHES = MAY_REPLICATE | RUNS_SCRIPT
 
+export interface OrderDispatch extends Dispatch {
+  readonly deliveryRounds: DeliveryRounds
+}
+
 export class MessageOrder {
-  readonly #dispatch: Dispatch
+  readonly #dispatch: OrderDispatch
   readonly #connection: ClientConnection
   /** The indexes of the nodes from which this connection's messages may still be in flight. */
   #publishers: number[] = []
   #awaitedCount = 0
+  /** The first round that covers the messages of the client's previous connection. */
+  readonly #firstRound: number
 
-  constructor(dispatch: Dispatch, connection: ClientConnection) {
+  constructor(dispatch: OrderDispatch, connection: ClientConnection) {
     this.#dispatch = dispatch
     this.#connection = connection
+    this.#firstRound = dispatch.deliveryRounds.nextNumber
   }
 
   /** Returns false if the connection's next request cannot publish. This is on the request path. */
@@ -62,10 +70,13 @@ export class MessageOrder {
    * earlier messages are delivered.
    */
   mustWait(command: Command, request: Request): boolean {
-    const {engine, getsNotices} = this.#dispatch
+    const {engine, getsNotices, deliveryRounds} = this.#dispatch
     const {session} = this.#connection
     if (this.#awaitedCount > 0) return true
-    if (session.hasMoved) this.#publishers = [engine.cluster!.selfIndex, ...engine.calls.peers.map(({index}) => index)]
+    if (session.hasMoved && deliveryRounds.waitsFor(this.#firstRound, () => this.#delivered())) {
+      this.#awaitedCount = 1
+      return true
+    }
     session.hasMoved = false
     if (this.#publishers.length === 0 && getsNotices) return false
     const next = this.#publisherOf(command, request)
