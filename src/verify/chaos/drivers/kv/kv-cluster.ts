@@ -19,7 +19,7 @@ import {DISTURBED_PROXIES, PROXY_NAMES, ProxyPlace} from './kv-proxies.ts'
 import type {PlaceOptions, ProcessPlace} from '../place.ts'
 import {Ports} from '../ports.ts'
 import {Processes} from '../processes.ts'
-import {demoteCompilerThreads} from './compiler-threads.ts'
+import {demoteThreads} from './priorities.ts'
 import {Network, type LinkEffect, type LinkName} from '../proxy.ts'
 import {linkTo} from '../../../../cli/connection/connect.ts'
 import type {FsyncMode} from '../../../../base/fsync-mode.ts'
@@ -85,7 +85,7 @@ export class KvCluster implements FaultyCluster {
    */
   async prepare(): Promise<void> {
     const {nodes, hasLogNode, replicas, fsync, folder, plants, isStandalone, isSpread} = this.#options
-    demoteCompilerThreads()
+    demoteThreads()
     await this.processes.begin()
     const {ports} = this
     const names = Array.from({length: nodes + SPARES}, (_, i) => `n${i + 1}`)

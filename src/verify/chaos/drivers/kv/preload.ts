@@ -15,7 +15,7 @@ import {syncBuiltinESMExports} from 'node:module'
 import {constants} from 'node:os'
 import {join} from 'node:path'
 import {isMainThread} from 'node:worker_threads'
-import {demoteCompilerThreads} from './compiler-threads.ts'
+import {yieldToTester} from './priorities.ts'
 import {
   BUSY_FILE,
   DISK_FULL_FILE,
@@ -38,7 +38,7 @@ type Methods = Record<string, (...args: unknown[]) => Promise<unknown>>
 
 const folder = process.env[PRELOAD_VARIABLE]
 if (folder !== undefined) {
-  if (isMainThread) demoteCompilerThreads()
+  if (isMainThread) yieldToTester()
   stopClock(join(folder, SLEPT_FILE))
   if (isMainThread) setInterval(() => stayBusy(join(folder, BUSY_FILE)), BUSY_POLL_MS).unref()
   const methods = await fileMethods()

@@ -4,9 +4,9 @@
  * replacements: `{"6379": 40001}`.
  */
 import {Socket} from 'node:net'
-import {demoteCompilerThreads} from './compiler-threads.ts'
+import {yieldToTester} from './priorities.ts'
 
-demoteCompilerThreads()
+yieldToTester()
 
 const via = JSON.parse(process.env['KV_CHAOS_VIA'] ?? '{}') as Readonly<Record<string, number>>
 const connect = Reflect.get(Socket.prototype, 'connect') as (this: Socket, ...args: unknown[]) => Socket
