@@ -19,26 +19,27 @@
 /* Declares `real`, the function that this one replaces. */
 #define REAL(name) static __typeof__(name) *real; if (!real) real = find(#name)
 
-static long long factor, since;
+static long double factor;
+static long long since;
 
 static void *find(const char *name) {
-  factor = atoll(getenv("KV_CHAOS_SLOW"));
+  factor = atof(getenv("KV_CHAOS_SLOW"));
   since = atoll(getenv("KV_CHAOS_SINCE")) * SECOND;
   return dlsym(RTLD_NEXT, name);
 }
 
 /* A time of the wall clock is far larger than one of any other clock. */
-static struct timespec scaled(const struct timespec *time, long long times, long long over) {
+static struct timespec scaled(const struct timespec *time, long double times) {
   long long ns = time->tv_sec * SECOND + time->tv_nsec;
   long long origin = ns > since / 2 ? since : 0;
-  ns = origin + (ns - origin) * times / over;
+  ns = origin + (long long)((ns - origin) * times);
   return (struct timespec){ns / SECOND, ns % SECOND};
 }
 
 int clock_gettime(clockid_t clock, struct timespec *time) {
   REAL(clock_gettime);
   int result = real(clock, time);
-  if (result == 0) *time = scaled(time, 1, factor);
+  if (result == 0) *time = scaled(time, 1 / factor);
   return result;
 }
 
@@ -51,12 +52,13 @@ int gettimeofday(struct timeval *value, void *zone) {
 
 int epoll_pwait(int fd, struct epoll_event *events, int count, int ms, const sigset_t *signals) {
   REAL(epoll_pwait);
-  return real(fd, events, count, ms > 0 && ms < INT_MAX / factor ? ms * factor : ms, signals);
+  /* Round up: a process that wakes before its timer is due only has to wait again. */
+  return real(fd, events, count, ms > 0 && ms < INT_MAX / factor - 1 ? (int)(ms * factor + 0.999) : ms, signals);
 }
 
 int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *until) {
   REAL(pthread_cond_timedwait);
-  struct timespec later = scaled(until, factor, 1);
+  struct timespec later = scaled(until, factor);
   return real(condition, mutex, &later);
 }
 
@@ -68,7 +70,7 @@ static int scaledSchedstat(int fd) {
   fclose(file);
   if (count != 3) return errno = ESRCH, -1;
   int copy = memfd_create("schedstat", MFD_CLOEXEC);
-  dprintf(copy, "%lld %lld %lld\n", ran / factor, waited / factor, slices);
+  dprintf(copy, "%.0Lf %.0Lf %lld\n", ran / factor, waited / factor, slices);
   lseek(copy, 0, SEEK_SET);
   return copy;
 }

@@ -2,8 +2,8 @@
 # Runs kv chaos with slowed clocks (slow-clocks.c), for a machine that is too small for its load. Needs Linux and gcc.
 set -euo pipefail
 
-if [[ ! ${1:-} =~ ^[1-9]$ ]]; then
-  echo "Usage: npm run chaos:slowed -- FACTOR [flags of kv chaos], with a FACTOR from 1 to 9." >&2
+if [[ ! ${1:-} =~ ^[1-9](\.[0-9]+)?$ ]]; then
+  echo "Usage: npm run chaos:slowed -- FACTOR [flags of kv chaos], with a FACTOR such as 1.5 or 3." >&2
   exit 2
 fi
 here=$(dirname "$0")
