@@ -19,6 +19,7 @@ import {levelNeeded, type MapEntry} from '../map/entry.ts'
 import {NO_NODE} from '../map/layout.ts'
 import {isInClusterStop, type Member, type MemberInfo} from '../map/member.ts'
 import {clusterStopProblem, hasMajorityWithout, remainingWithout, restartProblem, shortWithout} from '../map/stops.ts'
+import {lastDiskProblem} from './last-disk.ts'
 import {wantedVoters} from './voters.ts'
 import type {Raft} from '../consensus/raft.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
@@ -43,6 +44,8 @@ const IDLE_MS = 2_000
  */
 const VOTE_MS = 5_000
 const DRAINED_MS = 20_000
+/** A restart that can no longer be refused waits at most this long for another node's disk to work again. */
+const OTHER_DISK_MS = 10_000
 
 export type StopPhase =
   'running' | 'announcing' | 'refused' | 'handing-over' | 'leaving' | 'handed-over' | 'in-place' | 'cluster-stop'
@@ -156,7 +159,7 @@ export class StopDuty {
     if (mode === 'leave' || isForced) return this.#propose(this.#stopping(mode), now)
     if (now - this.#proposedAt < PROPOSAL_RETRY_MS) return
     const voters = this.#futureVoters(own)
-    const problem = restartProblem(map, own, voters, minCopies)
+    const problem = restartProblem(map, own, voters, minCopies) ?? lastDiskProblem(map, own)
     if (problem !== null) return this.#refuse(problem)
     this.#propose({...this.#stopping(mode), voters}, now)
   }
@@ -224,6 +227,9 @@ export class StopDuty {
       if (!this.#awaitsLeavers(now)) this.#stayInPlace('the cluster loses its majority')
       return
     }
+    // Only a node that serves no bucket may wait, because it has already sent its clients away.
+    const mayWait = now - this.#beganAt < OTHER_DISK_MS && !map.master.includes(own.index)
+    if (mayWait && lastDiskProblem(map, own) !== null) return
     // The replicas that `away` promotes do not wait for a lease to end.
     membership.giveUpLease()
     this.#propose({type: 'away', node: own.id, incarnation: own.incarnation}, now)

@@ -178,6 +178,40 @@ export const stops: readonly Scenario[] = [
     },
   },
   {
+    name: 'a restart is refused while the other copy has a full disk',
+    options: FIVE,
+    *script(stage) {
+      const {source, copies} = stage.cast()
+      const {engine} = stage.node(copies[0]!)
+      engine.diskProblem = 'It is full'
+      yield stage.wait(500)
+      stop(stage, source)
+      const {stop: duty} = stage.node(source).cluster
+      yield stage.must('it is refused', () => duty.phase === 'refused' && /working disk/.test(duty.problem), STOP_MS)
+      engine.diskProblem = ''
+      yield stage.wait(500)
+      yield* restarts(stage, source)
+    },
+  },
+  ...[true, false].map((isFreed) => ({
+    name: `a restart that has begun waits for the other copy's full disk, which is ${isFreed ? '' : 'never '}freed`,
+    options: FIVE,
+    *script(stage: Stage) {
+      const {source, copies} = stage.cast()
+      const {engine} = stage.node(copies[0]!)
+      stop(stage, source)
+      engine.diskProblem = 'It is full'
+      yield stage.wait(STOP_MS)
+      check(stage, !stage.member(source)!.isDown, 'the last working disk of a bucket has gone away')
+      if (isFreed) engine.diskProblem = ''
+      else yield stage.wait(STOP_MS)
+      yield* stopped(stage, source)
+      engine.diskProblem = ''
+      stage.begin(source)
+      yield* settled(stage)
+    },
+  })),
+  {
     name: 'of two restarts at the same moment, one is refused',
     options: THREE,
     *script(stage) {
