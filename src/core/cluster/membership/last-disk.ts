@@ -1,7 +1,7 @@
 /**
- * A master refuses writes that would reach no disk. So a restart must not leave a bucket only to nodes whose disks fail.
- * The stopping node checks that by itself. It is not a condition of the Raft entry, because older nodes must decide
- * each entry in the same way.
+ * A master refuses writes that would reach no disk. So a restart must not leave a bucket only to nodes whose disks
+ * fail. The stopping node checks that by itself. It is not a condition of the Raft entry, because older nodes must
+ * decide each entry in the same way.
  */
 import {formatAddress} from '../../../base/address.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'

@@ -34,7 +34,7 @@ export function demoteThreads(others?: number): void {
   }
 }
 
-/** With autogroups, Linux divides the CPU between sessions first. A thread's priority then counts only in its session. */
+/** With autogroups, Linux divides the CPU between sessions first. A thread's priority counts only in its session. */
 function demoteSession(): void {
   try {
     // Leave a shared session alone: its other processes would keep the low priority after this one has ended.
