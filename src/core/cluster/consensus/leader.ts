@@ -60,6 +60,11 @@ export class Leader {
     return this.#peers.get(peer)?.heardAt
   }
 
+  /** When the peer last sent any reply, or -Infinity if it never has. Undefined if the node is not a peer. */
+  reachedAt(peer: string): number | undefined {
+    return this.#peers.get(peer)?.reachedAt
+  }
+
   /** If this node is the only voter, completes a round at `now`, since it needs no answers. */
   touch(now: number): void {
     const {voters} = this.#log.config
@@ -104,6 +109,7 @@ export class Leader {
   onReply(from: string, reply: AppendReplyMessage | SnapshotReplyMessage | ReceivedMessage, now: number): void {
     const peer = this.#peers.get(from)
     if (peer === undefined) return
+    peer.reachedAt = now
     if (reply.type === 'received') {
       peer.received(Math.min(reply.index, this.#log.lastIndex))
       return this.#replicate(from, peer, now, false)

@@ -24,6 +24,8 @@ export class Progress {
   /** The newest round that had begun when `match` last rose. */
   #matchRound = 0
   #flight: Flight | null = null
+  /** When the peer last showed that it receives this leader's messages. Unlike `heardAt`, it needs no working disk. */
+  reachedAt = -Infinity
   /** The commit index that was last sent to the peer, capped at `match`. */
   commitTold = 0
   /**

@@ -138,6 +138,11 @@ export class Raft {
     return this.#now - (this.#leading?.heardAt(peer) ?? -Infinity)
   }
 
+  /** True if we lead and send to this peer, and it has not replied since then. */
+  isUnreached(peer: string, since: number): boolean {
+    return (this.#leading?.reachedAt(peer) ?? Infinity) < since
+  }
+
   /** Handles a message from the peer `from`, whose identity the link has checked. */
   step(from: string, message: RaftMessage, now: number): void {
     this.#run(now, () => this.#receive(from, message))

@@ -283,6 +283,8 @@ export class Leader {
     // Do not propose `up` while a new incarnation is being admitted: the sign of life came from that one.
     if (member.isRecovering || member.stop === 'restart' || this.#isEnding(id)) return
     if (this.#c.stalls.refusedAt(incarnation) !== null) return
+    // A node that receives nothing still asks for leases. Back in the map, it would delay every call to all nodes.
+    if (this.#c.raft.isUnreached(id, now - REFUSAL_MS)) return
     if (member.isDown && this.#silence(member, now) <= DOWN_MS && this.#heardAt.has(id))
       this.#c.propose({type: 'up', node: id, incarnation})
   }

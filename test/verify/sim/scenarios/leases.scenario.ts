@@ -295,6 +295,25 @@ export const leases: readonly Scenario[] = [
     },
   })),
   {
+    name: 'a node that is down and hears nothing stays down under a slow leader, and under the next one',
+    *script(stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      const {leader} = stage
+      const {delays} = stage.sim.network
+      const deaf = masterIn(stage, 'a follower')
+      const {id} = stage.node(deaf.i)
+      // The leader must not learn that the node's leases are late until it has declared the node down.
+      const resume = stage.lose(deaf.i, 'pause')
+      delays.set(id, {fromMs: 0, toMs: 2 * QUEUED_MS})
+      yield failsOver(stage, deaf, 2 * FAILURE_TIMEOUT_MS)
+      resume()
+      yield* holds(stage, 'it is not taken back', () => stage.member(deaf.i)!.isDown, LEASE_MS_MAX)
+      delays.set(stage.node(leader).id, {fromMs: 330, toMs: 0})
+      yield* holds(stage, 'it stays down', () => stage.member(deaf.i)!.isDown, 2 * LEASE_MS_MAX)
+      delays.clear()
+    },
+  },
+  {
     name: 'a leader whose own links are too slow for any lease blames no other node',
     *script(stage) {
       yield* slowDown(stage, stage.leader)
