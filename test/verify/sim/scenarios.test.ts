@@ -51,6 +51,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   disks,
   unsynced,
   'planned stops': stops,
+  'the last working disk': lastDisk,
   'forwarded batches': batches,
   'batches of outside senders': outside,
   'the spread database': spread,
@@ -65,7 +66,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
 }
 
 /** `.ci/run` has time for a sample of these families. */
-const SAMPLED = [knownBugs, stops, memory, leases, batches, outside, spread, lanes, search, fences]
+const SAMPLED = [knownBugs, stops, lastDisk, memory, leases, batches, outside, spread, lanes, search, fences]
 const SAMPLE_ONE_IN = 8
 
 const wanted = process.env['SCENARIO']

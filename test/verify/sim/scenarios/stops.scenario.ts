@@ -14,27 +14,27 @@ import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage} from '../../../../src/verify/sim/stage.ts'
 
 const THREE = {nodes: 3, fsync: 'everysec'} as const
-const FIVE = {nodes: 5, fsync: 'everysec'} as const
-const STOP_MS = 4_000
+export const FIVE = {nodes: 5, fsync: 'everysec'} as const
+export const STOP_MS = 4_000
 /** With an election and the wait for a missing node. */
 const BACK_MS = 15_000
 const LARGE = Buffer.from('large')
 const LARGE_BUCKET = keyBucket(LARGE, 0, LARGE.length)
 
-function check(stage: Stage, isTrue: boolean, what: string): void {
+export function check(stage: Stage, isTrue: boolean, what: string): void {
   if (!isTrue) stage.sim.violated(what)
 }
 
-function stop(stage: Stage, i: number, wish: Partial<StopWish> = {}): void {
+export function stop(stage: Stage, i: number, wish: Partial<StopWish> = {}): void {
   const whole = {mode: 'restart', isForced: false, waitMs: 60_000, minCopies: 1, ...wish} as const
   check(stage, stage.node(i).stopping.begin(whole), `node ${i} cannot stop`)
 }
 
-function* stopped(stage: Stage, ...nodes: number[]): Script {
+export function* stopped(stage: Stage, ...nodes: number[]): Script {
   yield stage.must('the stop ends', () => nodes.every((i) => stage.node(i).stopping.hasEnded), STOP_MS)
 }
 
-function* settled(stage: Stage): Script {
+export function* settled(stage: Stage): Script {
   const isBack = (): boolean => stage.map.members.every((member) => !member?.absence) && stage.unsettled() === null
   yield stage.must('all is back', () => stage.sim.schedule.events % 50 === 0 && isBack(), BACK_MS)
 }
@@ -56,7 +56,7 @@ function hasOneCopy({map, sim}: Stage): boolean {
   return sim.bucketsInPlay.some((bucket) => map.copyCount(bucket) < 2)
 }
 
-function* restarts(stage: Stage, i: number): Script {
+export function* restarts(stage: Stage, i: number): Script {
   const others = everyNode(stage).filter((other) => other !== i)
   const [before, sent] = [placement(stage), snapshots(stage, ...others)]
   stop(stage, i)
@@ -177,40 +177,6 @@ export const stops: readonly Scenario[] = [
       check(stage, seqs[0] === seqs[1] && stage.keyCount(away, LARGE_BUCKET) === 700, 'the copies differ')
     },
   },
-  {
-    name: 'a restart is refused while the other copy has a full disk',
-    options: FIVE,
-    *script(stage) {
-      const {source, copies} = stage.cast()
-      const {engine} = stage.node(copies[0]!)
-      engine.diskProblem = 'It is full'
-      yield stage.wait(500)
-      stop(stage, source)
-      const {stop: duty} = stage.node(source).cluster
-      yield stage.must('it is refused', () => duty.phase === 'refused' && /working disk/.test(duty.problem), STOP_MS)
-      engine.diskProblem = ''
-      yield stage.wait(500)
-      yield* restarts(stage, source)
-    },
-  },
-  ...[true, false].map((isFreed) => ({
-    name: `a restart that has begun waits for the other copy's full disk, which is ${isFreed ? '' : 'never '}freed`,
-    options: FIVE,
-    *script(stage: Stage) {
-      const {source, copies} = stage.cast()
-      const {engine} = stage.node(copies[0]!)
-      stop(stage, source)
-      engine.diskProblem = 'It is full'
-      yield stage.wait(STOP_MS)
-      check(stage, !stage.member(source)!.isDown, 'the last working disk of a bucket has gone away')
-      if (isFreed) engine.diskProblem = ''
-      else yield stage.wait(STOP_MS)
-      yield* stopped(stage, source)
-      engine.diskProblem = ''
-      stage.begin(source)
-      yield* settled(stage)
-    },
-  })),
   {
     name: 'of two restarts at the same moment, one is refused',
     options: THREE,
