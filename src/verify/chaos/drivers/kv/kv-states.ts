@@ -6,6 +6,7 @@ import {BUCKET_COUNT, COPYHASH_BUCKETS_MAX} from '../../../../constants.ts'
 import {KvError} from '../../../../errors.ts'
 import {pause} from '../../deadline.ts'
 import type {Address} from '../../../../base/address.ts'
+import type {HistoryPage} from '../../../../base/monitoring/cluster-event.ts'
 import type {CopyHash} from '../../driver.ts'
 import type {Access} from '../../../../client/connection/access.ts'
 
@@ -36,6 +37,12 @@ export async function statesOf(places: readonly Asked[]): Promise<Map<string, Cl
 export async function stateOf(place: Asked): Promise<ClusterState> {
   const text = await ask(place, ['CLUSTER', 'STATE'], REPLY_TIMEOUT_MS)
   return parseState(text, place.address)
+}
+
+/** The cluster's events with a higher id than `afterId`. Errors: E_CONNECT and related codes, E_REPLY. */
+export async function eventsOf(place: Asked, afterId: number): Promise<HistoryPage['events']> {
+  const text = await ask(place, ['CLUSTER', 'EVENTS', String(afterId)], REPLY_TIMEOUT_MS)
+  return (JSON.parse(text) as HistoryPage).events
 }
 
 /** Of several nodes' views the newest. */

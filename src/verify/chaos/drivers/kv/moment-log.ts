@@ -4,9 +4,9 @@ import {pause} from '../../deadline.ts'
 import {CHAOS_RECORD_KEPT_MS} from '../../limits.ts'
 import {cached} from '../../outages/cached.ts'
 import {processorWaits, Stalls} from '../../outages/stalls.ts'
-import {stateOf} from './kv-states.ts'
+import {eventsOf, stateOf} from './kv-states.ts'
 import type {ClusterState} from '../../../../tools/cluster/cluster-state.ts'
-import type {Moment} from '../../outages/moments.ts'
+import type {Moment, Period} from '../../outages/moments.ts'
 import type {KvCluster} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 
@@ -30,6 +30,9 @@ export class MomentLog {
   #term = -1
   #raft: Pick<Moment, 'leader' | 'voters'> = {leader: '', voters: []}
   #copiesOf: Moment['copiesOf'] = () => []
+  /** When the tester asked for the newest map that it has, and the ids of the members that are up in that map. */
+  #mapSeen = {atMs: 0, up: new Set<string>()}
+  #lastEventId = 0
   #last = {atMs: 0, text: ''}
 
   constructor(cluster: KvCluster, now: () => number) {
@@ -53,11 +56,33 @@ export class MomentLog {
     const isLeader = place.name === this.#raft.leader
     if (!isLeader && place.state !== 'starting' && this.#now() - this.#leaderHeardMs < 2 * ASK_MS)
       return void this.#loadedMs.delete(place.name)
+    const askedMs = this.#now()
     const state = place.pid !== null && place.state !== 'paused' ? await stateOf(place).catch(() => null) : null
     if (isLeader) this.#leaderHeardMs = state?.leader === place.nodeId ? this.#now() : -Infinity
     if (place.state !== 'starting' || !state) this.#loadedMs.delete(place.name)
     else if (!this.#loadedMs.has(place.name)) this.#loadedMs.set(place.name, this.#now())
-    if (state?.isAdmitted && place.state !== 'starting' && state.revision >= this.#revision) this.#learn(state, place)
+    if (!state?.isAdmitted || place.state === 'starting' || state.revision < this.#revision) return
+    this.#learn(state, place)
+    void this.#dateLosses(state, place, askedMs)
+  }
+
+  /** The tester sees a new map up to ASK_MS late. The cluster's history has the true time of a node's loss. */
+  async #dateLosses({members}: ClusterState, from: KvPlace, askedMs: number): Promise<void> {
+    const [before, copiesOf] = [this.#mapSeen, this.#copiesOf]
+    this.#mapSeen = {atMs: askedMs, up: new Set(members.flatMap(({id, isDown}) => (isDown ? [] : id)))}
+    const lost = members.filter(({id, isDown}) => isDown && before.up.has(id))
+    if (lost.length === 0) return
+    const endedMs = this.#now()
+    const events = await eventsOf(from, this.#lastEventId).catch(() => [])
+    for (const {id} of lost) {
+      const event = events.findLast(({nodeId, kind}) => nodeId === id && ['node-down', 'node-stopped'].includes(kind))
+      const place = this.#cluster.placeOf(id)
+      if (!event || !place) continue
+      this.#lastEventId = Math.max(this.#lastEventId, event.id)
+      // An event has the time of its proposal, which may be long before the cluster agreed to it.
+      const beganMs = Math.max(before.atMs, event.time - Date.now() + this.#now())
+      dateLoss(this.moments, place.name, {beganMs, endedMs}, copiesOf)
+    }
   }
 
   #learn({revision, term, leader, members, ranges}: ClusterState, from: KvPlace): void {
@@ -82,10 +107,28 @@ export class MomentLog {
     const moment = {...faultsOf(this.#cluster, this.#loadedMs, nowMs), ...this.#raft, copiesOf: this.#copiesOf}
     const text = JSON.stringify([moment, this.#revision])
     // The change happened at some time since the last look. A longer time than a lease is a stall, and excuses nothing.
-    const atMs = Math.max(this.#last.atMs, nowMs - LEASE_MS_DEFAULT)
+    const atMs = Math.max(this.#last.atMs, nowMs - LEASE_MS_DEFAULT, this.moments.at(-1)?.atMs ?? 0)
     if (text !== this.#last.text) this.moments.push({atMs, ...moment})
     this.#last = {atMs: nowMs, text}
     while ((this.moments[1]?.atMs ?? nowMs) < nowMs - CHAOS_RECORD_KEPT_MS) this.moments.shift()
+  }
+}
+
+/**
+ * Corrects the record for the period between a node's loss and the tester's look at the map, which found `later`. Only
+ * that node's copies are removed. Other changes of the map keep the time of the look.
+ */
+export function dateLoss(moments: Moment[], name: string, {beganMs, endedMs}: Period, later: Moment['copiesOf']): void {
+  const first = moments.findLastIndex(({atMs}) => atMs <= beganMs) + 1
+  if (first === 0 || beganMs >= endedMs) return
+  moments.splice(first, 0, {...moments[first - 1]!, atMs: beganMs})
+  const without = cached((copies: readonly string[]) => copies.filter((other) => other !== name))
+  for (let i = first; i < moments.length && moments[i]!.atMs < endedMs; i++) {
+    const {copiesOf} = moments[i]!
+    moments[i] = {
+      ...moments[i]!,
+      copiesOf: (bucket) => (later(bucket).includes(name) ? copiesOf(bucket) : without(copiesOf(bucket))),
+    }
   }
 }
 

@@ -1,6 +1,8 @@
 import {expect, test} from 'vitest'
-import {faultsOf} from '../../../../../src/verify/chaos/drivers/kv/moment-log.ts'
+import {dateLoss, faultsOf} from '../../../../../src/verify/chaos/drivers/kv/moment-log.ts'
 import {Network} from '../../../../../src/verify/chaos/drivers/proxy.ts'
+import {excusesFrom} from '../../../../../src/verify/chaos/outages/excuses.ts'
+import {CALM, NOW_MS, since} from '../../outages/record.ts'
 import type {KvPlace} from '../../../../../src/verify/chaos/drivers/kv/kv-place.ts'
 
 test('a starting node counts as running 3 s after it has read its journal', () => {
@@ -8,4 +10,14 @@ test('a starting node counts as running 3 s after it has read its journal', () =
   expect(faultsOf(cluster, new Map(), 9_000).running).toEqual([])
   expect(faultsOf(cluster, new Map([['n1', 6_000]]), 9_000).running).toEqual([])
   expect(faultsOf(cluster, new Map([['n1', 6_000]]), 9_001).running).toEqual(['n1'])
+})
+
+test('a lost node has its copies until the time of its loss, and keeps those that the map still lists', () => {
+  const later = (bucket: number): string[] => (bucket === 7 ? ['n1'] : ['n1', 'n2'])
+  const moments = [CALM, since(5_000, {full: ['n1']}), since(0, {full: ['n1'], copiesOf: later})]
+  dateLoss(moments, 'n2', {beganMs: NOW_MS - 200, endedMs: NOW_MS}, later)
+  const refusal = {kind: 'error', text: 'MISCONF', commands: ['SET'], port: 'proxy', entries: ['p1']} as const
+  const judge = (bucket: number, agoMs: number): unknown =>
+    excusesFrom(moments, [])({...refusal, bucket, beganMs: NOW_MS - agoMs, endedMs: NOW_MS - agoMs})
+  expect([judge(7, 201), judge(7, 200), judge(8, 100)]).toEqual([null, 'no copy has room on its disk', null])
 })
