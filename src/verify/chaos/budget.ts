@@ -9,30 +9,33 @@
  * copy dies. The same applies for a while after a disturbance ends. The victim must be calm too, because a paused or
  * partitioned master may have such an entry in flight.
  *
- * It is pure: the driver gathers the facts, and this file judges them.
+ * This file is pure: the driver gathers the facts, and these functions judge them.
  */
 
 export interface BudgetFacts {
-  /** By bucket: the masters of the databases that clients use; absent if they use none. */
+  /**
+   * The place of the master of each bucket that holds one of the clients' databases. Absent if clients use no
+   * databases.
+   */
   readonly databaseMasters?: ReadonlyMap<number, string>
-  /** Data nodes and the data-log node that run and are not disturbed themselves. */
+  /** The running nodes, including the data-log node, whose processes have no fault. */
   readonly up: readonly string[]
-  /** Links between which something is laid, or was a moment ago; the direction does not matter. */
+  /** The links that have a fault, or had one a moment ago. The direction does not matter. */
   readonly disturbed: readonly (readonly [string, string])[]
-  /** Place of the leader; null if nobody knows one. */
+  /** The leader's place, or null if no leader is known. */
   readonly leader: string | null
-  /** Places of the voters; '' for one that has no place (any more). */
+  /** The voters' places. A voter that has no place, or no longer has one, is ''. */
   readonly voters: readonly string[]
   /**
-   * For each kind of bucket the places that have it in sync; '' for a member without a place. No bucket without any may
-   * be left out.
+   * The places of the in-sync copies, once for each distinct set. A member without a place is ''. If a bucket has no
+   * in-sync copy, the list must include an empty set.
    */
   readonly copySets: readonly (readonly string[])[]
-  /** Members of the map that have no place any more, or are leaving: nobody's disk is taken meanwhile. */
+  /** True if a member is down, is leaving or no longer has a place. No disk may be wiped meanwhile. */
   readonly hasLeftovers: boolean
 }
 
-/** Places that are up and can all talk to each other: whoever is most cut off is left out first. */
+/** Returns places that are up and can all reach each other. It drops the place with the most disturbed links first. */
 export function calmPlaces({up, disturbed}: Pick<BudgetFacts, 'up' | 'disturbed'>): ReadonlySet<string> {
   const calm = new Set(up)
   for (;;) {
@@ -65,8 +68,8 @@ export function whyNotLose(facts: BudgetFacts, victim: string, losesDisk: boolea
 }
 
 /**
- * Why these places must not be away (stopped, paused) for a while, or null. Nothing is lost by it, but somebody must be
- * left to go on.
+ * Returns why these places must not be stopped or paused now, or null if they may. Their absence loses no data, but a
+ * majority of voters must remain.
  */
 export function whyNotAway(facts: Pick<BudgetFacts, 'up' | 'voters'>, away: readonly string[]): string | null {
   const left = new Set(facts.up)
@@ -76,7 +79,7 @@ export function whyNotAway(facts: Pick<BudgetFacts, 'up' | 'voters'>, away: read
 }
 
 function keepsMajority(voters: readonly string[], alive: ReadonlySet<string>, victim: string): boolean {
-  // A learner may be made a voter before its death is noticed: it counts as one that is gone.
+  // A learner may be promoted to voter before its death is noticed, so count it as a lost voter.
   const size = voters.includes(victim) || victim === '' ? voters.length : voters.length + 1
   const kept = voters.filter((name) => name !== victim && alive.has(name)).length
   return kept * 2 > size

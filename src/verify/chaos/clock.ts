@@ -1,7 +1,7 @@
 /** The tester's clock: monotonic ms since the run began. All reports use it. */
 import type {Clock} from '../workload/types.ts'
 
-/** A timer that is still to come does not keep the process alive. `fromMs`: where an earlier sitting has ended. */
+/** The clock's pending timers do not keep the process alive. `fromMs` is the time at which an earlier sitting ended. */
 export function startClock(fromMs = 0): Clock {
   const beganMs = performance.now() - fromMs
   const now = (): number => performance.now() - beganMs

@@ -5,12 +5,12 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 
-/** Between two looks. */
+/** Sleeps between two polls, without keeping the process alive. */
 export function pause(ms: number): Promise<void> {
   return sleep(ms, undefined, {ref: false})
 }
 
-/** Did the step end in time? It may go on after that. Errors: those of the step. */
+/** Resolves to true if the step ends within `ms`. A late step is not cancelled. Errors: those of the step. */
 export async function endsWithin(ms: number, step: Promise<unknown>): Promise<boolean> {
   const late = Promise.withResolvers<boolean>()
   const timer = setTimeout(() => late.resolve(false), ms).unref()

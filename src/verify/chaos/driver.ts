@@ -1,6 +1,6 @@
 /**
- * What the tester needs of the system under test: a cluster that it can start, disturb, heal, look at and end. There
- * are drivers for clusters of kv processes, of redis-server processes, and for a cluster that is already running.
+ * The interface to the system under test: a cluster that the tester can start, disturb, heal, inspect and shut down.
+ * There are drivers for clusters of kv processes, of redis-server processes, and for a cluster that is already running.
  */
 import type {Address} from '../../base/address.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
@@ -8,7 +8,7 @@ import type {Prng} from '../../base/prng.ts'
 import type {Access} from '../../client/connection/access.ts'
 import type {Moment, Period} from './outages/moments.ts'
 
-/** What is done to a cluster on purpose. What each does exactly: `FAULTS` in faults.ts. */
+/** The faults that the tester can inject. docs/chaos.md describes them, and `FAULTS` in faults.ts lists their needs. */
 export type FaultKind =
   | 'stop'
   | 'restart'
@@ -35,51 +35,51 @@ export type FaultKind =
   | 'log-pause'
   | 'log-cut'
 
-/** A process of the cluster, in its place for the whole run: the place stays when the process goes. */
+/** The address and folder at which one node's processes run. A place lasts for the whole run, across restarts. */
 export interface Place {
   /** n1, n2, ...; the data-log node: log. */
   readonly name: string
   readonly address: Address
-  /** Its standalone port, if it has one. */
+  /** The node's standalone port, if it has one. */
   readonly standalone?: Address | undefined
-  /** `off`: was never started, or left. */
+  /** `off` means that the node was never started, or has left the cluster. */
   readonly state: 'off' | 'starting' | 'up' | 'paused' | 'down' | 'stopping'
   readonly pid: number | null
   readonly dataDir?: string
-  /** As that of its driver. */
+  /** The same as the driver's `access`. */
   readonly access?: Access | undefined
 }
 
-/** One fault, from its beginning to the moment in which its cause was gone; the cluster may need longer. */
+/** One fault, from its start until its cause was removed. The cluster may need longer to recover. */
 export interface FaultRecord {
   readonly kind: FaultKind
   /** Names of the places. */
   readonly places: readonly string[]
   /** Monotonic ms since the run began. */
   readonly beganMs: number
-  /** Null: still on. */
+  /** Null while the fault is active. */
   endedMs: number | null
-  /** For people: "n3 <-> n1, n2", "SIGSTOP for 9.0 s". */
+  /** A description for the report, such as "n3 <-> n1, n2" or "SIGSTOP for 9.0 s". */
   readonly note: string
-  /** Why it did not work, or ''. A fault that did not work does not count as fired. */
+  /** Why the injection failed, or ''. A failed fault does not count as fired. */
   error: string
 }
 
-/** What a copy of a bucket holds. */
+/** The position and content hash of one copy of a bucket. */
 export interface CopyHash {
   readonly bucket: number
   readonly place: string
   readonly epoch: number
   readonly seq: number
-  /** Of keys, values and expiries: equal if the content is. */
+  /** A hash of the keys, values and expiry times. Copies with equal content have equal hashes. */
   readonly hash: string
 }
 
 export interface Driver {
-  /** 'kv', 'redis' or 'attached'; and what it is exactly, for the report: "kv 0.6.0", "redis-server 7.0.15". */
+  /** `name` is 'kv', 'redis' or 'attached'. `version` is for the report: "kv 0.6.0", "redis-server 7.0.15". */
   readonly name: string
   readonly version: string
-  /** Which faults it can do, in this shape (a log node's only where there is one). */
+  /** The faults that the driver can inject into this cluster. The data-log faults need a data-log node. */
   readonly faultKinds: readonly FaultKind[]
   readonly places: readonly Place[]
   /** The `kv proxy` processes that the clients use; absent or empty without proxies. */
@@ -89,41 +89,40 @@ export interface Driver {
   readonly stalls?: readonly Period[]
   /** All faults so far, in order; those under way have no end yet. */
   readonly faults: readonly FaultRecord[]
-  /** Processes that ended though nobody ended them, one sentence each; absent where the processes are not ours. */
+  /** One sentence for each process that exited unexpectedly. Absent if the tester does not own the processes. */
   readonly crashes?: readonly string[]
-  /** Clients begin nothing while this is true: what they were told in the next moment could be lost by right. */
+  /** While true, clients start no operation, because a coming power cut may legitimately lose the latest writes. */
   readonly isResting?: boolean
   /**
-   * How far the wall clocks of its nodes may be apart, known once it has started; absent: all have that of this
-   * machine.
+   * The most that the nodes' wall clocks may differ. Known after `start`. Absent if all nodes use this machine's clock.
    */
   readonly clocksApartMs?: number
-  /** What its clients need; absent: nothing. */
+  /** The credentials and TLS settings that clients need, if any. */
   readonly access?: Access | undefined
   /** Starts everything; resolves when clients can use every bucket. */
   start(): Promise<void>
   /** Where clients may connect now: places that are up. */
   addresses(): Address[]
   /**
-   * Begins a fault, and ends it by itself after a while. Resolves when it has begun; null: the fault budget does not
-   * allow this kind now (a second fault that would take the last copy of a bucket, nothing left to stop). Which places,
-   * how long: drawn from `prng`.
+   * Starts a fault, which ends by itself after a while. `prng` chooses its places and duration. Resolves when the fault
+   * has begun, or to null if this kind is not allowed now: for example, it would take a bucket's last copy, or no node
+   * is left to stop.
    */
   inject(kind: FaultKind, prng: Prng): Promise<FaultRecord | null>
-  /** Ends all faults: everything runs, nothing is cut. Resolves when that is so; the cluster may not be healthy yet. */
+  /** Ends all faults, and resolves when all nodes run and no link is cut. The cluster may not be healthy yet. */
   heal(): Promise<void>
   /**
-   * What keeps it from being healthy now, one sentence each; empty: every bucket is served, has all its copies, nothing
-   * moves, all places are members.
+   * Returns the cluster's health problems, one sentence each. The list is empty if every bucket is served and has all
+   * its copies, no bucket is moving, and all places are members.
    */
   ailments(): Promise<string[]>
-  /** State hashes of all copies of all buckets, while nobody writes. Null: this system cannot tell. */
+  /** Hashes every copy of every bucket. No client may write meanwhile. Null if the system has no such hashes. */
   hashes(): Promise<readonly CopyHash[] | null>
-  /** The map or its like as every place sees it, as JSON; for the evidence. Never throws. */
+  /** Returns each node's view of the cluster as JSON, for the evidence. Never throws. */
   describe(): Promise<unknown>
   /** Suspends every process (SIGSTOP), to keep the evidence. Absent if the tester does not own the processes. */
   freeze?(): void
-  /** Ends everything that it started, at once; nothing of it survives. May be called at any time, twice too. */
+  /** Kills every process that the driver started. May be called at any time, and more than once. */
   end(): Promise<void>
 }
 
@@ -134,22 +133,22 @@ export interface DriverOptions {
   readonly hasLogNode: boolean
   /** Data nodes open a standalone port, and faults aim at the masters of the databases. */
   readonly isStandalone?: boolean
-  /** The first of them is spread. */
+  /** The first database is spread. */
   readonly isSpread?: boolean
-  /** `kv proxy` processes stand before these ports. */
+  /** Clients reach the standalone ports through `kv proxy` processes. */
   readonly hasProxies?: boolean
-  /** When a change is safe on the nodes' disks; their default if not given. */
+  /** The nodes' fsync mode. Undefined means their default. */
   readonly fsync?: FsyncMode | undefined
   readonly faults: readonly FaultKind[]
   /** Where data dirs, logs and pid files go. */
   readonly folder: string
-  /** The folder has the data dirs of an earlier sitting, whose nodes took these ports. */
+  /** The ports that an earlier sitting's nodes used. If set, `folder` has that sitting's data dirs. */
   readonly earlierPorts?: readonly number[] | undefined
   /** Injected bugs, for the nodes' KV_PLANT. */
   readonly plants: readonly string[]
   /** Monotonic ms since the run began. */
   now(): number
-  /** For the report: something happened that a reader wants to know. */
+  /** Adds an event to the report. */
   event(text: string): void
 }
 

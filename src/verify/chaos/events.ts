@@ -4,7 +4,7 @@
  */
 import type {Clock} from '../workload/types.ts'
 
-/** Events that a report tells; the rest is counted. */
+/** The report lists at most this many events, and counts the rest. */
 const CHAOS_EVENTS_MAX = 5_000
 
 export class Events {

@@ -1,18 +1,20 @@
 /**
- * What each kind of fault needs. The check for enough nodes and the fault budget read this table. The drivers implement
- * the faults, and docs/chaos.md describes them.
+ * The needs of each kind of fault. The check for enough nodes and the fault budget read this table. The drivers
+ * implement the faults, and docs/chaos.md describes them.
  */
 import type {FaultKind} from './driver.ts'
 
 export interface FaultTraits {
-  /** The memory of a process goes with it: the budget allows it only while every bucket has another in-sync copy. */
+  /**
+   * The fault destroys a process's memory, so the budget allows it only while every bucket has another in-sync copy.
+   */
   readonly losesMemory: boolean
-  /** Data nodes that are needed for it to make sense, and for the cluster to go on. */
+  /** The fewest data nodes with which the fault makes sense and the cluster can keep serving. */
   readonly nodesMin: number
-  /** It needs a second copy of each bucket. */
+  /** The fault needs a second copy of each bucket. */
   readonly needsReplica: boolean
   readonly needsLogNode: boolean
-  /** It is not among `all`: --faults must name it. */
+  /** The fault is not part of `all`, so --faults must name it. */
   readonly isOnlyNamed?: boolean
 }
 
@@ -54,7 +56,7 @@ export const FAULTS: Readonly<Record<FaultKind, FaultTraits>> = {
 
 export const FAULT_KINDS = Object.keys(FAULTS) as readonly FaultKind[]
 
-/** What `all` means for a kv cluster. `named`: kinds that are wanted in any case. */
+/** The faults that `all` selects for a kv cluster. The kinds in `named` are always included. */
 export function allFaults(
   hasLogNode: boolean,
   named: readonly string[],
@@ -67,8 +69,8 @@ export function allFaults(
 }
 
 /**
- * One sentence that says why these faults cannot be done to a cluster of this shape, or null if they can. `hasLogNode`
- * undefined: there may be one.
+ * Returns a sentence on why a cluster of this shape cannot have these faults, or null if it can. If `hasLogNode` is
+ * undefined, the cluster may have a data-log node.
  */
 export function requireNodes(
   faults: readonly FaultKind[],
@@ -92,12 +94,12 @@ export function requireNodes(
 }
 
 /**
- * Time for one kind of fault, ms: its own, and that until the cluster is calm again, before which nothing may take a
- * memory. With less, faults are in each other's way, and some never come about.
+ * The time that one kind of fault needs: its own duration, plus the time until the cluster is calm enough for the next
+ * kill. With less time, faults block each other and some never fire.
  */
 const KIND_MS = 10_000
 
-/** Of all kinds those for which a run of this length has time, at least one; and the others. */
+/** Splits the kinds into those that fit into a run of this length (at least one) and those that are left out. */
 export function fitFaults(
   kinds: readonly FaultKind[],
   durationMs: number,
@@ -107,7 +109,7 @@ export function fitFaults(
   return {faults: inOrder.slice(0, count), leftOut: inOrder.slice(count)}
 }
 
-/** How long a run must be to have time for so many kinds, ms. */
+/** The run length, in ms, that this many kinds of fault need. */
 export function timeFor(kinds: number): number {
   return kinds * KIND_MS
 }

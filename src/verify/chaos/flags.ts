@@ -69,7 +69,7 @@ const REPEATED: readonly (keyof ChaosFlags)[] = [
   ] as const),
   'keep-going',
 ]
-/** Say nothing to simulated clusters, whose seeds decide. */
+/** The only flags that are repeated for simulated clusters. The seed decides everything else. */
 const ONLY_SIM: ReadonlySet<string> = new Set([
   'fsync',
   'work',
@@ -82,7 +82,7 @@ const ONLY_SIM: ReadonlySet<string> = new Set([
   'report',
 ])
 
-/** What to type to have the same again: every flag that was given, defaulted or drawn. */
+/** Returns the command line that repeats the run, including default values and the seed. */
 export function commandOf(flags: ChaosFlags, seed: number): string {
   const isSim = flags.driver === 'sim'
   const words = REPEATED.flatMap((name) => {

@@ -23,14 +23,14 @@ import type {RunRecord} from './run-record.ts'
 export {planChaos, planResumed} from './plan.ts'
 
 export interface ChaosOutcome {
-  /** For a person. */
+  /** The summary for the terminal. */
   readonly lines: readonly string[]
   /** For --json: the verdict, and where the whole record is. */
   readonly json: unknown
   readonly exitCode: number
 }
 
-/** Errors: those of the plan that can only be seen now (E_USAGE), and of `runSession`. */
+/** Errors: E_USAGE for an unknown injected bug; those of `runSession`. */
 export async function runChaos(plan: ChaosPlan, style: ChalkInstance): Promise<ChaosOutcome> {
   requireInjectedBugs(plan.settings.plants, Object.keys(INJECTED_BUGS))
   const {record, report, exitCode} = plan.target.kind === 'sim' ? await runSim(plan) : await runProcesses(plan, style)
@@ -71,7 +71,7 @@ async function runSim(plan: ChaosPlan): Promise<SessionOutcome> {
   const beganMs = performance.now()
   const progress = new Progress()
   let isInterrupted = false
-  // For good: a terminal that is closed says so more than once, and the report is still to be written.
+  // The handler is never removed: a closed terminal sends SIGHUP more than once, and the report must still be written.
   const hangUp = new AbortController()
   process.on('SIGHUP', () => hangUp.abort())
   const totals = await untilInterrupted((interrupt) => {
@@ -90,7 +90,7 @@ async function runSim(plan: ChaosPlan): Promise<SessionOutcome> {
   return {record, report, exitCode: exitCodeOf(record, isInterrupted)}
 }
 
-/** The seed that failed, alone. */
+/** Returns the command that runs only the failed seed. */
 function againCommand({settings, target}: ChaosPlan, {failure}: SimTotals): string {
   const seconds = target.kind === 'sim' ? target.seedSeconds : 0
   const plants = settings.plants.map((name) => ` --plant ${name}`).join('')

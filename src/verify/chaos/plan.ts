@@ -38,7 +38,7 @@ export interface ChaosPlan {
   readonly endsLeftovers: boolean
   readonly command: string
   readonly kvVersion: string
-  /** Undefined: it cannot be paused. */
+  /** Undefined if the run cannot be paused. */
   readonly sitting?: SittingPlan | undefined
 }
 
@@ -49,7 +49,7 @@ const PAUSED_MS_MIN = 10 * 60_000
 /** These belong to one sitting. All other flags belong to the run. */
 const OF_SITTING: ReadonlySet<string> = new Set(['pause-after', 'yes', 'json'])
 
-/** Errors: E_USAGE. `random`: for a seed, if none is given. */
+/** `random` draws the seed if the flags have none. Errors: E_USAGE. */
 export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => number = Math.random): ChaosPlan {
   const target = targetOf(flags)
   const seed = flags.seed ?? Math.floor(random() * 1_000_000)
@@ -61,7 +61,7 @@ export function planChaos(flags: ChaosFlags, kvVersion: string, random: () => nu
     isSim && flags.seeds !== undefined ? Infinity : DEFAULT_MS,
   )
   const wanted = isSim ? [] : faultsOf(flags, target)
-  // What is named is wanted, however long it takes.
+  // Faults that the user named are never left out, even if the run is short.
   const {faults, leftOut} = isForAll(flags) ? fitFaults(wanted, durationMs) : {faults: wanted, leftOut: []}
   const settings: Settings = {
     nodes: flags.nodes,
@@ -120,7 +120,7 @@ function pauseAfterMs({'pause-after': text}: ChaosFlags): number {
   return text === undefined ? Infinity : positive('pause-after', amountOf('milliseconds', 'pause-after', text))
 }
 
-/** Its own nodes, and its clients, all get this one certificate. */
+/** The nodes that the tester starts and its clients all use this one certificate. */
 function tlsFilesOf(flags: ChaosFlags): TlsFiles {
   const {driver, ca, cert, 'cert-key': key} = flags
   if (driver !== 'kv') throw new KvError('E_USAGE', 'TLS is for kv processes, and for --attach.', 'Leave out --driver.')
@@ -176,7 +176,7 @@ function faultsOf(flags: ChaosFlags, target: Target): FaultKind[] {
   const {nodes, replicas, 'log-node': hasLogNode} = flags
   if (target.kind === 'attached') return parseFaults(flags.faults, ATTACHED_FAULTS, '--attach')
   if (target.kind === 'redis') return parseFaults(flags.faults, REDIS_FAULTS, '--driver redis')
-  // "All" are those that this cluster can have; what is named must be possible.
+  // `all` selects the faults that this cluster can have. A fault that the user named must be possible.
   const known = isForAll(flags) ? allFaults(hasLogNode, namesOf(flags)) : FAULT_KINDS
   const faults = parseFaults(flags.faults, known, 'a kv cluster')
   const problem = requireNodes(faults, nodes, replicas, hasLogNode)
@@ -187,10 +187,7 @@ function faultsOf(flags: ChaosFlags, target: Target): FaultKind[] {
   return faults.filter((kind) => kind !== 'power')
 }
 
-/**
- * Names of planted bugs are the nodes' to know; here it is only seen to it that nobody plants them where it has no
- * effect.
- */
+/** Rejects --plant for targets on which it has no effect. `requireInjectedBugs` checks the names. */
 function injectedBugsOf(names: readonly string[], target: Target): readonly string[] {
   if (names.length === 0 || target.kind === 'kv' || target.kind === 'sim') return names
   throw new KvError('E_USAGE', '--plant is for clusters of kv, real or simulated.')
@@ -213,7 +210,7 @@ function positive(flag: string, value: number): number {
   throw new KvError('E_USAGE', `--${flag} must be more than 0.`)
 }
 
-/** For the message about a bug that nobody knows. Errors: E_USAGE. */
+/** Rejects an unknown bug name, and suggests the nearest known one. Errors: E_USAGE. */
 export function requireInjectedBugs(names: readonly string[], known: readonly string[]): void {
   for (const name of names) {
     if (known.includes(name)) continue

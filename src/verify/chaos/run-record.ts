@@ -7,18 +7,18 @@ export type Verdict = 'pass' | 'violation' | 'void'
 
 /** One second of the run, as clients saw it. */
 export interface Sample {
-  /** Monotonic ms since the run began, of its end. */
+  /** The end of this second, in monotonic ms since the run began. */
   readonly atMs: number
   readonly ok: number
   readonly failed: number
   readonly unknown: number
-  /** Latency of what was answered; ms; 0 without any. */
+  /** The latency of successful operations, or 0 if there were none. */
   readonly p50Ms: number
   readonly p99Ms: number
   readonly maxMs: number
 }
 
-/** Time in which no operation on some key succeeded though one was tried, longer than is usual. */
+/** An unusually long period in which clients tried a key and no operation on it succeeded. */
 export interface Outage {
   readonly beganMs: number
   readonly endedMs: number
@@ -44,23 +44,23 @@ export interface Incident {
   readonly record: readonly string[]
 }
 
-/** Something that was looked at besides the answers: at the end, mostly. */
+/** A check other than that of the clients' history. Most run at the end. */
 export interface Check {
   /** "every ledger key is read through every node". */
   readonly what: string
   /** `skipped`: there was nothing to check. `missed`: the tester could not check, so the run is inconclusive. */
   readonly result: 'ok' | 'wrong' | 'skipped' | 'missed'
-  /** Figures, or what is wrong, or why it was not looked at. */
+  /** Statistics, or the problem that was found, or why the check did not run. */
   readonly detail: string
-  /** It is right, but took longer than its target. That is no violation. */
+  /** The check passed, but took longer than its target. That is not a violation. */
   readonly isSlow?: boolean
-  /** Something grows steadily. That is no violation either. */
+  /** A process's use of some resource grows steadily. That is not a violation. */
   readonly isGrowing?: boolean
-  /** The earlier sitting that made it, from 1. */
+  /** The number of the earlier sitting that ran this check, from 1. */
   readonly sitting?: number
 }
 
-/** What one process used at one moment. 0: not known. */
+/** One process's resource use at one moment. 0 means unknown. */
 export interface Usage {
   readonly name: string
   readonly atMs: number
@@ -78,13 +78,13 @@ export interface RunRecord {
   readonly systemVersion: string
   readonly machine: string
   readonly seed: number
-  /** To run it again. */
+  /** The command line that repeats the run. */
   readonly command: string
   readonly startedAt: string
   readonly durationMs: number
-  /** Nodes, replicas, clients, keys, rate ...: as they were asked for. */
+  /** The requested settings: nodes, replicas, clients, keys, rate and so on. */
   readonly settings: Readonly<Record<string, string | number | boolean>>
-  /** Kinds of faults for which the run was too short: it says nothing about them. */
+  /** The kinds of fault that were not tested because the run was too short. */
   readonly leftOut: readonly FaultKind[]
   readonly totals: CheckerTotals
   readonly samples: readonly Sample[]
@@ -94,16 +94,16 @@ export interface RunRecord {
   readonly findings: readonly Finding[]
   /** Absent for simulated clusters. */
   readonly incidents?: readonly Incident[]
-  /** Tester's own resident memory, MB, with the time of each sample, ms. */
+  /** Samples of the tester's own resident memory, as [MB, time in ms]. */
   readonly memory: readonly (readonly [number, number])[]
   /** Absent for simulated clusters, as is `sittings`. */
   readonly usage?: readonly Usage[]
   /** When the clients of each sitting began, and for how long they worked. */
   readonly sittings?: readonly {readonly beganMs: number; readonly workedMs: number}[]
-  /** Of a paused run: the command that continues it. */
+  /** The command that continues the run. Present only if the run is paused. */
   readonly resume?: string
-  /** What was kept of the cluster when an answer was wrong. */
+  /** The cluster's state, collected after a wrong reply. */
   readonly evidence?: unknown
-  /** Events for people: joins, failovers, what the driver said. */
+  /** Events for the report: joins, failovers and the driver's messages. */
   readonly events: readonly {readonly atMs: number; readonly text: string}[]
 }

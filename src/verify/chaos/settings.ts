@@ -14,12 +14,12 @@ export interface Settings {
   readonly isStandalone?: boolean
   /** The first of those databases is spread. */
   readonly isSpread?: boolean
-  /** They reach these ports through `kv proxy`. */
+  /** Clients reach the standalone ports through `kv proxy`. */
   readonly hasProxies?: boolean
   /** Undefined: the nodes' default; simulated clusters have all modes. */
   readonly fsync?: FsyncMode | undefined
   readonly keys: number
-  /** What clients work with; undefined: all kinds. */
+  /** The kinds of key that clients use. Undefined means all kinds. */
   readonly work?: readonly Kind[] | undefined
   /** Further clients publish and subscribe. */
   readonly hasSubscribers?: boolean
@@ -37,13 +37,13 @@ export interface Settings {
   readonly leftOut: readonly FaultKind[]
   readonly seed: number
   readonly plants: readonly string[]
-  /** A wrong answer does not end it: what is wrong is counted to the end. */
+  /** A wrong reply does not end the run, and all violations are counted. */
   readonly keepsGoing: boolean
-  /** Stands before each key of the tester. */
+  /** The prefix of all the tester's keys. */
   readonly prefix: string
 }
 
-/** Names with commas between them, or `all`; in the order of `known`. Errors: E_USAGE. */
+/** Parses a comma-separated list of faults, `all` or `none`. The result has the order of `known`. Errors: E_USAGE. */
 export function parseFaults(text: string, known: readonly FaultKind[], system: string): FaultKind[] {
   const names = typedList(text.toLowerCase())
   if (names.length === 0)
@@ -81,7 +81,7 @@ export function parseWork(text: string, canSubscribe: boolean): Pick<Settings, '
   return {work: work.length > 0 ? work : ['register'], ...(hasSubscribers && {hasSubscribers})}
 }
 
-/** How long: hours, minutes and seconds together; `none` if none is given. Ms. Errors: E_USAGE. */
+/** Returns the sum of the three flags in ms, or `noneMs` if none is given. Errors: E_USAGE. */
 export function durationOf(
   hours: string | undefined,
   minutes: string | undefined,
@@ -108,7 +108,7 @@ export function durationOf(
   return isGiven ? Math.round(sum) : noneMs
 }
 
-/** For the report. */
+/** Formats the settings for the report. */
 export function shown({
   durationMs,
   everyMs,

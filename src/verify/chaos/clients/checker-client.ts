@@ -14,14 +14,17 @@ import type {CheckerAnswer, CheckerRequest} from './checker-worker.ts'
 export const CHECKER_BATCH_OPERATIONS = 1_000
 /** ... or after this time. */
 const CHECKER_BATCH_MS = 50
-/** V8 would grow it by over 100 MB at some point of a long run, which looks like a leak in the report. */
+/**
+ * Without this limit, V8 grows the thread's young generation by over 100 MB at some point of a long run, which looks
+ * like a leak in the report.
+ */
 const YOUNG_GENERATION_MB = 24
 
-/** Beside this file, in the sources as in what was built of them. */
+/** The worker's file is next to this one, both in the sources and in the build. */
 const WORKER = new URL(`./checker-worker${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)
 
 export interface CheckerEvents {
-  /** Something is wrong with what was answered; at once, the first within a batch of its last operation. */
+  /** Called for each finding, as soon as the batch that revealed it is checked. */
   onFinding?(finding: Finding): void
   /** Called when the checker dies, which makes the run inconclusive. Not called for an error that `finish` throws. */
   onFailure?(error: Error): void
@@ -49,31 +52,31 @@ export class CheckerClient implements HistorySink {
   readonly #outcome = Promise.withResolvers<CheckerOutcome>()
   #isAwaited = false
 
-  /** `worker`: another file to run in the thread, for tests of what happens when it fails. */
+  /** `worker` lets tests run another file in the thread, to see what happens when it fails. */
   constructor(events: CheckerEvents = {}, worker: URL = WORKER) {
     this.#events = events
     const resourceLimits = {maxYoungGenerationSizeMb: YOUNG_GENERATION_MB}
-    // The flags of this process are not the thread's: a test runner's or a profiler's would break it.
+    // The thread must not inherit this process's flags: those of a test runner or a profiler would break it.
     this.#worker = new Worker(worker, {resourceLimits, execArgv: [], name: 'checker'})
     this.#worker.on('message', (answer: CheckerAnswer) => this.#answered(answer))
     this.#worker.on('messageerror', (error) => this.#fail(error))
     this.#worker.on('error', (error) => this.#fail(error instanceof Error ? error : new Error(String(error))))
     this.#worker.on('exit', (code) => this.#fail(new Error(`the checker ended by itself (${code})`)))
-    // Nobody may be waiting for it yet when it fails.
+    // The checker may fail before any caller awaits the outcome. Avoid an unhandled rejection.
     this.#outcome.promise.catch(() => undefined)
   }
 
-  /** Of all that was checked so far. */
+  /** The totals of the operations checked so far. */
   get totals(): CheckerTotals {
     return this.#totals
   }
 
-  /** So far; at most one for each key. */
+  /** The findings so far, at most one for each key. */
   get findings(): readonly Finding[] {
     return this.#findings
   }
 
-  /** Heap that the checker's thread uses, bytes; garbage included. */
+  /** The heap size of the checker's thread, including garbage. */
   get heapBytes(): number {
     return this.#heapBytes
   }
@@ -83,7 +86,7 @@ export class CheckerClient implements HistorySink {
     return this.#behind
   }
 
-  /** The most there ever were. */
+  /** The peak of `behind`. */
   get behindMost(): number {
     return this.#behindMost
   }
@@ -97,12 +100,12 @@ export class CheckerClient implements HistorySink {
   }
 
   advance(floor: number): void {
-    // It holds for what is taken after it, so what waits in the batch is sent along with it.
+    // The watermark applies only to later operations, so it is sent together with those that wait in the batch.
     this.#floor = Math.max(this.#floor, floor)
     if (this.#floor > this.#sentFloor) this.#timer ??= setTimeout(() => this.#send(false), CHECKER_BATCH_MS).unref()
   }
 
-  /** Nothing comes any more; resolves when all is checked. Rejects if the checker died, now or before. */
+  /** Ends the history, and resolves when all of it is checked. Rejects if the checker dies or has died. */
   finish(): Promise<CheckerOutcome> {
     if (!this.#isAwaited) {
       this.#isAwaited = true
@@ -112,7 +115,8 @@ export class CheckerClient implements HistorySink {
   }
 
   /**
-   * Stops the thread, whatever it is doing; may be called at any time, twice too. What was not checked stays unchecked.
+   * Stops the thread at once, and leaves the remaining operations unchecked. May be called at any time, and more than
+   * once.
    */
   async end(): Promise<void> {
     this.#isEnding = true

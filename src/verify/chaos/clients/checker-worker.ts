@@ -12,17 +12,17 @@ import type {CheckerTotals, Finding, Operation} from '../../checker/history.ts'
 export interface CheckerRequest {
   readonly operations: readonly Operation[]
   readonly floor: number
-  /** Nothing comes after this. */
+  /** True for the last batch of the history. */
   readonly isLast: boolean
 }
 
 export interface CheckerAnswer {
-  /** Operations of the batch. */
+  /** The number of operations in the batch. */
   readonly taken: number
   readonly totals: CheckerTotals
-  /** Those that are new. */
+  /** The findings since the previous answer. */
   readonly findings: readonly Finding[]
-  /** Of this thread. */
+  /** The heap size of the checker's thread. */
   readonly heapBytes: number
   readonly isLast: boolean
 }

@@ -27,13 +27,13 @@ import type {Reply as WireReply} from '../../../client/protocol/reply.ts'
 import type {Finish, Leave, Next, Outcome, Reply, Request, WorkClient} from '../../workload/types.ts'
 import {EVERY_BUCKET} from '../outages/moments.ts'
 
-/** Nodes that one operation is tried at, if each says that it did nothing. */
+/** The most times that an operation moves on to another node, after a redirect or a failure to send. */
 const CHAOS_REDIRECTS_MAX = 6
-/** One time in so many it asks anybody, as after a restart. */
+/** One in this many operations ignores the known route and goes to a random node, as a restarted client would. */
 const ASKS_ANYBODY = 50
 const UNBLOCK_PAUSE_MS = 20
 
-/** First words of errors that come before anything is applied. */
+/** The codes of errors that a server returns before it applies anything. */
 const REFUSALS: ReadonlySet<string> = new Set([
   'ASK',
   'BUSY',
@@ -53,14 +53,17 @@ const REFUSALS: ReadonlySet<string> = new Set([
 ])
 
 export interface ChaosClientOptions extends DiallerOptions {
-  /** Where one may connect now. */
+  /** Returns the addresses to which clients may connect now. */
   readonly addresses: () => readonly Address[]
   readonly random: Prng
-  /** An error reply that nobody expects: for the report. */
+  /** Called with an unexpected error reply, for the report. */
   readonly onOddReply?: (text: string) => void
-  /** Where every operation is tried first, whatever is known. */
+  /** If set, every operation tries this node first, regardless of known routes. */
   readonly first?: Address
-  /** It asks a node that did not answer again, about other buckets: there must be some who meet one that comes back. */
+  /**
+   * After a node fails to answer, the client keeps its routes to that node for other buckets. So some requests are in
+   * flight when the node comes back.
+   */
   readonly isStubborn?: boolean
 }
 
@@ -74,10 +77,10 @@ type Left =
   | Answer
   | {readonly outcome: 'gone' | 'unblocked'; readonly replies: readonly Reply[]; readonly connection?: Connection}
 
-/** Nothing was done at this node; where to go instead, if it said so. */
+/** The node did not run the request. `to` is the target of its redirect, if it sent one. */
 interface Elsewhere {
   readonly to: Address | undefined
-  /** MOVED says who is the master for good, ASK only for this time. */
+  /** True for ASK, which redirects only this request. MOVED names the bucket's new master. */
   readonly isAsk: boolean
 }
 
@@ -122,8 +125,9 @@ export class ChaosClient implements WorkClient {
   }
 
   /**
-   * The request waits on a connection of its own, which is cut when the time is over. The server has seen that when it
-   * says, on another one, that it ended the client, or that there is no such client any more.
+   * Sends a blocking request on its own connection, and closes that connection after `waitMs`. It then sends CLIENT
+   * KILL on another connection. Either reply, killed or no such client, proves that the server has dropped the blocked
+   * client.
    */
   leave(key: string, request: Request, waitMs: number, then: Leave): void {
     void this.#waitAndLeave(key, request, waitMs).then(({outcome, replies, connection}) => {
@@ -154,8 +158,8 @@ export class ChaosClient implements WorkClient {
   }
 
   /**
-   * A master hears later than a standalone port that a client has left, and no reply says when. So the wait is ended in
-   * a way that is answered.
+   * Ends the wait with CLIENT UNBLOCK, so that the request gets a reply. A disconnect would not do: the master learns
+   * of it later than the standalone port does, and no reply shows when.
    */
   async #unblock(address: Address, id: string, asked: Promise<Answer | Elsewhere>): Promise<Left> {
     for (;;) {
@@ -173,7 +177,7 @@ export class ChaosClient implements WorkClient {
     this.#dialler.close()
   }
 
-  /** One round, at the master if it can be found. */
+  /** Sends the requests to the key's master, following redirects. */
   async #exchange(key: string, requests: readonly Request[]): Promise<Answer> {
     const bucket = this.#begin(key)
     if (requests[0]![0] === 'FT.SEARCH' && (!this.#isStandalone || this.#unit >= SPREAD_TAG))
@@ -214,7 +218,7 @@ export class ChaosClient implements WorkClient {
     return this.#isStandalone ? databaseOf(key) : bucket
   }
 
-  /** What must be sent first, so that the connection has this database. */
+  /** Returns the SELECT that must be sent first, if the connection has another database. */
   #selecting(connection: Connection, database: number): Request | undefined {
     if (!this.#isStandalone || (this.#selected.get(connection) ?? 0) === database) return undefined
     this.#selected.set(connection, database)
@@ -243,7 +247,7 @@ export class ChaosClient implements WorkClient {
     return addresses.length === 0 ? undefined : addresses[this.#options.random.below(addresses.length)]
   }
 
-  /** An open connection, or undefined if there is none to be had. */
+  /** Returns an open connection, or undefined if connecting fails. */
   async #connectionTo(address: Address): Promise<Connection | undefined> {
     const name = formatAddress(address)
     const known = this.#connections.get(name)
@@ -254,7 +258,7 @@ export class ChaosClient implements WorkClient {
     return made
   }
 
-  /** Sends a round and judges what came back. */
+  /** Sends the requests on this connection, after `ahead` if given, and classifies the replies. */
   async #ask(connection: Connection, requests: readonly Request[], ahead?: Request): Promise<Answer | Elsewhere> {
     const named = this.#isStandalone && this.#unit < SPREAD_TAG ? requests.map(withoutTags) : requests
     const sent = ahead ? [ahead, ...named] : named
@@ -276,9 +280,9 @@ export class ChaosClient implements WorkClient {
     errors: readonly string[],
     isTransaction: boolean,
   ): Answer | Elsewhere {
-    // It may still watch a key, or queue commands.
+    // The connection may still be watching a key, or be inside MULTI.
     if (isTransaction) connection.close()
-    // Of several requests the last does it: an error of that is given before anything is applied.
+    // Only the last request takes effect, so its reply decides whether anything was applied.
     if (!isRefusal(isError(last) ? last.text : '')) {
       if (!isOutcomeUnknown(errors[0]!)) this.#options.onOddReply?.(errors[0]!)
       return {...UNKNOWN, connection}
@@ -291,12 +295,15 @@ export class ChaosClient implements WorkClient {
   }
 }
 
-/** Also of commands that a server of another version does not know, or may not use yet. */
+/**
+ * True if the error proves that nothing was applied. That includes commands that a server of another version does not
+ * know, or may not use yet.
+ */
 function isRefusal(text: string): boolean {
   return REFUSALS.has(text.split(' ', 1)[0]!) || /^ERR (unknown command|this needs feature level)/.test(text)
 }
 
-/** As the workload wants it: text, numbers, null and lists of these. */
+/** Converts a reply to the workload's form: text, numbers, null and lists of these. */
 function plain(reply: WireReply): Reply {
   if (reply === null || typeof reply === 'number') return reply
   if (isList(reply)) return reply.map(plain)

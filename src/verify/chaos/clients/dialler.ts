@@ -93,7 +93,7 @@ export class Dialler {
     } catch (error) {
       const isLate = error instanceof KvError && error.code === 'E_TIMEOUT'
       if (wasOpen && this.#asking.has(connection)) complain(isLate ? 'wait' : 'closed', (error as Error).message)
-      // A reply that comes later would be taken for that of the next request.
+      // A late reply would be mistaken for the reply to the next request.
       connection.close()
       throw error
     } finally {

@@ -5,16 +5,16 @@
 import type {CheckerTotals, Finding, HistorySink} from '../../checker/history.ts'
 
 export interface JudgeEvents {
-  /** Something is wrong with what was answered. */
+  /** Called when the history shows a wrong reply. */
   onFinding(finding: Finding): void
   /** The checker died: nothing is checked from here on. */
   onFailure(error: Error): void
 }
 
 export interface Judge extends HistorySink {
-  /** As far as it has come. */
+  /** The totals of the operations checked so far. */
   readonly totals: CheckerTotals
-  /** Operations that were taken and not looked at yet. */
+  /** The number of operations that were taken and are not checked yet. */
   readonly behind: number
   /** Judges what is left. Rejects if the checker died. */
   finish(): Promise<{readonly totals: CheckerTotals; readonly findings: readonly Finding[]}>

@@ -15,17 +15,17 @@ import type {Outage, Sample} from '../run-record.ts'
 const ALL_KEYS = 'all keys'
 /** Outages that begin or end within this time of each other are one: the worst key stands for all. */
 const CHAOS_OUTAGE_SPAN_MS = 1_000
-/** A fault that ended so long before an outage may still be its cause. */
+/** A fault that ended at most this long before an outage may still be its cause. */
 const AFTERMATH_MS = 2_000
-/** Between two attempts of an outage. */
+/** The longest gap between two attempts of the same outage. */
 const GAP_MS_MAX = 500
 /** Queues come and go, so a key that no client tries for this long is forgotten. No attempt takes as long. */
 const IDLE_MS_MAX = 300_000
-/** Looking for them walks through all keys. */
+/** Forgetting idle keys scans all keys, so it runs only once in this many samples. */
 const FORGET_EVERY_SAMPLES = 60
-/** Faults that are looked through for those at a time; older ones have long ended. */
+/** Only this many recent faults are considered as causes of an outage. Older ones have long ended. */
 const FAULTS_LOOKED_AT = 40
-/** Outages that a later one may still belong to. */
+/** A new outage may be merged with any of this many latest ones. */
 const OPEN_OUTAGES = 8
 const ENDINGS = {ok: 'answered by', failed: 'refused by', unknown: 'unanswered by'} as const
 
@@ -33,17 +33,17 @@ interface Attempt {
   readonly outcome: Outcome
   readonly startMs: number
   readonly endMs: number
-  /** The address that it reached last, if it found a node that did not send it elsewhere. */
+  /** The address of the last node that the attempt reached, unless that node redirected it. */
   readonly node: string | undefined
 }
 
 interface KeyState {
   okEndMs: number
-  /** When the first attempt since then began that came to nothing; Infinity: there was none. */
+  /** The start of the first unsuccessful attempt since `okEndMs`, or Infinity if there was none. */
   failedSinceMs: number
   /** When the last attempt ended. */
   triedMs: number
-  /** Those since `failedSinceMs`. */
+  /** Counts the attempts since `failedSinceMs`, by how they ended. */
   attempts: Record<string, number> | null
 }
 
@@ -73,7 +73,7 @@ export class Meter {
   ended({key, outcome, span, isWait}: Ended): void {
     this.#counters[outcome]++
     const {endMs = 0} = span
-    // Who waited for another client was answered when there was something to say.
+    // A blocking request waits for another client, so its duration is not latency.
     const startMs = isWait && outcome === 'ok' ? endMs : (span.startMs ?? 0)
     if (outcome === 'ok') this.#latencies.push(endMs - startMs)
     const attempt = {outcome, startMs, endMs, node: span.node}
@@ -81,7 +81,7 @@ export class Meter {
     this.#attempt(ALL_KEYS, attempt)
   }
 
-  /** Closes a second. */
+  /** Records the sample for the second that ends now, and resets the counters. */
   sample(atMs: number): Sample {
     const sorted = Float64Array.from(this.#latencies).sort()
     const at = (share: number): number => round(sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))])
@@ -101,7 +101,7 @@ export class Meter {
     const {outcome, startMs, endMs} = attempt
     let state = this.#keys.get(key)
     if (!state) this.#keys.set(key, (state = {okEndMs: 0, failedSinceMs: Infinity, triedMs: startMs, attempts: null}))
-    // A long time without an attempt does not show that the key was away.
+    // A long time without an attempt does not show that the key was unavailable.
     if (startMs - state.triedMs > GAP_MS_MAX) state.failedSinceMs = Infinity
     state.triedMs = Math.max(state.triedMs, endMs)
     const beganMs = Math.max(Math.min(state.failedSinceMs, startMs), state.okEndMs)

@@ -13,7 +13,7 @@ import type {Driver, FaultKind, FaultRecord} from '../driver.ts'
 import type {Complaint} from '../outages/trouble.ts'
 import type {Check} from '../run-record.ts'
 
-/** A database should take writes again so soon after its master was killed. */
+/** A database should accept writes again within this time after its master is killed. */
 const CHAOS_KILL_GAP_TARGET_MS = 1_500
 
 const PLANNED: ReadonlySet<FaultKind> = new Set(['move', 'join', 'leave', 'stop'])
@@ -89,7 +89,7 @@ export class StandaloneWatch {
   }
 }
 
-/** One that went wrong may have ended with a kill. */
+/** A planned change that failed does not count, because it may have ended with a kill. */
 function isPlanned({kind, error}: FaultRecord): boolean {
   return PLANNED.has(kind) && error === ''
 }

@@ -26,7 +26,7 @@ const PUBLISHERS = COMMANDS.filter((name) => name.endsWith('PUBLISH')).length
 const RATE_SHARE = 0.1
 const PAUSE_MS_MAX = 50
 const RECONNECT_MS = 50
-/** So many wrong deliveries also become events, which the report shows next to the faults. */
+/** The first this many wrong deliveries also become events, which the report shows next to the faults. */
 const EVENTS_MAX = 50
 
 export interface SubscribersOptions extends DiallerOptions {

@@ -15,47 +15,47 @@ export interface FaultyCluster {
    * that a fault hits.
    */
   readonly outsiders?: readonly string[]
-  /** What SIGTERM makes a process do: give away what it has, or only end; and how long that takes, about. */
+  /** Whether SIGTERM makes a node hand its buckets over or only exit, and roughly how long that takes. */
   readonly stopping: {readonly isHandover: boolean; readonly ms: number}
   /**
-   * What the budget is judged by now, or null if too little is known. `also`: counts as up though something is being
-   * done to it.
+   * Gathers the facts for the fault budget. Null if too little is known. The place `also` counts as up although it has
+   * a fault.
    */
   facts(also?: ProcessPlace): Promise<BudgetFacts | null>
-  /** Resolves when it serves. */
+  /** Starts the place's process, and resolves when it serves. */
   start(place: ProcessPlace): Promise<void>
-  /** The node that was at this place lost its disk: the cluster forgets it, and the new one takes its part. */
+  /** Replaces a node that lost its disk: the cluster removes `formerId`, and the new node at this place takes over. */
   replace(place: ProcessPlace, formerId: string): Promise<void>
-  /** The place that leads, if there is such a thing and it is known. */
+  /** Returns the leader's place, if the system has a leader and it is known. */
   leader(): Promise<ProcessPlace | undefined>
-  /** Lays an effect on links; returns what ends it. */
+  /** Applies an effect to links, and returns the function that removes it. */
   disturb(effect: LinkEffect, links: readonly LinkName[]): () => void
 }
 
-/** What a planner of faults has to do with. */
+/** The context in which a fault is planned. */
 export interface FaultTools<Cluster extends FaultyCluster = FaultyCluster> {
   readonly cluster: Cluster
   readonly prng: Prng
   readonly replicas: number
   /** Data nodes at the beginning. */
   readonly nodes: number
-  /** Something happened that a reader of the report wants to know. */
+  /** Adds an event to the report. */
   event(text: string): void
 }
 
-/** Gives a plan, or null if the fault must not be now. */
+/** Plans one fault. Resolves to null if the fault is not allowed now. */
 export type Planner<Cluster extends FaultyCluster = FaultyCluster> = (
   tools: FaultTools<Cluster>,
 ) => Promise<FaultPlan | null>
 
-/** Data nodes that run and of which nobody does anything. */
+/** The data nodes that are up and whose processes no fault has claimed. */
 export function freeData({places}: FaultyCluster): ProcessPlace[] {
   return places.filter(({role, state, isBusy}) => role === 'data' && state === 'up' && !isBusy)
 }
 
 const POLL_MS = 100
 
-/** Resolves when nothing ails the cluster that is starting. Errors: E_TIMEOUT after `timeoutMs`. */
+/** Resolves when a starting cluster is healthy. Errors: E_TIMEOUT after `timeoutMs`. */
 export async function untilWell(
   ailments: () => Promise<readonly string[]>,
   now: () => number,
@@ -70,7 +70,7 @@ export async function untilWell(
   }
 }
 
-/** Starts what is down. What cannot be started is told of, and an ailment from then on. */
+/** Starts the given places. A failed start becomes an event, and later health checks report the node as down. */
 export async function startAgain(
   cluster: FaultyCluster,
   places: readonly ProcessPlace[],

@@ -8,7 +8,7 @@ import type {RedisDriverOptions} from './redis/redis-cluster.ts'
 
 export type DriverKind = 'kv' | 'redis' | 'attached'
 
-/** What some drivers take beside the rest. */
+/** The common options, and those that only some drivers take. */
 export type CreateDriverOptions = DriverOptions &
   Pick<KvDriverOptions, 'hotBuckets' | 'tls'> &
   Partial<Pick<RedisDriverOptions, 'server' | 'nodeTimeoutMs'>> &

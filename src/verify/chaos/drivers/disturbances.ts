@@ -10,14 +10,14 @@ export class Disturbances {
   readonly #calmMs: number
   readonly #all = new Set<{readonly links: readonly LinkName[]; untilMs: number}>()
 
-  /** `now`: monotonic ms. `calmMs`: how long the cluster may need when an effect is over. */
+  /** `now` returns monotonic ms. `calmMs` is how long the cluster may need to recover after an effect ends. */
   constructor(network: Network, now: () => number, calmMs: number) {
     this.#network = network
     this.#now = now
     this.#calmMs = calmMs
   }
 
-  /** Lays an effect on these links. Returns what ends it. */
+  /** Applies an effect to these links, and returns the function that removes it. */
   lay(effect: LinkEffect, links: readonly LinkName[]): () => void {
     const disturbance = {links, untilMs: Number.POSITIVE_INFINITY}
     this.#all.add(disturbance)
@@ -28,7 +28,7 @@ export class Disturbances {
     }
   }
 
-  /** Those that are not calm at this moment. */
+  /** The links that are not calm now. */
   links(): LinkName[] {
     const now = this.#now()
     for (const disturbance of this.#all) if (disturbance.untilMs <= now) this.#all.delete(disturbance)

@@ -5,20 +5,20 @@
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {FaultKind, FaultRecord} from '../driver.ts'
 
-/** Resolves after so many ms, or at once when all faults are to end. */
+/** Resolves after `ms`, or at once when all faults must end. */
 export type Wait = (ms: number) => Promise<void>
 
-/** A fault that a driver is ready to do. */
+/** A fault that a driver is ready to inject. */
 export interface FaultPlan {
-  /** Names. */
+  /** The names of the affected places. */
   readonly places: readonly string[]
-  /** For people. */
+  /** A description for the report. */
   readonly note: string
-  /** It begins only when no other fault is on, and no other begins before it has ended. */
+  /** The fault begins only when no other is active, and no other begins until it has ended. */
   readonly isAlone?: boolean
-  /** When it returns, or resolves, the fault is on. */
+  /** Starts the fault, which is active once this returns or resolves. */
   begin(): Promise<void> | void
-  /** Leaves it on for its time and undoes it. What it throws becomes the record's error. */
+  /** Waits for the fault's duration, and undoes the fault. An exception becomes the record's error. */
   finish(wait: Wait): Promise<void>
 }
 
@@ -27,9 +27,9 @@ export class FaultBook {
   readonly #now: () => number
   readonly #underWay = new Set<Promise<void>>()
   #healing = new AbortController()
-  /** One that must be alone is under way. */
+  /** True while a fault with `isAlone` is active. */
   #isReserved = false
-  /** Faults begin one after the other, so that none changes what another was judged by. */
+  /** Faults begin one at a time, so that none invalidates the facts on which another was planned. */
   #turn: Promise<unknown> = Promise.resolve()
 
   /** `now`: monotonic ms since the run began. */
@@ -37,14 +37,14 @@ export class FaultBook {
     this.#now = now
   }
 
-  /** Ends are being waited for, and none may begin. */
+  /** True while all faults are being ended. No fault may begin meanwhile. */
   get #isHealing(): boolean {
     return this.#healing.signal.aborted
   }
 
   /**
-   * Begins what `planner` gives when it is its turn; null: it gives nothing, the fault may not begin now, or all are to
-   * end. Errors: those of `planner`.
+   * Waits for earlier attempts, then plans a fault and begins it. Resolves to null if the planner returns no plan, the
+   * fault may not begin now, or all faults are being ended. Errors: those of `planner`.
    */
   attempt(kind: FaultKind, planner: () => Promise<FaultPlan | null>): Promise<FaultRecord | null> {
     const turn = this.#turn.then(async () => {
@@ -58,7 +58,7 @@ export class FaultBook {
     return turn
   }
 
-  /** Resolves when it has begun. Never rejects: what went wrong is in the record. */
+  /** Resolves when the fault has begun. Never rejects: an error goes into the record. */
   async begin(kind: FaultKind, plan: FaultPlan): Promise<FaultRecord> {
     const {places, note} = plan
     const record: FaultRecord = {kind, places, note, beganMs: this.#now(), endedMs: null, error: ''}
@@ -86,7 +86,7 @@ export class FaultBook {
     this.#healing = new AbortController()
   }
 
-  /** Cuts all waits short, for good. */
+  /** Cuts all current and future waits short. */
   close(): void {
     this.#healing.abort()
   }
@@ -97,7 +97,7 @@ export class FaultBook {
 
   #ended(record: FaultRecord, error?: unknown): FaultRecord {
     record.endedMs = this.#now()
-    // While there is one that must be alone no other ends: all had ended before it began.
+    // If a fault with `isAlone` is active, it is the one that ends here, because all others ended before it began.
     this.#isReserved = false
     if (error !== undefined) record.error = error instanceof Error ? error.message : 'it failed'
     return record

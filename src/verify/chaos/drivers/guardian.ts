@@ -10,7 +10,7 @@ import {endProcess, processesOf} from './leftovers.ts'
 const LOOK_AGAIN_MS = 100
 
 async function watch(token: string): Promise<void> {
-  // The tester's whole process group may be sent a signal; this one has work to do then.
+  // A signal may go to the tester's whole process group. The guardian must survive it, to clean up.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined)
   process.stdout.write('ready\n')
   process.stdin.resume()

@@ -12,10 +12,10 @@ export const RUN_VARIABLE = 'KV_CHAOS_RUN'
 const PID_FOLDER = 'pids'
 
 export interface Leftover {
-  /** Of its place. */
+  /** The name of the process's place. */
   readonly name: string
   readonly pid: number
-  /** Its command line. */
+  /** The process's command line. */
   readonly command: string
 }
 
@@ -24,24 +24,24 @@ interface PidFile {
   readonly token: string
 }
 
-/** Says in the run's folder that a process of this token is about to be started. Errors: those of the disk. */
+/** Records in the run's folder that a process with this token is about to start. Errors: those of the disk. */
 export function notePlace(folder: string, name: string, token: string): void {
   mkdirSync(join(folder, PID_FOLDER), {recursive: true})
   writeFileSync(pidFile(folder, name), JSON.stringify({name, token} satisfies PidFile))
 }
 
-/** The process has ended. */
+/** Removes the place's file, after its process has ended. */
 export function forgetPlace(folder: string, name: string): void {
   rmSync(pidFile(folder, name), {force: true})
 }
 
-/** Processes that an earlier run left in this folder's name and that still run. */
+/** Finds the processes that an earlier run in this folder has left running. */
 export function findLeftovers(folder: string): Leftover[] {
   const tokens = new Set(readPidFiles(folder).map(({token}) => token))
   return [...tokens].flatMap((token) => processesOf(token))
 }
 
-/** Ends them, and forgets their files. */
+/** Kills the leftover processes, and removes their files. */
 export function endLeftovers(folder: string): void {
   for (const {pid} of findLeftovers(folder)) endProcess(pid)
   for (const {name} of readPidFiles(folder)) forgetPlace(folder, name)
@@ -57,17 +57,17 @@ export function processesOf(token: string): Leftover[] {
   })
 }
 
-/** What a process of this place has in its environment. */
+/** The environment variable that marks a process with its run and place. */
 export function runVariable(token: string, name: string): Readonly<Record<string, string>> {
   return {[RUN_VARIABLE]: `${token}:${name}`}
 }
 
-/** SIGKILL; one that is gone already is no error. */
+/** Sends SIGKILL. A process that has already exited is not an error. */
 export function endProcess(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL')
   } catch {
-    // It ended by itself.
+    // The process has already exited.
   }
 }
 
@@ -102,7 +102,7 @@ function pids(): number[] {
   }
 }
 
-/** A list of /proc, whose parts end with a zero; empty if the process is not ours to look at. */
+/** Reads a NUL-separated list from /proc. Returns an empty list if the file cannot be read. */
 function readParts(pid: number, list: 'environ' | 'cmdline'): string[] {
   try {
     return readFileSync(`/proc/${pid}/${list}`, 'utf8').split('\0').filter(Boolean)
@@ -111,7 +111,7 @@ function readParts(pid: number, list: 'environ' | 'cmdline'): string[] {
   }
 }
 
-/** It has ended, and only its parent has not looked yet. */
+/** True if the process has exited, even if its parent has not reaped it yet. */
 function isZombie(pid: number): boolean {
   try {
     return /^\d+ \(.*\) Z/s.test(readFileSync(`/proc/${pid}/stat`, 'utf8'))

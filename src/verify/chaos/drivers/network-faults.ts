@@ -91,7 +91,7 @@ function ring(cluster: FaultyCluster, prng: Prng, names: readonly string[]): Fau
   return planLinks(cluster, prng, {effects: [{kind: 'cut'}], links, places: order, note})
 }
 
-/** Nothing comes through between this place and any other. */
+/** Plans a fault that blocks all traffic between this place and the others. */
 export function isolate(cluster: FaultyCluster, prng: Prng, name: string, kind: 'cut' | 'late'): FaultPlan {
   const others = cluster.places.map((place) => place.name).filter((other) => other !== name)
   const note = kind === 'cut' ? `${name} cut off from all others` : `all traffic to and from ${name} held back`

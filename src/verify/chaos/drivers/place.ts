@@ -12,20 +12,20 @@ import type {Place} from '../driver.ts'
 import type {Processes, Running} from './processes.ts'
 
 const RETRY_MS = 200
-/** A node that cannot come up for so long is given up. */
+/** A start that keeps failing with a transient problem is retried for this long. */
 const START_TIMEOUT_MS = 90_000
 
 export interface PlaceOptions {
   readonly name: string
   /** 'log': the data-log node. */
   readonly role: 'data' | 'log' | 'proxy'
-  /** Not started at the beginning. */
+  /** A spare is not started at the beginning of the run. */
   readonly isSpare: boolean
-  /** Where clients find it, and where its process listens, if that is not the same. */
+  /** The port to which clients connect. The process itself may listen on another one. */
   readonly port: number
-  /** Of the run; the place has its own beneath. */
+  /** The run's folder. The place's data dir is a subfolder of it. */
   readonly folder: string
-  /** How long a process may take until it serves, or to end; for tests. */
+  /** The timeout for a process to start serving, or to exit. Only tests set it. */
   readonly patienceMs?: number
   /** Monotonic ms. */
   now(): number
@@ -33,7 +33,7 @@ export interface PlaceOptions {
   crashed(text: string): void
 }
 
-/** Why a start did not succeed; one that is passing is tried again. */
+/** Why a start failed. `isPassing` marks a transient problem, after which the start is retried. */
 export interface StartProblem {
   readonly message: string
   readonly isPassing: boolean
@@ -46,13 +46,13 @@ export abstract class ProcessPlace implements Place {
   readonly address: Address
   readonly dataDir: string
   state: Place['state'] = 'off'
-  /** Of the node that is, or was, there last. */
+  /** The id of the node that runs at this place, or ran here last. */
   nodeId = ''
-  /** A fault is being done to its process. */
+  /** True while a fault has claimed the process. */
   isBusy = false
   /** The tester has killed its process, and the next one does not serve yet. */
   isKilled = false
-  /** When it came up, or was disturbed last; monotonic ms. */
+  /** When the process last came up or was resumed, in monotonic ms. */
   disturbedMs = 0
   readonly #options: PlaceOptions
   readonly processes: Processes
@@ -74,15 +74,15 @@ export abstract class ProcessPlace implements Place {
     return this.#running && this.#running.exit === null ? this.#running.pid : null
   }
 
-  /** Starts a process. `others`: where nodes of its cluster are now. */
+  /** Starts a process. `others` has the current addresses of other nodes of its cluster. */
   protected abstract launch(others: readonly Address[]): Running
-  /** Resolves when it serves, to null, or to what went wrong; it has ended then, or is ended. */
+  /** Resolves to null when the process serves, or else to the problem. The caller then kills the process. */
   protected abstract ready(running: Running): Promise<StartProblem | null>
 
   /**
-   * Starts a process and resolves when it serves, or is at least let in. `findOthers`: where nodes of its cluster are
-   * now; none: it founds one, or returns alone. Where it may help it is started again. Errors: E_INTERNAL with what the
-   * node said, E_INTERRUPTED if the run ends.
+   * Starts a process, and resolves when it serves or is at least admitted to the cluster. Transient failures are
+   * retried. `findOthers` returns the current addresses of other nodes. With none, the node creates a cluster or
+   * restarts alone. Errors: E_INTERNAL with the node's message, E_INTERRUPTED if the run ends.
    */
   async start(findOthers: () => readonly Address[]): Promise<void> {
     const until = this.#options.now() + START_TIMEOUT_MS
@@ -121,7 +121,7 @@ export abstract class ProcessPlace implements Place {
     return null
   }
 
-  /** What is said of one that ended, or did not get ready. */
+  /** Describes a process that exited before it was ready. */
   protected endedEarly(running: Running): StartProblem {
     const code = running.exit?.code ?? 'none'
     const message = `ended before it was ready (exit code ${code}); see ${this.processes.logFile(this.name)}`
@@ -138,8 +138,9 @@ export abstract class ProcessPlace implements Place {
   }
 
   /**
-   * SIGTERM, and waits for the end; resolves to the exit code, null if it was killed meanwhile. Not while a fault is
-   * on, which it may have to wait for. Errors: E_INTERNAL if it does not end.
+   * Sends SIGTERM, and resolves to the exit code, or to null if the process was killed meanwhile. Do not call this
+   * during a fault, because the node may have to wait for the fault to end. Errors: E_INTERNAL if the process does not
+   * exit.
    */
   async stop(): Promise<number | null> {
     this.beginStop()
@@ -147,14 +148,14 @@ export abstract class ProcessPlace implements Place {
     throw new KvError('E_INTERNAL', `${this.name}: ${this.#late('had not stopped').message}`)
   }
 
-  /** SIGTERM, once: a second one would force the stop, and lose what the node has. */
+  /** Sends SIGTERM, but only once: a second signal would force the stop, and lose the node's data. */
   beginStop(): void {
     if (this.state === 'stopping') return
     this.expectEnd(true)
     this.signalStop()
   }
 
-  /** A command asks its process to stop; false: the process has refused. */
+  /** Call with true before a command asks the process to stop, and with false if the process has refused. */
   expectEnd(isExpected: boolean): void {
     this.#isEndAsked = isExpected
     if (this.pid !== null) this.state = isExpected ? 'stopping' : 'up'
@@ -170,7 +171,7 @@ export abstract class ProcessPlace implements Place {
     return exit?.code ?? null
   }
 
-  /** SIGKILL; when it resolves nothing of the process is left. */
+  /** Sends SIGKILL, and resolves when the process has exited. */
   async kill(): Promise<void> {
     this.#isEndAsked = true
     if (this.pid !== null) this.isKilled = true
@@ -190,7 +191,10 @@ export abstract class ProcessPlace implements Place {
     this.disturbedMs = this.#options.now()
   }
 
-  /** Empties its data dir: what starts there next is another node. Not while it runs. Errors: those of the disk. */
+  /**
+   * Deletes the data dir, so the next process here is a new node. The process must not be running. Errors: those of the
+   * disk.
+   */
   wipe(): void {
     rmSync(this.dataDir, {recursive: true, force: true})
   }

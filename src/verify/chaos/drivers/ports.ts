@@ -13,12 +13,12 @@ export class Ports {
   readonly #earlier: readonly number[] | undefined
   #next = FIRST + ((process.pid * 97) % (LAST - FIRST))
 
-  /** `earlier`: it gives these again, in their order. */
+  /** `earlier` has the ports of an earlier sitting, which `take` returns again in the same order. */
   constructor(earlier?: readonly number[]) {
     this.#earlier = earlier
   }
 
-  /** A port of which this and the one `offset` above it are free now. Errors: E_PORT_IN_USE if there is none. */
+  /** Returns a port such that both `port` and `port + offset` are free. Errors: E_PORT_IN_USE if there is none. */
   async take(offset = 0): Promise<number> {
     const earlier = this.#earlier?.[this.taken.length]
     const port = earlier === undefined ? await this.#find(offset) : await requireFree(earlier, offset)

@@ -1,6 +1,6 @@
 /**
- * The faults of processes: stopped, killed, paused, each at its place, and started there again. The same for every
- * cluster of processes.
+ * The faults that stop, kill or pause a process, and later restart or resume it at the same place. Every driver that
+ * starts processes uses them.
  */
 import {LEASE_MS_MAX} from '../../../constants.ts'
 import {whyNotAway, whyNotLose} from '../budget.ts'
@@ -18,8 +18,8 @@ export const KILLED_MS_MAX = 6_000
 const BOUNCE_MS_MAX = 50
 const BUDGET_POLL_MS = 50
 /**
- * Where clients use databases the victim is a master of one; but copies and nodes that only pass requests on must die,
- * too.
+ * If clients use databases, the victim is usually the master of one. But replicas and nodes that only forward requests
+ * must die too, so one in this many victims is drawn from all nodes.
  */
 const ANY_VICTIM_ONE_IN = 4
 const LEASES = [0.5, 1, 3]
@@ -33,7 +33,7 @@ export const PROCESS_FAULTS: Readonly<Record<ProcessKind, Planner>> = {
   pause: async (tools) => planPause(tools, pick(tools.prng, freeData(tools.cluster))),
 }
 
-/** Nobody does anything else to this process meanwhile. */
+/** Wraps a plan so that no other fault touches this place's process while it is active. */
 export function claim(place: ProcessPlace, plan: FaultPlan): FaultPlan {
   return {
     ...plan,
@@ -56,17 +56,17 @@ export function claim(place: ProcessPlace, plan: FaultPlan): FaultPlan {
   }
 }
 
-/** Enough data nodes would be there without one of them to have all copies. */
+/** True if one free data node can go, and enough remain to hold all copies. */
 export function canSpareOne({cluster, replicas, nodes}: FaultTools): boolean {
   const others = freeData(cluster).length - 1
   return others >= Math.max(1, Math.min(replicas + 1, nodes - 1))
 }
 
-/** Of the places that may lose their memory now one. */
+/** Draws one of the places that the budget allows to lose their memory now. */
 export async function drawVictim({cluster, prng}: FaultTools, losesDisk: boolean): Promise<ProcessPlace | null> {
   const facts = await cluster.facts()
   if (!facts) return null
-  // One that has just come is taken, too, but not before it is calm: the facts know.
+  // A node that has just started can be drawn too, but the facts exclude it until it is calm.
   const may = freeData(cluster).filter(({name}) => whyNotLose(facts, name, losesDisk) === null)
   const masters = new Set(facts.databaseMasters?.values())
   const aimed = may.filter(({name}) => masters.has(name))
@@ -74,7 +74,7 @@ export async function drawVictim({cluster, prng}: FaultTools, losesDisk: boolean
 }
 
 async function planStop(tools: FaultTools): Promise<FaultPlan | null> {
-  // Who hands nothing over is missed as if it had crashed.
+  // Without a handover, a stop is as bad as a crash, so the budget must allow it.
   const {isHandover} = tools.cluster.stopping
   const place = isHandover ? pick(tools.prng, freeData(tools.cluster)) : await drawVictim(tools, false)
   if (!place || !canSpareOne(tools)) return null
@@ -91,7 +91,7 @@ async function planStop(tools: FaultTools): Promise<FaultPlan | null> {
   })
 }
 
-/** Waits for the end that a SIGTERM asked for; resolves to the exit code. One that is not 0 is an event. */
+/** Waits for the process to exit after SIGTERM, and resolves to the exit code. A non-zero code becomes an event. */
 export async function orderlyEnd(tools: FaultTools, place: ProcessPlace): Promise<number | null> {
   const code = await place.exited()
   if (code !== 0)
@@ -116,7 +116,7 @@ async function planCrash(tools: FaultTools, {downMs, isWiped}: Crash): Promise<F
       if (isWiped) place.wipe()
       await wait(downMs)
       await tools.cluster.start(place)
-      // The node of before will not come back.
+      // The former node will not come back.
       if (isWiped) await tools.cluster.replace(place, nodeId)
     },
   })
@@ -141,7 +141,10 @@ async function planKillInStop(tools: FaultTools): Promise<FaultPlan | null> {
   })
 }
 
-/** Other faults may have begun since: the budget is asked again. False: its stop came to its end before. */
+/**
+ * Kills the process as soon as the budget allows it. The budget is checked again, because other faults may have begun
+ * since the plan. Resolves to false if the process exited first.
+ */
 async function killWhenAllowed(cluster: FaultyCluster, place: ProcessPlace): Promise<boolean> {
   while (place.pid !== null) {
     const facts = await cluster.facts(place)
@@ -170,7 +173,7 @@ export async function planPause(tools: FaultTools, place: ProcessPlace | undefin
   })
 }
 
-/** For people. */
+/** Formats a duration for a fault's note. */
 export function seconds(ms: number): string {
   return ms < 1_000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`
 }

@@ -18,17 +18,17 @@ const TOKEN_BYTES = 12
 const END_POLL_MS = 10
 
 export interface Launch {
-  /** Of the place: names its files. */
+  /** The place's name, after which the process's files are named. */
   readonly name: string
   readonly command: string
   readonly args: readonly string[]
   readonly env?: Readonly<Record<string, string>>
-  /** It understands Node's channel to its parent, and stops when that closes. */
+  /** The process gets Node's IPC channel to the tester, and stops when the channel closes. */
   readonly hasChannel?: boolean
 }
 
 export interface Exit {
-  /** Null: a signal ended it. */
+  /** Null if a signal ended the process. */
   readonly code: number | null
   readonly signal: string | null
 }
@@ -41,7 +41,7 @@ export class Running {
   exit: Exit | null = null
   readonly #lines: string[] = []
   #onLine: (() => void) | null = null
-  /** It has ended, and all its output is read. Node.js may report the exit before the last lines. */
+  /** True once the process has exited and all its output is read. Node.js may report the exit before the last lines. */
   #isClosed = false
 
   constructor(child: ChildProcess, ended: () => void) {
@@ -71,12 +71,12 @@ export class Running {
     return this.child.pid ?? 0
   }
 
-  /** One that has ended, or could not be started, is left alone. */
+  /** Does nothing if the process has exited or could not be started. */
   signal(name: NodeJS.Signals): void {
     if (this.exit === null && this.pid > 0) this.child.kill(name)
   }
 
-  /** The first line on stdout that `find` makes something of; undefined if it ends without one. */
+  /** Resolves to the first defined result of `find` on a line of stdout, or to undefined if the process exits first. */
   async line<T>(find: (line: string) => T | undefined): Promise<T | undefined> {
     for (let i = 0; ;) {
       while (i < this.#lines.length) {
@@ -97,12 +97,12 @@ export class Processes {
   #guardian: ChildProcess | null = null
   #isOver = false
 
-  /** `folder`: of the run, made if missing. */
+  /** `folder` is the run's folder. `begin` creates it if necessary. */
   constructor(folder: string) {
     this.#folder = folder
   }
 
-  /** Starts the guardian. Before anything else is started. Errors: E_INTERNAL, those of the disk. */
+  /** Starts the guardian. Call this before starting any other process. Errors: E_INTERNAL, those of the disk. */
   async begin(): Promise<void> {
     mkdirSync(this.#folder, {recursive: true})
     const file = import.meta.url.endsWith('.ts') ? './guardian.ts' : './guardian.js'
@@ -115,7 +115,7 @@ export class Processes {
     if (!(await Promise.race([isReady, isGone]))) {
       throw new KvError('E_INTERNAL', 'The process that watches over the nodes could not be started.')
     }
-    // It ends after us, so it must not keep us from ending.
+    // The guardian exits after the tester, so it must not keep the tester alive.
     guardian.unref()
     for (const pipe of [guardian.stdin, guardian.stdout]) (pipe as unknown as {unref?(): void}).unref?.()
   }
@@ -143,22 +143,22 @@ export class Processes {
     }
   }
 
-  /** Everything is being ended. */
+  /** True once `end` has been called. */
   get isOver(): boolean {
     return this.#isOver
   }
 
-  /** Where a place's processes write what they have to say. */
+  /** The log file of a place's processes. */
   logFile(name: string): string {
     return join(this.#folder, `${name}.log`)
   }
 
-  /** Stops all where they are. */
+  /** Suspends all processes. */
   freeze(): void {
     for (const running of this.#running) running.signal('SIGSTOP')
   }
 
-  /** Kills all, and waits until they are gone; nothing can be started any more. */
+  /** Kills all processes, and waits until they are gone. No process can be started afterwards. */
   async end(): Promise<void> {
     this.#isOver = true
     for (const running of this.#running) running.signal('SIGKILL')

@@ -20,7 +20,7 @@ import {once} from 'node:events'
 import {connect, createServer, type Server, type Socket} from 'node:net'
 import type {Address} from '../../../base/address.ts'
 
-/** What a pipe keeps of bytes that are not delivered yet. */
+/** A pipe stops reading when it holds this many undelivered bytes. */
 export const PIPE_BYTES_MAX = 256 * 1024
 const HOST = '127.0.0.1'
 
@@ -32,7 +32,7 @@ export type LinkEffect =
 /** Names of two places; the direction is that of the bytes. */
 export type LinkName = readonly [from: string, to: string]
 
-/** Whatever runs over a link: it is told when the link changes. */
+/** A call or pipe that uses a link, and is notified when the link's effects change. */
 interface Rider {
   changed(): void
   breakOff(): void
@@ -76,8 +76,9 @@ export class Network {
   readonly #calls = new Set<Call>()
 
   /**
-   * Opens the way by which `from` dials `to`, which listens at `target`; resolves to the port that `from` must dial.
-   * Where one port is for all, `from` names who dials by the address that it dials from. `port`: to listen on; 0 = any.
+   * Opens the listener through which `from` dials `to`, and resolves to its port. `target` is where `to` really
+   * listens. If all diallers share the listener, `from` is a function that names the dialler by its source address.
+   * `port` is the port to listen on, or 0 for any.
    */
   async open(
     from: string | ((remoteAddress: string) => string),
@@ -99,21 +100,20 @@ export class Network {
     return typeof address === 'object' && address !== null ? address.port : 0
   }
 
-  /** Lays an effect on links. Returns what takes it off again; a second call of that does nothing. */
+  /** Applies an effect to links. Returns an idempotent function that removes it. */
   lay(effect: LinkEffect, links: readonly LinkName[]): () => void {
     const laid = links.map(([from, to]) => this.#link(from, to))
     for (const link of laid) link.effects.add(effect)
     for (const link of laid) link.tell()
     return () => {
       const ended = laid.filter((link) => link.effects.delete(effect))
-      // What was on its way when it was cut is lost, and with it the connection; another effect may go on holding the
-      // link.
+      // A cut loses the bytes in flight, so its end breaks the connections. Another effect may still hold the link.
       if (effect.kind === 'cut') for (const {riders} of ended) for (const rider of [...riders]) rider.breakOff()
       for (const link of ended) link.tell()
     }
   }
 
-  /** Takes all effects off; what was held is delivered. */
+  /** Removes all effects, and delivers the bytes that were held back. */
   clear(): void {
     for (const link of this.#links.values()) link.effects.clear()
     for (const link of this.#links.values()) link.tell()
@@ -125,7 +125,7 @@ export class Network {
     for (const call of [...this.#calls]) call.end()
   }
 
-  /** Those that deliver nothing now. */
+  /** The links that deliver nothing now. */
   heldLinks(): LinkName[] {
     return [...this.#links.values()].filter(({isHeld}) => isHeld).map(({name}) => name)
   }
@@ -143,7 +143,7 @@ export class Network {
     return Math.max(0, ...[...this.#links.values()].map(({delayMs}) => delayMs))
   }
 
-  /** Connections that are put through or wait for that. */
+  /** The number of connections, including those that still wait for a held link. */
   get callCount(): number {
     return this.#calls.size
   }
@@ -156,7 +156,7 @@ export class Network {
   }
 }
 
-/** One connection: until it is put through, and then its two pipes. */
+/** One proxied connection. It waits until both links are free, then dials the target and opens two pipes. */
 class Call implements Rider {
   readonly #dialler: Socket
   readonly #target: Address
@@ -187,12 +187,12 @@ class Call implements Rider {
       new Pipe(this.#dialler, callee, this.#there)
       new Pipe(callee, this.#dialler, this.#back)
     })
-    // Nobody listens there: the dialler learns of it as it would have without us.
+    // If the target refuses the connection, reset the dialler's, so that it fails as it would without the proxy.
     callee.once('close', (hadError) => hadError && callee.bytesRead === 0 && this.#dialler.resetAndDestroy())
   }
 
   breakOff(): void {
-    // A call that is not put through has lost nothing: it goes on trying, as a SYN would.
+    // A call that has not dialled its target yet has lost nothing. It keeps trying, as a SYN would.
     if (this.#callee !== null) this.end()
   }
 
@@ -215,7 +215,7 @@ interface Piece {
   readonly dueMs: number
 }
 
-/** Carries what one socket sends to the other, as its link lets it. */
+/** Copies bytes from one socket to the other, subject to the effects on its link. */
 class Pipe implements Rider {
   readonly #source: Socket
   readonly #sink: Socket
@@ -268,7 +268,7 @@ class Pipe implements Rider {
     this.#stopTimer()
     this.#link.riders.delete(this)
     this.#queue.length = 0
-    // Who sends to one who is gone is told by the other pipe, when its link lets it; until then nothing more is taken.
+    // The opposite pipe passes the close on to the sender, when its link allows. Until then, stop reading.
     this.#source.pause()
   }
 

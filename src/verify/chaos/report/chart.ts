@@ -17,14 +17,14 @@ const POINTS_MAX = 540
 /** A line; `at` in ms. */
 export interface Series {
   readonly name: string
-  /** Its class, for the colour. */
+  /** The CSS class that gives the line its colour. */
   readonly style: string
   readonly points: readonly (readonly [at: number, value: number])[]
   readonly join: 'mean' | 'max'
   readonly isFilled?: boolean
 }
 
-/** A time behind the lines. */
+/** A period that is shaded behind the lines. */
 export interface Band {
   readonly fromMs: number
   readonly toMs: number
@@ -34,7 +34,7 @@ export interface Band {
 
 interface Axis {
   readonly durationMs: number
-  /** Where the end of the run is. */
+  /** The x coordinate of the end of the run. */
   readonly right: number
 }
 
@@ -143,7 +143,7 @@ function steps(values: readonly number[]): number[] {
   return Array.from({length: Math.ceil(highest / step) + 1}, (_, i) => i * step)
 }
 
-/** Powers of ten around all of them. */
+/** The powers of ten that span all values. */
 function decades(values: readonly number[]): number[] {
   const lowest = values.reduce((min, value) => Math.min(min, value), Infinity)
   const highest = values.reduce((max, value) => Math.max(max, value), 0)

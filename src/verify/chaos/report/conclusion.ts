@@ -19,7 +19,7 @@ const HEADLINES: Readonly<Record<Verdict, string>> = {
   void: 'INCONCLUSIVE: this run proves nothing',
 }
 
-/** What a run of this length cannot show, said before it begins; empty if it has time for all. */
+/** The warning, printed before a run, about the faults for which it is too short. Empty if all faults fit. */
 export function leftOutLines({faults, leftOut}: Pick<Settings, 'faults' | 'leftOut'>): string[] {
   if (leftOut.length === 0) return []
   const seconds = timeFor(faults.length + leftOut.length) / 1_000
@@ -50,7 +50,7 @@ export function conclusionLines(record: RunRecord, report: WrittenReport, style:
   ]
 }
 
-/** What became of the jobs, if clients worked with queues. */
+/** Summarizes the fate of the jobs, if clients worked with queues. */
 function queueLines({totals: {jobs = NO_JOBS}, findings}: RunRecord): string[] {
   const {pushed, taken, excused, lost, doubled} = jobs
   if (pushed === 0) return []
@@ -71,7 +71,7 @@ export function summary(record: RunRecord): string {
   return `${counted(violations, 'violation')} in ${formatCount(operationCount(totals))} checked operations under ${counted(fired, 'fault')}`
 }
 
-/** The whole of it is in the report. */
+/** Shortens a reason for the terminal. The report has the full text. */
 function clip(text: string): string {
   return text.length > REASON_CHARS ? `${text.slice(0, REASON_CHARS)}...` : text
 }
@@ -88,7 +88,7 @@ function checkLine(check: Check, style: ChalkInstance): string {
   return `  ${mark}  ${claimOf(check)}${detail === '' ? '' : `: ${detail}`}`
 }
 
-/** Per kind: how often, and how long the worst key was away. */
+/** A table of how often each kind of fault fired, and how long the worst key was unavailable. */
 function faultTable(record: RunRecord, style: ChalkInstance): string[] {
   const rows = faultFigures(record).map(({kind, fired, inVain, medianOutageMs, worstOutageMs}) => {
     return [kind, String(fired), String(inVain), ms(medianOutageMs), ms(worstOutageMs)]

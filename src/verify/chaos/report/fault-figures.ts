@@ -7,7 +7,7 @@ import {median} from './figures.ts'
 import type {FaultKind, FaultRecord} from '../driver.ts'
 import type {Outage, RunRecord} from '../run-record.ts'
 
-/** Kinds that are drawn alike. */
+/** The kinds in a group share one colour in the report. */
 export const FAULT_GROUPS = {
   processes: [
     'stop',
@@ -36,15 +36,15 @@ export type Phase = (typeof PHASES)[number]
 export interface FaultFigures {
   readonly kind: FaultKind
   readonly fired: number
-  /** Begun, but it did not work. */
+  /** The number of faults that began but failed. */
   readonly inVain: number
-  /** For each that fired: the longest time that some key could not be used in it or soon after; ms. */
+  /** The median and maximum of each fault's longest outage, during the fault or soon after it. */
   readonly medianOutageMs: number
   readonly worstOutageMs: number
   readonly phases: Readonly<Record<Phase, number>>
 }
 
-/** An outage that begins so long after a fault's end is another's. */
+/** An outage that begins more than this long after a fault's end is not attributed to that fault. */
 const AFTERMATH_MS = 5_000
 
 export function groupOf(kind: FaultKind): FaultGroup {
@@ -80,7 +80,7 @@ function longestOutage({kind, beganMs, endedMs}: FaultRecord, outages: readonly 
   return own.reduce((longest, outage) => Math.max(longest, outage.endedMs - outage.beganMs), 0)
 }
 
-/** What else was happening at some time of the fault. */
+/** The other activities that overlapped with the fault. */
 function phasesOf(fault: FaultRecord, faults: readonly FaultRecord[], runMs: number): Set<Phase> {
   const phases = new Set<Phase>()
   for (const other of faults) {

@@ -23,7 +23,7 @@ export function clock(ms: number): string {
   return `${Math.floor(minutes / 60)}:${two(minutes % 60)}:${two(seconds % 60)}`
 }
 
-/** The middle one; of an even number the mean of both; 0 of none. */
+/** For an even number of values, the mean of the middle two. 0 for an empty list. */
 export function median(values: readonly number[]): number {
   if (values.length === 0) return 0
   const sorted = [...values].sort((a, b) => a - b)

@@ -8,7 +8,7 @@ import type {Rule} from '../../checker/history.ts'
 import type {Check, RunRecord, Verdict} from '../run-record.ts'
 import type {Markup} from './markup.ts'
 
-/** What the checker looks at, for people. */
+/** The report's description of each of the checker's rules. */
 const RULES: Readonly<Record<Rule, {readonly what: string; readonly claim: string}>> = {
   register: {
     what: 'registers, hash fields, compare-and-set',

@@ -14,11 +14,11 @@ export class Markup {
 export type Piece = string | number | Markup | readonly Markup[] | null
 
 const ENTITIES: Readonly<Record<string, string>> = {'&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', "'": '&#39;'}
-/** What no HTML and no XML may hold, not even as an entity. */
+/** The characters that HTML and XML forbid, even as entities. */
 const FORBIDDEN =
   /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f\ufffe\uffff]|[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/g
 
-/** Text and attributes alike; what cannot be shown becomes a replacement character. */
+/** Escapes text or an attribute value. Forbidden characters become U+FFFD. */
 export function escapeMarkup(text: string): string {
   return text.replace(FORBIDDEN, '\ufffd').replace(/[&<>"']/g, (char) => ENTITIES[char]!)
 }

@@ -38,8 +38,8 @@ ${logs(record)}
 }
 
 /**
- * The record as JSON, an element of a list on each line. The end of an operation of which nobody knows whether it
- * happened is null.
+ * Returns the record as JSON, with one line for each element of a list. An operation with an unknown outcome has null
+ * as its end.
  */
 export function reportJson(record: RunRecord): string {
   const fields = Object.entries(record).map(([name, value]: [string, unknown]) => {

@@ -1,6 +1,6 @@
 /**
- * What a person sees while the tester works, on stderr: on a terminal a few lines that are written over once a second,
- * elsewhere one plain line every ten seconds.
+ * The progress display on stderr. On a terminal it redraws a few lines once a second. Otherwise it prints one plain
+ * line every ten seconds.
  */
 import type {ChalkInstance} from 'chalk'
 import {operationCount} from '../../checker/totals.ts'
@@ -41,7 +41,7 @@ export class Screen {
     this.#timer.unref()
   }
 
-  /** Leaves what was shown last. */
+  /** Stops the updates, and leaves the final state on the screen. */
   stop(): void {
     clearInterval(this.#timer)
     if (this.#isRich && this.#linesShown > 0) this.#show()
@@ -50,7 +50,7 @@ export class Screen {
 
   #show(): void {
     if (!this.#isRich) return void this.#output.write(`${plainLine(this.#status())}\n`)
-    // A terminal without a window says that it has 0.
+    // A terminal without a window reports 0 columns.
     const lines = screenLines(this.#status(), this.#style, (this.#output.columns || COLUMNS) - 1)
     const up = this.#linesShown > 0 ? `\x1b[${this.#linesShown}A` : ''
     this.#output.write(`${up}\r\x1b[J${lines.join('\n')}\n`)

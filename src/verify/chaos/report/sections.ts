@@ -24,14 +24,14 @@ function bandOf({kind, beganMs, endedMs, note}: FaultRecord, durationMs: number)
   return {fromMs: beganMs, toMs, style: groupClass(groupOf(kind)), title}
 }
 
-/** Faults that are drawn behind the lines. */
+/** With more faults than this, none is drawn behind the lines. */
 const BANDS_MAX = 120
 
 export function overTime(record: RunRecord): Markup {
   const {samples, durationMs} = record
   if (samples.length === 0) return markup`<h2>Over time</h2><p class="note">This run has no per-second samples.</p>`
   const faults = record.faults.filter(({error}) => error === '')
-  // Of a run of hours they would be one grey surface; the rows below show them all the same.
+  // In a run of hours, the bands would merge into one grey area. The rows below still show every fault.
   const bands = faults.length > BANDS_MAX ? [] : faults.map((fault) => bandOf(fault, durationMs))
   const groups = GROUP_NAMES.filter((name) => faults.some(({kind}) => groupOf(kind) === name))
   const rows = groups.map((name) => {
@@ -132,7 +132,7 @@ ${fates.map(([name, value]) => markup`<tr><td>${name}</td><td class="number">${c
 </table></div></section>`
 }
 
-/** More findings than this are in report.json only: nobody looks at so many pictures. */
+/** Further findings are only in report.json, because more timelines than this would not be read. */
 const FINDINGS_SHOWN_MAX = 50
 
 export function findings({findings: all, totals}: RunRecord): Markup | null {

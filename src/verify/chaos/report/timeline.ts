@@ -9,7 +9,7 @@ import type {Markup} from './markup.ts'
 
 const UNIT = 38
 const LEFT = 4
-/** For the clients' names, and for the text of the last bar. */
+/** The widths reserved for the clients' names, and for the label of the last bar. */
 const NAMES = 80
 const LAST = 60
 const LANE = 46
@@ -53,7 +53,7 @@ function drawBar(operation: Operation, x: number, end: number, y: number, isCulp
 <rect x="${x}" y="${y - 6}" width="${Math.max(4, end - x)}" height="12" rx="3"/></g>`
 }
 
-/** What it did, and what it was told. */
+/** Describes an operation and its result. */
 export function describe({kind, value, expected, group, id}: Operation): string {
   const shown = value === null ? 'nothing' : Array.isArray(value) ? value.join(', ') : String(value)
   switch (kind) {
@@ -81,7 +81,9 @@ function byNumber(a: string, b: string): number {
   return a.localeCompare(b, 'en', {numeric: true})
 }
 
-/** Nobody knows whether it happened. A report that was read from its JSON has null there. */
+/**
+ * True if the operation's outcome is unknown. Its end is then Infinity, or null in a record that was read from JSON.
+ */
 export function isOpen(end: number | null): boolean {
   return end === null || end === Infinity
 }

@@ -5,7 +5,7 @@ import {clock, count, duration} from './figures.ts'
 import {markup, type Markup} from './markup.ts'
 import type {RunRecord} from '../run-record.ts'
 
-/** Red means wrong, so it is not among them. */
+/** The colours of the processes. Red is left out, because it means wrong. */
 const STYLES = ['grey', 'blue', 'orange', 'g-pauses', 'g-network', 'g-members', 'g-datalog', 'g-processes', 'ink']
 const LONG_OUTAGE_MS = 5_000
 

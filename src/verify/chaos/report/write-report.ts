@@ -21,7 +21,7 @@ export async function writeReport(
 ): Promise<readonly string[]> {
   await mkdir(folder, {recursive: true})
   const [html, json] = [join(folder, 'report.html'), join(folder, 'report.json')]
-  // The JSON first: the other can be made from it.
+  // Write the JSON first, because the HTML can be regenerated from it.
   await put(json, reportJson(record))
   await put(html, reportHtml(record))
   const others = Object.entries(texts).map(([name, text]) => [join(folder, name), text] as const)

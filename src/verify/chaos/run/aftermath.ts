@@ -2,10 +2,13 @@
  * The final checks that apply only to kv, after all writes have stopped. The nodes must stop gracefully one after
  * another, and the data log alone and the last node's savefile must each restore everything.
  *
- *   content -> all lose their power, start all: same content? -> the same right after a change of the fsync mode? -> a
- *   backup, restored in a node that loses its
- *   power at once: same content? -> stop all, the last one saves -> log into a fresh cluster: same content? -> last
- *   node again, alone: same content?
+ * Each of these steps must leave the content of all keys unchanged:
+ *
+ * 1. Cut the power of all nodes, and restart them.
+ * 2. Do the same right after a change of the fsync mode.
+ * 3. Load a backup into a fresh node, cut its power at once, and restart it.
+ * 4. Stop all nodes, so that the last one saves. Replay the data log into a fresh cluster.
+ * 5. Restart the last node alone.
  */
 import {join} from 'node:path'
 import {formatCount} from '../../../tools/text/units.ts'
@@ -24,7 +27,7 @@ import type {DriverOptions} from '../driver.ts'
 import type {Check} from '../run-record.ts'
 import type {KvDriverOptions} from '../drivers/kv/kv-cluster.ts'
 
-/** A cluster that is there for one check. */
+/** The options of a temporary cluster for one check. */
 export const FRESH = {
   nodes: 2,
   replicas: 0,
@@ -36,17 +39,17 @@ export const FRESH = {
   event: () => undefined,
 }
 const STEP_MS = 60_000
-/** No client is writing any more. */
+/** The longest that a backup may pause writes. No client is writing any more. */
 const PAUSE_MS = 1_000
-/** Errors that say nothing about what was to be looked at: a busy machine, a full one, or somebody who had enough. */
+/**
+ * Errors that make a check inconclusive, not wrong: the machine is busy or full, or the user has interrupted the run.
+ */
 const COULD_NOT_LOOK: ReadonlySet<string> = new Set([
   ...['E_CONNECT', 'E_CLOSED_UNSENT', 'E_CLOSED_MAYBE', 'E_TIMEOUT', 'E_INTERRUPTED'],
   ...['EAGAIN', 'EMFILE', 'ENFILE', 'ENOMEM', 'ENOSPC'],
 ])
 
-/**
- * Leaves nothing of the cluster running but, perhaps, its last node. Errors: none; what goes wrong is a check that is.
- */
+/** Afterwards at most the cluster's last node is running. Errors: none; a failure is returned as a check. */
 export async function checkAftermath(
   driver: KvDriver,
   options: DriverOptions,
@@ -87,7 +90,8 @@ export async function checkAftermath(
 }
 
 /**
- * After a change of mode and after a load a log begins with none of the data. Both must be over only when it has all.
+ * After a change of the fsync mode, and after a load, a node's log starts with none of the data. Checks that neither
+ * operation completes before the log has all of it.
  */
 async function checkMemoryAheadOfLog(
   driver: KvDriver,
@@ -126,7 +130,8 @@ async function checkMemoryAheadOfLog(
 }
 
 /**
- * `look` returns figures, or null if there is nothing to look at; it throws what is wrong, or why it could not look.
+ * Runs one check. `look` returns the details, or null if there is nothing to check. It throws if it finds a problem, or
+ * cannot check.
  */
 export async function checked(what: string, look: () => Promise<string | null>): Promise<Check> {
   try {
@@ -146,7 +151,7 @@ export function compare(found: Content, expected: Content): string {
   return `${formatCount(expected.size)} keys`
 }
 
-/** Writes all of the log into a cluster that is there for this alone, and looks at that. */
+/** Replays the whole data log into a temporary cluster, and runs `look` on that cluster. */
 async function withReplay(
   logFolder: string,
   options: KvDriverOptions,
@@ -177,7 +182,7 @@ async function withReplay(
     if (bad > 0) throw new Error(`${bad} keys were refused by the fresh cluster, or differ from the data log`)
     return `${await look(fresh.addresses())}, ${formatCount(report.summary.records)} records`
   } catch (error) {
-    // To whoever talked to it, a node that met a bug looks like one that is only late.
+    // To a client, a crashed node looks like a slow one. Report the crash, so that the check counts as wrong.
     throw fresh.crashes.length > 0 ? new Error(fresh.crashes.join('; ')) : error
   } finally {
     signal.removeEventListener('abort', end)

@@ -20,18 +20,18 @@ import type {WorkClient} from '../../workload/types.ts'
 import type {Workload} from '../../workload/workload.ts'
 import type {Check} from '../run-record.ts'
 
-/** Nothing of these expires, and one request reads each of them. */
+/** The kinds of key that never expire, and that one request can read. */
 const KINDS: ReadonlySet<Kind> = new Set(['register', 'swap', 'cas', 'ledger', 'field', 'counter', 'pair', 'transfer'])
 const STEP_MS = 60_000
-/** Clients give up after 2 s. */
+/** The longest that the backup may pause writes. Clients give up after 2 s. */
 const PAUSE_MS = 1_000
 const NO_PROGRESS = {onProgress: () => undefined}
 
 type Read = Parameters<WorkClient['send']>
 
 /**
- * Takes the backup while clients work. Returns the second half, which is for when they have stopped. Errors: none; what
- * goes wrong is a check that is.
+ * Takes the backup while clients work. Returns the function that restores and checks it, to be called after the clients
+ * have stopped. Errors: none; a failure is returned as a check.
  */
 export async function backUpUnderLoad(
   driver: KvDriver,

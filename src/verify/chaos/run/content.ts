@@ -15,7 +15,7 @@ const NAMES_MAX = 5
 /** By key as it is stored. */
 export type Content = ReadonlyMap<string, string>
 
-/** Reads every key of the workload. Errors: those of the connection, if they last; E_REPLY. */
+/** Reads every key of the workload, with retries. Errors: those of the connection, if they persist; E_REPLY. */
 export async function readContent(
   addresses: readonly Address[],
   keys: readonly WorkKey[],
@@ -57,7 +57,7 @@ async function readOnce(
   }
 }
 
-/** `name`: under which the answer stands in the content. */
+/** The requests that read one key. `name` is the key under which a reply is stored in the `Content`. */
 function readingsOf(
   one: WorkKey,
 ): {readonly name: string; readonly key: string; readonly request: readonly string[]}[] {
@@ -77,7 +77,7 @@ function requestsOf({kind, key, read}: WorkKey): (readonly string[])[] {
   ]
 }
 
-/** Fields, and members of sets, have no order. */
+/** Hash fields and set members have no order, so they are sorted. */
 function textOf(reply: Reply, command: string): string {
   if (isError(reply)) throw new Error(reply.text)
   if (reply === null) return '(nothing)'

@@ -1,9 +1,8 @@
 /**
  * The checks at the end of a run. The faults stop, and the cluster must recover completely.
  *
- *   heal -> every bucket can be written -> the cluster is healthy -> clients stop -> all keys are read -> the ledger
- *   through every node
- *        -> all copies of a bucket are equal
+ *   heal -> every bucket can be written -> the cluster is healthy -> clients stop -> all keys are read
+ *   -> the ledger is read through every node -> all copies of a bucket are equal
  */
 import {formatAddress, type Address} from '../../../base/address.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
@@ -30,9 +29,9 @@ export interface Ending {
   readonly driver: Driver
   readonly workload: Workload
   readonly prefix: string
-  /** Copies of each bucket that there are to be. */
+  /** The number of copies that each bucket should have. */
   readonly copies: number
-  /** A client that asks this node first; or any. */
+  /** Creates a client that tries `first` before other nodes, if given. */
   makeClient(first: Address | undefined): WorkClient & {close(): void}
 }
 
@@ -66,7 +65,7 @@ export async function healAll({driver, prefix}: Ending, patienceMs: number): Pro
   return [writable, healed, {what: 'the tester can end all faults', result: 'missed', detail: late}]
 }
 
-/** What still ails the cluster at `untilMs`, on performance.now(); empty as soon as nothing does. */
+/** Polls until the cluster is healthy, and returns the problems that remain at `untilMs` (on performance.now()). */
 async function ailmentsLeft(driver: Driver, untilMs: number): Promise<string[]> {
   for (;;) {
     const ailments = await driver.ailments().catch((error: unknown) => [(error as Error).message])
@@ -75,7 +74,7 @@ async function ailmentsLeft(driver: Driver, untilMs: number): Promise<string[]> 
   }
 }
 
-/** Reads every key; the ledger through every node. The answers go to the checker as all others do. */
+/** Reads every key, and reads the ledger through every node. The replies go to the checker like all others. */
 export async function readBack(ending: Ending): Promise<Check[]> {
   const {workload, driver} = ending
   const keys = workload.stored
@@ -121,7 +120,7 @@ function readCheck(what: string, unread: readonly string[], all: string): Check 
   return {what, result: 'wrong', detail: `${unread.length} reads failed (${all}): ${names}`}
 }
 
-/** While nobody writes, all copies of a bucket are at the same place and hold the same. */
+/** Checks that all copies of each bucket have the same position and content. No client may be writing. */
 export async function compareCopies({driver, copies}: Ending): Promise<Check> {
   const what = 'all copies of each bucket are equal'
   const hashes = await driver.hashes()
@@ -143,7 +142,7 @@ export async function compareCopies({driver, copies}: Ending): Promise<Check> {
   return {what, result: wrong.length === 0 ? 'ok' : 'wrong', detail}
 }
 
-/** A process that ends by itself has met a bug, also if nobody was the worse for it. */
+/** A process that exits by itself has hit a bug, even if no client noticed. */
 export function countCrashes({crashes}: Driver): Check {
   const what = 'no process exited by itself or had an internal error'
   if (!crashes) return {what, result: 'skipped', detail: 'the tester does not watch these processes'}

@@ -9,16 +9,16 @@ import {JSON_TYPE_NAME} from '../../../base/modules.ts'
 import type {Finding} from '../../checker/history.ts'
 import type {Driver, FaultRecord, Place} from '../driver.ts'
 
-/** A node that hangs must not keep the evidence of the others. */
+/** A node that hangs must not hold up the evidence from the others. */
 const TIMEOUT_MS = 1_000
 const FINDINGS_LOOKED_AT = 5
 const FAULTS_KEPT = 20
 
 export interface ViolationEvidence {
-  /** By key, what each place answers when it is asked directly, as a replica may. */
+  /** Each place's value of each key. The nodes are asked directly with READONLY, so that replicas answer too. */
   readonly values: Readonly<Record<string, Readonly<Record<string, string>>>>
   readonly lastFaults: readonly FaultRecord[]
-  /** What the driver knows: maps, positions of copies. */
+  /** The result of `Driver.describe`: each node's view of the cluster. */
   readonly cluster: unknown
 }
 

@@ -11,7 +11,7 @@ import type {Check, RunRecord, Usage} from '../run-record.ts'
 export const STEADY = "no process's memory, disk or open files grow steadily"
 /** In less time a log that is not yet due for a rewrite looks like a leak. */
 export const GROWTH_MS_MIN = 30 * 60_000
-/** The first is the warm-up. */
+/** The number of stretches into which a span of time is divided. The first is the warm-up. */
 const STRETCHES = 6
 const RISE_SHARE_MIN = 0.2
 
@@ -26,7 +26,7 @@ interface Span {
   readonly workedMs: number
 }
 
-/** None for a run that is too short to tell. */
+/** Returns no check if the run is too short to show a trend. */
 export function growthChecks({usage = [], sittings = []}: Pick<RunRecord, 'usage' | 'sittings'>): Check[] {
   const [first, last] = [sittings[0], sittings.at(-1)]
   if (!first || !last) return []

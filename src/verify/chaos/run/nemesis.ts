@@ -12,9 +12,11 @@ import type {Driver, FaultKind, FaultRecord} from '../driver.ts'
 
 /** One time in so many two faults begin at once. */
 const TWO_AT_ONCE = 4
-/** What is refused is tried again so soon. */
+/** The delay before a fault that was not allowed is tried again. */
 const RETRY_MS = 1_000
-/** For so long the others wait for kinds that have not come; and once more at the end. */
+/**
+ * Faults do not repeat for this long while some kind has not fired yet. The same wait applies at the end of the run.
+ */
 const CALM_MS = 20_000
 
 export interface NemesisOptions {
@@ -31,11 +33,11 @@ export interface NemesisOptions {
 
 export class Nemesis {
   readonly #o: NemesisOptions
-  /** Kinds in the order in which they shall come, once each has come. */
+  /** The kinds that remain in this round, in order. Kinds that have never fired come before them. */
   #line: FaultKind[] = []
-  /** When a kind came for the first time, or the run began. */
+  /** The last time that some kind fired for the first time, or else the start of the run. */
   #newsMs: number
-  /** The last attempt at each kind that has not come and worked yet, or the one that did. */
+  /** For each kind, the first fault that has not failed, or else the latest attempt. */
   readonly #tried = new Map<FaultKind, FaultRecord>()
   #isStopped = false
   #busy: Promise<void> = Promise.resolve()
@@ -46,8 +48,8 @@ export class Nemesis {
   }
 
   /**
-   * Kinds that have not come, or did not work. Whether a fault works is known only when it is over: until then it
-   * counts as come.
+   * The kinds that have not fired yet, or only failed. An active fault counts as fired, because a failure shows only at
+   * its end.
    */
   get missing(): readonly FaultKind[] {
     return this.#o.kinds.filter((kind) => this.#tried.get(kind)?.error !== '')
@@ -57,7 +59,7 @@ export class Nemesis {
     if (this.#o.kinds.length > 0) this.#wait(Math.min(this.#o.everyMs / 2, this.#pause()))
   }
 
-  /** No fault begins any more; resolves when the one that is just beginning has begun. */
+  /** Starts no more faults. Resolves when a fault that is just starting has begun. */
   async stop(): Promise<void> {
     this.#isStopped = true
     await this.#busy
@@ -72,7 +74,10 @@ export class Nemesis {
     })
   }
 
-  /** Half to one and a half times the usual; no longer than lets those come that have not come yet. */
+  /**
+   * The time until the next fault: 0.5 to 1.5 times `everyMs`, but short enough that the missing kinds fit into the
+   * run.
+   */
   #pause(): number {
     const {everyMs, random, clock, untilMs} = this.#o
     const missing = this.missing.length
@@ -80,14 +85,14 @@ export class Nemesis {
     return Math.max(RETRY_MS, Math.min(everyMs * (0.5 + random.next32() / 2 ** 32), roomMs))
   }
 
-  /** One fault, or two. */
+  /** Injects one fault, or sometimes two. Resolves to whether any fired. */
   async #strike(): Promise<boolean> {
     const hasFired = await this.#one()
     if (hasFired && !this.#isStopped && this.#o.random.below(TWO_AT_ONCE) === 0) await this.#one()
     return hasFired
   }
 
-  /** The first kind in line that is allowed now. */
+  /** Injects the first kind in line that is allowed now. */
   async #one(): Promise<boolean> {
     const {missing} = this
     for (const kind of this.#mustWait(missing) ? missing : new Set([...missing, ...this.#nextInLine()])) {
@@ -100,13 +105,13 @@ export class Nemesis {
     return false
   }
 
-  /** Nothing but these may begin now. */
+  /** True if only the missing kinds may fire now. */
   #mustWait(missing: readonly FaultKind[]): boolean {
     const {clock, untilMs} = this.#o
     return missing.length > 0 && Math.min(clock.now() - this.#newsMs, untilMs - clock.now()) < CALM_MS
   }
 
-  /** Those that are left of this round, and then another one: what is left may be what cannot come. */
+  /** The rest of this round, followed by a new round, because the remaining kinds may be impossible now. */
   #nextInLine(): readonly FaultKind[] {
     const next = this.#shuffle(this.#o.kinds)
     if (this.#line.length === 0) this.#line = next

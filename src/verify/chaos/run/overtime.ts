@@ -6,16 +6,16 @@ import {setTimeout as sleep} from 'node:timers/promises'
 import type {Clock} from '../../workload/types.ts'
 import type {Nemesis} from './nemesis.ts'
 
-/** For so long it goes on beyond its time at most. */
+/** The most that a run continues beyond its planned duration. */
 const OVERTIME_MS = 60_000
 const POLL_MS = 250
 
 export interface Overtime {
   readonly clock: Clock
   readonly durationMs: number
-  /** Of the time beyond, if that is less than usual. */
+  /** Limits the overtime further, if it is less than OVERTIME_MS. */
   readonly maxMs: number
-  /** Resolves, with the reason, if it is to end before. */
+  /** Resolves to the reason if the run must end early. */
   readonly halt: Promise<string>
   readonly event: (text: string) => void
 }

@@ -1,4 +1,4 @@
-/** What a run (run.ts) is given. */
+/** The options of a run (run.ts). */
 import type {Clock} from '../../workload/types.ts'
 import type {Workload} from '../../workload/workload.ts'
 import type {Judge, JudgeEvents} from '../clients/judge.ts'
@@ -21,11 +21,11 @@ export interface RunOptions {
   readonly folder?: string
   /** Fills the nodes before the first fault, and says at the end whether they kept their memory limits. */
   readonly memory?: {fill(): Promise<void>; finish(): Promise<Check>}
-  /** What else is looked at at the end, while the cluster still runs, healed and without clients. It may stop nodes. */
+  /** Further final checks. They run while the cluster is up, healed and without clients, and may stop nodes. */
   readonly checks?: (workload: Workload) => Promise<readonly Check[]>
-  /** Runs after the faults, while clients work. What it returns runs when they have stopped. */
+  /** Runs after the faults, while clients work. The function that it returns runs after they have stopped. */
   readonly backUp?: (workload: Workload) => Promise<() => Promise<Check>>
-  /** Undefined: it cannot be paused. */
+  /** Undefined if the run cannot be paused. */
   readonly sitting?: Omit<Sitting, 'save'> | undefined
   /** How long a step may take; for tests. */
   readonly patienceMs?: number

@@ -43,17 +43,17 @@ const LONG_WORK = {oneIn: 100, loops: 10_000_000, reads: 3_000, large: {oneIn: 4
 
 /** The checks at the end of a run may take this long together. */
 const CHAOS_END_TIMEOUT_MS = 1_800_000
-/**
- * Operations that wait to be checked: with more no client begins another one, so that memory is bounded on any machine.
- */
+/** While more operations than this wait to be checked, no client starts another. That bounds memory on any machine. */
 export const CHECKER_BEHIND_MAX = 100_000
-/** Clocks of one machine differ, too: a node counts whole ms of its wall clock, and we go by the monotonic one. */
+/**
+ * Even on one machine, clocks differ: a node uses whole ms of the wall clock, and the tester uses the monotonic clock.
+ */
 const TTL_SLACK_MS = 20
-/** After Ctrl-C nobody wants to wait for long. */
+/** The timeout for ending the faults when a run ends early. After Ctrl-C, the user does not want to wait long. */
 const HASTY_HEAL_MS = 10_000
 const IDLE_MS = 10_000
 const CLOSE_MS = 50
-/** One client in so many is stubborn. */
+/** One in this many clients has `isStubborn`. */
 const STUBBORN_ONE_IN = 4
 const PAUSED = 'paused'
 const INTERRUPTED = 'the run was interrupted before all checks were done'
@@ -69,9 +69,9 @@ export class ChaosRun {
   readonly #random: Prng
   readonly #checks: Check[] = []
   readonly #findings: Finding[] = []
-  /** Resolves with the reason when clients shall not go on: '' if a wrong answer was found. */
+  /** Resolves to the reason when clients must stop, or to '' after a wrong reply. */
   readonly #halt = Promise.withResolvers<string>()
-  /** ... and when nobody wants to wait for the end either. */
+  /** Resolves when the user interrupts the run, which also abandons the final checks. */
   readonly #interrupted = Promise.withResolvers<string>()
   #evidence: ViolationEvidence | undefined
   #phase: Phase = 'starting'
@@ -130,7 +130,7 @@ export class ChaosRun {
     return this.#workBeganMs > 0
   }
 
-  /** Of the keys that are used most. */
+  /** The buckets of the most used keys. */
   get hotBuckets(): readonly number[] {
     const {hotBuckets} = this.#workload
     const {isStandalone, isSpread} = this.#o.settings
@@ -205,7 +205,8 @@ export class ChaosRun {
   }
 
   /**
-   * Half of the ledger and all registers are there before the first fault; the rest of the ledger is written meanwhile.
+   * Writes all registers, fields and search keys, and half of the ledger, before the first fault. The rest of the
+   * ledger is written during the run.
    */
   async #load(): Promise<void> {
     const {keys} = this.#workload
@@ -233,7 +234,7 @@ export class ChaosRun {
     if (this.#o.memory) this.#note(await this.#o.memory.finish())
     this.#note(...(await readBack(ending)))
     this.#service.close()
-    // A value may have expired before its client was told of it: its end is noted a whole life after that.
+    // A value may expire before its writer gets the reply, so its expiry is recorded a whole TTL after the reply.
     await new Promise<void>((resolve) => clock.after(this.#workload.expiryNotedMs, resolve))
     this.#workload.advance()
     if (this.#isBroken()) return
@@ -243,12 +244,12 @@ export class ChaosRun {
     else if (checks) this.#note(...(await checks(this.#workload)))
   }
 
-  /** What is seen after somebody had enough proves nothing: the clients are closed then. */
+  /** Ignores checks that finish after the run was cut short. They prove nothing, because the clients are closed. */
   #note(...checks: readonly Check[]): void {
     if (this.#cutShort === '') this.#checks.push(...checks)
   }
 
-  /** The clients wait for it then. */
+  /** True while the clients must wait for the checker. */
   #isCheckerBehind(): boolean {
     const isBehind = this.#judge.behind > CHECKER_BEHIND_MAX
     if (isBehind && !this.#wasBehind) this.#o.events.add('the checker is behind: the clients wait for it')
@@ -256,7 +257,7 @@ export class ChaosRun {
     return isBehind
   }
 
-  /** What is wrong was seen, and is to be kept as it is. */
+  /** True if a reply was wrong, and the cluster's state must be kept as evidence. */
   #mustPreserve(): boolean {
     return this.#findings.length > 0 && !this.#o.settings.keepsGoing
   }
@@ -265,7 +266,7 @@ export class ChaosRun {
     return this.#mustPreserve() || this.#checks.some(({result}) => result === 'wrong')
   }
 
-  /** A wrong answer: what shows it is kept as it is. */
+  /** After a wrong reply, collects the evidence and suspends the processes. */
   async #preserve(): Promise<void> {
     const {driver, events} = this.#o
     events.add('a reply was wrong: the tester injects no more faults, and suspends the processes that it started')
@@ -282,14 +283,14 @@ export class ChaosRun {
     await endsWithin(HASTY_HEAL_MS, this.#o.driver.heal())
   }
 
-  /** No operation begins, and those under way end. */
+  /** Stops the workload, and waits for the operations in flight. */
   async #idle(): Promise<void> {
     await endsWithin(IDLE_MS, new Promise<void>((resolve) => this.#workload.stop(resolve)))
   }
 
   async #conclude(): Promise<RunRecord> {
     const {settings, driver, clock, events, about, sitting} = this.#o
-    // What is under way has ended now: as unknown, if it was sent.
+    // Closing the clients ends the operations in flight. Those that were sent end as unknown.
     this.#areClientsClosed = true
     this.#service.close()
     for (const client of this.#clients) client.close()
@@ -335,7 +336,7 @@ export class ChaosRun {
     }
   }
 
-  /** What the checker says of all; or, if it died or does not come to its end, of what it has seen. */
+  /** Returns the checker's final result, or its result so far if it has died or does not finish in time. */
   async #judged(): Promise<{readonly totals: CheckerTotals; readonly findings: readonly Finding[]}> {
     const judge = this.#judge
     try {
@@ -373,13 +374,13 @@ export class ChaosRun {
       ...(first && {first}),
     })
     this.#clients.add(client)
-    // What looked at the end when somebody had enough may still ask for one.
+    // After an interrupt, the abandoned final checks may still create clients.
     if (this.#areClientsClosed) client.close()
     return client
   }
 }
 
-/** A cluster that does not come up proves nothing; an error that tells what to do is the user's. */
+/** A cluster that does not come up makes the run inconclusive. Other errors are rethrown, for the user to fix. */
 function whyNotUp(error: unknown): string {
   if (!(error instanceof KvError) || (error.code !== 'E_INTERNAL' && error.code !== 'E_TIMEOUT')) throw error
   return `the cluster did not come up: ${error.message}`

@@ -1,6 +1,6 @@
 /**
- * What a run looks at once a second, and less often: its clients, the wall clock, its processes, its faults and the
- * disk.
+ * Monitors a run. Once a second it samples the clients, the wall clock, crashes and faults. Every ten seconds it also
+ * samples the processes' resource use and the free disk space.
  */
 import {ClockWatch} from '../../../base/clock-watch.ts'
 import {CHAOS_DISK_FREE_BYTES_MIN, CHAOS_FAULT_STUCK_MS} from '../limits.ts'
@@ -13,7 +13,7 @@ import type {Events} from '../events.ts'
 
 const SAMPLE_MS = 1_000
 const USAGE_EVERY_SAMPLES = 10
-/** A wall clock that is set by so much is an event. */
+/** A step of the wall clock by this much becomes an event. */
 const CLOCK_STEP_MS = 100
 
 export interface SamplerOptions {

@@ -32,30 +32,30 @@ import type {RunRecord} from '../run-record.ts'
 import type {Settings} from '../settings.ts'
 import type {Clock} from '../../workload/types.ts'
 
-/** A driver, made when everything it is told is known. `hotBuckets`: what the workload uses much. */
+/** Creates the driver once its options are known. `hotBuckets` returns the buckets that the workload uses most. */
 export type MakeDriver = (options: DriverOptions, hotBuckets: () => readonly number[]) => Driver
 
 export interface SessionPlan {
   readonly settings: Settings
   readonly makeDriver: MakeDriver
-  /** Of the report; made if missing. */
+  /** The report's folder. It is created if necessary. */
   readonly folder: string
   /** Processes that an earlier run left are ended, and a paused run is deleted. */
   readonly endsLeftovers: boolean
-  /** What was typed, with the seed. */
+  /** The command line that repeats the run, including the seed. */
   readonly command: string
   readonly kvVersion: string
   readonly sitting?: SittingPlan | undefined
 }
 
 export interface SessionUi {
-  /** The run begins: what it is like can be asked for at any time. */
+  /** Called when the run begins. `status` may be called at any time afterwards. */
   begun(status: () => Status): void
-  /** The run is over: nothing more is shown of it. */
+  /** Called when the run is over, to stop showing its status. */
   over(): void
-  /** Somebody looks: processes that show a violation are kept until they say so. */
+  /** True if a user is at the terminal. After a wrong reply, the processes then stay suspended until Ctrl-C. */
   readonly isWatched: boolean
-  /** A remark. */
+  /** Prints a message for the user. */
   note(text: string): void
 }
 
@@ -190,7 +190,7 @@ export function exitCodeOf({verdict}: Pick<RunRecord, 'verdict'>, isInterrupted:
   return verdict === 'pass' ? EXIT.ok : EXIT.unhealthy
 }
 
-/** What the report says about where it ran. */
+/** Describes this machine for the report. */
 export function machine(): string {
   const model = cpus()[0]?.model ?? 'unknown processor'
   return `${availableParallelism()} x ${model}, ${formatBytes(totalmem())}, ${type()} ${release()}, Node.js ${process.versions.node}`
@@ -241,7 +241,7 @@ export async function makeFolder(folder: string): Promise<void> {
   }
 }
 
-/** A run may have taken hours: what it found is told even if it cannot be written. */
+/** Returns a disk error instead of throwing it. A run may have taken hours, so its result must still be printed. */
 export async function writeRecord(...[folder, ...contents]: Parameters<typeof writeReport>): Promise<WrittenReport> {
   try {
     return {files: await writeReport(folder, ...contents), trouble: undefined}
@@ -257,14 +257,14 @@ function folderError(folder: string, error: unknown): unknown {
   return new KvError('E_REPORT', `The folder ${folder} cannot be written: ${why}.`, 'Name another one with --report.')
 }
 
-/** A disk that is full may show itself anywhere. */
+/** Converts ENOSPC to E_REPORT, because a full disk can fail any step of the run. */
 function asOurs(error: unknown): never {
   if (errnoCode(error) === 'ENOSPC')
     throw new KvError('E_REPORT', 'The disk is full.', 'Name another folder with --report.')
   throw error
 }
 
-/** Ctrl-C and its like: the first time they ask for the end, the second time they make it. */
+/** Handles SIGINT, SIGTERM and SIGHUP. The first signal asks the run to end, and the second forces it. */
 class Signals {
   readonly #abort = new AbortController()
   readonly #driver: Driver
@@ -280,7 +280,7 @@ class Signals {
     return this.#abort.signal
   }
 
-  /** Resolves with the next one, which then asks for nothing else. */
+  /** Resolves at the next signal, which then has no other effect. */
   next(): Promise<void> {
     return new Promise((resolve) => (this.#waiting = resolve))
   }
@@ -292,7 +292,7 @@ class Signals {
   #take(name: NodeJS.Signals): void {
     if (this.#waiting) return this.#waiting()
     if (!this.#abort.signal.aborted) return this.#abort.abort()
-    // A terminal that is closed says so more than once, itself and through its shell: nobody is in a hurry.
+    // A closed terminal causes several SIGHUPs, directly and through its shell. They do not ask for a forced exit.
     if (name === 'SIGHUP') return
     void this.#driver.end().finally(() => process.exit(EXIT.interrupted))
   }

@@ -1,4 +1,4 @@
-/** What a run shows about itself while it goes on. */
+/** The status of a run in progress, for the screen. */
 import type {CheckerTotals} from '../../checker/history.ts'
 import type {FaultRecord, Place} from '../driver.ts'
 import type {Sample} from '../run-record.ts'
@@ -8,7 +8,7 @@ export type Phase = 'starting' | 'loading' | 'running' | 'healing' | 'checking' 
 export interface Status {
   readonly phase: Phase
   readonly nowMs: number
-  /** Since clients began to work, and how long they are to. */
+  /** How long the clients have worked, and how long they are planned to work. */
   readonly workedMs: number
   readonly durationMs: number
   readonly places: readonly Place[]

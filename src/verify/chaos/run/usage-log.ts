@@ -50,7 +50,7 @@ async function openFiles(pid: number): Promise<number> {
   return (await readdir(`/proc/${pid}/fd`).catch(() => [])).length
 }
 
-/** Files come and go meanwhile. */
+/** Files may be created and deleted during the scan, so errors are ignored. */
 async function folderBytes(folder: string): Promise<number> {
   const names = await readdir(folder, {recursive: true}).catch(() => [])
   const files = await Promise.all(names.map((name) => lstat(join(folder, name)).catch(() => ({size: 0}))))

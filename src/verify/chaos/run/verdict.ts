@@ -15,13 +15,13 @@ export interface Evidence {
   readonly findings: readonly Finding[]
   readonly checks: readonly Check[]
   readonly totals: CheckerTotals
-  /** Kinds that were asked for, and what was done. */
+  /** The requested kinds of fault, and the faults that were injected. */
   readonly kinds: readonly FaultKind[]
   readonly faults: readonly FaultRecord[]
-  /** Of all clients together, and how long they worked, ms. */
+  /** The requested operations per second of all clients together, and how long the clients worked. */
   readonly rate: number
   readonly workedMs: number
-  /** Why it did not get to its end, or ''. */
+  /** Why the run ended early, or ''. */
   readonly cutShort: string
 }
 

@@ -1,4 +1,4 @@
-/** Can every bucket be written? A key for each of them, tried until it takes a value. */
+/** Checks that every bucket accepts writes, by writing one key in each until it succeeds. */
 import {keyBucket} from '../../../base/crc16.ts'
 import {pause} from '../deadline.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
@@ -27,8 +27,7 @@ export function bucketKeys(prefix: string): readonly string[] {
 }
 
 /**
- * Writes each key once, again and again those that are refused; resolves to those that were not written within
- * `timeoutMs`.
+ * Writes each key, and retries those that are refused. Resolves to the keys that were not written within `timeoutMs`.
  */
 export async function writeAll(
   driver: Pick<Driver, 'addresses' | 'access'>,
@@ -43,7 +42,7 @@ export async function writeAll(
       client ??= await open(driver)
       const refused: string[] = client ? await writeOnce(client, left) : [...left]
       if (refused.length > 0) {
-        // The next round asks again who serves what, over new connections.
+        // The next round fetches the routes again, over new connections.
         client?.cut()
         client = null
         await pause(PAUSE_MS)

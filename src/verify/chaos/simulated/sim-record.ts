@@ -46,7 +46,7 @@ export function simRecord(
   }
 }
 
-/** Why this proves nothing; empty if it does. */
+/** Returns the reasons why the run is inconclusive, if there are any. */
 function voidsOf({cutShort, voids, checked, faults}: SimTotals): string[] {
   const reasons = cutShort === '' ? [...voids] : [cutShort, ...voids]
   if (checked.ok < CHAOS_OPERATIONS_MIN) reasons.push(`only ${checked.ok} operations were answered`)

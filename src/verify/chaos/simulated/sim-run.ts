@@ -11,23 +11,23 @@ import type {CheckerTotals} from '../../checker/history.ts'
 import type {Kind} from '../../workload/kinds.ts'
 import type {SeedResult, SeedTask} from './sim-worker.ts'
 
-/** Same name, whether this runs from source or was compiled. */
+/** The worker's file is next to this one, both in the sources and in the build. */
 const WORKER = new URL(`./sim-worker${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)
 
 /**
- * Real time that a seed may take: so much, and so much more for each virtual second; a usual one takes a hundredth of
- * that.
+ * A seed's timeout in real time is SEED_MS, plus SEED_MS_PER_SECOND for each virtual second. A usual seed takes a
+ * hundredth of that.
  */
 const SEED_MS = 120_000
 const SEED_MS_PER_SECOND = 20_000
 
 export interface SimPlan {
   readonly firstSeed: number
-  /** Infinity: until the time is over. */
+  /** The number of seeds to run. With Infinity, only `durationMs` ends the run. */
   readonly seeds: number
-  /** Real time, ms; Infinity: until the seeds are through. */
+  /** The limit in real time. With Infinity, only `seeds` ends the run. */
   readonly durationMs: number
-  /** Virtual, of each seed. */
+  /** The virtual duration of each seed. */
   readonly seconds: number
   readonly plants: readonly string[]
   readonly fsync?: FsyncMode | undefined
@@ -36,7 +36,7 @@ export interface SimPlan {
   readonly nodes?: number
   readonly replicas?: number
   readonly signal: AbortSignal
-  /** Another file to run in the threads, and another time for a seed: for tests. */
+  /** Tests can replace the threads' file and a seed's timeout. */
   readonly worker?: URL
   readonly seedTimeoutMs?: number
 }
@@ -48,16 +48,13 @@ export interface SimTotals {
   readonly faults: Record<string, number>
   /** The first seed that failed, with its trace. */
   failure: SeedResult | null
-  /** What seeds said that prove nothing. */
+  /** The messages of seeds that were inconclusive. */
   readonly voids: string[]
-  /** Why it could not go on, or ''. */
+  /** Why the run ended early, or ''. */
   cutShort: string
 }
 
-/**
- * Runs seed after seed until one fails, all are through, the time is over or somebody has enough. `onSeed` is told
- * after each.
- */
+/** Runs seeds until one fails, all are done, the time is over or the user interrupts. Calls `onSeed` after each. */
 export async function runSeeds(plan: SimPlan, onSeed: (totals: SimTotals) => void): Promise<SimTotals> {
   const totals: SimTotals = {
     seeds: 0,
@@ -98,7 +95,7 @@ export async function runSeeds(plan: SimPlan, onSeed: (totals: SimTotals) => voi
   return totals
 }
 
-/** The same seed once more, with its trace. What was found stays found, whatever becomes of this. */
+/** Runs a failed seed again, with its trace. If that does not reproduce the failure, the original result is kept. */
 async function traced(plan: SimPlan, failure: SeedResult): Promise<SeedResult> {
   const worker = new SeedWorker(plan)
   try {
@@ -134,15 +131,15 @@ class SeedWorker {
     this.#worker.on('message', (result: SeedResult) => this.#answer.resolve(result))
     this.#worker.on('error', (error) => this.#answer.reject(error))
     this.#worker.on('exit', (code) => this.#answer.reject(new Error(`exit code ${code}`)))
-    // It may end before it was given a seed.
+    // The thread may exit before it gets a seed. Avoid an unhandled rejection.
     this.#answer.promise.catch(() => undefined)
   }
 
-  /** Undefined if somebody has enough. Errors: the thread ended, or the seed takes too long. */
+  /** Resolves to undefined if the user interrupts. Errors: the thread ended, or the seed takes too long. */
   async run(task: SeedTask): Promise<SeedResult | undefined> {
     const {signal, seedTimeoutMs = SEED_MS + SEED_MS_PER_SECOND * task.seconds} = this.#plan
     this.#answer = Promise.withResolvers()
-    // Nobody may be waiting for it any more when the thread ends.
+    // After an interrupt or a timeout, no caller awaits the answer. Avoid an unhandled rejection.
     this.#answer.promise.catch(() => undefined)
     const enough = Promise.withResolvers<undefined>()
     const abort = (): void => enough.resolve(undefined)
@@ -179,7 +176,7 @@ function add(totals: SimTotals, result: SeedResult): void {
   if (wrongs(result).length > 0) totals.failure ??= result
 }
 
-/** What is wrong, without what only says that the seed proves nothing. */
+/** A seed's violations, without the messages that only mark it as inconclusive. */
 export function wrongs({violations}: SeedResult): readonly string[] {
   return violations.filter((text) => !isVoid(text))
 }

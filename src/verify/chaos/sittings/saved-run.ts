@@ -19,13 +19,13 @@ import type {RunRecord} from '../run-record.ts'
 
 export interface SavedRun {
   readonly kvVersion: string
-  /** With the seed. */
+  /** The run's flags, including the seed. */
   readonly flags: ChaosFlags
-  /** Of all sittings so far. */
+  /** The joint record of all sittings so far. */
   readonly record: RunRecord
-  /** In the order in which the cluster takes them. */
+  /** The cluster's ports, in the order in which it takes them. */
   readonly ports: readonly number[]
-  /** The keys of those sittings, and what was read of them. */
+  /** The keys of all sittings so far, and their content when the run was paused. */
   readonly keys: readonly WorkKey[]
   readonly content: readonly (readonly [name: string, text: string])[]
   /** SHA-256 by path in `cluster/`. */

@@ -16,7 +16,7 @@ import type {SavedRun} from './saved-run.ts'
 
 export interface SittingPlan {
   readonly flags: ChaosFlags
-  /** Of the clients' work; Infinity: only Ctrl-C pauses it. */
+  /** How long the clients work before the pause. With Infinity, only Ctrl-C pauses the run. */
   readonly pauseAfterMs: number
   /** Undefined: this is the first sitting. */
   readonly saved: SavedRun | undefined
@@ -49,7 +49,7 @@ export class Sitting {
     this.#folder = folder
   }
 
-  /** While no fault is active. */
+  /** Call this only while no fault is active. */
   async checkEarlierKeys(when: 'beginning' | 'end'): Promise<Check[]> {
     const {saved} = this.#plan
     if (saved === undefined) return []
@@ -57,7 +57,7 @@ export class Sitting {
     return [await checked(`the keys of earlier sittings are unchanged at the ${when}`, look)]
   }
 
-  /** In place of the last checks of a run. `keys`: of this sitting. */
+  /** Reads this sitting's `keys` and stops the cluster. It replaces the last checks of a run. */
   pause(keys: readonly WorkKey[]): Promise<Check> {
     return checked('the cluster stops gracefully for the pause', async () => {
       const content = [...(this.#plan.saved?.content ?? []), ...(await this.#read(keys))]
@@ -67,7 +67,7 @@ export class Sitting {
     })
   }
 
-  /** After `pause`. Errors: those of the disk. */
+  /** Call this after `pause`. Errors: those of the disk. */
   save(record: RunRecord, clusterFolder: string): Promise<void> {
     const run = {kvVersion: record.kvVersion, flags: this.#plan.flags, record, ports: this.#driver.ports}
     return saveRun(this.#folder, {...run, ...this.#left!}, clusterFolder)

@@ -35,7 +35,7 @@ export interface AttachedDriverOptions extends DriverOptions {
 export const ATTACHED_FAULTS: readonly FaultKind[] = ['stop', 'kill', 'pause']
 const COMMAND_TIMEOUT_MS = 120_000
 const PAUSE_LEASES = [0.5, 1, 3]
-/** How long the cluster may need to be done with a fault that is over. */
+/** How long the cluster may need to recover after a fault has ended. */
 const CALM_MS = 3_000
 
 interface AttachedPlace extends Place {
@@ -119,8 +119,8 @@ export class AttachedDriver implements Driver {
 
   async #plan(kind: FaultKind, prng: Prng): Promise<FaultPlan | null> {
     const facts = await this.#facts()
-    // How orderly the user's stop is, and what a pause does to his cluster, is not known here: each is judged as a
-    // crash would be.
+    // The tester does not know how graceful the user's stop is, or what a pause does to that cluster. So the budget
+    // treats every fault as a crash.
     const may = this.#places.filter(
       ({name, state}) => state === 'up' && facts && whyNotLose(facts, name, false) === null,
     )
@@ -144,7 +144,7 @@ export class AttachedDriver implements Driver {
     try {
       await this.#call(kind, 'begin', place)
     } catch (error) {
-      // What it did before it failed nobody knows.
+      // The command may have done part of its work before it failed, so try to undo it.
       await this.#end(kind, place).catch(() => undefined)
       throw error
     }
@@ -190,7 +190,7 @@ export class AttachedDriver implements Driver {
     return this.#places.find((place) => formatAddress(place.address) === text)?.name ?? ''
   }
 
-  /** As the first that answers says. */
+  /** Returns the cluster's nodes, as reported by the first node that answers. */
   async #nodes(): Promise<readonly AttachedNode[] | null> {
     for (const address of this.addresses()) {
       const state = await attachedState(address, this.access).catch(() => null)
@@ -231,7 +231,7 @@ export class AttachedDriver implements Driver {
     }
   }
 
-  /** Nobody else's cluster is asked for that. */
+  /** The tester does not ask a cluster for hashes unless it has started that cluster itself. */
   async hashes(): Promise<null> {
     return null
   }
@@ -240,7 +240,7 @@ export class AttachedDriver implements Driver {
     return {places: this.#places, says: await this.#nodes().catch(() => null)}
   }
 
-  /** Undoes what is still on: the cluster is left as it was found. */
+  /** Undoes the faults that are still active, to leave the cluster as it was found. */
   async end(): Promise<void> {
     this.#book.close()
     await Promise.all([...this.#open].map(([place, kind]) => this.#end(kind, place).catch(() => undefined)))

@@ -15,17 +15,17 @@ const TIMEOUT_MS = 3_000
 export interface AttachedNode {
   readonly address: Address
   readonly isDown: boolean
-  /** It has a say in what is agreed on. */
+  /** The node votes: it is a Raft voter in kv, or a master with slots in Redis. */
   readonly isVoter: boolean
-  /** Buckets of which it is master, if it is up. */
+  /** The number of buckets of which the node is master, or 0 if it is down. */
   readonly served: number
-  /** Who has copies of its buckets, itself first; null: one whose address is not known. */
+  /** The distinct sets of copies of the node's buckets, each with the node itself first. An unknown address is null. */
   readonly copySets: readonly (readonly (Address | null)[])[]
 }
 
 export interface AttachedState {
   readonly nodes: readonly AttachedNode[]
-  /** Of the program: "kv 0.1.0", "redis 7.0.15". */
+  /** The server's name and version: "kv 0.1.0", "redis 7.0.15". */
   readonly version: string
 }
 
@@ -58,7 +58,7 @@ function kvNodes(state: ClusterState): AttachedNode[] {
     const member = bySlot.get(slot)
     return member ? {host: member.host, port: member.port} : null
   }
-  // What holds no buckets stays untouched: the command is for data nodes.
+  // Leave out members that hold no buckets, because the user's command is for data nodes.
   return state.members
     .filter(({isVoterOnly}) => !isVoterOnly)
     .map(({slot, host, port, isDown, isVoter, masters}) => {

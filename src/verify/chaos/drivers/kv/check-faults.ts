@@ -16,7 +16,7 @@ import type {ProcessPlace} from '../place.ts'
 import type {KvFaultTools} from './kv-cluster.ts'
 
 const TIMEOUT_MS = 60_000
-/** More often than --wait looks: what it would be wrong about for a moment shows. */
+/** Polls more often than `kv cluster check --wait`, to catch a check that is wrong only for a moment. */
 const POLL_MS = 20
 
 export async function planRestartAfterCheck(tools: KvFaultTools): Promise<FaultPlan | null> {

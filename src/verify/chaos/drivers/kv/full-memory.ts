@@ -53,7 +53,9 @@ export class FullMemory {
     this.#fullness = (70 + (settings.seed % 21)) / 100
   }
 
-  /** Before the first fault. Errors: those of the connections; E_REPLY. */
+  /**
+   * Writes the filler and sets the limits. Call this before the first fault. Errors: those of the connections; E_REPLY.
+   */
   async fill(): Promise<void> {
     const {nodes, replicas, keys, valueBytes, isLong, prefix} = this.#settings
     if (isLong || keys * valueBytes > OWN_BYTES_MAX) return
@@ -65,8 +67,8 @@ export class FullMemory {
   }
 
   /**
-   * When the cluster has healed. It removes the limits and the filler, because later checks put all data on one node.
-   * Errors: as `fill`.
+   * Call this when the cluster has healed. It removes the limits and the filler, because later checks put all data on
+   * one node. Errors: as `fill`.
    */
   async finish(): Promise<Check> {
     if (!this.#watching) return {what: WHAT, result: 'skipped', detail: "the clients' own keys are too large"}

@@ -4,7 +4,7 @@ import {newestOf, statesOf} from './kv-states.ts'
 import type {KvCluster} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 
-/** What is not as it should be, one sentence each. */
+/** Returns the cluster's health problems, one sentence each. */
 export async function ailmentsOf(cluster: KvCluster): Promise<string[]> {
   const expected = cluster.places.filter(({isSpare, state}) => !isSpare || state !== 'off')
   const ailments = expected.filter(({state}) => state !== 'up').map(({name, state}) => `${name} is ${state}.`)
@@ -17,7 +17,7 @@ export async function ailmentsOf(cluster: KvCluster): Promise<string[]> {
   return [...ailments, ...mapAilments(newest, cluster, expected)]
 }
 
-/** As this node sees itself. */
+/** The problems in one node's own view. */
 function ailmentsAt({name, nodeId}: KvPlace, state: ClusterState | undefined, newest: ClusterState): string[] {
   if (!state) return []
   const ailments: string[] = []

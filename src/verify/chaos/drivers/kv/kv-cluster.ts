@@ -28,21 +28,21 @@ import type {FaultyCluster, FaultTools} from '../cluster.ts'
 import type {DriverOptions} from '../../driver.ts'
 
 export interface KvFaultTools extends FaultTools<KvCluster> {
-  /** Buckets that are used much; empty: any. */
+  /** The buckets that the workload uses most. If the list is empty, any bucket may be moved. */
   hotBuckets(): readonly number[]
 }
 
 export interface KvDriverOptions extends DriverOptions {
-  /** Buckets that are used much, for `move`; without it any may be moved. */
+  /** The buckets that the workload uses most, for the fault `move`. Without them, any bucket may be moved. */
   hotBuckets?(): readonly number[]
   readonly tls?: TlsFiles | undefined
 }
 
-/** Nodes that may join beside those of the beginning. */
+/** The number of extra places, for nodes that join during the run. */
 const SPARES = 2
-/** Ports for peers lie so far above those for clients. */
+/** A node's peer port is its client port plus this offset. */
 const PEER_OFFSET = 100
-/** How long the cluster may need to be done with a disturbance that is over: late copies are taken out after 1 s. */
+/** How long the cluster may need to recover after a fault has ended. Lagging replicas are removed after 1 s. */
 const CALM_MS = 2 * LEASE_MS_MAX
 const REMOVE_TIMEOUT_MS = 60_000
 
@@ -52,11 +52,13 @@ export class KvCluster implements FaultyCluster {
   readonly ports: Ports
   readonly places: KvPlace[] = []
   readonly proxies: ProxyPlace[] = []
-  /** It stays 2 s longer to tell clients where its buckets are; what matters comes first. */
+  /**
+   * `ms` covers the handover, which is the part worth interrupting. The node then stays 2 s longer to redirect clients.
+   */
   readonly stopping = {isHandover: true, ms: 1_500}
-  /** Ends of processes that nobody asked for, one sentence each. */
+  /** One sentence for each process that exited unexpectedly or could not start. */
   readonly crashes: string[] = []
-  /** Clients are to begin nothing. */
+  /** While true, clients start no operation. */
   isResting = false
   readonly #options: KvDriverOptions
   readonly #disturbances: Disturbances
@@ -75,7 +77,7 @@ export class KvCluster implements FaultyCluster {
     return join(this.#options.folder, 'faults.log')
   }
 
-  /** The faults that nodes have contained, as one sentence or none. */
+  /** One sentence if any node has caught an exception in a request, and otherwise none. */
   get faults(): string[] {
     return existsSync(this.#faultLog) ? [`a request has failed inside a node; see ${this.#faultLog}`] : []
   }
@@ -100,7 +102,7 @@ export class KvCluster implements FaultyCluster {
         const viaPort = await this.network.open(name, other.name, target)
         via.push(`${formatAddress(target)}=${formatAddress({host: '127.0.0.1', port: viaPort})}`)
       }
-      // Also when there are none: those of the tester's own environment are not the nodes'.
+      // Set both variables even without injected bugs, so that the nodes do not inherit the tester's values.
       const planting = {KV_PLANT: plants.join(','), KV_ALLOW_PLANTS: plants.length > 0 ? '1' : ''}
       this.places.push(
         new KvPlace(
@@ -141,23 +143,24 @@ export class KvCluster implements FaultyCluster {
     return this.#options.hasProxies ? DISTURBED_PROXIES : []
   }
 
-  /** Starts a node there: the first one founds the cluster, the others join it. Errors: as `KvPlace.start`. */
+  /**
+   * Starts a node at this place. The first one creates the cluster, and the others join. Errors: as `KvPlace.start`.
+   */
   async start(place: ProcessPlace): Promise<void> {
     const isFounder = !this.#hasFounded
     this.#hasFounded = true
     await place.start(() => (isFounder ? [] : this.joinable(place)))
   }
 
-  /** Where one that comes (back) may ask for its cluster. */
+  /** The addresses through which a starting node can join the cluster. */
   joinable(except: ProcessPlace): Address[] {
     const others = this.places.filter((other) => other !== except && other.role === 'data')
     const usable = others.filter(({state}) => state === 'up')
-    // While all others are away it asks those that may be back soon; without anybody to ask it would found a cluster of
-    // its own.
+    // If no other node is up, return those that may be back soon. With no address, the node would create its own
+    // cluster.
     return (usable.length > 0 ? usable : others.filter(({state}) => state !== 'off')).map(({address}) => address)
   }
 
-  /** When its changes are safe on disk. */
   get fsync(): FsyncMode {
     return this.#options.fsync ?? 'everysec'
   }
@@ -182,14 +185,14 @@ export class KvCluster implements FaultyCluster {
     return id === null ? undefined : this.places.find(({nodeId}) => nodeId === id)
   }
 
-  /** Lays an effect on these links. Returns what ends it. */
+  /** Applies an effect to these links, and returns the function that removes it. */
   disturb(effect: LinkEffect, links: readonly LinkName[]): () => void {
     return this.#disturbances.lay(effect, links)
   }
 
   /**
-   * What the budget is judged by, as fresh as can be, or null if too little is known now. `also`: a place that counts
-   * as up though something is being done to it.
+   * Asks the nodes for the current facts for the fault budget. Null if too little is known. The place `also` counts as
+   * up although it has a fault.
    */
   async facts(also?: ProcessPlace): Promise<BudgetFacts | null> {
     const now = this.#options.now()
@@ -199,7 +202,7 @@ export class KvCluster implements FaultyCluster {
     const calm = calmPlaces({up: up.map(({name}) => name), disturbed})
     const asked = up.filter(({name}) => calm.has(name))
     const states = await statesOf(asked)
-    // Who is said to be calm and does not answer is not.
+    // A node is not calm after all if it does not answer, is not admitted or knows no leader.
     const silent = asked.filter((place) => place !== also && !isSound(states.get(place.name)))
     const newest = newestOf(states.values())
     if (!newest) return null
@@ -224,7 +227,7 @@ export class KvCluster implements FaultyCluster {
     }
   }
 
-  /** Nothing is being done to any place or link, nor was a moment ago. */
+  /** True if no place or link has a fault, or had one within CALM_MS. */
   get isCalm(): boolean {
     const now = this.#options.now()
     const places = this.places.filter(({state}) => state !== 'off')
@@ -247,7 +250,9 @@ export class KvCluster implements FaultyCluster {
     return linkTo({node: up.map(({address}) => formatAddress(address)).join(','), ...this.tls})
   }
 
-  /** The cluster forgets the node that will not come back, once it has noticed that it is gone. Errors: E_TIMEOUT. */
+  /**
+   * Removes a node that will not come back, retrying until the cluster has noticed that it is down. Errors: E_TIMEOUT.
+   */
   async replace(_: ProcessPlace, id: string): Promise<void> {
     const until = this.#options.now() + REMOVE_TIMEOUT_MS
     for (;;) {
@@ -255,7 +260,7 @@ export class KvCluster implements FaultyCluster {
       try {
         return await removeNode(link, id, {timeoutMs: REMOVE_TIMEOUT_MS, signal: this.#abort.signal})
       } catch (error) {
-        // As long as it counts as up the cluster refuses; in a partition nobody may answer.
+        // The cluster refuses while it counts the node as up. During a partition, there may be no answer at all.
         if (this.#options.now() > until || this.#abort.signal.aborted) throw error
       } finally {
         link.close()
@@ -286,7 +291,7 @@ export class KvCluster implements FaultyCluster {
   }
 }
 
-/** It is a member, and knows of a leader. */
+/** True if the node is a member and knows a leader. */
 function isSound(state: ClusterState | undefined): boolean {
   return state !== undefined && state.isAdmitted && state.leader !== null
 }

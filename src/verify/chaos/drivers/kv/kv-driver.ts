@@ -1,5 +1,5 @@
 /**
- * The driver of clusters of real kv processes: what the tester asks of it, answered by kv-cluster.ts and kv-faults.ts.
+ * The driver for clusters of real kv processes. kv-cluster.ts and kv-faults.ts do most of the work.
  */
 import {readFileSync} from 'node:fs'
 import {dirname, join} from 'node:path'
@@ -105,7 +105,7 @@ export class KvDriver implements Driver {
     await Promise.all(cluster.proxies.map((proxy) => proxy.start(() => nodes)))
   }
 
-  /** What keeps its nodes nearly full. */
+  /** Creates the helper that keeps the nodes nearly full. */
   fullMemory(settings: Settings): FullMemory {
     return new FullMemory(this.#cluster, settings)
   }
@@ -127,7 +127,7 @@ export class KvDriver implements Driver {
   async heal(): Promise<void> {
     await this.#book.heal()
     this.#cluster.network.clear()
-    // What ended by itself, or could not be started again.
+    // Restart the nodes that exited by themselves, or whose restart failed.
     const gone = this.#cluster.places.filter(({isSpare, state}) => !isSpare && state === 'down')
     await startAgain(this.#cluster, gone, (text) => this.#options.event(text))
   }
@@ -162,8 +162,8 @@ export class KvDriver implements Driver {
   }
 
   /**
-   * All data nodes lose their power at once and are started again: all that they have then is from their disks.
-   * `mayRest`: their logs may sync first. Errors: as those of a start; E_TIMEOUT.
+   * Cuts the power of all data nodes at once and restarts them, so that they have only what is on their disks.
+   * `mayRest` gives their logs time to sync first. Errors: those of `start`; E_TIMEOUT.
    */
   async restartAll(mayRest = true): Promise<void> {
     const places = this.#cluster.dataPlaces.filter(({state}) => state === 'up')
@@ -176,14 +176,14 @@ export class KvDriver implements Driver {
     )
   }
 
-  /** Runs `work` as a command of kv would. */
+  /** Runs `work` with a link to the cluster, as a CLI command would. */
   linked<T>(work: (link: ClusterLink) => Promise<T>): Promise<T> {
     return withCluster({node: this.addresses().map(formatAddress).join(','), ...this.tls}, work)
   }
 
   /**
-   * In place of `start`, for a cluster of one: it restores a backup, loses its power as soon as it serves, and is
-   * started again. Errors: as those of a start.
+   * Replaces `start` for a cluster of one node. The node loads a backup, loses power as soon as it serves, and
+   * restarts. Errors: those of `start`.
    */
   async startFrom(backup: string): Promise<void> {
     const cluster = this.#cluster
@@ -208,8 +208,8 @@ export class KvDriver implements Driver {
   }
 
   /**
-   * As `kv cluster stop`. Not while a fault is on. Errors: those of that command; E_INTERNAL if a node does not stop
-   * gracefully.
+   * Stops all nodes as `kv cluster stop` does. Do not call this during a fault. Errors: those of that command;
+   * E_INTERNAL if a node does not stop gracefully.
    */
   async stopTogether(): Promise<void> {
     const places = this.#cluster.places.filter(({state}) => state === 'up')
@@ -217,9 +217,7 @@ export class KvDriver implements Driver {
     for (const place of places) requireGraceful(place, await place.stop())
   }
 
-  /**
-   * Starts the node that was stopped last, alone: it goes on with what its savefile holds. Errors: as those of a start.
-   */
+  /** Restarts only the node that stopped last, which loads its savefile. Errors: those of `start`. */
   async startLast(name: string): Promise<Address> {
     const place = this.#cluster.places.find((other) => other.name === name)
     if (!place) throw new KvError('E_NOT_FOUND', `There is no node ${name}.`)
@@ -232,7 +230,7 @@ function requireGraceful({name}: Place, code: number | null): void {
   if (code !== 0) throw new KvError('E_INTERNAL', `${name} did not stop gracefully (exit code ${code ?? 'none'}).`)
 }
 
-/** As package.json has it. */
+/** Reads kv's version from package.json. */
 function productVersion(): string {
   const text = readFileSync(join(dirname(launcher()), '../package.json'), 'utf8')
   return (JSON.parse(text) as {readonly version: string}).version

@@ -29,7 +29,7 @@ import type {KvFaultTools} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 import type {ProcessPlace} from '../place.ts'
 
-/** By then other faults may be over, and their nodes back. */
+/** The delay before a node tries to leave again. By then other faults may be over, and their nodes back. */
 const LEAVE_AGAIN_MS = 3_000
 
 type KvPlanner = (tools: KvFaultTools) => Promise<FaultPlan | null>
@@ -108,7 +108,7 @@ async function leaveForGood(tools: KvFaultTools, place: ProcessPlace): Promise<v
   if (code !== 0) await tools.cluster.replace(place, nodeId)
 }
 
-/** True if the newest map that any node has still names it as a master, or does not know that it wanted to leave. */
+/** True if the newest cluster map still has the node as a master, or as a member that is not leaving. */
 async function hasStayed({cluster}: KvFaultTools, nodeId: string): Promise<boolean> {
   const newest = newestOf((await statesOf(cluster.places.filter(({state}) => state === 'up'))).values())
   return newest?.members.some(({id, masters, isLeaving}) => id === nodeId && (masters > 0 || !isLeaving)) ?? false
@@ -116,7 +116,7 @@ async function hasStayed({cluster}: KvFaultTools, nodeId: string): Promise<boole
 
 async function planLeave(tools: KvFaultTools): Promise<FaultPlan | null> {
   const {cluster, prng} = tools
-  // One that its cluster has not let in has nothing to leave, and would take its disk with it.
+  // Choose only an admitted member. Any other node would exit without a handover, and its disk would then be wiped.
   const members = (await cluster.facts())?.up ?? []
   const place = pick(
     prng,

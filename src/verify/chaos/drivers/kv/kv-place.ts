@@ -13,19 +13,19 @@ import type {Prng} from '../../../../base/prng.ts'
 import type {Access} from '../../../../client/connection/access.ts'
 import type {NodeEvent} from '../../../../cli/node/run.ts'
 
-/** May be otherwise a moment later: its cluster cannot be heard, or its last process is not quite gone. */
+/** Transient start errors: the cluster is unreachable, or the place's previous process has not quite exited. */
 const PASSING: ReadonlySet<string> = new Set(['E_JOIN', 'E_PORT_IN_USE', 'E_DATA_DIR_IN_USE', 'E_LOG_IN_USE'])
 
 /**
- * Old files of the data log go all the time: what is compared at the end stands on snapshots that it asked for
- * meanwhile.
+ * These flags make the data log delete old segments all the time. So the final comparison depends on the snapshots that
+ * the log requested during the run.
  */
 const KEEP_LITTLE = ['--segment-size', '1mb', '--keep-bytes', '4mb']
 
-/** As the flags name them: one certificate for all nodes and clients. */
+/** The one certificate that all nodes and clients use. The keys are the flags' names. */
 export type TlsFiles = Readonly<Record<'ca' | 'cert' | 'cert-key', string>>
 
-/** A password in the environment is another cluster's. Errors: E_TLS. */
+/** Takes only the TLS settings, because a password in the environment is meant for another cluster. Errors: E_TLS. */
 export function accessBy(tls: TlsFiles | undefined): Access {
   return {tls: tls && readAccess(tls).tls}
 }
@@ -36,26 +36,26 @@ export interface KvPlaceOptions extends PlaceOptions {
   readonly standalonePort?: number | undefined
   readonly isSpread?: boolean
   readonly replicas: number
-  /** Of the cluster that it founds; the default if not given. */
+  /** The fsync mode with which this node creates a cluster. Undefined means the default. */
   readonly fsync?: FsyncMode | undefined
   readonly env: Readonly<Record<string, string>>
 }
 
 export class KvPlace extends ProcessPlace {
   readonly access: Access
-  /** What its next process is to `--load`. */
+  /** The `--load` path of the place's next process. */
   load: string | null = null
-  /** The `--bootstrap-expect` of its next process. */
+  /** The `--bootstrap-expect` of the place's next process. */
   expects: number | null = null
-  /** Of its next process, with `volatile-lru`; 0: none. */
+  /** The memory limit of the place's next process, with the policy `volatile-lru`. 0 means no limit. */
   maxMemoryBytes = 0
-  /** The tester keeps its main thread busy. */
+  /** True while the tester keeps the process's main thread busy. */
   isOccupied = false
   readonly #kv: KvPlaceOptions
-  /** What is wrong with the world of its process. */
+  /** Injects faults into the process's clock, main thread and disk. */
   readonly #preload: PreloadControl
   #isDiskFull = false
-  /** Monotonic ms: since when its machine sleeps. */
+  /** When the simulated machine went to sleep, in monotonic ms. Null while it is awake. */
   #sleepsSince: number | null = null
 
   constructor(options: KvPlaceOptions, processes: Processes) {
@@ -80,13 +80,13 @@ export class KvPlace extends ProcessPlace {
     return this.processes.start({...{name: this.name, command: process.execPath, args, env, hasChannel: true}})
   }
 
-  /** As `pause`, and until it goes on its monotonic clock stands still, too. */
+  /** Like `pause`, but the process's monotonic clock also stops until `resume`. */
   sleep(): void {
     this.pause()
     this.#sleepsSince = this.#kv.now()
   }
 
-  /** Its main thread computes until `resume`; the other threads run on. To the tester it counts as paused. */
+  /** Keeps the process's main thread computing until `resume`. Its other threads run on. The place counts as paused. */
   occupy(): void {
     this.state = 'paused'
     this.isOccupied = this.#preload.isBusy = true
@@ -100,14 +100,16 @@ export class KvPlace extends ProcessPlace {
   }
 
   /**
-   * To be called when its process is dead: its machine had no power any more. `prng`: which part of what was not synced
-   * is gone; null: all of it. Returns how many bytes were not. Errors: those of the disk.
+   * Simulates a power cut on the files of the process, which must be dead. `prng` chooses which unsynced data is lost.
+   * With null, all of it is lost. Returns the number of unsynced bytes. Errors: those of the disk.
    */
   losePower(prng: Prng | null): number {
     return this.#preload.losePower(this.dataDir, prng)
   }
 
-  /** Its data dir is a copy of one from an earlier sitting. Errors: those of the disk. */
+  /**
+   * Takes over a data dir that was copied from an earlier sitting, and counts it as synced. Errors: those of the disk.
+   */
   adoptDataDir(): void {
     this.state = 'down'
     this.#preload.noteSynced(this.dataDir)
@@ -118,7 +120,7 @@ export class KvPlace extends ProcessPlace {
     this.#preload.forgetFiles()
   }
 
-  /** Nothing more fits on its disk, or everything does again. */
+  /** While true, the process's writes to files fail with ENOSPC. */
   set isDiskFull(isFull: boolean) {
     this.#isDiskFull = this.#preload.isDiskFull = isFull
   }
@@ -163,7 +165,7 @@ export class KvPlace extends ProcessPlace {
 type Started = NodeEvent & {readonly event: 'started'}
 type Failed = {readonly error: {readonly code: string; readonly message: string}}
 
-/** The line that says that it serves, or why it does not. */
+/** Parses a line of stdout if it reports that the node has started, or has failed to. */
 function firstEvent(line: string): Started | Failed | undefined {
   let said: Partial<Started> & Partial<Failed>
   try {

@@ -15,7 +15,7 @@ export const DISTURBED_PROXIES = ['p2']
 const POLL_MS = 50
 
 export class ProxyPlace extends ProcessPlace {
-  /** By a node's standalone port: the port that leads there. */
+  /** Maps each node's standalone port to the port of the tester's listener that leads to it. */
   readonly #via: Readonly<Record<number, number>>
 
   constructor(options: PlaceOptions, via: Readonly<Record<number, number>>, processes: Processes) {

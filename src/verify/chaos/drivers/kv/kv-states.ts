@@ -22,7 +22,7 @@ export interface Asked {
   readonly access?: Access | undefined
 }
 
-/** What each of them says, by name; what it does not say in time is left out. */
+/** Returns each place's view of the cluster, by name. A place that does not answer in time is left out. */
 export async function statesOf(places: readonly Asked[]): Promise<Map<string, ClusterState>> {
   const states = new Map<string, ClusterState>()
   const asking = places.map(async (place) => {
@@ -45,7 +45,7 @@ export async function eventsOf(place: Asked, afterId: number): Promise<HistoryPa
   return (JSON.parse(text) as HistoryPage).events
 }
 
-/** Of several nodes' views the newest. */
+/** Returns the state with the highest revision. */
 export function newestOf(states: Iterable<ClusterState>): ClusterState | null {
   let newest: ClusterState | null = null
   for (const state of states) if (!newest || state.revision > newest.revision) newest = state
@@ -94,9 +94,9 @@ async function ask({address, access}: Asked, request: readonly string[], replyTi
 type HashLine = readonly [bucket: number, epoch: number, seq: number, hash: string]
 
 /**
- * Position and hash of every copy that the map counts as in sync; one that its node does not have is there with an
- * empty hash. `placeOf` finds a member by its id. Errors: E_CONNECT and related codes if a node that has copies does
- * not answer.
+ * Returns the position and hash of every copy that the map counts as in sync. If a node lacks such a copy, its hash is
+ * empty. `placeOf` finds a member by its id. Errors: E_CONNECT and related codes if a node that has copies does not
+ * answer.
  */
 export async function hashesOf(
   state: ClusterState,

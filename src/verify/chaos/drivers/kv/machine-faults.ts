@@ -14,10 +14,13 @@ import type {FaultPlan} from '../fault-book.ts'
 import type {KvCluster, KvFaultTools} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 
-/** Long enough for others to take over, and to write what the sleeper does not know. */
+/** Long enough for other nodes to take over, and to accept writes that the sleeping node does not have. */
 const SLEEP_MS_MIN = 2 * LEASE_MS_MAX
 const SLEEP_MS_MAX = 6 * LEASE_MS_MAX
-/** What peers said meanwhile comes up to so much after waking, as TCP tries again: clients may be there first. */
+/**
+ * After a node wakes, its peers' traffic stays held for up to this long, as if it waited for a TCP retransmission. So
+ * clients may reach the node first.
+ */
 const UNHEARD_MS_MAX = LEASE_MS_MAX
 
 const BUSY_MS_MIN = 1_000
@@ -26,7 +29,7 @@ const BUSY_MS_MAX = 5_000
 const TOO_BUSY_ONE_IN = 8
 const TOO_BUSY_MS = 12_000
 
-/** One that nobody does anything to, and without which the others can go on. */
+/** Draws a data node that has no fault, and without which the others keep a majority. */
 async function drawAway({cluster, prng}: FaultTools<KvCluster>): Promise<KvPlace | null> {
   const place = pick(
     prng,
@@ -76,7 +79,7 @@ export async function planBusy(tools: FaultTools<KvCluster>): Promise<FaultPlan 
   })
 }
 
-/** Without news the node has nothing to write: some buckets are moved meanwhile, and that is agreed on. */
+/** Also moves some buckets, so that the node has new Raft entries to write while its disk is full. */
 export async function planDiskFull(tools: KvFaultTools): Promise<FaultPlan | null> {
   const place = await drawAway(tools)
   const news = await planMove(tools)

@@ -10,14 +10,14 @@ import type {ProcessPlace} from '../place.ts'
 const MOVE_BUCKETS_MAX = 32
 const MOVE_TIMEOUT_MS = 60_000
 
-/** Some buckets, used much if that is known, go to one of the nodes of which nobody does anything. */
+/** Moves some buckets to a data node that has no fault. It draws from the hot buckets, if they are known. */
 export async function planMove(tools: KvFaultTools): Promise<FaultPlan | null> {
   const {cluster, prng} = tools
   const to = pick(prng, freeData(cluster))
   if (!to) return null
   const hot = tools.hotBuckets()
   const all = hot.length > 0 ? hot : Array.from({length: BUCKET_COUNT}, (_, bucket) => bucket)
-  // Databases are few: a move to where they are would often be all that happens.
+  // There are few databases, so a random move would often change nothing. Skip those that the target already masters.
   const masters = cluster.isStandalone ? (await cluster.facts())?.databaseMasters : undefined
   const away = all.filter((bucket) => masters?.get(bucket) !== to.name)
   if (away.length === 0) return null
@@ -37,7 +37,7 @@ export async function planMove(tools: KvFaultTools): Promise<FaultPlan | null> {
 async function move(cluster: KvCluster, buckets: readonly number[], to: ProcessPlace, wait: Wait): Promise<void> {
   const over = new AbortController()
   const link = cluster.link()
-  // A heal, or its time, ends the giving of orders; those that were given are carried out.
+  // A heal or the timeout stops further orders. Moves that were already ordered still complete.
   void wait(MOVE_TIMEOUT_MS).then(() => over.abort())
   try {
     const options = {link, buckets, toId: to.nodeId, timeoutMs: MOVE_TIMEOUT_MS, onProgress: () => undefined}

@@ -15,19 +15,19 @@ import {join} from 'node:path'
 import type {Prng} from '../../../../base/prng.ts'
 import type {Synced} from './sync-notes.ts'
 
-/** What a disk writes whole or not at all. */
+/** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512
 
 export interface Loss {
-  /** Bytes that were not synced, whatever became of them. */
+  /** The number of bytes that were not synced, whether or not they survived. */
   readonly unsynced: number
-  /** What is durable now: all that is there. */
+  /** The files' sizes after the power cut. All of that is now durable. */
   readonly left: Synced
 }
 
 /**
- * Takes from all files in the folder what a power cut could take. `prng`: which part of what was not synced; null: all
- * of it. Errors: the disk's.
+ * Damages the unsynced part of every file in the folder, as a power cut could. `prng` chooses what is lost. With null,
+ * all unsynced data is lost. Errors: those of the disk.
  */
 export function losePower(dir: string, synced: Synced, prng: Prng | null): Loss {
   let unsynced = 0
@@ -65,7 +65,7 @@ function tear(path: string, synced: number, size: number, prng: Prng | null): vo
   }
 }
 
-/** Zeros where nothing was written. */
+/** Zeroes random unsynced sectors, as if they had never been written. */
 function dropSectors(file: number, synced: number, size: number, prng: Prng): void {
   const bytes = Buffer.alloc(size - synced)
   readSync(file, bytes, 0, bytes.length, synced)

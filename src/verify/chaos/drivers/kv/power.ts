@@ -17,11 +17,11 @@ import type {FaultPlan} from '../fault-book.ts'
 import type {KvCluster, KvFaultTools} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
 
-/** One time in so many it is all of them. */
+/** One in this many power cuts hits all data nodes. */
 const ALL_ONE_IN = 2
-/** One time in so many nothing is left that was not synced, on any disk; else it is chance what is. */
+/** One in this many power cuts loses all unsynced data on every disk. The others lose a random part. */
 const NOTHING_LEFT_ONE_IN = 2
-/** The last second, and time for the sync that ends it, on a busy machine. */
+/** How long clients pause before the cut: the sync interval, plus time for the sync itself on a busy machine. */
 const REST_MS = 2 * LOG_LAZY_SYNC_MS
 
 export async function planPower(tools: KvFaultTools): Promise<FaultPlan | null> {
@@ -58,8 +58,8 @@ export async function planPower(tools: KvFaultTools): Promise<FaultPlan | null> 
 }
 
 /**
- * Resolves when nothing of their processes is left, to the bytes that were not synced. `takesAllCopies`: of some
- * bucket. Errors: those of the disk.
+ * Kills the processes and damages their unsynced data. Resolves to the number of unsynced bytes. `takesAllCopies` means
+ * that some bucket loses all its copies, so clients pause first unless fsync is `always`. Errors: those of the disk.
  */
 export async function cutPower(
   cluster: KvCluster,

@@ -8,12 +8,12 @@ import {losePower, sizesIn} from './power-loss.ts'
 import {readSynced, writeSynced} from './sync-notes.ts'
 import type {Prng} from '../../../../base/prng.ts'
 
-/** Names the folder to the process. */
+/** The environment variable that gives the process its control folder. */
 export const PRELOAD_VARIABLE = 'KV_CHAOS_PRELOAD'
 export const SLEPT_FILE = 'slept'
 export const DISK_FULL_FILE = 'disk-full'
 export const BUSY_FILE = 'busy'
-/** By the process's main thread, and by the one that syncs (disk/quick-sync.ts). */
+/** The sync notes of the process's main thread, and of its sync thread (disk/quick-sync.ts). */
 export const SYNCED_FILE = 'synced'
 export const THREAD_SYNCED_FILE = 'synced-by-thread'
 
@@ -21,14 +21,14 @@ export class PreloadControl {
   readonly #folder: string
   #sleptMs = 0
 
-  /** `folder`: of this place alone. */
+  /** `folder` is the control folder, which no other place shares. */
   constructor(folder: string) {
     this.#folder = folder
   }
 
   /**
-   * For the next process: nothing ails it. What is to stand before the program on node's command line, and in the
-   * environment. Errors: those of the disk.
+   * Clears all faults for the next process. Returns its environment, and the arguments that go before the program on
+   * node's command line. Errors: those of the disk.
    */
   forProcess(): {readonly args: readonly string[]; readonly env: Readonly<Record<string, string>>} {
     mkdirSync(this.#folder, {recursive: true})
@@ -39,7 +39,7 @@ export class PreloadControl {
     return {args: ['--import', url.href], env: {[PRELOAD_VARIABLE]: resolve(this.#folder)}}
   }
 
-  /** To be called while the process is stopped: its monotonic clock did not count so much. */
+  /** Hides `ms` from the process's monotonic clock. Call this while the process is suspended. */
   slept(ms: number): void {
     this.#sleptMs += ms
     const path = join(this.#folder, SLEPT_FILE)
@@ -47,12 +47,12 @@ export class PreloadControl {
     renameSync(`${path}.part`, path)
   }
 
-  /** Nothing more fits on its disk, or everything does again. */
+  /** While true, the process's writes to files fail with ENOSPC. */
   set isDiskFull(isFull: boolean) {
     this.#setFlag(DISK_FULL_FILE, isFull)
   }
 
-  /** Its main thread computes without a break, or turns again. */
+  /** While true, the process's main thread computes and its event loop is blocked. */
   set isBusy(isBusy: boolean) {
     this.#setFlag(BUSY_FILE, isBusy)
   }
@@ -64,8 +64,8 @@ export class PreloadControl {
   }
 
   /**
-   * To be called when the process is dead, whose files are in `dataDir`: as `losePower` of power-loss.ts. Returns how
-   * many bytes it had not synced.
+   * Applies `losePower` (power-loss.ts) to `dataDir`, and returns the number of unsynced bytes. The process must be
+   * dead.
    */
   losePower(dataDir: string, prng: Prng | null): number {
     const [path, ofThread] = [SYNCED_FILE, THREAD_SYNCED_FILE].map((name) => join(this.#folder, name)) as [
@@ -78,14 +78,14 @@ export class PreloadControl {
     return unsynced
   }
 
-  /** All that is in `dataDir` counts as synced. */
+  /** Marks everything in `dataDir` as synced. */
   noteSynced(dataDir: string): void {
     mkdirSync(this.#folder, {recursive: true})
     this.forgetFiles()
     writeSynced(join(this.#folder, SYNCED_FILE), sizesIn(dataDir))
   }
 
-  /** All files are removed: what is noted of them is not true of others. */
+  /** Deletes the sync notes. Call this when the data dir is wiped, because the notes would be wrong for new files. */
   forgetFiles(): void {
     for (const name of [SYNCED_FILE, THREAD_SYNCED_FILE]) rmSync(join(this.#folder, name), {force: true})
   }

@@ -26,7 +26,10 @@ import {
 } from './preload-control.ts'
 import {SyncNotes} from './sync-notes.ts'
 
-/** A process that looked at its clock within this was not stopped in between. It looks several times as often. */
+/**
+ * A process that last read its clock within this time was not suspended in between. A running node reads it several
+ * times as often.
+ */
 const AWAKE_MS = 200
 
 const STDERR = 2
@@ -44,11 +47,14 @@ if (folder !== undefined) {
   const methods = await fileMethods()
   fillDisk(join(folder, DISK_FULL_FILE), methods)
   noteSyncs(new SyncNotes(join(folder, isMainThread ? SYNCED_FILE : THREAD_SYNCED_FILE)), methods)
-  // Whoever imports these functions by name gets ours.
+  // Make named ESM imports of these functions see the replacements too.
   syncBuiltinESMExports()
 }
 
-/** Timers go by another clock, which cannot be reached from here: what is due in a sleep comes with waking. */
+/**
+ * Subtracts the time slept from `performance.now`. Timers use another clock, which cannot be patched from here, so
+ * those that fall due during a sleep fire on waking.
+ */
 function stopClock(file: string): void {
   const real = performance.now.bind(performance)
   let sleptMs = 0
@@ -68,7 +74,7 @@ function stayBusy(file: string): void {
   while (existsSync(file)) if (Date.now() > until) rmSync(file, {force: true})
 }
 
-/** Those of all files that are opened by node:fs/promises. */
+/** Returns the prototype of all file handles of node:fs/promises. */
 async function fileMethods(): Promise<Methods> {
   const handle = await open(process.execPath, 'r')
   await handle.close()
@@ -76,8 +82,8 @@ async function fileMethods(): Promise<Methods> {
 }
 
 /**
- * Files can still be opened, read and removed, as on a disk that is full. What goes to stdout, stderr and sockets is
- * elsewhere.
+ * Makes writes to files fail while `file` exists. Files can still be opened, read and removed, as on a full disk.
+ * Writes to stdout, stderr and sockets are not affected.
  */
 function fillDisk(file: string, methods: Methods): void {
   for (const name of ['write', 'writev', 'writeFile', 'appendFile'] as const satisfies readonly (keyof FileHandle)[]) {
@@ -106,8 +112,8 @@ function noSpace(): Error {
 }
 
 /**
- * Before the node hears that a sync is done, which it may tell others. What was written while it went on may be there
- * or not.
+ * Notes each sync before the node sees it complete, because the node may then acknowledge the data. Bytes written
+ * during the sync do not count as synced.
  */
 function noteSyncs(notes: SyncNotes, methods: Methods): void {
   for (const name of ['sync', 'datasync'] as const satisfies readonly (keyof FileHandle)[]) {

@@ -3,8 +3,8 @@
  * (preload.ts). The tester reads the notes after the node is dead, because a killed process also leaves the data that a
  * power cut would lose (power-loss.ts).
  *
- * A file of slots for each thread: inode, bytes, when. Each slot is written in one call, so that a kill leaves the old
- * one or the new one.
+ * Each thread has its own notes file, with one slot for each inode: the inode, its synced bytes and the time. A slot is
+ * written in one call, so a kill leaves either the old slot or the new one.
  */
 import fs, {constants, existsSync, openSync, readFileSync, writeFileSync} from 'node:fs'
 
@@ -17,8 +17,8 @@ const SLOT_BYTES = 24
 export type Synced = ReadonlyMap<bigint, bigint>
 
 /**
- * Of a thread of a process, which goes on with what is noted already. It stays open as long as that lives. Errors: the
- * disk's.
+ * Writes the notes of one thread, continuing any existing notes. The file stays open for the life of the thread.
+ * Errors: those of the disk.
  */
 export class SyncNotes {
   readonly #fd: number
@@ -29,7 +29,7 @@ export class SyncNotes {
     for (const inode of readSynced(path).keys()) this.#slots.set(inode, this.#slots.size)
   }
 
-  /** One sync of a file at a time, as the product does it: the last one counts. */
+  /** Overwrites the inode's slot. That is safe because kv runs only one sync of a file at a time. */
   note(inode: bigint, bytes: bigint): void {
     const slot = this.#slots.get(inode) ?? this.#slots.size
     this.#slots.set(inode, slot)
@@ -37,7 +37,7 @@ export class SyncNotes {
   }
 }
 
-/** Of the threads of a process that is dead, or never was: the last one to sync a file knows. */
+/** Merges the notes of a dead process's threads. For each inode, the latest note wins. Missing files are skipped. */
 export function readSynced(...paths: readonly string[]): Synced {
   const bytes = Buffer.concat(paths.filter((path) => existsSync(path)).map((path) => readFileSync(path)))
   const synced = new Map<bigint, bigint>()
@@ -55,7 +55,7 @@ export function readSynced(...paths: readonly string[]): Synced {
   return synced
 }
 
-/** For the next process. */
+/** Writes the notes with which the next process starts. */
 export function writeSynced(path: string, synced: Synced): void {
   writeFileSync(path, Buffer.concat([...synced].map(([inode, bytes]) => encode(inode, bytes))))
 }

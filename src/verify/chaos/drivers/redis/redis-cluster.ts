@@ -32,7 +32,9 @@ const MEND_TIMEOUT_MS = 120_000
 const POLL_MS = 200
 export const LINK_KINDS: readonly FaultKind[] = ['partition', 'one-way', 'late', 'slow']
 
-/** Masters, and processes in all, for so many nodes that were asked for: every master has all its replicas. */
+/**
+ * Returns the number of masters and of all processes for the requested nodes, so that every master has all replicas.
+ */
 export function redisShape(nodes: number, replicas: number): {readonly masters: number; readonly processes: number} {
   const masters = Math.max(MASTERS_MIN, Math.floor(nodes / (1 + replicas)))
   return {masters, processes: masters * (1 + replicas)}
@@ -42,7 +44,7 @@ export class RedisCluster implements FaultyCluster {
   readonly processes: Processes
   readonly network = new Network()
   readonly places: RedisPlace[] = []
-  /** A master that ends does not hand over: its replica is elected when it is missed. */
+  /** A stopping master does not hand over. Its replica is elected once the failure is detected. */
   readonly stopping = {isHandover: false, ms: 40}
   readonly crashes: string[] = []
   readonly #options: RedisDriverOptions
@@ -122,7 +124,7 @@ export class RedisCluster implements FaultyCluster {
     if (all.length === 0) return null
     const isSound = (name: string): boolean => views.some(({place, isOk}) => place.name === name && isOk)
     const slots = all.reduce((sum, {master}) => sum + master.self.slots.length, 0)
-    // Masters with slots of which somebody knows, and that do not answer, vote all the same.
+    // A master with slots still counts as a voter if it does not answer.
     const silent = views[0]!.nodes.filter(
       ({id, slots}) => slots.length > 0 && !all.some((one) => one.master.self.id === id),
     )
@@ -142,9 +144,9 @@ export class RedisCluster implements FaultyCluster {
     const fresh = this.places.find((other) => other === place)!
     await this.#until(async () => {
       const views = await viewsOf(this.#up)
-      // Its replica takes over first: of a master that was forgotten nobody could.
+      // Wait until the former node's replica has taken over. No replica can replace a master that was forgotten.
       if (views.some(({nodes}) => nodes.some(({id, slots}) => id === formerId && slots.length > 0))) return false
-      // Once more each time: the old node is heard of through others until all have forgotten it.
+      // Repeat this in each round, because gossip brings the former node back until all nodes have forgotten it.
       for (const other of this.#up) await other.tell('CLUSTER', 'FORGET', formerId)
       const self = views.find((view) => view.place === fresh)
       if (!self || views.some(({nodes}) => nodes.some(({id}) => id === formerId))) return false
@@ -165,7 +167,7 @@ export class RedisCluster implements FaultyCluster {
     }
   }
 
-  /** There is none: masters vote. */
+  /** Redis Cluster has no leader: the masters vote. */
   async leader(): Promise<undefined> {
     return undefined
   }
@@ -186,7 +188,7 @@ export class RedisCluster implements FaultyCluster {
   }
 }
 
-/** Where the calls of place `i` come from, and whose a call is; the tester's own come from elsewhere. */
+/** The source address from which place `i` connects. The tester's own clients use another one. */
 function sourceOf(i: number): string {
   return `127.0.1.${i}`
 }

@@ -90,7 +90,7 @@ export class RedisDriver implements Driver {
     return this.#cluster.ailments()
   }
 
-  /** Redis cannot tell. */
+  /** Redis has no hashes of its slots. */
   async hashes(): Promise<null> {
     return null
   }

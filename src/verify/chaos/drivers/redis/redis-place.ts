@@ -17,13 +17,13 @@ const REPLY_TIMEOUT_MS = 3_000
 const POLL_MS = 30
 
 export interface RedisPlaceOptions extends PlaceOptions {
-  /** Of the program. */
+  /** The path or name of the program. */
   readonly server: string
-  /** Where the process listens for clients and for its cluster; `port` of a place is what others are told. */
+  /** The ports on which the process really listens. It announces `port` and `busPort`, which may belong to proxies. */
   readonly ownPort: number
   readonly ownBusPort: number
   readonly busPort: number
-  /** Where its calls come from. */
+  /** The source address of the process's outgoing connections. */
   readonly source: string
   /** Undefined: Redis' default. */
   readonly nodeTimeoutMs: number | undefined
@@ -64,7 +64,7 @@ export class RedisPlace extends ProcessPlace {
 
   protected override async ready(running: Running): Promise<StartProblem | null> {
     while (running.exit === null) {
-      // It may be reading what it saved.
+      // The server may still be loading its saved data.
       const id = await this.ask('CLUSTER', 'MYID').catch(() => '')
       if (/^[0-9a-f]{40}$/.test(id)) {
         this.nodeId = id
@@ -90,7 +90,7 @@ export class RedisPlace extends ProcessPlace {
     }
   }
 
-  /** The same; what went wrong is an event of every day. */
+  /** Like `ask`, for requests that are expected to fail at times. Resolves to whether the request succeeded. */
   async tell(...request: readonly string[]): Promise<boolean> {
     return this.ask(...request).then(
       () => true,

@@ -3,18 +3,18 @@ import {parseNodes, type NodeLine} from '../../../../cli/cluster/redis-nodes.ts'
 import {BUCKET_COUNT} from '../../../../constants.ts'
 import type {RedisPlace} from './redis-place.ts'
 
-/** What one place says. */
+/** One node's view of the cluster. */
 export interface RedisView {
   readonly place: RedisPlace
   readonly self: NodeLine
   readonly nodes: readonly NodeLine[]
   /** `cluster_state:ok`, and all slots served. */
   readonly isOk: boolean
-  /** A replica: its master sends it everything. */
+  /** True for a replica whose link to its master is up. */
   readonly isLinkUp: boolean
 }
 
-/** Those who answer. */
+/** Returns the views of the places that answer. */
 export async function viewsOf(places: readonly RedisPlace[]): Promise<RedisView[]> {
   const views = await Promise.all(places.map((place) => viewOf(place).catch(() => null)))
   return views.filter((view) => view !== null)
@@ -29,7 +29,7 @@ async function viewOf(place: RedisPlace): Promise<RedisView | null> {
   return self ? {place, self, nodes, isOk, isLinkUp: replication.includes('master_link_status:up')} : null
 }
 
-/** Masters with slots, each with its replicas that are in step, as they see themselves. */
+/** Returns each master that has slots, with its copies: itself, and the replicas that report their link as up. */
 export function copiesOf(views: readonly RedisView[]): {readonly master: RedisView; readonly copies: string[]}[] {
   const masters = views.filter(({self}) => self.masterId === '' && self.slots.length > 0)
   return masters.map((master) => {
@@ -38,7 +38,7 @@ export function copiesOf(views: readonly RedisView[]): {readonly master: RedisVi
   })
 }
 
-/** What keeps the cluster from being healthy, one sentence each. */
+/** Returns the cluster's health problems, one sentence each. */
 export function redisAilments(places: readonly RedisPlace[], views: readonly RedisView[], replicas: number): string[] {
   const ailments = places.filter(({state}) => state !== 'up').map(({name, state}) => `${name} is ${state}.`)
   for (const {name, state} of places) {
