@@ -10,7 +10,7 @@ import {SPREAD_TAG} from '../../base/spread.ts'
 import {TRANSFER, transferScript} from './scripts.ts'
 import type {Request} from './types.ts'
 
-/** The default one, and tags of both lengths. */
+/** The default database, and one each with a one-digit and a two-digit tag. */
 export const DATABASES: readonly number[] = [0, 1, 15]
 export const SPREAD_DATABASE = 0
 const UNTAGGED_TRANSFER = transferScript('(', ')')
@@ -23,7 +23,7 @@ export interface Ports {
   readonly isSpread?: boolean | undefined
 }
 
-/** On the cluster port. */
+/** The key's bucket on the cluster port. */
 export function bucketOf(key: string): number {
   return keyBucket(Buffer.from(key), 0, Buffer.byteLength(key))
 }
@@ -36,13 +36,13 @@ export function withoutTags(request: Request): Request {
   return request.map((word) => (word === TRANSFER ? UNTAGGED_TRANSFER : withoutTag(word)))
 }
 
-/** What the cluster port calls a key of the workload. */
+/** Returns the name that a key of the workload has on the cluster port. */
 export function storedKey(key: string, {isStandalone, isSpread}: Ports = {}): string {
   const database = databaseOf(key)
   return !isStandalone || (isSpread && database === SPREAD_DATABASE) ? key : tagPrefix(database) + withoutTag(key)
 }
 
-/** What fails over as one: the key's database, or in the spread one SPREAD_TAG plus its bucket. */
+/** The unit with which a key fails over: its database, or SPREAD_TAG plus its bucket if that database is spread. */
 export function unitOf(key: string, isSpread = false): number {
   const database = databaseOf(key)
   return isSpread && database === SPREAD_DATABASE ? SPREAD_TAG + bucketOf(key) : database
@@ -57,7 +57,7 @@ function withoutTag(word: string): string {
   return word.replace(/^\{(?!")(.*?)\}/, '($1)')
 }
 
-/** The buckets of the databases, and with a spread one those of these keys too. */
+/** The buckets of the databases. If one is spread, the buckets of the given keys are included. */
 export function bucketsOfDatabases(keys: readonly string[], isSpread = false): readonly number[] {
   return isSpread
     ? [...new Set([...DATABASE_BUCKETS, ...keys.map((key) => bucketOfUnit(unitOf(key, true)))])]

@@ -7,25 +7,25 @@ import type {Reply, Request} from './types.ts'
 export type End = 'LEFT' | 'RIGHT'
 
 export interface Dialect {
-  /** What is pushed first is taken first. */
+  /** True if jobs are taken in the order in which they were pushed. */
   readonly isInOrder: boolean
-  /** `end`: at which jobs are taken, as `takeAt` says. */
+  /** `end` is the end at which jobs are taken, so a list is pushed at the other one. */
   push(key: string, values: readonly string[], end: End): Request
   take(key: string, count: number, end: End): Request
-  /** Waits for one; absent: it cannot. `seconds`: 0 for ever. */
+  /** A blocking take of one job, if the type has one. `seconds` is the timeout, and '0' means none. */
   wait?(key: string, seconds: string, end: End): Request
-  /** All that is there. */
+  /** Reads all jobs. */
   read(key: string): Request
-  /** What `read` was answered, the next to be taken in front. */
+  /** Orders the reply to `read` so that the next job to be taken comes first. */
   order(values: string[]): string[]
-  /** Is this one there? */
+  /** Looks for one job. `isThere` interprets the reply. */
   has(key: string, value: string): Request
   isThere(reply: Reply | undefined): boolean
-  /** Takes this one: 1, or 0 if it is not there. */
+  /** Removes one job. The reply is 1, or 0 if the job is not there. */
   remove(key: string, value: string): Request
-  /** At which end jobs are taken; null: at any. */
+  /** The end at which jobs are taken, or null for either. */
   readonly takeAt: End | null
-  /** Jobs can be moved to a list, in one step. */
+  /** True for lists, whose jobs can be moved to another list atomically. */
   readonly isList: boolean
 }
 
@@ -58,7 +58,7 @@ const SET: Dialect = {
   remove: (key, value) => ['SREM', key, value],
 }
 
-/** Names of values are numbers that grow. */
+/** A job's score is the number in its name, so later jobs have higher scores. */
 function scoreOf(value: string): string {
   return /\d+/.exec(value)![0]
 }
@@ -79,12 +79,11 @@ const SORTED_SET: Dialect = {
 
 const DIALECTS: readonly Dialect[] = [list('LEFT'), list('RIGHT'), SET, SORTED_SET, list(null)]
 
-/** That of the queue with this number. */
 export function dialectOf(number: number): Dialect {
   return DIALECTS[number % DIALECTS.length]!
 }
 
-/** What was taken: scores are left out. */
+/** Returns the jobs in a reply, without scores. */
 export function valuesOf(reply: Reply | undefined): string[] {
   const values = Array.isArray(reply) ? (reply as readonly Reply[]) : [reply]
   return values.filter((value) => typeof value === 'string' && !/^\d+$/.test(value)) as string[]

@@ -20,7 +20,7 @@
  *   search     HSET, HDEL, DEL; FT.SEARCH reads a group of such keys                             cell
  */
 
-/** In the order in which the simulator's seeds draw them; new ones stand behind. */
+/** The simulator's seeds draw the kinds in this order, so add new ones at the end. */
 export const KINDS = ['register', 'field', 'cell', 'counter', 'pair'] as const
 export const ALL_KINDS = [
   ...KINDS,
@@ -39,23 +39,23 @@ export type Kind = (typeof ALL_KINDS)[number]
 export interface WorkKey {
   readonly kind: Kind
   readonly key: string
-  /** What reads all of it, where the kind does not say that. */
+  /** The request that reads the whole key, if its kind alone does not determine that. */
   readonly read?: readonly string[]
-  /** What shows the rest of its state, as that of a stream's groups. */
+  /** Requests that read the rest of the key's state, such as a stream's groups. */
   readonly alsoRead?: readonly (readonly string[])[]
 }
 
 /** Servers of earlier versions lack what these need, and refuse it. */
 export const LATER_KINDS: ReadonlySet<Kind> = new Set(['queue', 'score', 'stream', 'cas', 'transfer', 'json', 'search'])
 
-/** Of these most operations put in or take out, and few only read. */
+/** The kinds whose operations mostly add or take items, and seldom only read. */
 export const HANDED_ON: ReadonlySet<Kind> = new Set(['queue', 'stream'])
 
 export const FIELDS = ['a', 'b', 'c']
 
 /**
- * Of `keys` in all, those of each kind: most are in the ledger, since it is what looks for loss; the others are few
- * enough to meet on.
+ * Each kind's share of all keys. The ledger has the most, because it detects lost data. The other kinds have few enough
+ * keys that clients contend for them.
  */
 const SHARES: Readonly<Record<Kind, number>> = {
   ledger: 0.34,
@@ -74,7 +74,7 @@ const SHARES: Readonly<Record<Kind, number>> = {
   search: 0.03,
 }
 
-/** How many keys each of these kinds gets of so many; at least one. */
+/** Divides `keys` among the kinds by their shares. Each kind gets at least one key. */
 export function shareKeys(keys: number, kinds: readonly Kind[] = ALL_KINDS): Readonly<Partial<Record<Kind, number>>> {
   return Object.fromEntries(kinds.map((kind) => [kind, Math.max(1, Math.round(keys * SHARES[kind]))]))
 }

@@ -25,7 +25,7 @@ const AMOUNT_MAX = 100
  * Some writes of counters, pairs and transfers take many turns of a node's loop, and so do some values of registers.
  */
 export interface LongWork {
-  /** One in so many does. */
+  /** One in this many such writes is long. */
   readonly oneIn: number
   /** Rounds of an empty loop in a script, and reads in the middle of a transaction. */
   readonly loops: number
@@ -35,9 +35,9 @@ export interface LongWork {
 
 export interface OperationsShape {
   readonly long: LongWork | undefined
-  /** Keys beside each key, in its bucket. */
+  /** The number of extra keys in the bucket of each key. */
   readonly ballast: number
-  /** A node's clock and ours may differ so much about the end of a life. */
+  /** The most that a node's clock and the tester's may disagree on when a key expires. */
   readonly ttlSlackMs: () => number
 }
 
@@ -55,7 +55,7 @@ export class Operations {
   readonly #streams: Streams
   readonly #clockWatch: ClockWatch
   #wasSetBack = false
-  /** Ends of lives that are not on record yet. */
+  /** The expiries that are not recorded yet. Each function records one. */
   readonly #expiries = new Set<(end: number) => void>()
   /** Ledger keys whose write was begun. */
   readonly #written = new Set<string>()
@@ -82,18 +82,20 @@ export class Operations {
     this.#clockWatch = new ClockWatch(clock.now, clock.wallMs, shape.ttlSlackMs())
   }
 
-  /** After so many ms all expiries of values whose writes were answered are on record. */
+  /** This many ms after the last reply, the expiries of all acknowledged writes are recorded. */
   get expiryNotedMs(): number {
     return TTL_MS_MAX + 2 * this.#shape.ttlSlackMs()
   }
 
-  /** What is stored for these keys: what stands for a queue comes and goes, and a stream has to be made first. */
+  /**
+   * Returns the keys that may exist on the servers. A queue's actual keys change, and a stream must be created first.
+   */
   stored(keys: readonly WorkKey[]): readonly WorkKey[] {
     const fixed = keys.filter(({kind}) => kind !== 'queue' && kind !== 'stream')
     return [...fixed, ...this.#queues.stored, ...this.#streams.stored]
   }
 
-  /** Nothing more comes: values whose time is not over yet may vanish at any time. */
+  /** Ends the history. The remaining expiries are recorded as unknown, so those values may vanish at any time. */
   close(): void {
     for (const expire of this.#expiries) expire(Infinity)
   }
@@ -137,7 +139,7 @@ export class Operations {
       case 'register':
         return this.#set(actor, kind, key, this.#values.ofAnySize(name), then)
       case 'ledger':
-        // Nobody writes it a second time, also if the first time came to nothing.
+        // A ledger key is never written twice, even if the first write failed.
         if (this.#written.has(key)) return this.read(actor, kind, key, then)
         this.#written.add(key)
         return this.#set(actor, kind, key, name, then)
@@ -203,7 +205,7 @@ export class Operations {
     this.#ofPair(actor, 'pair', key, requests, then)
   }
 
-  /** Undefined: the next write is a short one. */
+  /** Decides whether the next write is long. Returns undefined if it is not. */
   #drawLong(): LongWork | undefined {
     const {long} = this.#shape
     return long && this.#random.below(long.oneIn) === 0 ? long : undefined
@@ -257,15 +259,15 @@ export class Operations {
   }
 
   /**
-   * The value vanishes when its time is over: some time after it was written, and no later than its time after the
-   * answer. Nobody knows when once the wall clock was set back: what a master has not seen to be over lives on.
+   * Records a value's expiry, which happens after its write and at most one TTL after the reply. Once the wall clock
+   * was set back there is no upper bound, because a key lives on unless its master has already seen it expire.
    */
   #expire(key: string, value: string, ttl: number, span: Span, dueFrom: () => number): void {
     const recorder = this.#recorder
     recorder.hold(span.start)
     const expire = (end: number): void => {
       if (!this.#expiries.delete(expire)) return
-      // A very short life may be over before the answer is here.
+      // With a very short TTL, the value may expire before the reply arrives.
       const start = Math.max(span.start, dueFrom())
       recorder.take({rule: 'cell', key, kind: 'expire', value, start, end, hasFailed: false})
       recorder.letGo(span.start)
@@ -278,7 +280,10 @@ export class Operations {
     })
   }
 
-  /** A key that goes with the cell and never comes back: a copy that missed it stays different. */
+  /**
+   * Picks a ballast key to delete with the cell. It is never written again, so a copy that missed the DEL stays
+   * different.
+   */
   #someBallast(key: string): string[] {
     const {ballast} = this.#shape
     return ballast > 0 ? [`{${key}}${this.#random.below(ballast)}`] : []
@@ -317,14 +322,14 @@ export class Operations {
         })
         return then(false)
       }
-      // EXEC says nil: somebody else was quicker, and nothing was done.
+      // A nil reply to EXEC means that another client wrote first, and nothing was applied.
       this.#swapped({kind: 'swap', key, name, expected}, swapping, outcome, replies.at(-1), node)
       then(outcome === 'ok')
     }
     client.sendTwice!(key, [['WATCH', key], get(key)], next, finish)
   }
 
-  /** The same in two requests that need no connection: by a script, or by IFEQ, which only our server has. */
+  /** A swap in two requests that need not share a connection: GET, then a script, or SET IFEQ if the server is kv. */
   #swapIfEqual(actor: Actor, kind: Kind, key: string, name: string, then: Then): void {
     const {id, client} = actor
     let expected: string | null = null
@@ -354,7 +359,7 @@ export class Operations {
     )
   }
 
-  /** `reply`: nil says that something else was there, and nothing was done. */
+  /** Records a swap. A nil `reply` means that the key had another value, and nothing was applied. */
   #swapped(
     {kind, key, name, expected}: WorkKey & {readonly name: string; readonly expected: string | null},
     begun: Begun,

@@ -17,37 +17,37 @@ import type {Outcome, Reply, Request} from './types.ts'
 import type {Values} from './values.ts'
 
 export const WAIT_MS_MAX = 300
-/** Jobs that are taken, or pushed, at once. */
+/** The most jobs that one request takes or pushes. */
 const COUNT_MAX = 3
-/** Their jobs must outlast the faults of some minutes. */
+/** This many retired queues are kept, so that their jobs must survive several minutes of faults. */
 const RETIRED_KEPT = 200
 
-/** What a key of the workload stands for at the moment. */
+/** The queue that currently belongs to a key of the workload. */
 interface Queue {
   readonly key: string
   readonly dialect: Dialect
   generation: number
   /** Never the key itself, so that `read` can tell the current queue from a retired one. */
   name: string
-  /** The job that was pushed last; '': none was. */
+  /** The job that was pushed last, or '' if there is none. */
   last: string
 }
 
 interface Retired {
   readonly name: string
   readonly dialect: Dialect
-  /** No operation on it began after this stamp. */
+  /** No operation on the queue began after this stamp. */
   readonly at: number
 }
 
-/** A client's own list, as long as something may be in it. */
+/** A client's own list. It is tracked for as long as it may hold a job. */
 interface Own {
   readonly queue: string
-  /** Jobs that were moved there, and whether they must be there still. */
+  /** The jobs that were moved to the list, and whether each must still be there. */
   readonly jobs: Map<string, boolean>
   /** The answer to a move was lost. */
   mayHoldMore: boolean
-  /** It is being used: what is in it says nothing. */
+  /** True while the client is moving or finishing a job. A read of the list proves nothing then. */
   isBusy: boolean
 }
 
@@ -56,7 +56,7 @@ export class Queues {
   readonly #sender: Sender
   readonly #values: Values
   readonly #queues = new Map<string, Queue>()
-  /** Into which something may have been pushed. */
+  /** The queues into which a job may have been pushed, by name. */
   readonly #used = new Map<string, Dialect>()
   readonly #own = new Map<string, Own>()
   /** The oldest first. */
@@ -74,7 +74,7 @@ export class Queues {
     return [...queues, ...[...this.#own.keys()].map((key) => ({kind: 'queue', key, read: readList(key)}) as const)]
   }
 
-  /** All that is in a queue; or under one of `stored`. */
+  /** Reads a whole queue. `key` is a key of the workload, or one from `stored`. */
   read(actor: Actor, key: string, then: Then): void {
     const own = this.#own.get(key)
     if (own) return this.#readOwn(actor, key, own, then)
@@ -103,7 +103,7 @@ export class Queues {
     })
   }
 
-  /** Pushes or takes something, or looks for it. */
+  /** Pushes, takes or looks for a job. */
   work(actor: Actor, key: string, then: Then): void {
     if (this.#hasOneToDelete()) return this.#delete(actor, this.#retired.shift()!, then)
     const queue = this.#queueOf(key)
@@ -119,7 +119,10 @@ export class Queues {
     return this.#pop(actor, queue, takeAt, 1, then)
   }
 
-  /** An operation that is still in flight would miss the deleted jobs. */
+  /**
+   * True if the oldest retired queue can be deleted. No operation on it may be in flight, because that would miss the
+   * deleted jobs.
+   */
   #hasOneToDelete(): boolean {
     if (this.#retired.length <= RETIRED_KEPT) return false
     const {name, at} = this.#retired[0]!
@@ -166,7 +169,7 @@ export class Queues {
     })
   }
 
-  /** Looks whether the last job is there, or takes it out of turn where there is none. */
+  /** Looks for the job that was pushed last. In an unordered queue, it sometimes removes that job instead. */
   #one(actor: Actor, queue: Queue, then: Then): void {
     const {name, dialect, last: value} = queue
     const stored = this.#values.stored(value)
@@ -204,7 +207,7 @@ export class Queues {
     ): void => {
       const what = {kind: 'queue', key: name, isRead: false, isWait: true} as const
       const take = (span: Span): void => {
-        // The key stands before the job.
+        // The reply has the key first, and then the job.
         const found = Array.isArray(replies[0]) ? replies[0].slice(1) : null
         this.#taken(queue, name, span, this.#namesOf(found), 1, goneAt)
       }
@@ -221,7 +224,7 @@ export class Queues {
     })
   }
 
-  /** Moves a job into the client's own list, and takes it from there: it is done. */
+  /** Moves a job into the client's own list, and then removes it from there, as a worker that has finished it. */
   #move(actor: Actor, queue: Queue, takeAt: End, waits: boolean, then: Then): void {
     const {name} = queue
     const ownName = `${name}-c${actor.id}`
@@ -267,18 +270,18 @@ export class Queues {
     if (own.jobs.size === 0 && !own.mayHoldMore) this.#own.delete(name)
   }
 
-  /** Writes down who got what: up to `count` jobs. */
+  /** Records the result of a request that takes up to `count` jobs. */
   #taken(queue: Queue, name: string, span: Span, values: readonly string[], count: number, goneAt?: number): void {
     const take = (value: string | null): void =>
       this.#note(name, {kind: 'take', value, ...(goneAt !== undefined && {goneAt})}, span)
     for (const value of values) take(value)
-    // Who got less than it wanted has seen that there was no more.
+    // A short reply proves that the queue was empty, which is one take of null. A lost reply is `count` unknown takes.
     const isLost = span.end === Infinity
     for (let i = values.length; i < (isLost ? count : Math.min(count, values.length + 1)); i++) take(null)
     if (goneAt === undefined) this.#look(queue, name, span)
   }
 
-  /** After a lost answer the queue stays as it is, and the key stands for another one. */
+  /** After a lost reply, retires the queue and gives its key a new one. */
   #look(queue: Queue, name: string, {end}: Span): void {
     if (end !== Infinity || queue.name !== name) return
     this.#retired.push({name, dialect: queue.dialect, at: this.#sender.recorder.lastStamp})

@@ -13,10 +13,10 @@ import {assert} from '../../base/assert.ts'
 import type {HistorySink, Operation} from '../checker/history.ts'
 import type {Clock, Outcome} from './types.ts'
 
-/** The floor is told after so many operations. */
+/** The sink gets the current floor once in this many operations. */
 const ADVANCE_EVERY = 64
 
-/** When an operation began and ended, how, whose it was and where it was answered. */
+/** An operation's start, end and outcome, its client, and the node that answered. */
 export type Span = Pick<Operation, 'start' | 'end' | 'hasFailed' | 'client' | 'startMs' | 'endMs'> & {
   readonly node?: string
 }
@@ -36,9 +36,9 @@ interface Mark {
 export class Recorder {
   readonly #clock: Clock
   readonly #sink: HistorySink
-  /** Stamps that hold the floor, oldest first, with how many do so. */
+  /** The stamps that hold the floor back, oldest first, each with its number of holds. */
   readonly #held = new Map<number, number>()
-  /** Moments that get a stamp as soon as they are over. */
+  /** Future moments, each of which gets a stamp as soon as it has passed. */
   readonly #marks = new Set<Mark>()
   #stamp = 0
   #taken = 0
@@ -64,14 +64,14 @@ export class Recorder {
     return {start, startMs: this.#clock.now(), client}
   }
 
-  /** The caller takes down what came of it, and lets go of the start. */
+  /** Ends an operation. The caller must then record its result, and call `letGo` with its start. */
   end(begun: Begun, outcome: Outcome, node: string | undefined): Span {
     const end = outcome === 'unknown' ? Infinity : this.stamp()
     const span = {...begun, end, hasFailed: outcome === 'failed', endMs: this.#clock.now()}
     return node === undefined ? span : {...span, node}
   }
 
-  /** The sink is through with this history. */
+  /** Stops passing operations to the sink. */
   close(): void {
     this.#isClosed = true
   }
@@ -82,12 +82,12 @@ export class Recorder {
     if (++this.#taken % ADVANCE_EVERY === 0) this.advance()
   }
 
-  /** The sink may forget what lies before everything that is in flight. */
+  /** Passes the floor to the sink, which may then forget the history before it. */
   advance(): void {
     if (!this.#isClosed) this.#sink.advance(this.floor)
   }
 
-  /** A stamp. Moments that have passed by now get theirs first, be their timers as late as they may. */
+  /** Returns the next stamp. Marks that are due get theirs first, however late their timers are. */
   stamp(): number {
     if (this.#marks.size > 0) {
       const now = this.#clock.now()
@@ -98,8 +98,8 @@ export class Recorder {
   }
 
   /**
-   * Marks the moment at which `ms` may be over: by the monotonic clock or the wall clock, whichever is there first. The
-   * function tells its stamp, which is smaller than any that is given after the moment; 0 until then.
+   * Marks the moment `ms` from now, by the monotonic clock or the wall clock, whichever gets there first. The returned
+   * function gives the mark's stamp, or 0 until then. That stamp is smaller than any issued after the moment.
    */
   mark(ms: number): () => number {
     const mark: Mark = {dueMs: this.#clock.now() + ms, dueWallMs: this.#clock.wallMs() + ms, stamp: 0}
@@ -108,7 +108,7 @@ export class Recorder {
     return () => mark.stamp
   }
 
-  /** Nothing at or after this stamp is forgotten until it is let go. */
+  /** Keeps the floor at or below this stamp until `letGo`. */
   hold(stamp: number): void {
     this.#held.set(stamp, (this.#held.get(stamp) ?? 0) + 1)
   }

@@ -37,14 +37,14 @@ export class Scores {
         const score = textOf(found[i + 1])!
         const isInOrder = Number(score) >= before && !scores.has(String(found[i]))
         before = Number(score)
-        // Nobody ever wrote such a score.
+        // No client writes such a text, so the checker reports it.
         scores.set(String(found[i]), isInOrder ? score : `${score}, out of order`)
       }
       for (const member of members) this.#seen(key, member, scores.get(member) ?? null, span)
     })
   }
 
-  /** `name`: of a value; its number is the score. */
+  /** `name` is a unique value, and its number becomes the score. */
   write(actor: Actor, key: string, name: string, then: Then): void {
     const choice = this.#random.below(FIELDS.length + 1)
     const member = FIELDS[choice]

@@ -6,8 +6,8 @@ if (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return nil end
 return redis.call('SET', KEYS[1], ARGV[2])`
 
 /**
- * Its accounts are keys that it does not declare: its key between `open` and `close`, and a letter. It counts to its
- * second argument between them.
+ * Returns the script that moves ARGV[1] between two accounts. The accounts are undeclared keys: KEYS[1] between `open`
+ * and `close`, followed by a or b. Between the two writes, the script loops ARGV[2] times.
  */
 export function transferScript(open: string, close: string): string {
   return `
@@ -29,7 +29,7 @@ export function compareAndSet(key: string, expected: string | null, value: strin
   return ['EVAL', COMPARE_AND_SET, '1', key, expected ?? '', value]
 }
 
-/** Answers with both balances. `loops`: how long it takes. */
+/** The script returns both balances. `loops` is the number of empty iterations that slow it down. */
 export function transfer(key: string, amount: number, loops = 0): Request {
   return ['EVAL', TRANSFER, '1', key, String(amount), ...(loops > 0 ? [String(loops)] : [])]
 }

@@ -9,13 +9,13 @@ export interface Actor {
   readonly client: WorkClient
 }
 
-/** What every operation is told when it ends. */
+/** An operation that has ended, as `onEnd` receives it. */
 export interface Ended {
   readonly kind: Kind
   readonly key: string
   readonly outcome: Outcome
   readonly isRead: boolean
-  /** It may have waited for somebody else: how long it took says nothing about the cluster. */
+  /** The operation may have blocked on another client, so its duration says nothing about the cluster. */
   readonly isWait?: boolean
   readonly span: Span
 }
@@ -35,7 +35,7 @@ export class Sender {
     this.#onEnd = onEnd
   }
 
-  /** Sends the requests; `take` writes down what came of it. */
+  /** Sends the requests. `take` records the result. */
   run(actor: Actor, kind: Kind, key: string, requests: readonly Request[], then: Then, take: Take): void {
     const begun = this.recorder.begin(actor.id)
     const isRead = READS.test(requests.at(-1)![0]!)
@@ -47,8 +47,8 @@ export class Sender {
   }
 
   /**
-   * `outcome` is the checker's; `answered`, if it differs, what the one who waits is told: a swap that was refused was
-   * answered.
+   * Ends an operation. The checker gets `outcome`, and `onEnd` gets `answered`. They differ for a refused swap, for
+   * example, which did not happen but did get a reply.
    */
   finish(
     what: Pick<Ended, 'kind' | 'key' | 'isRead' | 'isWait'>,

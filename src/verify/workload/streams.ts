@@ -26,10 +26,10 @@ const ALL_PENDING = '1000000'
 interface Stream {
   readonly key: string
   readonly groups: string[]
-  /** Names of groups that were tried, and tries under way. */
+  /** The number of group names used so far, and of XGROUP CREATE requests in flight. */
   named: number
   creating: number
-  /** Of the last adds that were answered, oldest first. */
+  /** The ids of the latest acknowledged adds, oldest first. */
   readonly ids: string[]
 }
 
@@ -57,7 +57,7 @@ export class Streams {
     this.#values = values
   }
 
-  /** The streams that are surely there. */
+  /** The streams that certainly exist. */
   get stored(): readonly WorkKey[] {
     const made = [...this.#streams.values()].filter(({groups}) => groups.length > 0)
     return made.map(({key, groups}) => ({
@@ -68,7 +68,7 @@ export class Streams {
     }))
   }
 
-  /** All entries, and all that is pending in each group. */
+  /** Reads all entries, and the pending entries of each group. */
   read(actor: Actor, key: string, then: Then): void {
     const groups = [...this.#streamOf(key).groups]
     const requests = [
@@ -119,7 +119,7 @@ export class Streams {
     })
   }
 
-  /** Reads on behind one of the last entries, without a group. */
+  /** Reads the entries after a recent one, without a group. */
   #follow(turn: Turn): void {
     const after = this.#recentId(turn.stream)
     const count = this.#count()
@@ -164,7 +164,7 @@ export class Streams {
     })
   }
 
-  /** One by one: the answer to several does not say which of them were pending. */
+  /** Acknowledges entries one by one, because the reply to XACK of several does not show which were pending. */
   #acknowledge(turn: Turn, [id, ...rest]: readonly string[]): void {
     if (id === undefined) return turn.then(true)
     const {stream, group} = turn
@@ -174,7 +174,7 @@ export class Streams {
     }))
   }
 
-  /** Writes down what was asked and, if there is an answer, what `told` makes of it. */
+  /** Sends the request and records `asked`. If there is a reply, it adds the fields that `told` extracts from it. */
   #send(
     {actor, stream: {key}, then}: Turn,
     request: Request,
@@ -190,7 +190,7 @@ export class Streams {
     this.#sender.take({rule: 'stream', key, ...fact}, span)
   }
 
-  /** Of XREAD and XREADGROUP. A client that got less than it asked for has seen that there was no more. */
+  /** Parses a reply to XREAD or XREADGROUP. Fewer than `count` entries prove that there were no more. */
   #batchOf(reply: Reply, count: number): Batch {
     const value = this.#itemsOf(listOf(listOf(reply)[0])[1])
     return value.length < count ? {value} : {value, upTo: idOf(value.at(-1)!)}

@@ -1,9 +1,9 @@
-/** What the workload needs of the world that it runs in: virtual time and simulated nodes, or a clock and sockets. */
+/** The workload's interface to its environment: virtual time and simulated nodes, or a real clock and sockets. */
 
 export interface Clock {
   /** Monotonic ms. */
   readonly now: () => number
-  /** Unix ms, by which servers count how long a key lives: somebody may set it forward or back at any time. */
+  /** Unix ms, by which servers expire keys. This clock may be set forward or back at any time. */
   readonly wallMs: () => number
   /** Calls `run` in `ms`; never earlier. */
   after(ms: number, run: () => void): void
@@ -13,7 +13,7 @@ export interface Clock {
 export type Outcome = 'ok' | 'failed' | 'unknown'
 export type Reply = string | number | null | Error | readonly Reply[]
 export type Request = readonly string[]
-/** `replies`: one for each request; empty if the outcome is not ok. `node`: who answered. */
+/** `replies` has one reply for each request, or none if the outcome is not ok. `node` is the node that answered. */
 export type Finish = (outcome: Outcome, replies: readonly Reply[], node?: string) => void
 
 /** One process that works with the cluster: one operation in flight, nothing is ever sent twice, MOVED is followed. */
@@ -21,15 +21,15 @@ export interface WorkClient {
   /** Sends these requests in one go to the master of `key`. */
   send(key: string, requests: readonly Request[], then: Finish): void
   /**
-   * Sends `first` and, on the same connection, what `next` makes of its replies (null: nothing; the operation ends with
-   * them). The second round is not redirected. `then` gets the replies of the last round that was sent. A client
-   * without connections lacks this.
+   * Sends `first`, and then on the same connection the requests that `next` derives from its replies. If `next` returns
+   * null, the operation ends. The second round is not redirected. `then` gets the replies of the last round that was
+   * sent. A client without connections lacks this method.
    */
   sendTwice?(key: string, first: readonly Request[], next: Next, then: Finish): void
   /**
-   * Sends a request that waits, and leaves if there is no answer after `waitMs`. `gone`: the server knows that the
-   * client has left, and does nothing for it any more; what it did before nobody knows. `unblocked`: nothing was taken,
-   * and the request may not have reached the key.
+   * Sends a blocking request, and abandons it if there is no reply after `waitMs`. The outcome `gone` means that the
+   * server has dropped the client and takes nothing more for it, but may have taken something before. `unblocked` means
+   * that nothing was taken, and the request may not have reached the key.
    */
   leave?(key: string, request: Request, waitMs: number, then: Leave): void
 }

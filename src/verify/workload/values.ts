@@ -4,11 +4,11 @@
  */
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz0123456789'
-/** Ends the name of a large value. */
+/** The suffix of a large value's name. */
 const LARGE = 'L'
 
 export interface LargeValues {
-  /** One in so many of the values that may be large is. */
+  /** One in this many values from `ofAnySize` is large. */
   readonly oneIn: number
   readonly bytes: number
 }
@@ -20,30 +20,30 @@ export class Values {
   #count = 0
   #sizedCount = 0
 
-  /** `bytes`: of each value, about; a value is never shorter than its number. */
+  /** `bytes` is the approximate size of each value. A value is never shorter than its name. */
   constructor(bytes: number, large: LargeValues = {oneIn: Infinity, bytes: 0}) {
     this.#filler = fillerOf(bytes)
     this.#largeFiller = fillerOf(large.bytes)
     this.#largeOneIn = large.oneIn
   }
 
-  /** A name that was not given before. */
+  /** Returns a new unique name. */
   next(): string {
     return `v${++this.#count}`
   }
 
-  /** The name, or now and then that of a large value. */
+  /** Returns the name, now and then with the suffix that makes its value large. */
   ofAnySize(name: string): string {
     return ++this.#sizedCount % this.#largeOneIn === 0 ? name + LARGE : name
   }
 
-  /** What is stored for this name. */
+  /** Returns the padded value that is stored for this name. */
   stored(name: string): string {
     const filler = name.endsWith(LARGE) ? this.#largeFiller : this.#filler
     return name.length + 1 < filler.length ? `${name}.${filler.slice(name.length + 1)}` : name
   }
 
-  /** The name of what was read; all of it, if it is not as it was stored. */
+  /** Returns the name of a value that was read, or the whole value if its padding is wrong. */
   nameOf(read: string): string {
     const dot = read.indexOf('.')
     if (dot < 0) return read

@@ -15,11 +15,11 @@ import type {LongWork} from './operations.ts'
 import type {Actor, Ended} from './sender.ts'
 import type {Clock, WorkClient} from './types.ts'
 
-/** Keys of each kind on which half of its work falls, if the choice is skewed: clients shall meet. */
+/** With a skewed choice, half of each kind's operations go to this many keys, so that clients contend for them. */
 const HOT_KEYS = 8
-/** ... of cells, whose histories are searched: with many operations under way on one key that takes for ever. */
+/** Cells have more hot keys, because checking them takes a search, which many concurrent operations make too slow. */
 const HOT_CELLS = 64
-/** What a client is behind its pace and makes up for, if it is to be steady. */
+/** With `isSteady`, the most delay that a client makes up for. */
 const BEHIND_MS_MAX = 1_000
 /** Operations that load keys at the same time. */
 const LOADERS = 32
@@ -27,24 +27,29 @@ const LOADERS = 32
 export interface WorkloadShape {
   /** Keys of each kind; a kind that is not named has none. */
   readonly keys: Readonly<Partial<Record<Kind, number>>>
-  /** Stands before each key. */
+  /** The prefix of every key. */
   readonly prefix?: string
-  /** Where the keys are stored, if that is not in the buckets of their names. */
+  /** Returns the buckets that hold the keys, if their names do not determine that. */
   readonly buckets?: ((keys: readonly string[]) => readonly number[]) | undefined
   /** Ms between a client's operations. */
   readonly pace: number
-  /** Keeps to the pace however long answers take, as far as one operation after the other can. */
+  /** Clients keep to the pace however long replies take, as far as one operation at a time allows. */
   readonly isSteady?: boolean
-  /** Keys beside each key, in its bucket. */
+  /** The number of extra keys in the bucket of each key. */
   readonly ballast?: number
   readonly long?: LongWork | undefined
-  /** Of values; 0: as short as they may be. */
+  /** The size of values. With 0, they are as short as possible. */
   readonly valueBytes?: number
-  /** A node's clock and ours may differ so much about the end of a life. Asked for when one begins. */
+  /**
+   * The most that a node's clock and the tester's may disagree on when a key expires. Called for each write with a TTL.
+   */
   readonly ttlSlackMs: () => number
-  /** `even`: each key is as likely as another. `skewed`: each kind is, and half of its work falls on a few keys. */
+  /**
+   * With `even`, all keys are equally likely. With `skewed`, all kinds are, and half of a kind's operations go to a few
+   * keys.
+   */
   readonly choice: 'even' | 'skewed'
-  /** While it is true no operation begins: whoever takes the history is behind. */
+  /** No operation begins while this returns true, for example because the checker is behind. */
   readonly mustWait?: () => boolean
 }
 
@@ -57,13 +62,13 @@ export interface WorkloadCounts {
 
 export type {WorkKey} from './kinds.ts'
 
-/** What one client does to one key. */
+/** One client's work on one key. */
 type Work = (actor: Actor, key: WorkKey, then: () => void) => void
 
 export class Workload {
   readonly counts: WorkloadCounts = {ok: 0, failed: 0, unknown: 0, reads: 0}
   readonly keys: readonly WorkKey[]
-  /** Of all keys. */
+  /** The buckets of all keys. */
   readonly buckets: readonly number[]
   /** Ms between a client's operations. */
   readonly pace: number
@@ -75,15 +80,15 @@ export class Workload {
   readonly #operations: Operations
   readonly #onEnd: (ended: Ended) => void
   readonly #byKind: readonly (readonly WorkKey[])[]
-  /** Something was written of them. */
+  /** The kinds that have had an acknowledged write. */
   readonly #written = new Set<Kind>()
   #clients = 0
   #isStopped = false
-  /** Operations under way, and who waits for the last of them. */
+  /** The number of operations in flight. `#onIdle` waits for the last of them. */
   #underWay = 0
   #onIdle: (() => void) | null = null
 
-  /** `onEnd` is told of every operation that ends. */
+  /** `onEnd` is called for every operation that ends. */
   constructor(
     clock: Clock,
     random: Prng,
@@ -103,7 +108,7 @@ export class Workload {
       Array.from({length: keys[kind] ?? 0}, (_, i) => ({kind, key: `${prefix}${kind}:${i}`})),
     ).filter(({length}) => length > 0)
     this.keys = this.#byKind.flat()
-    // A pair's two keys share the bucket of what stands in braces.
+    // A pair's two keys have the workload's key as their hash tag, so they are in its bucket.
     this.buckets = shape.buckets?.(this.keys.map(({key}) => key)) ?? [
       ...new Set(this.keys.map(({key}) => bucketOf(key))),
     ]
@@ -114,27 +119,27 @@ export class Workload {
     )
   }
 
-  /** Of the keys on which much of the work falls. */
+  /** The buckets of the hot keys. */
   get hotBuckets(): readonly number[] {
     const hot = this.#byKind.flatMap((keys) => keys.slice(0, hotCount(keys)))
     return [...new Set(hot.map(({key}) => bucketOf(key)))]
   }
 
   /**
-   * The keys that there are: what a key of the workload stands for may change, and what the servers do not know is not
-   * there.
+   * The keys that may exist on the servers. A queue's actual keys change during the run. A kind that older servers lack
+   * is left out until a write of it has succeeded.
    */
   get stored(): readonly WorkKey[] {
     const all = this.#operations.stored(this.keys)
     return all.filter(({kind}) => !LATER_KINDS.has(kind) || this.#written.has(kind))
   }
 
-  /** After so many ms without operations the history is complete. */
+  /** The history is complete this many ms after the last operation. */
   get expiryNotedMs(): number {
     return this.#operations.expiryNotedMs
   }
 
-  /** Puts so many clients to work. */
+  /** Writes the ballast, and starts the clients. */
   start(clients: number): void {
     const {ballast = 0} = this.#shape
     const loader = this.#makeClient()
@@ -174,8 +179,8 @@ export class Workload {
   }
 
   /**
-   * Reads these keys, each once, several at a time; calls `done` with those that could not be read. `client`: with this
-   * one alone.
+   * Reads each key once, several at a time, and calls `done` with those that could not be read. If `client` is given,
+   * it does all the reads, one after another.
    */
   readKeys(keys: readonly WorkKey[], done: (unread: readonly WorkKey[]) => void, client?: WorkClient): void {
     const unread: WorkKey[] = []
@@ -188,14 +193,14 @@ export class Workload {
     each(actors, keys, read, () => done(unread))
   }
 
-  /** Nothing more comes to the sink: all clients are closed, so that operations under way have ended. */
+  /** Ends the history. Close all clients first, so that no operation is in flight. */
   close(): void {
     this.#isStopped = true
     this.#operations.close()
     this.#recorder.close()
   }
 
-  /** The sink is told that what is not in flight may be judged. */
+  /** Passes the floor to the sink, so that it can judge the operations that have ended. */
   advance(): void {
     this.#recorder.advance()
   }
@@ -205,16 +210,16 @@ export class Workload {
   }
 
   #newActor(): Actor {
-    // Each knows for itself where keys are: some still ask the old master while others are at the new one.
+    // Each client has its own routes, so some still ask the old master while others already ask the new one.
     return {id: this.#clients++, client: this.#makeClient()}
   }
 
-  /** `dueMs`: when the operation before this one was to begin. */
+  /** Schedules a client's next operation. `dueMs` is when its previous one was due to begin. */
   #next(actor: Actor, dueMs = this.#clock.now()): void {
     if (this.#isStopped) return
     const pauseMs = this.pace * (0.2 + 1.6 * this.#unit())
     const now = this.#clock.now()
-    // Who could not keep the pace for long does not make up for all of it.
+    // A client that has fallen far behind makes up for only part of it.
     const nextMs = this.#shape.isSteady ? Math.max(dueMs + pauseMs, now - BEHIND_MS_MAX) : now + pauseMs
     this.#clock.after(this.#shape.isSteady ? Math.max(0, nextMs - now) : pauseMs, () => {
       if (this.#isStopped) return
@@ -247,8 +252,8 @@ export class Workload {
 
   #ended(ended: Ended): void {
     this.counts[ended.outcome]++
-    // While a cluster is upgraded its new nodes answer reads of kinds that the old ones do not know; nobody takes a
-    // write. A wait may end without an answer.
+    // Only a write proves that the cluster supports a kind. During an upgrade, new nodes answer reads of kinds that old
+    // ones lack, but no node accepts a write. A blocking request may count as ok without a reply.
     if (ended.outcome === 'ok' && !ended.isRead && !ended.isWait) this.#written.add(ended.kind)
     if (ended.outcome === 'ok' && ended.isRead) this.counts.reads++
     this.#onEnd(ended)
