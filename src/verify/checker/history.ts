@@ -16,20 +16,23 @@ export const RULES = ['register', 'ledger', 'cell', 'counter', 'pair', 'queue', 
 export type Rule = (typeof RULES)[number]
 
 /**
- * Of streams, beside `read`. The value of `read`, `deliver` (as new, to a group) and `claim` is a list of `id=value`,
- * that of `pending` one of `id=consumer`; a consumer has the number of its client. The value of `ack` is 1 if the entry
- * was pending, else 0. `trim` deletes the entries below `id`.
+ * The operations on streams, besides `read`. The value of `read`, `deliver` (of new entries, to a group) and `claim` is
+ * a list of `id=value`. The value of `pending` is a list of `id=consumer`, and a consumer's name is its client's
+ * number. The value of `ack` is 1 if the entry was pending, else 0. `trim` deletes the entries below `id`.
  */
 type StreamKind = 'add' | 'trim' | 'deliver' | 'claim' | 'pending' | 'ack'
 
 export interface Operation {
   readonly rule: Rule
-  /** The key; of a map's field: key, dot, field. */
+  /** The key, or `key.field` for a field of a hash. */
   readonly key: string
   /**
-   * `swap`: wrote `value` where it found `expected`. `expire`: the time of `value` is over, it vanishes between `start`
-   * and `end`, if it is still there. `see`, `gone`: `value` is there, or is not. `keep`: `value` is in the own list of
-   * a client that was not told whether it had moved something there; `miss`: it was told, and `value` is not there.
+   * The less obvious kinds:
+   * - `swap` wrote `value` where it found `expected`.
+   * - `expire`: `value` vanishes between `start` and `end`, if it is still there.
+   * - `see`, `gone`: a lookup found the job `value` in its queue, or did not.
+   * - `keep`: the job `value` is in the own list of a client whose move got no reply.
+   * - `miss`: the job `value` is missing from the client's own list, although its move was acknowledged.
    */
   readonly kind:
     | 'read'
@@ -46,34 +49,34 @@ export interface Operation {
     | 'miss'
     | StreamKind
   /**
-   * What was written, or read (null: nothing was there); the result of an increment (null: nobody knows); of a pair:
-   * both numbers; of a queue: all that is in it.
+   * The value that was written or read, or null if a read found nothing. For an increment it is the result, or null if
+   * that is unknown. For a pair it is both numbers, and for a read of a queue all its jobs.
    */
   readonly value: string | number | null | readonly [number, number] | readonly string[]
-  /** Of a swap. */
+  /** The value that a swap replaces. */
   readonly expected?: string | null
-  /** Of a push: what is pushed first is taken first. */
+  /** For a push: true if the queue's jobs are taken in the order in which they were pushed. */
   readonly isInOrder?: boolean
   /**
-   * Of a take that nobody knows the end of: it took nothing that was pushed after this stamp, since its client was
-   * known to be gone.
+   * For a take with an unknown outcome: the stamp at which its client was known to be gone. It cannot have taken a job
+   * that was pushed later.
    */
   readonly goneAt?: number
-  /** Of a stream: the consumer group, and the one entry that the operation is about. */
+  /** For a stream: the consumer group, and the id of the one entry that the operation concerns. */
   readonly group?: string
   readonly id?: string
-  /** The answer speaks only of the entries behind the id `after`, up to and with the id `upTo`. */
+  /** The reply covers only the entries after the id `after`, up to and including the id `upTo`. */
   readonly after?: string
   readonly upTo?: string
   readonly start: number
-  /** Infinity: nobody knows whether it happened. */
+  /** Infinity if the outcome is unknown. */
   readonly end: number
-  /** It certainly did not happen. */
+  /** True if the operation certainly did not happen. */
   readonly hasFailed: boolean
-  /** Who did it, and where it was answered; for people. */
+  /** The client, and the node that answered. Only reports use them, except that a stream's consumer is its client. */
   readonly client?: number
   readonly node?: string
-  /** Monotonic ms since the run began, of `start` and `end`; for people. */
+  /** The times of `start` and `end` in monotonic ms since the run began, for statistics and reports. */
   readonly startMs?: number
   readonly endMs?: number
 }
@@ -81,7 +84,7 @@ export interface Operation {
 /** Takes the operations of a run as they end. */
 export interface HistorySink {
   take(operation: Operation): void
-  /** No operation that is taken from now on starts before this stamp: what lies before it may be forgotten. */
+  /** Promises that no later operation starts before the stamp `floor`, so the sink may forget the history before it. */
   advance(floor: number): void
 }
 
@@ -89,14 +92,11 @@ export interface HistorySink {
 export interface Finding {
   readonly rule: Rule
   readonly key: string
-  /** One sentence for people. */
+  /** One sentence for the report. */
   readonly reason: string
-  /**
-   * The operations that contradict each other, and the last ones of the key before and after, in the order of their
-   * starts.
-   */
+  /** The operations that contradict each other, together with the key's latest operations, ordered by their starts. */
   readonly operations: readonly Operation[]
-  /** Places in `operations` of those that contradict each other. */
+  /** The indexes in `operations` of those that contradict each other. */
   readonly culprits?: readonly number[]
 }
 
@@ -108,21 +108,21 @@ export interface CheckerTotals {
   readonly unknown: number
   /** Reads that were answered. */
   readonly reads: number
-  /** Keys whose search was given up: neither right nor wrong. */
+  /** The number of keys whose search was abandoned. They count as neither right nor wrong. */
   readonly undecided: number
   readonly findings: number
-  /** Of queues. */
+  /** The job counts of all queues. */
   readonly jobs?: JobCounts
 }
 
 export interface JobCounts {
-  /** Surely pushed. */
+  /** Jobs that were certainly pushed. */
   readonly pushed: number
-  /** Given to a client that was told so. */
+  /** Jobs that a client received in a reply. */
   readonly taken: number
-  /** Gone to clients whose answers were lost. */
+  /** Jobs that are gone, and that a take with a lost reply accounts for. */
   readonly excused: number
-  /** Gone, though no client can have taken them. */
+  /** Jobs that are gone, although no client can have taken them. */
   readonly lost: number
   /** Takes of jobs that a client had been given before. */
   readonly doubled: number

@@ -8,7 +8,7 @@
 
 /** An acknowledged message that has not arrived after this time counts as missed. */
 export const DELIVERY_MS = 2_000
-/** A subscription remembers so many messages, to tell a doubled one from a late one. Both are wrong. */
+/** A subscription remembers this many messages, to tell a duplicate from a late one. Both are wrong. */
 const RECENT_MAX = 5_000
 
 export interface Publisher<Place> {
@@ -32,7 +32,7 @@ export interface Message<Place> {
   readonly sentMs: number
   /** Infinity until the reply. */
   acknowledgedMs: number
-  /** The subscriptions that were confirmed before it was sent, and have not received it. */
+  /** The subscriptions that were confirmed before the message was sent, and have not received it. */
   readonly owedTo: Set<Subscription<Place>>
 }
 

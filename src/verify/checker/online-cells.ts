@@ -24,11 +24,9 @@ import {CHECKER_TRAIL_MAX} from './limits.ts'
 import type {Operation} from './history.ts'
 import type {Report, RuleChecker} from './trail.ts'
 
-/**
- * Ways in which a key's operations may have happened so far: with more the checker gives up until nobody uses the key.
- */
+/** With more ways than this, the checker gives up on a key until none of its operations is open. */
 const CHECKER_CELL_WAYS_MAX = 20_000
-/** Answered operations on one key that are under way at a time, as the checker can follow them: bits of one number. */
+/** The most open operations on one key that the checker can follow. Each takes one bit of a number. */
 const CHECKER_CELL_OPEN_MAX = 30
 
 type Value = string | null
@@ -39,18 +37,18 @@ interface Event {
   readonly isStart: boolean
 }
 
-/** A way in which all may have happened so far. */
+/** One way in which the operations may have happened so far. */
 interface Way {
   /** Bits of the open operations that have happened. */
   readonly done: number
   readonly value: Value
-  /** When it needed an unknown deletion, or a write that nobody saw and that expired. */
+  /** The stamps at which this way spent an unknown delete, or an unknown write that expired unseen. */
   readonly spent: readonly number[]
 }
 
 interface Hidden {
   readonly operation: Operation
-  /** Null: its value does not expire. */
+  /** The stamp from which a way may spend the write. Null if its value does not expire. */
   readonly spendableFrom: number | null
 }
 
@@ -58,16 +56,16 @@ class Cell {
   readonly trail: Trail
   events: Event[] = []
   ways: readonly Way[] = [{done: 0, value: null, spent: []}]
-  /** By bit. */
+  /** The open operations, indexed by their bits. */
   readonly open: (Operation | null)[] = []
   readonly bits = new Map<Operation, number>()
-  /** Unknown writes that nobody has seen, by value. */
+  /** The unknown writes whose values no client has read, by value. */
   readonly hidden = new Map<Value, Hidden>()
-  /** Values whose time may be over though nobody knows. */
+  /** The values with an unknown expiry, which may have vanished at any time. */
   readonly mortal = new Set<Value>()
-  /** Starts of what a way can spend. */
+  /** The starts of the unknown operations that a way can spend. */
   spendable: number[] = []
-  /** Gave up: all values that may be there when nothing is open any more, and how many operations are. */
+  /** Set while the checker has given up: all values that the key may have, and the number of open operations. */
   lost: {readonly values: Set<Value>; openCount: number} | null = null
   isUndecided = false
   workAt = EVENTS_MIN
@@ -77,11 +75,11 @@ class Cell {
   }
 }
 
-/** Events are put in order when there are so many. */
+/** A cell's events are sorted and processed once it has at least this many. */
 const EVENTS_MIN = 16
 
 export class CellChecker implements RuleChecker {
-  /** Keys on which it gave up at least once. */
+  /** The number of keys on which the checker gave up at least once. */
   undecided = 0
   readonly #report: Report
   readonly #waysMax: number
@@ -162,7 +160,7 @@ export class CellChecker implements RuleChecker {
     if (spendableFrom !== null) cell.spendable.push(spendableFrom)
   }
 
-  /** An unknown write whose value somebody reads takes part from now on. */
+  /** Opens the unknown write of this value, if there is one, because a read or an expiry now needs it. */
   #reveal(cell: Cell, value: Value): void {
     const hidden = cell.hidden.get(value)
     if (hidden === undefined) return
@@ -195,12 +193,12 @@ export class CellChecker implements RuleChecker {
     this.#close(cell, operation)
     if (operation.kind !== 'read') return
     for (const other of cell.open) {
-      // Whoever read it needed its write: it has happened in every way.
+      // The read needed the unknown write of its value, so that write has happened in every way.
       if (other?.kind === 'write' && other.end === Infinity && other.value === operation.value) this.#close(cell, other)
     }
   }
 
-  /** It has happened in all ways: its bit is free for another. */
+  /** Frees the bit of an operation that has happened in all ways. */
   #close(cell: Cell, operation: Operation): void {
     const bit = cell.bits.get(operation)!
     cell.bits.delete(operation)
@@ -208,7 +206,7 @@ export class CellChecker implements RuleChecker {
     cell.ways = cell.ways.map((way) => ({...way, done: way.done & ~(1 << bit)}))
   }
 
-  /** All ways in which this operation has happened, at the latest at its end; null: too many. */
+  /** Returns all ways in which this operation has happened by its end, or null if there are too many. */
   #waysTo(cell: Cell, operation: Operation): Way[] | null {
     const goal = 1 << cell.bits.get(operation)!
     const reached: Way[] = []
@@ -230,7 +228,7 @@ export class CellChecker implements RuleChecker {
         if (next !== null) left.push(next)
       }
     }
-    // One that was reached may have turned out to be worse than a later one.
+    // Drop the ways that a better one has replaced since they were reached.
     return reached.filter((way) => tried.get(nameOf(way))!.includes(way))
   }
 
@@ -251,7 +249,7 @@ export class CellChecker implements RuleChecker {
     cell.hidden.clear()
   }
 
-  /** From here on nothing is known but the values that may be there, until nothing is open. */
+  /** Stops the search, and tracks only the possible values until no operation is open. */
   #giveUp(cell: Cell, opening: Operation | null, ending: Operation | null = null): void {
     if (!cell.isUndecided) this.undecided++
     cell.isUndecided = true
@@ -275,7 +273,7 @@ export class CellChecker implements RuleChecker {
   }
 }
 
-/** Nothing is open: what may be there is all that is known. */
+/** Resumes the search after giving up, with one way for each possible value. No operation is open. */
 function found(cell: Cell): void {
   cell.ways = [...cell.lost!.values].map((value) => ({done: 0, value, spent: []}))
   cell.lost = null
@@ -293,7 +291,7 @@ function withReads(cell: Cell, way: Way): Way {
   return done === way.done ? way : {...way, done}
 }
 
-/** The way after the operation happened; null if it cannot have, at this moment. */
+/** Returns the way after the operation has happened, or null if it cannot happen at this point. */
 function apply(cell: Cell, way: Way, operation: Operation, bit: number, at: number): Way | null {
   const value = operation.value as Value
   const done = way.done | bit
@@ -317,8 +315,8 @@ function nameOf({done, value}: Way): string {
 }
 
 /**
- * False if a way that was tried leads to the same and has spent no more and no earlier; else it takes the place of
- * those that are worse.
+ * Returns false if a way already tried reaches the same state, and has spent no more and no earlier. Otherwise this way
+ * replaces the worse ones in `tried`.
  */
 function isNew(tried: Map<string, Way[]>, way: Way): boolean {
   const name = nameOf(way)

@@ -17,9 +17,9 @@ import {NO_TOTALS} from './totals.ts'
 import type {CheckerTotals, Finding, HistorySink, Operation, Rule} from './history.ts'
 import type {RuleChecker} from './trail.ts'
 
-/** Findings that the checker keeps whole; the rest is counted. */
+/** The checker keeps this many findings, and only counts the rest. */
 export const CHECKER_FINDINGS_MAX = 1_000
-/** The checker decides about keys that nobody touches whenever the floor has risen by so many stamps. */
+/** The checker sweeps all keys, including idle ones, whenever the floor has risen by this many stamps. */
 export const CHECKER_SWEEP_STAMPS = 2_048
 
 export class OnlineChecker implements HistorySink {
@@ -36,7 +36,7 @@ export class OnlineChecker implements HistorySink {
   #floor = 0
   #swept = 0
 
-  /** `waysMax`: of a cell; with more ways in which it may have happened a key is undecided. */
+  /** `waysMax` limits the search of a cell. A key that needs more ways counts as undecided. */
   constructor(waysMax?: number) {
     const report = (finding: Finding): void => {
       this.#findingCount++
@@ -74,18 +74,18 @@ export class OnlineChecker implements HistorySink {
   }
 
   /**
-   * Things of the past that it still holds; grows with keys and unknown writes, not with the run. Walks through all
-   * keys.
+   * The number of items that the checker holds. It grows with the keys and unknown writes, not with the length of the
+   * run. Computing it scans all keys.
    */
   get held(): number {
     return Object.values(this.#rules).reduce((sum, {held}) => sum + held, 0)
   }
 
-  /** It must not start before the floor: what would contradict it may be forgotten. */
+  /** The operation must not start before the floor, because the history that could contradict it may be forgotten. */
   take(operation: Operation): void {
     assert(operation.start >= this.#floor, `${operation.kind} of ${operation.key} starts before the floor`)
     this.#rules[operation.rule].take(operation)
-    // The end of a time to live is nothing that anybody did.
+    // An expiry is not a client's operation, so it is not counted.
     if (operation.kind === 'expire') return
     this.#operations[operation.rule]++
     if (operation.hasFailed) this.#failed++
@@ -101,7 +101,7 @@ export class OnlineChecker implements HistorySink {
     if (this.#floor - this.#swept >= CHECKER_SWEEP_STAMPS) this.#sweep()
   }
 
-  /** Nothing comes any more: decides all that is left. */
+  /** Ends the history, and decides everything that is left. */
   finish(): void {
     this.#floor = Infinity
     this.#sweep()

@@ -19,7 +19,7 @@ import {CHECKER_TRAIL_MAX} from './limits.ts'
 import type {Operation} from './history.ts'
 import type {Report, RuleChecker} from './trail.ts'
 
-/** All that answered one number. */
+/** All operations that returned the same number. */
 interface Level {
   readonly result: number
   increment: Operation | null
@@ -36,11 +36,11 @@ const LEVELS_MIN = 16
 
 class Counter {
   readonly trail: Trail
-  /** From `settled` on, by their numbers. */
+  /** The levels from `settled` upwards, sorted by result. */
   levels: Level[] = []
   /** Starts of unknown increments after the floor. */
   unknown: number[] = []
-  /** Unknown increments before it that have filled no gap. */
+  /** The number of unknown increments before the floor that have filled no gap. */
   spare = 0
   settled = 0
   settledBy: Operation | null = null
@@ -110,7 +110,7 @@ export class CounterChecker implements RuleChecker {
     this.#raise(counter.levels, at, level, result, operation)
   }
 
-  /** Puts the operation into its level, and what it says about the levels above and below into those. */
+  /** Adds the operation to its level, and updates `f` of the levels below and `s` of the levels above. */
   #raise(levels: Level[], at: number, level: Level | null, result: number, operation: Operation): void {
     const {start, end, kind} = operation
     if (level === null) {
@@ -125,7 +125,10 @@ export class CounterChecker implements RuleChecker {
     for (let i = at; i < levels.length && levels[i]!.s < start; i++) levels[i]!.s = start
   }
 
-  /** Gives the numbers up to the highest that was answered before the floor their increments, and forgets them. */
+  /**
+   * Settles all numbers up to the highest that was returned before the floor: each gets its increment, and is
+   * forgotten.
+   */
   #settle(counter: Counter): void {
     const {levels, trail} = counter
     if (trail.isBroken) return
@@ -145,8 +148,8 @@ export class CounterChecker implements RuleChecker {
       counter.settled = result
       counter.settledBy = first
     }
-    // The highest of them stays: it may have been answered to somebody who began after the floor, and nothing that
-    // answers more may end before that.
+    // Keep the highest settled level. An operation that began after the floor may have returned it, and no operation
+    // with a higher result may end before that start.
     levels.splice(0, highest)
     const later = counter.unknown.findIndex((start) => start >= this.#floor)
     const old = counter.unknown.splice(0, later < 0 ? counter.unknown.length : later)
@@ -155,7 +158,7 @@ export class CounterChecker implements RuleChecker {
   }
 }
 
-/** Where the level of this number is, or belongs. */
+/** Returns the index at which this number's level is, or must be inserted. */
 function placeOf(levels: readonly Level[], result: number): number {
   let low = 0
   let high = levels.length
@@ -167,7 +170,7 @@ function placeOf(levels: readonly Level[], result: number): number {
   return low
 }
 
-/** Why it cannot have answered that, and with whom; null if it can. */
+/** Returns why the operation's result is impossible, and the operation that it contradicts. Null if it is possible. */
 function contradiction(
   levels: readonly Level[],
   at: number,
@@ -195,7 +198,7 @@ function contradiction(
   return null
 }
 
-/** Takes up to so many unknown increments that began before the deadline; returns how many there were. */
+/** Uses up to `count` unknown increments that began before the deadline, and returns how many it found. */
 function takeUnknown(counter: Counter, count: number, deadline: number): number {
   const spare = Math.min(counter.spare, count)
   counter.spare -= spare

@@ -31,15 +31,18 @@ import type {Report, RuleChecker} from './trail.ts'
 interface Job {
   readonly value: string
   push: Operation | null
-  /** From then on it had surely been pushed: the push was answered, or somebody had seen it. */
+  /** The stamp by which the job was certainly pushed: its push was acknowledged, or a client had seen it. */
   inAt: number
-  /** Who took it, was seen with it, or proved that it was gone; and between which moments it went. */
+  /**
+   * The operation that took the job, found it in a client's list or proved it gone, and the stamps between which it
+   * went.
+   */
   taker: Operation | null
   takenFrom: number
   takenBy: number
-  /** Nobody is known to have it: a take whose answer was lost excuses it. */
+  /** No client is known to have the job, but a take with a lost reply accounts for it. */
   isExcused: boolean
-  /** It is gone, and nothing excuses that. */
+  /** The job is gone, and no take accounts for it. */
   isLost: boolean
 }
 
@@ -49,7 +52,7 @@ interface Excuse {
   readonly goneAt: number
 }
 
-/** Operations are judged when there are so many. */
+/** A queue's pending operations are judged once it has at least this many. */
 const PENDING_MIN = 16
 
 type Counts = {-readonly [Name in keyof JobCounts]: JobCounts[Name]}
@@ -58,16 +61,19 @@ class Queue {
   readonly trail: Trail
   readonly counts: Counts
   readonly jobs = new Map<string, Job>()
-  /** Jobs that nobody has proved to be gone, by `inAt`; those before `next` are gone. */
+  /** The jobs that are not proved to be gone, sorted by `inAt`. The entries before index `next` are gone. */
   here: Job[] = []
   next = 0
   /** Answers that the floor has not passed. */
   pending: Operation[] = []
   excuses: Excuse[] = []
-  /** ... and those whose client was never known to be gone, from before the floor. */
+  /**
+   * The number of excuses without a `goneAt` that began before the floor. They are interchangeable, so a count is
+   * enough.
+   */
   spare = 0
   workAt = PENDING_MIN
-  /** Operations since it was last tidied, which looks at all jobs. */
+  /** The number of operations since the last `tidy`, which scans all jobs. */
   untidy = 0
   isDeleted = false
 
@@ -82,7 +88,7 @@ class Queue {
 }
 
 export class QueueChecker implements RuleChecker {
-  /** Of all queues. */
+  /** The job counts of all queues. */
   readonly counts = {...NO_JOBS}
   readonly #report: Report
   readonly #queues = new Map<string, Queue>()
@@ -112,7 +118,7 @@ export class QueueChecker implements RuleChecker {
     else if (operation.kind === 'delete') queue.isDeleted = true
     else if (saysNothing(operation)) return
     else if (operation.end === Infinity) {
-      // Who was not told what it saw has seen nothing.
+      // A lookup without a reply proves nothing.
       if (operation.kind !== 'take') return
       queue.excuses.push({start: operation.start, goneAt: operation.goneAt ?? Infinity})
     } else answered(queue, operation)
@@ -165,7 +171,7 @@ function pushed(queue: Queue, push: Operation): void {
   if (!push.hasFailed && push.end !== Infinity) isIn(queue, job, push.end)
 }
 
-/** It has been pushed by then. */
+/** Notes that the job was certainly pushed by the stamp `at`. */
 function isIn(queue: Queue, job: Job, at: number): void {
   if (job.inAt !== Infinity) return
   job.inAt = at
@@ -173,14 +179,19 @@ function isIn(queue: Queue, job: Job, at: number): void {
   putHere(queue, job)
 }
 
-/** What is told comes almost in the order of ends, so its place is near the end. */
+/**
+ * Inserts the job into `here`. Operations arrive almost in the order of their ends, so the search starts at the back.
+ */
 function putHere({here, next}: Queue, job: Job): void {
   let place = here.length
   while (place > next && here[place - 1]!.inAt > job.inAt) place--
   here.splice(place, 0, job)
 }
 
-/** Two who were given the same job are found at once. */
+/**
+ * Queues an answered operation to be judged. A job that is taken twice, or missing from an own list, is reported at
+ * once.
+ */
 function answered(queue: Queue, operation: Operation): void {
   const {kind, value} = operation
   if (kind === 'miss') {
@@ -207,7 +218,9 @@ function answered(queue: Queue, operation: Operation): void {
   job.takenBy = operation.end
 }
 
-/** A job that was missed is there after all. False: it was not missed, a client has it. */
+/**
+ * Reinstates a job that counted as lost or excused, and has turned up. Returns false if a client really has the job.
+ */
 function takeBackMiss(queue: Queue, job: Job): boolean {
   if (job.isLost) queue.counts.lost--
   else if (job.isExcused) {
@@ -230,7 +243,7 @@ function judge(queue: Queue, operation: Operation): void {
   if (job.push!.isInOrder) judgeGone(queue, operation, job.push!.start)
 }
 
-/** The job that somebody was shown; null if nobody can have pushed it. */
+/** Returns the job that a reply showed. If no client can have pushed it, reports that and returns null. */
 function seen(queue: Queue, operation: Operation, value: string): Job | null {
   const job = queue.jobs.get(value)
   const push = job?.push ?? null
@@ -247,7 +260,7 @@ function seen(queue: Queue, operation: Operation, value: string): Job | null {
     return job!
   }
   if (push === null && job?.taker === operation) {
-    // Its first take is forgotten.
+    // The job's first take is already forgotten, so this one is a duplicate.
     queue.counts.taken--
     queue.counts.doubled++
   }
@@ -255,7 +268,7 @@ function seen(queue: Queue, operation: Operation, value: string): Job | null {
   return null
 }
 
-/** All that is there, what is taken first in front. */
+/** Judges a read of the whole queue. In `values`, the next job to be taken comes first. */
 function judgeRead(queue: Queue, operation: Operation, values: readonly string[]): void {
   const shown = new Set<Job>()
   let latest: Job | null = null
@@ -280,7 +293,7 @@ function judgeRead(queue: Queue, operation: Operation, values: readonly string[]
   judgeGone(queue, operation, operation.start, shown)
 }
 
-/** A client whose answer was lost has it all the same. */
+/** Judges a job found in the own list of a client whose move got no reply. */
 function judgeKept(queue: Queue, operation: Operation, job: Job): void {
   const isKnown = job.taker !== null && !job.isExcused
   if (!isKnown && (job.isExcused || spendExcuse(queue, job, operation))) {
@@ -297,7 +310,7 @@ function judgeSeen(queue: Queue, operation: Operation, {value, push, taker, take
   queue.report(`${value} is there again, though it was gone${by(operation)}`, [push, taker, operation])
 }
 
-/** Somebody looked for it, and it was not there. One that is forgotten was taken long before. */
+/** Judges a lookup that did not find the job. A job that is already forgotten was taken long before. */
 function judgeOneGone(queue: Queue, proof: Operation, job: Job | undefined): void {
   if (job && job.inAt < proof.start) mustBeGone(queue, job, proof)
 }
@@ -313,7 +326,7 @@ function mustBeGone(queue: Queue, job: Job, proof: Operation): void {
   queue.counts.lost++
 }
 
-/** Whatever had been pushed before `since` is gone when this operation ends, but for what it shows. */
+/** Checks the jobs pushed before `since`: all except those in `shown` must be gone by the end of `proof`. */
 function judgeGone(queue: Queue, proof: Operation, since: number, shown?: ReadonlySet<Job>): void {
   const {here} = queue
   const stay: Job[] = []
@@ -327,7 +340,7 @@ function judgeGone(queue: Queue, proof: Operation, since: number, shown?: Readon
   queue.next = i
 }
 
-/** Somebody whose answer was lost has taken it. False: there is nobody. */
+/** Attributes the job to a take whose reply was lost. Returns false if no such take can have got it. */
 function spendExcuse(queue: Queue, job: Job, proof: Operation): boolean {
   const {excuses} = queue
   let best = -1
@@ -347,14 +360,14 @@ function spendExcuse(queue: Queue, job: Job, proof: Operation): boolean {
   return true
 }
 
-/** Forgets what nothing that is under way can see any more. */
+/** Forgets the jobs and excuses that no open operation can see or need any more. */
 function tidy(queue: Queue, floor: number): void {
   const {jobs, pending} = queue
   const limit = pending.reduce((least, {start}) => Math.min(least, start), floor)
   let oldest = limit
   for (const job of jobs.values()) {
     const {value, takenBy, push, isExcused, isLost} = job
-    // One that is excused may still be found in somebody's own list, and one that is lost may come back.
+    // An excused job may still be found in a client's own list, and a lost one may come back.
     if (takenBy < limit && !isExcused && !isLost) jobs.delete(value)
     else if (push?.hasFailed && push.end < limit) jobs.delete(value)
     else if (job.taker === null && push !== null) oldest = Math.min(oldest, push.start)

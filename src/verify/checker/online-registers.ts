@@ -25,14 +25,14 @@ import {CHECKER_TRAIL_MAX} from './limits.ts'
 import type {Operation} from './history.ts'
 import type {Report, RuleChecker} from './trail.ts'
 
-/** Operations that are kept of a key that is written once; there are thousands of such keys. */
+/** The length of a ledger key's trail. It is short, because there are thousands of such keys. */
 const CHECKER_TRAIL_LEDGER_MAX = 4
 
 type Value = Operation['value']
 
 class Cluster {
   readonly value: Value
-  /** Null: it was not taken yet; of the initial value: there is none. */
+  /** Null until the checker has taken the write, and always null for the initial value. */
   write: Operation | null = null
   hasWrite = false
   /** The first to end and the last to start, and when. */
@@ -40,11 +40,11 @@ class Cluster {
   last: Operation | null = null
   f = Infinity
   s = -1
-  /** Tied by swaps. */
+  /** The neighbours in a chain of swaps. */
   before: Cluster | null = null
   after: Cluster | null = null
   isTied = false
-  /** Smallest f of those that were before it in the chain and are forgotten. */
+  /** The smallest f among the forgotten clusters that came before this one in its chain. */
   forgottenF = Infinity
 
   constructor(value: Value) {
@@ -67,14 +67,14 @@ class Cluster {
   }
 }
 
-/** A chain of clusters, or a cluster alone, as others see it. */
+/** A chain of clusters, or a single cluster, as one unit for comparison with others. */
 interface Group {
   readonly members: readonly Cluster[]
   readonly f: number
   readonly s: number
 }
 
-/** Forgetting looks at all clusters of a key, so it waits until there are so many. */
+/** Forgetting scans all clusters of a key, so it waits until there are at least this many. */
 const CLUSTERS_MIN = 4
 
 class Register {
@@ -137,7 +137,10 @@ export class RegisterChecker implements RuleChecker {
     this.#awaited = this.#awaited.filter((awaited) => this.#isAwaited(awaited))
   }
 
-  /** Reports it if its write cannot come any more: it would begin after the value was seen. */
+  /**
+   * True while the value's write can still arrive. Once any write would begin after the value was seen, reports the
+   * value.
+   */
   #isAwaited({register, cluster}: Awaited): boolean {
     if (register.trail.isBroken || cluster.hasWrite) return false
     if (cluster.f >= this.#floor) return true
@@ -192,7 +195,7 @@ export class RegisterChecker implements RuleChecker {
     this.#check(register, cluster)
   }
 
-  /** Somebody found this value there: by a read, or by a swap that replaced it. */
+  /** Notes that an operation found this value: a read, or a swap that replaced it. */
   #seen(register: Register, cluster: Cluster, operation: Operation, end = operation.end): void {
     const {write} = cluster
     if (!cluster.hasWrite && cluster.last === null) this.#awaited.push({register, cluster})
@@ -207,7 +210,7 @@ export class RegisterChecker implements RuleChecker {
     register.trail.report(`saw ${show(value)}${by(reader!)} before its write began`, [write, reader, cluster.first])
   }
 
-  /** A swap has happened: its value follows directly on what it expected. False: that contradicts something. */
+  /** Ties the cluster of a swap that has happened to that of its expected value. Returns false on a contradiction. */
   #tie(register: Register, cluster: Cluster): boolean {
     const write = cluster.write!
     const found = this.#clusterOf(register, write.expected ?? null)
@@ -254,9 +257,7 @@ export class RegisterChecker implements RuleChecker {
     }
   }
 
-  /**
-   * Each must come before the other; the sentence takes the one that was written first as the one that should be gone.
-   */
+  /** Reports two groups that must each precede the other. The message calls the one that was written first stale. */
   #contradict(register: Register, one: readonly Cluster[], other: readonly Cluster[]): void {
     const [older, newer] = writtenAt(one) <= writtenAt(other) ? [one, other] : [other, one]
     const late = older.reduce((a, b) => (b.s > a.s ? b : a))
@@ -267,7 +268,7 @@ export class RegisterChecker implements RuleChecker {
     register.trail.report(reason, evidence)
   }
 
-  /** Every value that nobody may see any more. */
+  /** Forgets every value that no future operation may see. */
   #forget(register: Register): void {
     const {clusters} = register
     const groups: Group[] = []
@@ -275,7 +276,8 @@ export class RegisterChecker implements RuleChecker {
       if (cluster.before !== null) continue
       groups.push(register.hasSwaps ? groupOf(cluster) : {members: [cluster], f: cluster.f, s: cluster.s})
     }
-    // The latest start among what surely happened before the floor; and the second, which rules for the latest itself.
+    // Find the latest start among the groups that certainly happened before the floor. The second latest is the limit
+    // for the latest group itself.
     let latest: Group | null = null
     let second = -1
     for (const group of groups) {
@@ -294,7 +296,7 @@ export class RegisterChecker implements RuleChecker {
     register.forgetAt = Math.max(CLUSTERS_MIN, 2 * clusters.size)
   }
 
-  /** Members of a chain before one that was surely there before the floor. */
+  /** Forgets the members of a chain that precede one that was certainly written before the floor. */
   #forgetReplaced(clusters: Map<Value, Cluster>, members: readonly Cluster[]): void {
     const reached = members.findLastIndex(({f}) => f < this.#floor)
     for (let i = 0; i < reached && members[i]!.hasWrite; i++) {
@@ -326,7 +328,7 @@ function outermost({members, f, s}: Group): Cluster[] {
   return found.length === 0 ? [...members] : found
 }
 
-/** When the first of them was begun to be written; one whose write is still under way comes last. */
+/** The earliest start of the clusters' writes. A write that is still in flight counts as Infinity. */
 function writtenAt(clusters: readonly Cluster[]): number {
   return Math.min(...clusters.map(({hasWrite, write}) => (hasWrite ? (write?.start ?? -1) : Infinity)))
 }

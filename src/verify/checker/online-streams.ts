@@ -47,7 +47,7 @@ class Stream {
   #judge(answer: Operation): void {
     const {kind, group, id} = answer
     if (this.trail.isBroken) return
-    // Here, not when it comes: a finding shows the answers that led to it.
+    // Add the answer to the trail here, not when it arrives, so that a finding shows the answers that led to it.
     this.trail.add(answer)
     if (group !== undefined) this.#groupOf(group).judge(answer)
     else if (kind === 'add') this.#entries.judgeAdd(answer, id!)

@@ -1,6 +1,6 @@
 /**
- * What the checker knows of the entries of one stream: an acknowledged entry stays until it is trimmed, under one id,
- * and ids rise. Groups are in stream-groups.ts.
+ * Checks the entries of one stream: an acknowledged entry stays until it is trimmed, under one id, and ids rise.
+ * Groups are in stream-groups.ts.
  *
  * Once a trim has begun, no answer has to show the entries below its id. So the checker forgets them, and holds about
  * as many entries as the stream does.
@@ -14,7 +14,7 @@ export interface Entry {
   /** The id as one number. */
   readonly place: bigint
   readonly add: Operation
-  /** From then on it was surely there: the add was answered, or a client had seen it. */
+  /** The stamp by which the entry certainly existed: its add was acknowledged, or a client had seen it. */
   inAt: number
 }
 
@@ -38,7 +38,7 @@ export class StreamEntries {
   readonly #unanswered = new Map<string, Operation>()
   /** Trims that began at the floor or later. */
   #trims: {readonly start: number; readonly place: bigint}[] = []
-  /** Earlier trims may have deleted all below this. */
+  /** Earlier trims may have deleted all entries below this place. */
   #forgotten = 0n
   /** The answered trim that went furthest. */
   #furthestTrim: Operation | null = null
@@ -55,7 +55,7 @@ export class StreamEntries {
     return this.#entries.get(id)
   }
 
-  /** Reports it, if it is the first of this stream. */
+  /** Reports a finding, unless the stream already has one. */
   wrong(reason: string, ...culprits: readonly (Operation | null)[]): void {
     if (!this.#trail.isBroken) this.#trail.report(reason, culprits)
   }
@@ -69,7 +69,7 @@ export class StreamEntries {
     this.#trims.push({start, place: placeOf(id!)})
   }
 
-  /** Its id is above all that were there when it began. */
+  /** Checks that the new id is above those of all entries that existed when the add began. */
   judgeAdd(add: Operation, id: string): void {
     const place = placeOf(id)
     const higher = [...this.#entries.values()].find((other) => other.inAt < add.start && other.place > place)
@@ -86,7 +86,8 @@ export class StreamEntries {
   }
 
   /**
-   * The entries of an answer, but for those that may be trimmed. Each must be as a client added it, and in its order.
+   * Returns the entries of an answer, except those that may have been trimmed. Checks that they are in order, and that
+   * each is as a client added it.
    */
   shownBy(answer: Operation): Entry[] {
     const shown: Entry[] = []
@@ -107,7 +108,7 @@ export class StreamEntries {
     return shown
   }
 
-  /** Entries that were surely in the range of which the answer speaks, and that it does not show. */
+  /** Returns the entries that were certainly in the answer's range, and that it does not show. */
   leftOut(answer: Operation, shown: readonly Entry[]): Entry[] {
     const keptFrom = this.keptFrom(answer)
     const after = placeOf(answer.after ?? '0')
@@ -123,12 +124,15 @@ export class StreamEntries {
     })
   }
 
-  /** No trim can have deleted an entry at this place or above when the answer ended. */
+  /** Returns the lowest place that no trim can have deleted by the end of the answer. */
   keptFrom({end}: Operation): bigint {
     return this.#highestTrim(end)
   }
 
-  /** All answers before the floor are judged. Returns the place below which entries are forgotten. */
+  /**
+   * Forgets the entries that may be trimmed, and returns the place below which it did. All answers before the floor
+   * must have been judged.
+   */
   forget(floor: number): bigint {
     this.#forgotten = this.#highestTrim(floor)
     this.#trims = this.#trims.filter(({start}) => start >= floor)

@@ -1,5 +1,5 @@
 /**
- * What the checker knows of one consumer group. Each entry goes one way, and each answer proves how far it had come:
+ * Checks one consumer group. Each entry passes through these states, and each answer proves how far it had come:
  *
  *   new --deliver--> pending, of the consumer that was given it or claimed it last --ack--> acknowledged
  *
@@ -11,17 +11,17 @@ import {by} from './trail.ts'
 import type {Operation} from './history.ts'
 import type {Entry, StreamEntries} from './stream-entries.ts'
 
-/** The way of one entry through the group. */
+/** The progress of one entry through the group. */
 interface Progress {
   readonly place: bigint
   /** The answered delivery, and the answered ack that found it pending. */
   delivery: Operation | null
   ack: Operation | null
-  /** Answered operations that gave it to their consumer. */
+  /** The answered deliveries and claims that gave the entry to their consumer. */
   readonly handovers: Operation[]
-  /** When the first ack began that may have found it pending. */
+  /** The start of the first ack that may have found the entry pending. */
   ackFrom: number
-  /** The first answers which proved that it was delivered, and that it was acknowledged. */
+  /** The first answers that proved the entry delivered, and acknowledged. */
   deliveredBy: Operation | null
   ackedBy: Operation | null
 }
@@ -30,9 +30,9 @@ export class StreamGroup {
   readonly #name: string
   readonly #entries: StreamEntries
   readonly #progress = new Map<string, Progress>()
-  /** When the first delivery began whose answer was lost. */
+  /** The start of the first delivery whose answer was lost. */
   #unansweredFrom = Infinity
-  /** Consumers that may have entries of which they were never told. */
+  /** The consumers that lost an answer, and so may own entries that the checker does not know of. */
   readonly #unanswered = new Set<string>()
 
   constructor(name: string, entries: StreamEntries) {
@@ -44,7 +44,7 @@ export class StreamGroup {
     return [...this.#progress.values()].reduce((sum, {handovers}) => sum + 1 + handovers.length, this.#unanswered.size)
   }
 
-  /** Takes down what the operation did, or may have done; in any order. */
+  /** Notes what the operation did, or may have done. Operations may arrive in any order. */
   note(operation: Operation): void {
     const {kind, start, end, client} = operation
     if (kind === 'pending') return
@@ -58,14 +58,14 @@ export class StreamGroup {
       const progress = this.#progressOf(id)
       progress.handovers.push(operation)
       if (kind !== 'deliver') continue
-      // An answer that is judged already had ended before this one began.
+      // `deliveredBy` counts too: an answer that is already judged ended before this operation began.
       const earlier = progress.delivery ?? progress.deliveredBy
       if (earlier) this.#wrong(id, 'was delivered twice', operation, earlier)
       progress.delivery = operation
     }
   }
 
-  /** Answers come in the order of their ends, when all that began before is noted. */
+  /** Call this in the order of the answers' ends, after noting all operations that began before. */
   judge(answer: Operation): void {
     if (answer.kind === 'ack') return this.#judgeAck(answer)
     const shown = answer.kind === 'pending' ? this.#listedBy(answer) : this.#entries.shownBy(answer)
@@ -100,8 +100,8 @@ export class StreamGroup {
   }
 
   /**
-   * The entries in a list of what is pending; each must be with the right consumer. The id of an add whose answer was
-   * lost may be unknown still.
+   * Returns the entries in a reply to XPENDING, and checks that each has the right consumer. It skips an id that is
+   * still unknown because its add's answer was lost.
    */
   #listedBy(answer: Operation): Entry[] {
     const keptFrom = this.#entries.keptFrom(answer)

@@ -5,21 +5,21 @@
 import {assert} from '../../base/assert.ts'
 import type {Finding, Operation, Rule} from './history.ts'
 
-/** Tells that something is wrong. */
+/** Reports a finding. */
 export type Report = (finding: Finding) => void
 
 /** The part of the on-line checker that knows one kind of key. */
 export interface RuleChecker {
   take(operation: Operation): void
-  /** What lies before this stamp is decided now, also on keys that nobody touches; Infinity: nothing comes any more. */
+  /** Decides everything before the stamp `floor`, on idle keys too. Infinity ends the history. */
   sweep(floor: number): void
-  /** Things of the past that it still holds, trails not counted: this must not grow with the run. */
+  /** The number of items that the checker holds, without trails. It must not grow with the length of the run. */
   readonly held: number
 }
 
 export class Trail {
   readonly key: string
-  /** Something was found. */
+  /** True once the key has a finding. */
   isBroken = false
   readonly #rule: Rule
   readonly #report: Report
@@ -51,7 +51,7 @@ export class Trail {
     return inOrder.findLast(isIt) ?? null
   }
 
-  /** Reports the operations that contradict each other, among the last ones; the key is done with. */
+  /** Reports a finding with the culprits and the key's latest operations. The key is not checked any further. */
   report(reason: string, culprits: readonly (Operation | null)[]): void {
     assert(!this.isBroken, 'a key is reported once')
     this.isBroken = true
@@ -63,12 +63,12 @@ export class Trail {
   }
 }
 
-/** A value in a sentence. */
+/** Formats a value for a finding's reason. */
 export function show(value: Operation['value']): string {
   return value === null ? 'nothing' : String(value)
 }
 
-/** Who did it and where, in a sentence; empty if nobody knows. */
+/** Formats an operation's client and node for a finding's reason. Empty if both are unknown. */
 export function by({client, node}: Operation): string {
   const who = client === undefined ? '' : `client ${client}`
   const where = node === undefined ? '' : `at ${node}`
@@ -76,7 +76,7 @@ export function by({client, node}: Operation): string {
   return both === '' ? '' : ` (${both})`
 }
 
-/** True if nothing follows from it: it certainly did not happen, or it is a read that was not answered. */
+/** True if the operation proves nothing: it certainly did not happen, or it is a read without a reply. */
 export function saysNothing({kind, end, hasFailed}: Operation): boolean {
   return hasFailed || (kind === 'read' && end === Infinity)
 }
