@@ -34,7 +34,7 @@ const {values} = parseArgs({
     trace: {type: 'boolean', default: false},
     'until-found': {type: 'boolean', default: false},
     json: {type: 'boolean', default: false},
-    // Fails if some kind of fault never came about: that proves nothing of it.
+    // Fail if some kind of fault never happened, because the run then proves nothing about it.
     'all-faults': {type: 'boolean', default: false},
   },
 })

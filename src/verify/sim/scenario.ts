@@ -11,13 +11,13 @@ import type {SimulationResult} from './simulation.ts'
 import type {SimulationOptions} from './sim-cluster.ts'
 
 export interface Scenario {
-  /** A sentence, or so. */
+  /** A short description, usually one sentence. */
   readonly name: string
-  /** What once went wrong elsewhere, if this is why the scenario is here. */
+  /** The past bug, in kv or another system, that this scenario guards against. */
   readonly bug?: string
   readonly options?: Partial<SimulationOptions>
   script(stage: Stage): Script
-  /** When the cluster has healed: what is not as this scenario demands, or null. */
+  /** The scenario's own check, which runs after the cluster has healed. Returns the problem, or null. */
   demand?(stage: Stage): string | null
 }
 
@@ -27,7 +27,7 @@ export interface ScenarioResult extends SimulationResult {
   readonly steps: readonly string[]
 }
 
-/** Few keys and buckets, with as much in each that a snapshot takes several steps. */
+/** Few keys and buckets, with enough data in each bucket that a snapshot takes several steps. */
 const DEFAULTS: SimulationOptions = {
   seed: 1,
   seconds: 2,

@@ -8,20 +8,20 @@ import type {LogMode} from '../../core/cluster/map/member.ts'
 const LOGS: readonly (LogMode | undefined)[] = [undefined, 'async', undefined, 'sync']
 
 /**
- * Every third seed, in runs of three so that each number of replicas has some, lets inputs share the turns of a
- * process.
+ * In a third of the seeds, a process's inputs share turns. Those seeds come three in a row, so that they cover each
+ * number of replicas.
  */
 const turnMsOf = (seed: number): number => (Math.floor(seed / 3) % 3 === 2 ? 2 : 0)
 
-/** What clients do if nothing else is said. */
+/** The kinds of operation that clients use by default. */
 const SEED_KINDS: readonly Kind[] = [...KINDS, 'queue', 'score', 'stream']
 
 /** A server of the first version has no scripts. */
 const LONG = {kinds: [...SEED_KINDS, 'transfer'], isMixed: false} as const
 
 /**
- * Every second seed has disks, and these half of the time each mode; so that in 32 seeds every kind of log and of
- * versions meets both, and none.
+ * Half of the seeds have disks, split evenly between `always` and `everysec`. Within 32 seeds, each kind of data log
+ * and each mix of versions meets both modes, and no disks.
  */
 export function fsyncOf(seed: number): FsyncMode {
   if ((seed + (seed >> 2) + (seed >> 4)) % 2 === 0) return 'no'
@@ -29,8 +29,8 @@ export function fsyncOf(seed: number): FsyncMode {
 }
 
 /**
- * Most seeds with disks have nodes that are 70 to 90 % full. Not the others: a leaving node without a log may push
- * others over their limit, and so may an older version.
+ * Most seeds with disks have nodes that are 70 to 90 % full. Seeds without disks or with mixed versions have no limit,
+ * because a leaving node without a log may push others over their limit, and so may an older version.
  */
 function fullnessOf({seed, fsync, isMixed, isLong, buckets}: Omit<SimulationOptions, 'seconds'>): number {
   const isPlain = fsync !== 'no' && !isMixed && !isLong && buckets === undefined
@@ -38,14 +38,14 @@ function fullnessOf({seed, fsync, isMixed, isLong, buckets}: Omit<SimulationOpti
 }
 
 /**
- * A whole run in which the seed decides what `options` does not: 3 to 7 nodes, one or two replicas of each bucket, a
- * data-log node in every second, disks in every second, two versions of kv in every fourth, and standalone clients in
- * about half of the others. Half of those have a spread database, and two in three have fences. What the code throws
- * meanwhile is a violation like a wrong answer: a real node would have ended with it.
+ * Runs one simulation. The seed decides whatever `options` leaves open: 3 to 7 nodes, and one or two replicas. Half of
+ * the seeds have a data-log node, and half have disks. A quarter mix two versions of kv, and about half of the others
+ * have standalone clients. Half of those have a spread database, and two in three have fences. An exception counts as a
+ * violation, because it would have crashed a real node.
  */
 export function runSeed(seed: number, options: Partial<SimulationOptions> & {seconds: number}): SimulationResult {
   const log = LOGS[seed % LOGS.length]
-  // Every fourth, with and without a log.
+  // A quarter of the seeds, in groups that cover every kind of data log.
   const isMixed = Math.floor(seed / LOGS.length) % 4 === 1
   const shape = {nodes: 3 + (seed % 5), replicas: seed % 3 === 0 ? 2 : 1, fsync: fsyncOf(seed)}
   const drawn = {seed, ...shape, isMixed, kinds: SEED_KINDS, turnMs: turnMsOf(seed), ...(log && {log})}
@@ -70,7 +70,7 @@ export function runSeed(seed: number, options: Partial<SimulationOptions> & {sec
   }
 }
 
-/** Does this violation only say that the run proves nothing? */
+/** True if the message only marks the run as inconclusive. */
 export function isVoid(violation: string): boolean {
   return /^at [\d.]+ ms: void: /.test(violation)
 }

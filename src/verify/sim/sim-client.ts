@@ -10,12 +10,12 @@ import type {SimNode} from './sim-node.ts'
 export const TIMEOUT_MS = 3_000
 const REDIRECTS_MAX = 6
 export const NETWORK_MS = 0.2
-/** One time in so many. */
+/** One in this many requests ignores the known route and goes to a random node. */
 const ASKS_ANYBODY = 10
 
 /** The connection of a client that may leave. */
 interface Line {
-  /** Cuts it, and calls back when the node has seen that; null: nothing is under way on it. */
+  /** Closes the connection, and calls back when the node has noticed. Null while no request is at a node. */
   cut: ((then: () => void) => void) | null
   isCut: boolean
 }
@@ -33,7 +33,7 @@ export class SimClient implements WorkClient {
     this.#nodes = nodes
   }
 
-  /** Sends these requests in one go. `key`: of which bucket they are. */
+  /** Sends the requests together, to the master of `key`. */
   send(key: string, requests: readonly (readonly string[])[], then: Finish): void {
     let isOver = false
     const finish: Finish = (outcome, replies, node) => {
@@ -57,7 +57,7 @@ export class SimClient implements WorkClient {
     this.#schedule.after(TIMEOUT_MS, () => finish('unknown', []))
     this.#schedule.after(waitMs, () => {
       line.isCut = true
-      // Between two nodes nothing was done anywhere.
+      // The request is at no node, so nothing was applied.
       if (!line.cut) return finish('failed', [])
       const {cut} = line
       this.#schedule.after(this.#delay(), () => cut(() => finish('gone', [])))
@@ -68,14 +68,14 @@ export class SimClient implements WorkClient {
   #try(key: string, requests: readonly Buffer[], redirects: number, finish: Finish, line?: Line): void {
     const nodes = this.#nodes().filter(({isOpen}) => isOpen)
     const known = nodes.find((node) => node.cluster.self.port === this.#routes.get(key))
-    // Now and then it begins with anybody, as after a restart; who was told where to ask asks there.
+    // Sometimes start at a random node, as a restarted client would. A redirect is always followed.
     const isLost = known === undefined || (this.#random.below(ASKS_ANYBODY) === 0 && redirects === REDIRECTS_MAX)
     if (nodes.length === 0) return finish('failed', [])
     const node = isLost ? nodes[this.#random.below(nodes.length)]! : known
     this.#schedule.after(this.#delay(), () => {
       if (line?.isCut) return
       if (!node.isOpen) {
-        // Nothing listens there: it goes to another one, and gives up when it has met too many of those.
+        // The node does not listen. Try another one, until the redirects are used up.
         this.#routes.delete(key)
         return redirects > 0 ? this.#try(key, requests, redirects - 1, finish, line) : finish('failed', [])
       }
@@ -109,7 +109,7 @@ export function encode(args: readonly string[]): Buffer {
   return Buffer.from(`*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`, 'latin1')
 }
 
-/** RESP2 with values that hold no line ends. */
+/** Parses RESP2 replies. Their values must not contain line ends. */
 export function parseReplies(text: string): Reply[] {
   const lines = text.split('\r\n')
   let at = 0

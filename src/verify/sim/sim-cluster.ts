@@ -21,16 +21,16 @@ export interface SimulationOptions {
   readonly nodes: number
   readonly replicas: number
   readonly keys?: number
-  /** How many buckets have a master beside those of the keys; 16,384 is a whole cluster. */
+  /** How many buckets have a master, besides those of the keys. 16,384 is a whole cluster. */
   readonly buckets?: number
   readonly clients?: number
-  /** Keys beside each key, in its bucket, so that a snapshot takes several steps; 0 if not given. */
+  /** The number of extra keys in the bucket of each key, so that a snapshot takes several steps. The default is 0. */
   readonly ballast?: number
-  /** Records, about, that a process does in one step of its background work. */
+  /** Roughly how many records a process handles in one step of its background work. */
   readonly workBudget?: number
-  /** Inputs of a process gather for so long, and then share a turn of its loop. If not given, each has its own. */
+  /** A process gathers inputs for this long, and runs them in one turn. By default each input has its own turn. */
   readonly turnMs?: number
-  /** Some scripts and transactions are long, and nodes take very little for long. */
+  /** Some scripts and transactions are long, and the nodes' thresholds for long work are very low. */
   readonly isLong?: boolean
   /**
    * Clients use databases, through the standalone ports of arbitrary nodes. Not with `isMixed`: the first version has
@@ -45,11 +45,11 @@ export interface SimulationOptions {
   readonly kinds?: readonly Kind[]
   /** Ms between the operations of one client. */
   readonly pace?: number
-  /** One node more is there: a data-log node. */
+  /** Adds a data-log node in this mode. */
   readonly log?: LogMode
-  /** Nodes keep what they hold on disks, in this mode; not if none is given, or `no`. */
+  /** The mode of the nodes' journals. With `no` or undefined, nodes have no journal. */
   readonly fsync?: FsyncMode
-  /** Processes of two versions, and a feature level that rises when all can. */
+  /** Processes run two versions of kv, and the feature level rises once all support it. */
   readonly isMixed?: boolean
   /** The feature level at which the cluster is created, if it is not the newest. */
   readonly level?: number
@@ -58,13 +58,13 @@ export interface SimulationOptions {
    */
   readonly fullness?: number
   readonly injectedBugs?: ReadonlySet<string>
-  /** False: copies may differ, so that an injected bug has to show in what clients are told. */
+  /** If false, copies are not compared, so an injected bug must show in the clients' replies. */
   readonly comparesCopies?: boolean
   /** Kinds of faults, or all. */
   readonly faults?: readonly string[]
-  /** What is the matter with the wall clocks; else the seed decides. */
+  /** The fault of the wall clocks. By default the seed decides. */
   readonly clocks?: WallClockTrouble
-  /** Every event is told, with its virtual time. */
+  /** Receives a line for every event, with its virtual time. */
   readonly trace?: (line: string) => void
 }
 

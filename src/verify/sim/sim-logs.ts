@@ -9,7 +9,7 @@ import type {SimNodeOptions} from './sim-node-options.ts'
 interface LoggingNode {
   readonly incarnation: string
   readonly engine: Engine
-  /** It is built after the logs are open, so only the callbacks may use it. */
+  /** The cluster is built after the logs are open, so only the callbacks may use it. */
   readonly cluster: Cluster
   turn(run: () => void): void
 }

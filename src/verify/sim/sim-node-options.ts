@@ -1,4 +1,4 @@
-/** What a simulated process is given when it begins. */
+/** The options of a simulated process. */
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Prng} from '../../base/prng.ts'
 import type {RaftState} from '../../core/cluster/consensus/types.ts'
@@ -14,9 +14,9 @@ export interface SimNodeOptions {
   readonly id: string
   readonly incarnation: string
   readonly port: number
-  /** A data-log node, and its disk; else it may hold buckets. */
+  /** The mode and disk of a data-log node. Null for a node that may hold buckets. */
   readonly log: {readonly mode: LogMode; readonly disk: SimLog} | null
-  /** Where it keeps what it holds; null: nowhere. */
+  /** The mode and disk of the node's journal, or null if it has none. */
   readonly journal: {readonly mode: FsyncMode; readonly disk: SimJournal} | null
   readonly state: RaftState | null
   readonly disk: Disk
@@ -26,7 +26,7 @@ export interface SimNodeOptions {
   readonly injectedBugs: ReadonlySet<string>
   readonly workBudget: number
   readonly turnMs: number
-  /** Small scripts and transactions take the way of long ones. */
+  /** Lowers the thresholds, so that small scripts and transactions take the code path of long ones. */
   readonly isLong: boolean
   readonly trace: (text: string) => void
   /** Unix ms, whole. */

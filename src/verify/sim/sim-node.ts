@@ -25,7 +25,7 @@ import type {Answer, Held, Pending} from './sim-requests.ts'
 import type {MemberInfo} from '../../core/cluster/map/member.ts'
 
 const TICK_MS = 25
-/** How long a node that comes back to a cluster turns clients away until it is let in. */
+/** The longest that a starting node refuses clients while it waits to be admitted to the cluster. */
 const CLOSED_MS = 3_000
 
 export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
@@ -42,16 +42,16 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   #isDead = false
   #stallsNext = false
   #isStalled = false
-  /** What is left of the turn in which the process was stopped. */
+  /** The remaining inputs of the turn in which the process was paused. */
   #restOfTurn: (() => void)[] = []
   /** The process' clock at the beginning of the turn. */
   #turnAt = 0
   #isWorkPlanned = false
   #sessions = 0
   #isOpen = false
-  /** Virtual ms: when it went on after it was stopped. */
+  /** When the process was last resumed, in virtual ms. */
   resumedAt = 0
-  /** Inputs it has had: between two of them nothing about it changes. */
+  /** The number of inputs that the process has run. Its state changes only during an input. */
   turns = 0
   #isGathering = false
 
@@ -95,7 +95,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     this.#planTick()
   }
 
-  /** Where it keeps what it holds; null: nowhere. */
+  /** The disk of the node's journal, or null if it has none. */
   get ownDisk(): SimJournal | null {
     return this.#o.journal?.disk ?? null
   }
@@ -110,7 +110,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     return this.#loop.isPaused
   }
 
-  /** Clients find it: it was let into its cluster, or has waited for that long enough. */
+  /** True if clients can connect: the node was admitted to its cluster, or has waited CLOSED_MS for that. */
   get isOpen(): boolean {
     return this.#isOpen && !this.#isDead && !this.stopping.isClosed
   }
@@ -119,7 +119,10 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     return this.#pending.size + this.#held.size > 0
   }
 
-  /** It would send a reply now, if it ran. A machine that sleeps first learns how long that was. */
+  /**
+   * True if the lease would let the node reply now. False while its machine sleeps, because on waking it first learns
+   * how long it slept.
+   */
   get holdsLease(): boolean {
     return !this.#o.clock.isStopped && this.#clock() < this.cluster.gate.leaseUntil
   }
@@ -132,7 +135,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     return !this.#isDead
   }
 
-  /** `isPowerCut`: what its disk had not synced is gone, too. */
+  /** With `isPowerCut`, the journal also loses its unsynced data. */
   kill(isPowerCut = false): void {
     this.#isDead = true
     if (isPowerCut) this.#o.journal?.disk.cut()
@@ -152,7 +155,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     this.#loop.isPaused = true
   }
 
-  /** Its machine sleeps until `resume`. */
+  /** Pauses the process and stops its monotonic clock until `resume`. */
   sleep(): void {
     this.pause()
     this.#o.clock.stop()
@@ -181,8 +184,8 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   // ---- clients
 
   /**
-   * A client's requests; the answer, to all of them together, may come much later. Returns what cuts the connection,
-   * and calls back when this process has seen that, or is dead.
+   * Runs a client's requests. `answer` gets all replies together, possibly much later. Returns a function that closes
+   * the connection, and calls back when this process has noticed that or is dead.
    */
   request(requests: readonly Buffer[], answer: Answer, earlier?: Session): (then: () => void) => void {
     const session = earlier ?? new Session(++this.#sessions, 'client', 'here', this.#o.wallMs(), true)
@@ -224,8 +227,8 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
   }
 
   /**
-   * A process can be stopped in the middle of a turn: after a command was executed, before the look at the lease. What
-   * came meanwhile is read and executed in the rest of that turn.
+   * Sends the replies through the gate. A process can be paused here, after executing a command and before checking its
+   * lease. Requests that arrive meanwhile are read and executed in the rest of that turn.
    */
   #answer(session: Session, {replies, answer}: Pending): void {
     const bytes = Buffer.concat(replies)
@@ -299,7 +302,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
 
   // ---- the cluster's host
 
-  /** The network delivers again and late, without copies. */
+  /** The simulated network does not copy packets, and may deliver one late or twice. */
   readonly keepsPackets = true
 
   sendPacket(id: string, packet: Buffer): boolean {
@@ -370,7 +373,7 @@ export class SimNode extends BareHost implements Endpoint, Host, ClusterHost {
     if (!this.#isDead) this.cluster.tick(this.#clock())
   }
 
-  /** Runs an input of this process: not if it is dead, later if it is paused. */
+  /** Runs an input of this process. A paused process runs it later, and a dead one calls `ifDead` instead. */
   #enter(run: () => void, ifDead: () => void = () => undefined): void {
     if (this.#isDead) return ifDead()
     this.#loop.enter(run)

@@ -1,11 +1,11 @@
-/** What a simulated process keeps of a client's requests until it has answered them. */
+/** The state that a simulated process keeps for a client's requests until it has answered them. */
 import type {Barrier} from '../../core/cluster/replication/gate.ts'
 import type {Request} from '../../resp/request.ts'
 
-/** What a client is told: reply bytes, or null for a connection that was cut. */
+/** Receives the reply bytes, or null if the connection was closed. */
 export type Answer = (reply: Buffer | null) => void
 
-/** Requests of one session in one go, and what was answered so far. */
+/** The remaining requests that one session sent together, and the replies so far. */
 export interface Pending {
   readonly requests: Request[]
   readonly replies: Buffer[]
@@ -13,7 +13,7 @@ export interface Pending {
 }
 
 export interface Held {
-  /** Null while the process is stopped before it looks at its lease. */
+  /** Null while the process is paused before it checks its lease. */
   readonly barrier: Barrier | null
   readonly bytes: Buffer
   readonly answer: Answer

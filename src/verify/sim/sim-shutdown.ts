@@ -22,9 +22,9 @@ export interface StoppingProcess {
 }
 
 export class SimShutdown {
-  /** It accepts no new clients. */
+  /** True once the process accepts no new clients. */
   isClosed = false
-  /** The process has ended by this stop. */
+  /** True once this stop has ended the process. */
   hasEnded = false
   readonly #process: StoppingProcess
   readonly #schedule: Schedule
@@ -35,7 +35,7 @@ export class SimShutdown {
     this.#schedule = schedule
   }
 
-  /** False: the node cannot stop in this way. */
+  /** Returns false if the node is already stopping, or cannot stop in this mode. */
   begin(wish: StopWish): boolean {
     const {cluster} = this.#process
     if (this.#isRunning || cluster.stop.obstacle(wish.mode) !== null) return false
@@ -46,7 +46,7 @@ export class SimShutdown {
     return true
   }
 
-  /** Does what the stop duty asks for, until the process ends or the stop is off. */
+  /** Follows the stop duty until the process ends or the stop is cancelled. */
   follow(): void {
     if (this.#isRunning) return
     this.#isRunning = true

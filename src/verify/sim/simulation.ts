@@ -50,19 +50,19 @@ export interface SimulationResult {
   readonly seed: number
   readonly violations: readonly string[]
   readonly operations: {ok: number; failed: number; unknown: number; reads: number}
-  /** What the checker has looked at. */
+  /** The checker's totals. */
   readonly checked: CheckerTotals
   readonly faults: Readonly<Record<string, number>>
   readonly events: number
   readonly packets: number
-  /** Of everything that happened: equal for equal seeds. */
+  /** A hash of the whole trace. Equal seeds give equal hashes. */
   readonly hash: number
   readonly lostBuckets: number
 }
 
 const LONG_WORK = {oneIn: 2, loops: 200_000, reads: 100, large: {oneIn: 3, bytes: 20_000}}
 const LONG_WORK_BUDGET = 20
-/** Keys of the kinds that are not registers. */
+/** The number of keys of each kind. `options.keys` gives that of registers. */
 const KEYS: Readonly<Record<Exclude<Kind, 'register'>, number>> = {
   field: 2,
   cell: 3,
@@ -78,7 +78,7 @@ const KEYS: Readonly<Record<Exclude<Kind, 'register'>, number>> = {
   json: 2,
   search: 9,
 }
-/** The node's clock counts whole ms, and deletes what is due with the next look at it. */
+/** A node's clock counts whole ms, and an expired key is deleted only at the next reading of that clock. */
 const TTL_SLACK_MS = 2
 /** Between two requests of the data logs for new snapshots. */
 const RENEW_MS = 700
@@ -108,14 +108,14 @@ export class Simulation implements SimCluster {
   /** Node ids: a node whose disk was wiped gets another. */
   readonly ids: string[] = []
   readonly violations: string[] = []
-  /** What data-log nodes have on their disks, by node id. */
+  /** The disks of data-log nodes, by node id. */
   readonly logs = new Map<string, SimLog>()
-  /** What nodes hold, on their disks, by node id. */
+  /** The disks of the nodes' journals, by node id. */
   readonly #journals = new Map<string, SimJournal>()
-  /** All clients are this one; null: they use the cluster ports. */
+  /** The one standalone client that all of the workload's clients share. Null if they use the cluster ports. */
   readonly #standalone: StandaloneClient | null
   hash = 0
-  /** Of each bucket that was served, at the last look at the data logs. */
+  /** Each served bucket's seq at the last check of the data logs. */
   #seqs: ReadonlyMap<number, number> = new Map()
 
   constructor(options: SimulationOptions) {
@@ -160,7 +160,7 @@ export class Simulation implements SimCluster {
     return new Workload(clock, random, makeClient, this.checker, shape)
   }
 
-  /** Runs it all. */
+  /** Runs the whole simulation: the faults, the healing and the final checks. */
   run(): SimulationResult {
     const {seconds, clients = 6} = this.options
     this.beginAll()
@@ -186,7 +186,7 @@ export class Simulation implements SimCluster {
     this.memory.fill(fullness, FULL_POLICIES[this.random.below(FULL_POLICIES.length)]!)
   }
 
-  /** What has come of it so far. */
+  /** The result so far. */
   result(): SimulationResult {
     const {steps} = this.wallClocks
     return {
@@ -202,7 +202,7 @@ export class Simulation implements SimCluster {
     }
   }
 
-  /** Nodes keep what they hold: no bucket is lost with its processes. */
+  /** True if nodes have journals, so that a bucket survives the death of all its processes. */
   get hasDisks(): boolean {
     return (this.options.fsync ?? 'no') !== 'no'
   }
@@ -211,7 +211,7 @@ export class Simulation implements SimCluster {
     return [...this.nodes.values()].filter((node) => !node.isDead)
   }
 
-  /** Founds the cluster. The data log, if there is one, is the last node. */
+  /** Creates the cluster, and starts all nodes. The data-log node, if there is one, is the last. */
   beginAll(): void {
     const {nodes, log} = this.options
     const count = log ? nodes + 1 : nodes
@@ -219,8 +219,8 @@ export class Simulation implements SimCluster {
   }
 
   /**
-   * Starts a process for node `i`: the founder of the cluster, or one that joins. `load`: fills its engine first, as
-   * `--load` does.
+   * Starts a process for node `i`, which creates the cluster if `isFounder`, and otherwise joins it. `load` fills its
+   * engine first, as `--load` does.
    */
   begin(i: number, isFounder: boolean, load?: (engine: Engine) => void): void {
     const id = (this.ids[i] ??= this.#newId(i))
@@ -257,7 +257,7 @@ export class Simulation implements SimCluster {
     else node.cluster.join()
   }
 
-  /** The last of the nodes of the beginning may be a data-log node. */
+  /** Returns the mode and disk of node `i` if it is the data-log node, which is the last of the initial nodes. */
   #logOf(i: number): {mode: LogMode; disk: SimLog} | null {
     const {log, nodes} = this.options
     if (!log || i !== nodes) return null
@@ -276,7 +276,7 @@ export class Simulation implements SimCluster {
     return {mode, disk}
   }
 
-  /** Data logs want new snapshots again and again, as if old segments were to go. */
+  /** Makes data logs and journals request new snapshots periodically, as if they had to delete old segments. */
   #renewSnapshots(until: number): void {
     this.schedule.after(RENEW_MS, () => {
       for (const {cluster, isPaused} of this.running()) {
@@ -288,7 +288,7 @@ export class Simulation implements SimCluster {
     })
   }
 
-  /** The disk of node `i` is empty from now on: its next process is another node. */
+  /** Empties the disk of node `i`, so that its next process has a new node id. */
   wipe(i: number): void {
     this.disk.wipe(this.ids[i]!)
     this.logs.delete(this.ids[i]!)
@@ -296,7 +296,7 @@ export class Simulation implements SimCluster {
     this.ids[i] = this.#newId(i)
   }
 
-  /** The newest map that anybody has. */
+  /** The newest cluster map of any running node. */
   newestMap(): ClusterMap | null {
     let best: ClusterMap | null = null
     for (const {cluster} of this.running()) if (!best || cluster.map.revision > best.revision) best = cluster.map
@@ -323,7 +323,7 @@ export class Simulation implements SimCluster {
     return [...new Set([...this.workload.buckets, ...(this.options.hasFences ? FENCE_BUCKETS : [])])]
   }
 
-  /** Those of the workload and some others: a seed with all 16,384 would spend its time on moving empty ones. */
+  /** The workload's buckets and some others. With all 16,384, a seed would spend its time moving empty ones. */
   get bucketsInPlay(): readonly number[] {
     const {buckets = 100} = this.options
     const inPlay = new Set(this.#checkedBuckets)
@@ -331,9 +331,7 @@ export class Simulation implements SimCluster {
     return [...inPlay].sort((a, b) => a - b)
   }
 
-  /**
-   * Runs for so many virtual ms, or until `isOver`, which is asked after every event, or until something is violated.
-   */
+  /** Runs for `ms` of virtual time. It stops early at a violation, or when `isOver` returns true after an event. */
   advance(ms: number, isOver: () => boolean = () => false): void {
     this.schedule.run(this.schedule.now + ms, () => {
       this.invariants.check()
@@ -342,7 +340,7 @@ export class Simulation implements SimCluster {
     })
   }
 
-  /** Until everything is as it should be (`problem` says what is not), or for too long. */
+  /** Runs until `problem` returns null. If that takes more than HEAL_MS, it is a violation. */
   heal(problem: () => string | null = () => this.unhealed()): void {
     const until = this.schedule.now + HEAL_MS
     let unhealed = problem()
@@ -355,7 +353,7 @@ export class Simulation implements SimCluster {
     this.trace('healed')
   }
 
-  /** What is not as it should be, or null. */
+  /** Returns the first reason why the cluster has not healed, or null. */
   unhealed(): string | null {
     const nodes = this.running()
     const problem = clusterProblem(nodes, this.workload.buckets, this.options.replicas)
@@ -367,7 +365,7 @@ export class Simulation implements SimCluster {
     return waiting && this.schedule.now % 1000 < 1 ? 'replies wait' : null
   }
 
-  /** The last reads, and the judgement of all that was answered. */
+  /** Reads every key, runs the final checks and judges the history. */
   finish(): void {
     if (this.violations.length > 0) return
     let unread: readonly string[] | null = null
@@ -375,7 +373,7 @@ export class Simulation implements SimCluster {
       unread = keys
     })
     this.advance(LAST_READS_MS, () => unread !== null)
-    // A value may have expired before its clients were told of it: its end is noted a whole life after that.
+    // A value may expire before its writer gets the reply, so its expiry is recorded a whole TTL after the reply.
     this.advance(this.workload.expiryNotedMs)
     this.#standalone?.awaitReplies((problem) => this.heal(problem))
     const map = this.newestMap()
@@ -394,7 +392,7 @@ export class Simulation implements SimCluster {
     if (ok < this.options.seconds) this.violated(`void: only ${ok} operations were answered`)
   }
 
-  /** What is wrong with all that was answered. */
+  /** Finishes the checker, and turns its findings into violations. */
   #judge(): void {
     const {checker} = this
     checker.finish()

@@ -18,7 +18,7 @@ import type {Simulation} from './simulation.ts'
 import type {SimNode} from './sim-node.ts'
 import type {Member} from '../../core/cluster/map/member.ts'
 
-/** What a script waits for; if it does not come within this time the scenario has failed. */
+/** A condition for which a script waits. The scenario fails if it does not hold within `withinMs`. */
 export interface Step {
   readonly name: string
   /** True: kv must reach this step. False: it is a precondition, and a run that misses it is inconclusive. */
@@ -30,15 +30,15 @@ export interface Step {
 
 export type Script = Generator<Step, void, void>
 
-/** Who plays what, by node number: the leader of Raft is none of the others. */
+/** The nodes' roles for one bucket, by node number. The Raft leader has no copy of the bucket. */
 export interface Cast {
   readonly bucket: number
   /** The bucket's master. */
   readonly source: number
-  /** Its other copies. */
+  /** The bucket's replicas. */
   readonly copies: readonly number[]
   readonly leader: number
-  /** Those who have nothing to do with the bucket. */
+  /** The nodes that are not the leader and have no copy of the bucket. */
   readonly others: readonly number[]
 }
 
@@ -49,7 +49,7 @@ export class Stage {
   readonly #restores: Restore[] = []
   /** Nodes that are not to come back. */
   readonly #retired = new Set<number>()
-  /** Ids of nodes whose request to be let in has reached somebody. */
+  /** The ids of the nodes whose join request has reached another node. */
   readonly #askers = new Set<string>()
 
   constructor(sim: Simulation) {
@@ -65,7 +65,7 @@ export class Stage {
     return {name, isDemand: false, withinMs, isReached}
   }
 
-  /** Waits as well, for what the cluster owes its users. */
+  /** Like `until`, but for something that kv guarantees, so a timeout is a violation. */
   must(name: string, isReached: () => boolean, withinMs: number): Step {
     return {name, isDemand: true, withinMs, isReached}
   }
@@ -76,20 +76,20 @@ export class Stage {
     return this.until(`${ms} ms later`, () => this.now >= at, ms + STEP_MS)
   }
 
-  // ---- who and what there is
+  // ---- nodes and their state
 
   get now(): number {
     return this.sim.schedule.now
   }
 
-  /** The newest map that anybody has. */
+  /** The newest cluster map of any running node. */
   get map(): ClusterMap {
     const map = this.sim.newestMap()
     if (!map) throw new Error('no process runs')
     return map
   }
 
-  /** The last process of this node, be it dead. */
+  /** The node's latest process, which may be dead. */
   node(i: number): SimNode {
     const node = this.sim.nodes.get(i)
     if (!node) throw new Error(`node ${i} was never begun`)
@@ -101,7 +101,7 @@ export class Stage {
     return this.map.member(this.sim.ids[i] ?? '')
   }
 
-  /** In the newest map; -1 if it is not there. */
+  /** The node's slot in the newest map, or -1 if it is not a member. */
   slot(i: number): number {
     return this.member(i)?.index ?? -1
   }
@@ -112,7 +112,7 @@ export class Stage {
     return id === undefined ? -1 : this.sim.ids.indexOf(id)
   }
 
-  /** The node that leads in the highest term; -1 while nobody does. */
+  /** The node that leads in the highest term, or -1 if there is no leader. */
   get leader(): number {
     let best: SimNode | null = null
     for (const node of this.sim.running()) {
@@ -142,13 +142,13 @@ export class Stage {
     return node.cluster.roles.role[bucket] === ROLE_SERVING
   }
 
-  /** The bucket is served by one that is none of these. */
+  /** True if the bucket is served by a node that is not in `lost`. */
   isServedWithout(bucket: number, lost: readonly number[]): boolean {
     const i = this.nodeOf(this.map.master[bucket]!)
     return i >= 0 && !lost.includes(i) && this.isServedBy(bucket, i)
   }
 
-  /** Keys in its copy of the bucket. */
+  /** The number of keys in the node's copy of the bucket. */
   keyCount(i: number, bucket: number): number {
     return this.node(i).engine.keyspace.bucketCount(bucket)
   }
@@ -157,14 +157,14 @@ export class Stage {
     return this.copy(i, bucket) === COPY_WHOLE
   }
 
-  /** The request of this node to be let in, since it was begun or lost here, has reached somebody. */
+  /** True if the node's join request has reached another node since the scenario last started or failed it. */
   hasAsked(i: number): boolean {
     return this.#askers.has(this.node(i).id)
   }
 
   /**
-   * A bucket of the workload that the leader has no copy of, and who is what for it. Throws if there is none: then
-   * another seed may have one.
+   * Chooses a bucket of the workload of which the leader has no copy, and returns the nodes' roles for it. Throws if
+   * there is no such bucket. Another seed may then have one.
    */
   cast(): Cast {
     const {map, leader, sim} = this
@@ -207,7 +207,7 @@ export class Stage {
     return restore
   }
 
-  /** The node ends, and with it what its disk had not synced. */
+  /** Kills the node, which also loses its unsynced data. */
   cutPower(i: number): Restore {
     this.#askers.delete(this.node(i).id)
     const restore = cutPower(this.sim, this.node(i))
@@ -222,13 +222,13 @@ export class Stage {
     restart(this.sim, i)
   }
 
-  /** Node `i` leaves: its process ends when it is out of the map, and none comes after it. */
+  /** Makes node `i` leave for good. Its process ends once it is out of the map, and is not restarted. */
   leave(i: number): void {
     this.#retired.add(i)
     this.node(i).cluster.leave()
   }
 
-  /** All that was lost comes back. A leaving process that died comes back, too: to stay. */
+  /** Ends all faults and restarts the dead nodes. A node that died while leaving is restarted too, and then stays. */
   restore(): void {
     const {sim} = this
     for (const restore of this.#restores.splice(0)) restore()
@@ -240,8 +240,8 @@ export class Stage {
   }
 
   /**
-   * What is not as it should be, or null: beside what every simulation demands, that nothing is under way any more and
-   * no map contradicts itself.
+   * Returns the first problem, or null. Beyond the checks of `unhealed`, the map must be consistent, and no move or
+   * balancing may be in progress.
    */
   unsettled(): string | null {
     const {sim} = this
@@ -259,7 +259,7 @@ export class Stage {
     return map.isBalancing ? 'the balance is not reached' : null
   }
 
-  /** Whoever was told to leave and is out of the map, in whatever way. */
+  /** True if the node was asked to leave and is out of the map, however it got out. */
   #hasGone(i: number): boolean {
     return this.#retired.has(i) && this.node(i).cluster.isGone
   }

@@ -11,7 +11,7 @@ export interface Thresholds {
   readonly longValueBytes: number
 }
 
-/** Also for the links that the node makes later. */
+/** Also applies to the links that the node creates later. */
 export function lowerThresholds(
   {cluster, engine}: {readonly cluster: Cluster; readonly engine: Engine},
   {largeBytes, partBytes, longValueBytes}: Thresholds,

@@ -5,7 +5,7 @@ import {LOG_WHOLE} from '../../../record/log-position.ts'
 import type {SimJournal} from '../world/sim-journal.ts'
 import type {SimCluster} from '../sim-cluster.ts'
 
-/** What can be built from a data log alone is what the masters have. */
+/** Checks that the buckets rebuilt from a data log alone equal those of the masters. */
 export function compareLogs(sim: SimCluster): void {
   const logs = [...sim.logs.values()].map((log) => ({positions: log.positions, contentOf: log.rebuild()}))
   for (const {id, engine, cluster} of sim.running()) {
@@ -22,7 +22,7 @@ export function compareLogs(sim: SimCluster): void {
   }
 }
 
-/** What a node would come back with is what it holds. */
+/** Checks that a restart from each node's journal would give the data that the node has in memory. */
 export function compareJournals(sim: SimCluster, journals: ReadonlyMap<string, SimJournal>): void {
   for (const {id, engine, cluster} of sim.running()) {
     const journal = journals.get(id)
@@ -37,8 +37,8 @@ export function compareJournals(sim: SimCluster, journals: ReadonlyMap<string, S
 }
 
 /**
- * A data log that is not where the masters are, or is not counted on though it should be. `before`: how far each bucket
- * was at the last look; what was done since may be on its way.
+ * Finds a data log that lags behind the masters, or a synchronous one that they do not wait for. `before` has each
+ * bucket's seq at the last check. Later changes may still be in flight.
  */
 export function unloggedIn(
   sim: SimCluster,

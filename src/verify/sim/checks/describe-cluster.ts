@@ -1,7 +1,7 @@
 /** Describes the state of every process and every bucket of the workload, to help find the cause of a violation. */
 import type {SimCluster} from '../sim-cluster.ts'
 
-/** Into the trace. */
+/** Writes the description to the trace. */
 export function describeCluster(sim: SimCluster): void {
   for (const {id, incarnation, cluster, isPaused} of sim.running()) {
     const {raft, map, selfIndex, isAdmitted, isGone, appliedIndex, hasLease} = cluster

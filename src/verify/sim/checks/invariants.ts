@@ -12,16 +12,16 @@ export class Invariants {
   readonly #buckets: readonly number[]
   readonly #nodes: () => readonly SimNode[]
   readonly #violated: (text: string) => void
-  /** Who served a bucket in an epoch. */
+  /** The process that served each bucket in each epoch. */
   readonly #servers = new Map<string, string>()
   readonly #leaders = new Map<number, string>()
-  /** By process: the term it was last seen in. By node id: the last term that it led in. */
+  /** For a process, its last seen term. For a node id, the last term in which that node was leader. */
   readonly #terms = new Map<SimNode | string, number>()
   /** The turn of each node that was checked last. */
   readonly #turns = new WeakMap<SimNode, number>()
-  /** The epoch in which each process was last seen serving each bucket of the list; checked already. */
+  /** For each process, the epoch in which it was last checked as serving each of `#buckets`. */
   readonly #served = new WeakMap<SimNode, Uint32Array>()
-  /** What decided which buckets each process served under its lease, when that was checked last. */
+  /** Each process's lease, number of served buckets and applied index at its last lease check. */
   readonly #leased = new WeakMap<SimNode, {until: number; count: number; index: number}>()
   #clusterId = ''
   #checks = 0
@@ -68,7 +68,10 @@ export class Invariants {
       this.#violated(`${id.slice(0, 4)} is in a second cluster`)
   }
 
-  /** One leader in a term; terms never go back while a process lives, nor, what a leader led in, over restarts. */
+  /**
+   * A term has at most one leader. A process's term never decreases, and a restarted node's term is never below one in
+   * which it was leader.
+   */
   #checkRaft(node: SimNode): void {
     const {id, cluster} = node
     const {raft} = cluster
@@ -106,8 +109,8 @@ export class Invariants {
   }
 
   /**
-   * R7: no two nodes serve a bucket under leases, whatever their epochs. It holds without any client that reads at the
-   * wrong moment.
+   * R7: no two nodes serve a bucket under leases, whatever their epochs. This check finds an overlap even if no client
+   * reads at that moment.
    */
   #checkLeases(node: SimNode): void {
     const {gate, roles, appliedIndex} = node.cluster
@@ -123,7 +126,7 @@ export class Invariants {
     }
   }
 
-  /** While a synchronous data-log node is counted on, what counts as acknowledged is on its disk. */
+  /** While masters wait for a synchronous data-log node, every acknowledged change is on its disk. */
   #checkLogs({cluster, engine}: SimNode): void {
     const {epoch, ticketOf} = engine.effects
     for (const member of cluster.map.members) {
@@ -139,8 +142,8 @@ export class Invariants {
   }
 
   /**
-   * R5: who begins to serve in a new epoch has the agreement of every other in-sync copy that lives; a copy that agreed
-   * is in that epoch.
+   * R5: a master serves in a new epoch only after every other live in-sync copy has agreed. A copy that has agreed is
+   * in that epoch.
    */
   #checkAgreement({id, cluster}: SimNode, bucket: number, epoch: number): void {
     const {map} = cluster

@@ -16,7 +16,10 @@ import type {SimNode} from '../sim-node.ts'
 /** The watchdog notices a stall after this. */
 const FIRST_NOTICE_MS = 2.5 * HEARTBEAT_MS
 
-/** The node's thread is busy until the result is called. `isMidTurn`: it begins between a command and its reply. */
+/**
+ * Makes the node's thread busy until the returned function is called. With `isMidTurn`, that begins between a command
+ * and its reply.
+ */
 export function makeBusy(sim: SimCluster, node: SimNode, isMidTurn = false): Restore {
   sim.trace(`fault: ${node.id.slice(0, 4)} is busy${isMidTurn ? ' in its next request' : ''}`)
   if (isMidTurn) node.pauseMidTurn()
@@ -29,7 +32,10 @@ export function makeBusy(sim: SimCluster, node: SimNode, isMidTurn = false): Res
   return () => void (isOver() || resume())
 }
 
-/** Notices in the name of this process reach all others, past the network, until the result is called. */
+/**
+ * Sends busy notices in this process's name to all others, bypassing the network, until the returned function is
+ * called.
+ */
 export function sendFalseNotices(sim: SimCluster, node: SimNode): Restore {
   sim.trace(`fault: false notices of ${node.id.slice(0, 4)}`)
   let isOver = false
@@ -42,20 +48,20 @@ export function sendFalseNotices(sim: SimCluster, node: SimNode): Restore {
   return () => void (isOver = true)
 }
 
-/** The fault of a seed. False if the node is paused already. */
+/** Injects `busy` for a random time. Returns false if the node is already paused. */
 export function injectBusy(sim: SimCluster, node: SimNode, random: Prng): boolean {
   if (node.isPaused) return false
   sim.schedule.after(drawBusyMs(random), makeBusy(sim, node, random.below(2) === 0))
   return true
 }
 
-/** The fault of a seed. The notices matter when another fault hits the node meanwhile. */
+/** Injects `false-notices` for a random time. The notices matter when another fault hits the node meanwhile. */
 export function injectFalseNotices(sim: SimCluster, node: SimNode, random: Prng): boolean {
   sim.schedule.after(2 * drawBusyMs(random), sendFalseNotices(sim, node))
   return true
 }
 
-/** Mostly a few leases; one time in four up to more than the other nodes wait. */
+/** Usually a few leases long. One time in four, the time may exceed how long the other nodes wait for a busy one. */
 function drawBusyMs(random: Prng): number {
   return LEASE_MS_MAX / 2 + random.below(random.below(4) === 0 ? 1.25 * BUSY_MS_MAX : 4 * LEASE_MS_MAX)
 }

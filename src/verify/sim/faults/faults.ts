@@ -14,7 +14,7 @@ import type {Prng} from '../../../base/prng.ts'
 import type {SimNode} from '../sim-node.ts'
 import type {SimCluster} from '../sim-cluster.ts'
 
-/** For so long after an outage the leader may remove the copies of those whom it has not heard of yet. */
+/** For this long after an outage, the leader may still remove the copies of nodes that it has not heard from again. */
 const CALM_MS = LEASE_MS_MAX
 /** A node that has left answers clients with MOVED for up to this. */
 const REVIVE_MS = 500
@@ -43,13 +43,14 @@ export const FAULTS = [
 ] as const
 
 /**
- * Only where they are asked for: the loss of all copies of a bucket, which must be told, and of whoever has just voted;
- * and machines that sleep, which would make another history of every seed.
+ * These faults run only on request, except that seeds with disks also get `power`, `broken-disk` and the stops. `lose`
+ * kills all copies of a bucket, which kv must report. `kill-voter` kills a node that has just voted. `sleep` is not a
+ * default because it would change the history of every seed.
  */
 const EXTRA_FAULTS = ['lose', 'kill-voter', 'sleep', 'power', 'broken-disk', ...STOP_FAULTS] as const
 
 type Fault = (typeof FAULTS)[number] | (typeof EXTRA_FAULTS)[number]
-/** Nodes that may join beside those of the beginning. */
+/** The number of nodes that may join during the run. */
 const JOINS_MAX = 2
 
 export class Faults {
@@ -74,7 +75,7 @@ export class Faults {
     const all: Fault[] = FAULTS.filter((kind) => wanted === undefined || wanted.includes(kind))
     for (const kind of EXTRA_FAULTS) if (wanted?.includes(kind)) all.push(kind)
     if (wanted === undefined && sim.hasDisks) all.push('power', 'broken-disk', ...STOP_FAULTS)
-    // A few kinds a seed, so that some seeds see much of the same.
+    // Each seed uses only some of the kinds, so that some seeds see one kind very often.
     this.#kinds = wanted === undefined ? all.filter(() => random.below(3) > 0) : all
   }
 
@@ -83,7 +84,7 @@ export class Faults {
     this.#revive()
   }
 
-  /** Whoever was taken out of the map (it left, or was removed while it was cut off) comes back as a new process. */
+  /** Restarts each node that is out of the map, because it left or was removed while it was cut off. */
   #revive(): void {
     const sim = this.#sim
     sim.schedule.after(REVIVE_MS, () => {
@@ -202,7 +203,7 @@ export class Faults {
     return true
   }
 
-  /** Every bucket has a copy elsewhere, in a process that runs and is not paused, and the last such fault is over. */
+  /** True if every bucket has another copy in a process that is running and not paused, and the last kill is over. */
   #canLose(node: SimNode): boolean {
     const sim = this.#sim
     const map = sim.newestMap()
@@ -216,10 +217,10 @@ export class Faults {
     alive.delete(slot)
     if (alive.size < sim.options.nodes - 1 || sim.network.isCut || sim.schedule.now - this.#killedAt < 1_500)
       return false
-    // ... and with it the other copies of what this one has (seed 1102).
+    // Shortly after an outage, the leader may still remove the other copies of this node's buckets.
     const outageAt = Math.max(sim.network.healedAt, ...sim.running().map(({resumedAt}) => resumedAt))
     if (sim.schedule.now - outageAt < CALM_MS) return false
-    // A change that is under way may take the other copy out after this one has gone (seed 8675).
+    // A pending change of the map may remove the other copy after this one has gone.
     const isChanging = sim
       .running()
       .some(
@@ -245,8 +246,7 @@ export class Faults {
     // While a node leaves, voters become fewer step by step, and each step needs those that are left.
     if (!leader || leader.cluster.map.members.some((member) => member?.isLeaving || member?.stop)) return false
     const {config, committedConfig} = leader.cluster.raft
-    // A learner may be made a voter before its death is noticed (seed 2195: one voter became two, of which one had lost
-    // its disk).
+    // A learner may be promoted to voter before its death is noticed, so count the victim as a voter in any case.
     return [config, committedConfig].every(({voters}) => {
       const keeping = voters.filter((id) => id !== victim && ids.includes(id))
       return keeping.length * 2 > new Set([...voters, victim]).size
@@ -288,7 +288,7 @@ export class Faults {
     return true
   }
 
-  /** Some leave and come back as new processes, some stay after all. */
+  /** Makes the node leave. It later returns as a new process, but one time in four it cancels the leave and stays. */
   leave(node: SimNode): boolean {
     const sim = this.#sim
     const isStopping = node.cluster.stop.phase !== 'running'
@@ -305,7 +305,7 @@ export class Faults {
     if (!node.isDead && node.cluster.stop.phase === 'running') node.cluster.stay()
   }
 
-  /** A node more than at the beginning. */
+  /** Starts an additional node. */
   #join(): boolean {
     const sim = this.#sim
     if (sim.ids.length >= sim.options.nodes + JOINS_MAX) return false
@@ -342,7 +342,7 @@ export class Faults {
   }
 
   /**
-   * Waits for an election; then a voter dies and is back at once. Its data is lost, so that only Raft can be judged.
+   * Waits for an election, then kills a voter and restarts it at once. Its data is lost, so only Raft can be judged.
    */
   #killVoter(until: number): boolean {
     const sim = this.#sim

@@ -23,7 +23,10 @@ export function rejectPeers(sim: SimCluster, node: SimNode, peers = sim.running(
   }
 }
 
-/** The fault of a seed. One time in three it spares some peers. False if the network is cut already. */
+/**
+ * Injects `firewall` for a random time. One time in three it spares some peers. Returns false if the network is already
+ * cut.
+ */
 export function injectFirewall(sim: SimCluster, node: SimNode, random: Prng): boolean {
   if (sim.network.isCut) return false
   const isPartial = random.below(3) === 0
@@ -33,8 +36,8 @@ export function injectFirewall(sim: SimCluster, node: SimNode, random: Prng): bo
 }
 
 /**
- * Each node gets its own `lease-ms`, so that the next election changes the lease again. Those with another than the
- * default also use group commit.
+ * Gives each node its own `lease-ms`, so that the next election changes the lease again. Nodes with a non-default value
+ * also use group commit.
  */
 export function injectLeaseChange(sim: SimCluster, random: Prng): boolean {
   for (const {engine} of sim.running()) {
@@ -46,8 +49,8 @@ export function injectLeaseChange(sim: SimCluster, random: Prng): boolean {
 }
 
 /**
- * The machine sleeps, and the monotonic clock of the process with it. Its network does, too: what peers say comes some
- * time after it woke, as TCP tries again, and clients may be there first.
+ * Suspends the machine, which stops the process's monotonic clock. Its network returns only some time after it wakes,
+ * as if TCP had to retransmit. So clients may reach the node before its peers do.
  */
 export function injectSleep(sim: SimCluster, node: SimNode, random: Prng): boolean {
   if (node.isPaused || sim.network.isCut) return false

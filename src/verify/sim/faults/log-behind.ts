@@ -22,7 +22,7 @@ const END_MS_MAX = 60
 const PATIENCE_MS = 10_000
 
 export interface LogBehindResult {
-  /** What was done, such as `load, kill, too early`. */
+  /** The case that the seed chose, such as `load, kill, log behind`. */
   readonly kind: string
   readonly acknowledged: number
   /** Keys that were loaded or acknowledged, and are gone. */
@@ -60,7 +60,7 @@ export function runLogBehind(seed: number): LogBehindResult {
   }
   const isEarly = cluster.disk!.isBehind
   const kind = [isLoad ? 'load' : 'mode', isKill ? 'kill' : 'stop', isEarly ? 'log behind' : 'log complete'].join(', ')
-  // Nothing was promised yet: the load is made again, or the operator still waits for the command.
+  // Nothing was promised yet: the load would be repeated, or the operator is still waiting for the command.
   if (isKill && isEarly && (!isLoad || acknowledged === 0)) return {kind, acknowledged, lost: []}
   if (!isKill) until(() => !cluster.disk!.isBehind)
   node.kill()

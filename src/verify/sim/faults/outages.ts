@@ -7,12 +7,11 @@ import type {SimNode} from '../sim-node.ts'
 import type {SimCluster} from '../sim-cluster.ts'
 
 export const LOSSES = ['kill', 'wipe', 'pause', 'cut'] as const
-/** Killed; killed, and its disk is empty; stopped; cut off from all others. */
+/** The ways to lose a node: a kill, a kill that also empties its disk, a pause, or a cut from all other nodes. */
 export type Loss = (typeof LOSSES)[number]
 /** Ends an outage. */
 export type Restore = () => void
 
-/** The node is lost in this way. */
 export function lose(sim: SimCluster, node: SimNode, loss: Loss): Restore {
   switch (loss) {
     case 'kill':
@@ -26,7 +25,7 @@ export function lose(sim: SimCluster, node: SimNode, loss: Loss): Restore {
   }
 }
 
-/** The process dies; it is another node that comes back if its disk is wiped. */
+/** Kills the process. If its disk is wiped, it returns with a new node id. */
 export function kill(sim: SimCluster, node: SimNode, isWiped: boolean): Restore {
   const i = sim.ids.indexOf(node.id)
   sim.trace(`fault: kill ${node.id.slice(0, 4)}${isWiped ? ' and wipe' : ''}`)
@@ -35,7 +34,7 @@ export function kill(sim: SimCluster, node: SimNode, isWiped: boolean): Restore 
   return () => restart(sim, i)
 }
 
-/** Its machine loses its power: what was not synced is gone, too. */
+/** Kills the process, which also loses its unsynced data. */
 export function cutPower(sim: SimCluster, node: SimNode): Restore {
   const i = sim.ids.indexOf(node.id)
   sim.trace(`fault: a power cut of ${node.id.slice(0, 4)}`)
@@ -60,8 +59,7 @@ export function pause(sim: SimCluster, node: SimNode): Restore {
 }
 
 /**
- * The disk on which the node keeps what it holds takes nothing for a while; false if it has none, or that one fails
- * already.
+ * Makes the disk of the node's journal fail for a while. Returns false if it has none, or that disk is already failing.
  */
 export function breakDisk(sim: SimCluster, node: SimNode, random: Prng): boolean {
   const disk = node.ownDisk

@@ -12,9 +12,12 @@ import type {Prng} from '../../../base/prng.ts'
 import type {SimNode} from '../sim-node.ts'
 import type {SimCluster} from '../sim-cluster.ts'
 
-/** Between two power cuts: some work is to be done. */
+/** The least time between two power cuts, so that clients get some work done. */
 const CALM_MS = 7_000
-/** Within the first all are back before it is decided who goes on; not within the second. */
+/**
+ * The two limits for restarting. With the first, all nodes are back before the leader chooses the masters. With the
+ * second, they may not be.
+ */
 const BACK_MS = [1_000, 4_000] as const
 
 export class Power {
@@ -27,13 +30,13 @@ export class Power {
     this.#random = random
   }
 
-  /** False: it would be more than is promised, or too soon. */
+  /** Cuts the power. Returns false if that would exceed what kv promises, or the last cut is too recent. */
   fail(): boolean {
     const sim = this.#sim
     const nodes = sim.running()
     const isKept = nodes.every(({cluster}) => cluster.journal === null || cluster.journal.isComplete)
     const mode = sim.newestMap()?.syncMode ?? 'no'
-    // What ends while nobody runs has not ended for whoever comes back with its clock set back.
+    // A key that expires while no node runs would live again after a start with a clock that was set back.
     if (sim.wallClocks.trouble === 'back') return false
     if (!isKept || mode === 'no' || sim.schedule.now - this.#cutAt < CALM_MS) return false
     this.#cutAt = sim.schedule.now
@@ -48,7 +51,7 @@ export class Power {
     return true
   }
 
-  /** All but one, whose disk may lose its last second if others have all that it has. */
+  /** Returns the nodes that keep their unsynced data. One node may lose it, if other nodes have all its buckets. */
   #spared(dying: readonly SimNode[]): readonly SimNode[] {
     const victim = dying[this.#random.below(Math.max(1, dying.length))]
     return victim && this.#hasOthers(victim) ? dying.filter((node) => node !== victim) : dying

@@ -14,7 +14,10 @@ import type {SimNode} from '../sim-node.ts'
 export const STOP_FAULTS = ['stop-restart', 'stop-leave', 'stop-all'] as const
 
 const LOOK_MS = 100
-/** A stopped node starts again within these times. Some waits are shorter, so that the cluster gives up on it. */
+/**
+ * A stopped node restarts within DOWN_MS. The cluster waits for it for WAIT_MS, which is sometimes shorter, so that the
+ * cluster gives up on the node.
+ */
 const DOWN_MS = [300, 2_500] as const
 const WAIT_MS = [1_000, 8_000] as const
 /** Between two stops of all nodes. With a lost disk the cluster needs 10 s to serve again. */
@@ -36,7 +39,7 @@ export class Stops {
     this.#counts = counts
   }
 
-  /** False: nothing was done. */
+  /** Returns false if no stop was begun. */
   inject(kind: (typeof STOP_FAULTS)[number], node: SimNode): boolean {
     // A key that expires while no node runs would live again after a start with a clock that was set back.
     if (this.#sim.wallClocks.trouble === 'back' || node.isPaused) return false

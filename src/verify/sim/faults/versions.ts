@@ -12,7 +12,7 @@ const STEP_MS = 2_000
 
 export class Versions {
   readonly #sim: SimCluster
-  /** Null: all are of this version. */
+  /** Null if all processes run the current version. */
   readonly #random: Prng | null
   #starts = 0
 
@@ -21,7 +21,7 @@ export class Versions {
     this.#random = random
   }
 
-  /** That of the next process. */
+  /** Returns the incarnation of the next process, which includes its feature level. */
   incarnation(isFounder: boolean): string {
     const digits = (++this.#starts).toString(16).padStart(8, '0').padEnd(16, '0')
     return makeIncarnation(digits, this.#draw(isFounder))
@@ -34,12 +34,12 @@ export class Versions {
     return isFounder || isOld ? LEVEL_FIRST : FEATURE_LEVEL
   }
 
-  /** No node goes back any more. */
+  /** True in the second half of the faults, when no node is rolled back any more. */
   get #isForth(): boolean {
     return this.#sim.schedule.now > this.#sim.options.seconds * 500
   }
 
-  /** Whether two processes get past their hello. */
+  /** True if the two processes pass the version check of their handshake. */
   mayTalk(a: SimNode, b: SimNode): boolean {
     return levelOf(a.incarnation) >= b.cluster.map.level && levelOf(b.incarnation) >= a.cluster.map.level
   }

@@ -24,7 +24,7 @@ export const FENCE_BUCKETS: readonly number[] = DATABASES.map(tagBucket)
 /** The workload does not use these databases. */
 export const CONVERTED = 2
 export const RESTORED = 3
-/** Keys without a prefix share the bucket of the restored database, so that each fence has others' keys beside it. */
+/** Keys without a prefix share the restored database's bucket, so that each fence has unfenced keys next to it. */
 const HASH_TAG = tagPrefix(RESTORED)
 const REST_MS_MAX = 3_000
 const RETRY_MS = 50
@@ -67,7 +67,7 @@ export class Fences {
     this.#endedAt = this.#sim.schedule.now
   }
 
-  /** After `stop`: the work that is still to end, or null. */
+  /** After `stop`, describes the work that has not finished, or returns null. */
   unfinished(): string | null {
     if (this.current !== null) return `the ${this.current} has not ended: ${this.#failure}`
     const writer = this.#writers.find((one) => !this.#isDone(one))

@@ -23,7 +23,7 @@ export type Procedure = Generator<number | {readonly key?: string; readonly requ
 const FENCED_MS = 600
 const LIFE_MS = 50
 
-/** The token of a step of the procedure with this number. */
+/** The token for one step of the procedure numbered `run`. */
 function tokenOf(run: number, step: number): string {
   return `${run}${step}`.padStart(16, '0')
 }

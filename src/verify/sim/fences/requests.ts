@@ -5,7 +5,7 @@ import type {Request} from '../../workload/types.ts'
 import type {SimCluster} from '../sim-cluster.ts'
 import type {SimNode} from '../sim-node.ts'
 
-/** The nodes that take themselves for the bucket's master. A deposed one may be among them. */
+/** The nodes that believe they are the bucket's master. A deposed one may be among them. */
 export function mastersOf(sim: SimCluster, bucket: number): SimNode[] {
   return sim.running().filter(({isOpen, cluster}) => isOpen && cluster.map.master[bucket] === cluster.selfIndex)
 }

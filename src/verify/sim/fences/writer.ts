@@ -25,14 +25,14 @@ for i, line in ipairs(ARGV) do
 end
 return replies`
 
-/** Null: the outcome is unknown. Empty: nothing was sent. */
+/** `replies` is null if the outcome is unknown, and empty if nothing was sent. */
 type Then = (replies: readonly Reply[] | null) => void
 
 export class Writer {
-  /** NO_DATABASE: its keys are those of a cluster client. */
+  /** NO_DATABASE for a writer that uses only the cluster port, with keys that have no prefix. */
   readonly database: number
   readonly names: readonly [counter: string, lock: string, hash: string]
-  /** Virtual ms at which its last successful operation began. */
+  /** When the writer's last successful operation began, in virtual ms. */
   succeededAt = Number.NEGATIVE_INFINITY
   readonly #sim: SimCluster
   readonly #random: Prng
@@ -79,7 +79,7 @@ export class Writer {
     socket.retire()
   }
 
-  /** During a conversion it uses the old and the new names. Either write must be refused or kept. */
+  /** During a conversion, the writer uses both the old and the new names. Either write must be refused or kept. */
   #useClusterPort(value: string, then: Then): void {
     const sim = this.#sim
     const next = anyOf(this.#random, mastersOf(sim, bucketOf(this.names[0])))

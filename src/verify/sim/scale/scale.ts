@@ -21,15 +21,15 @@ import {NO_TRAFFIC, measureTraffic, type Traffic} from './traffic.ts'
 import {Request} from '../../../resp/request.ts'
 import type {SimNode} from '../sim-node.ts'
 
-/** What one phase took. */
+/** The cost of one phase. */
 export interface Phase {
-  /** Virtual ms until it was over; Infinity if the patience ended before. */
+  /** The phase's duration in virtual ms, or Infinity if it timed out. */
   readonly ms: number
-  /** Entries of the agreed log that changed the map. */
+  /** The number of Raft entries that changed the map. */
   readonly entries: number
-  /** Of all Raft messages of all nodes, heartbeats included. */
+  /** The size of all Raft messages of all nodes, including heartbeats. */
   readonly raftBytes: number
-  /** What this machine took for it. */
+  /** The real time that simulating the phase took. */
   readonly realMs: number
 }
 
@@ -44,9 +44,9 @@ export interface ScaleResult {
   readonly heal: Phase
   /** Raft bytes of a second in which nothing happens. */
   readonly idleBytesPerSecond: number
-  /** Of the map as text. */
+  /** The size of the map as text. */
   readonly snapshotBytes: number
-  /** Neighbouring buckets with the same copies. */
+  /** The number of runs of adjacent buckets with the same copies. */
   readonly ranges: number
   readonly slotsBytes: number
   /** CLUSTER SLOTS when the map has just changed, and when it has not; real ms, medians. */
@@ -63,7 +63,7 @@ export interface ScaleOptions {
   readonly clock: () => number
 }
 
-/** How often is looked, virtual ms. */
+/** The polling interval, in virtual ms. */
 const LOOK_MS = 20
 const IDLE_MS = 2_000
 const SLOTS_ROUNDS = 9
@@ -152,12 +152,12 @@ class Scale {
     })
   }
 
-  /** The next phase, if the one before has come to its end: else it would be another's. */
+  /** Runs the next phase, unless the previous one timed out: its remaining work would distort the measurement. */
   #after(before: Phase, begin: () => void, isOver: () => boolean): Phase {
     return before.ms === Infinity ? UNMEASURED : this.#phase(begin, isOver)
   }
 
-  /** Does something and waits until it is over. */
+  /** Calls `begin`, and measures the cost until `isOver` returns true. */
   #phase(begin: () => void, isOver: () => boolean): Phase {
     const {clock, patienceMs} = this.#o
     const sim = this.#sim
@@ -235,7 +235,7 @@ class Scale {
     const cached: number[] = []
     let slotsBytes = 0
     for (let round = 0; round < SLOTS_ROUNDS; round++) {
-      // Another object with the same content: nothing of it is remembered.
+      // A new object with the same content, so that no cached reply applies to it.
       cluster.map = ClusterMap.fromSnapshot(snapshot)
       const ask = (): number => {
         const from = this.#o.clock()

@@ -41,13 +41,13 @@ export function scaleTable(results: readonly ScaleResult[]): string {
     .join('\n')
 }
 
-/** What is left when the heartbeats of an idle cluster are taken off. */
+/** The Raft bytes for each entry, after subtracting the heartbeats of an idle cluster. */
 function perEntry(phase: (typeof PHASES)[number][0]): (result: ScaleResult) => string {
   return (result) => {
     const {ms, entries, raftBytes}: Phase = result[phase]
     if (entries === 0 || ms === Infinity) return '-'
     const idle = phase === 'form' ? 0 : (ms * result.idleBytesPerSecond) / 1000
-    // Of one entry the heartbeats beside it cannot be told apart.
+    // With few entries, the difference is lost in the noise of the heartbeats.
     return raftBytes > idle ? String(Math.round((raftBytes - idle) / entries)) : '-'
   }
 }

@@ -9,8 +9,7 @@ import type {StandaloneNode} from '../standalone/standalone-node.ts'
 
 export interface Traffic {
   /**
-   * Packets between nodes for one request of a client that waits for each reply. Those of an idle cluster are taken
-   * off.
+   * The packets between nodes for one request of a client that waits for each reply, minus those of an idle cluster.
    */
   readonly get: number
   readonly set: number
@@ -26,10 +25,10 @@ export interface Traffic {
 export const NO_TRAFFIC: Traffic = {get: 0, set: 0, mget: 0, tunnels: 0, streams: 0}
 export const MGET_KEYS = 100
 
-/** Virtual ms. The cluster's heartbeats are about the same in each. */
+/** The length of one measurement, in virtual ms. Each has about the same number of heartbeats. */
 const WINDOW_MS = 2_000
 const REQUESTS = 500
-/** Times the number of nodes: so many keys leave out no master. */
+/** With this many keys for each node, a request reaches every master. */
 const KEYS_FOR_EACH_NODE = 20
 
 export function measureTraffic(sim: Simulation): Traffic {

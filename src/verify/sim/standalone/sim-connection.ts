@@ -12,7 +12,7 @@ import type {Session} from '../../../core/execution/session/session.ts'
 
 const REPLY_BYTES = 256
 
-/** Where the replies go: to a client, or into a tunnel. Its end leads to `SimConnection.onClose`. */
+/** The destination of replies: a client or a tunnel. Closing it leads to `SimConnection.onClose`. */
 export interface Outlet {
   readonly isDestroyed: boolean
   send(bytes: Buffer): unknown
@@ -32,7 +32,7 @@ export class SimConnection implements ClientConnection {
   router: Router | null = null
   readonly #owner: ConnectionOwner
   readonly #decoder = new RequestDecoder()
-  /** Those that were not executed yet, and what became of the last one that was tried. */
+  /** The requests that are not executed yet. `#verdict` is the result of the last attempt. */
   readonly #requests: Request[] = []
   #verdict = DONE
   readonly #replies: {readonly bytes: Buffer; readonly barrier: Barrier | null}[] = []

@@ -15,7 +15,7 @@ export interface LinkOwner {
   readonly id: string
   readonly incarnation: string
   readonly tunnels: TunnelPool
-  /** Those that the process' death closes. */
+  /** The process's open links, which close when it dies. */
   readonly links: Set<SimLink>
   turn(run: () => void): void
 }
@@ -31,14 +31,14 @@ export class SimLink implements TunnelLink {
   readonly far: SimLink
   isOver = false
   /**
-   * For scenarios: the packets that this end sends are dropped, or wait. A link that has dropped one must not carry any
-   * more.
+   * For scenarios: `isMute` drops the packets that this end sends, and `isStalled` holds them back. A link that has
+   * dropped a packet must not carry any more.
    */
   isMute = false
   isStalled = false
   readonly #world: World
   readonly #owner: LinkOwner
-  /** What the far end will do with each packet that is under way. */
+  /** For each packet in flight, the function that delivers it to the far end. */
   readonly #underWay: (() => void)[] = []
   #lastArrival = 0
   #isReset = false
@@ -81,7 +81,7 @@ export class SimLink implements TunnelLink {
     this.destroy()
   }
 
-  /** Only the far end is told, after the packets that are under way. */
+  /** Closes this end without notifying its owner. The far end learns of it after the packets in flight. */
   close(): void {
     this.isOver = true
     this.#owner.links.delete(this)

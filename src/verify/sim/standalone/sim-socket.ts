@@ -16,9 +16,9 @@ import type {StandaloneNode} from './standalone-node.ts'
 
 export interface SocketOwner {
   readonly schedule: Schedule
-  /** Those that wait for replies, also after their operations have timed out. */
+  /** The sockets that wait for replies, even after their operations have timed out. */
   readonly waiting: Set<SimSocket>
-  /** The database that the cluster was founded with as spread, if any. */
+  /** The database that was spread when the cluster was created, if any. */
   readonly spreadDatabase?: number | undefined
   violated(text: string): void
 }
@@ -57,7 +57,7 @@ export class SimSocket implements Outlet {
     return this.#connection.session.id
   }
 
-  /** Of its operations. */
+  /** The number of operations that wait for a reply. */
   get unansweredCount(): number {
     return this.#asked.length
   }
@@ -70,7 +70,7 @@ export class SimSocket implements Outlet {
     return `${requests}, sent to database ${database} of ${this.node.id.slice(0, 4)} at ${oldest?.at.toFixed(1)} ms`
   }
 
-  /** A node that has just started does not know it yet. */
+  /** True if the socket's database is spread. A node that has just started does not know that yet. */
   get isSpread(): boolean {
     const {database} = this.#connection.session
     const {cluster, engine} = this.node
@@ -96,8 +96,8 @@ export class SimSocket implements Outlet {
   }
 
   /**
-   * The exceptions: the cluster has no batches, no master was found in time, or the requests have outlived two masters
-   * or a busy one.
+   * Returns a function that tells whether `outcome unknown` is allowed: the cluster has no batches, no master was found
+   * in time, or the requests have outlived two masters or a busy one.
    */
   #excuse(requests: readonly Request[]): () => boolean {
     const {cluster, engine, tunnels} = this.node
@@ -117,7 +117,7 @@ export class SimSocket implements Outlet {
       tunnels.tooBusyCount > tooBusyCount
   }
 
-  /** Closes it once all requests are answered. */
+  /** Closes the socket once all requests are answered. */
   retire(): void {
     this.#isRetired = true
     if (this.#asked.length === 0) this.destroy()

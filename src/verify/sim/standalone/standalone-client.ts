@@ -13,7 +13,7 @@ import type {Schedule} from '../world/schedule.ts'
 
 /** Shared connections to each database. */
 const SHARED = 2
-/** One time in so many an operation replaces its shared connection, or is pipelined behind a read or a probe. */
+/** One in this many operations replaces its shared connection, or is pipelined behind a read or a probe. */
 const RECONNECTS = 50
 const FOLLOWS_READ = 4
 const FOLLOWS_PROBE = 8
@@ -103,7 +103,10 @@ export class StandaloneClient implements WorkClient, SocketOwner {
     })
   }
 
-  /** No reply says when a master has heard that a client has left. So the wait is ended in a way that is answered. */
+  /**
+   * Ends the wait with CLIENT UNBLOCK, so that the request gets a reply. After a disconnect, no reply would show when
+   * the master has learned of it.
+   */
   leave(key: string, request: Request, waitMs: number, then: Leave): void {
     const socket = this.#connect(key)
     if (!socket) return then('failed', [])

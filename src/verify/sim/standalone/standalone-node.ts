@@ -77,7 +77,7 @@ export class StandaloneNode extends SimNode implements ConnectionOwner, LinkOwne
     return [...this.#connections.values()].filter(({session}) => session.entryNode === '')
   }
 
-  /** The streams that it serves for entry nodes. */
+  /** The number of streams that this node serves for entry nodes. */
   get streamCount(): number {
     return this.#connections.size - this.#clients.length
   }

@@ -40,7 +40,7 @@ export class Disk {
   write(id: string, write: RaftWrite, done: () => void): void {
     const incarnation = this.#incarnations.get(id)
     const time = this.delay * (0.5 + this.#random.next32() / 2 ** 32)
-    // One after the other.
+    // A node's writes finish in order.
     const at = Math.max(this.#schedule.now + time, this.#lastAt.get(id) ?? 0)
     this.#lastAt.set(id, at)
     this.#schedule.after(at - this.#schedule.now, () => {

@@ -23,7 +23,7 @@ interface FilledCluster extends SimCluster {
 }
 
 export class FullMemory {
-  /** Of every node, also of those that start later; 0: none. */
+  /** The limit of every node, including those that start later. 0 means no limit. */
   limitBytes = 0
   /** False: a scenario expects that a node passes its limit or evicts. */
   isChecked = true
@@ -47,7 +47,7 @@ export class FullMemory {
     this.limit(fullness, policy)
   }
 
-  /** Adds about so many bytes to the bucket. `name` tells the keys from earlier ones. */
+  /** Adds about this many bytes to the bucket. `name` distinguishes the keys from earlier ones. */
   write(bucket: number, bytes: number, done: () => void, name = 'filler'): void {
     const sim = this.#sim
     const tag = tagOf(bucket)

@@ -14,7 +14,7 @@ const CONNECT_MS = 5
 export interface Endpoint {
   readonly id: string
   readonly incarnation: string
-  /** False: packets for it are lost. */
+  /** False if packets to this endpoint are lost. */
   isAlive(): boolean
   receive(from: string, incarnation: string, packet: Buffer): void
   connected(id: string, incarnation: string): void
@@ -22,7 +22,7 @@ export interface Endpoint {
   refused(id: string, incarnation: string): void
 }
 
-/** Node ids. The packet is not to be changed. */
+/** Observes a packet. `from` and `to` are node ids. It must not change the packet. */
 export type Tap = (from: string, to: string, packet: Buffer) => void
 
 export interface NetworkFaults {
@@ -45,16 +45,16 @@ export class Network {
   readonly #held: {readonly from: Endpoint; readonly to: string; readonly packet: Buffer}[] = []
   readonly #lastAt = new Map<string, number>()
   faults: NetworkFaults = {loss: 0, duplicate: 0, slow: 0, delay: 0.3, slowDelay: 0}
-  /** By node id: so many ms more take the packets from it, and those to it. */
+  /** Extra delays for the packets from and to a node, by node id. */
   readonly delays = new Map<string, {readonly fromMs: number; readonly toMs: number}>()
   holdsBack = false
   /** Virtual ms. */
   healedAt = 0
   packets = 0
-  /** Those of tunnels without their heartbeats. They are not among `packets` (standalone/sim-link.ts). */
+  /** The tunnels' packets, without heartbeats. They are not counted in `packets` (standalone/sim-link.ts). */
   tunnelPackets = 0
   bytes = 0
-  /** Told of every packet that a process sends, and of every one that reaches another. */
+  /** Called for every packet that a process sends. `onDeliver` is called for every packet that arrives. */
   onSend: Tap = () => undefined
   onDeliver: Tap = () => undefined
   /** Asked before two processes are connected. */
@@ -65,13 +65,13 @@ export class Network {
     this.#random = random
   }
 
-  /** A process is there; it is connected with all that it can reach. */
+  /** Adds a process, and connects it to all others that it can reach. */
   add(endpoint: Endpoint): void {
     this.#endpoints.set(endpoint.id, endpoint)
     for (const other of this.#endpoints.values()) if (other !== endpoint) this.#connectSoon(endpoint.id, other.id)
   }
 
-  /** `isCrash`: the process said no goodbye, and its machine still answers. */
+  /** `isCrash` means that the process died without a goodbye while its machine is up, so its port refuses its peers. */
   remove(endpoint: Endpoint, isCrash: boolean): void {
     if (this.#endpoints.get(endpoint.id) !== endpoint) return
     this.#endpoints.delete(endpoint.id)
@@ -144,7 +144,7 @@ export class Network {
 
   #deliver(from: Endpoint, to: string, packet: Buffer): void {
     const at = this.drawArrival() + (this.delays.get(from.id)?.fromMs ?? 0) + (this.delays.get(to)?.toMs ?? 0)
-    // In order, as TCP does it, unless this is the time for disorder.
+    // Deliver in order, as TCP does, except while the fault `slow` reorders packets.
     const key = `${from.id}>${to}`
     const ordered = this.faults.slow > 0 ? at : Math.max(at, this.#lastAt.get(key) ?? 0)
     this.#lastAt.set(key, ordered)

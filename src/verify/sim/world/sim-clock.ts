@@ -5,15 +5,15 @@
 import type {Schedule} from './schedule.ts'
 
 export class SimClock {
-  /** Its speed against virtual time. */
+  /** The clock's speed relative to virtual time. */
   readonly drift: number
   readonly #schedule: Schedule
   readonly #offsetMs: number
   #sleptMs = 0
-  /** Virtual ms: since when it stands still. */
+  /** When the clock stopped, in virtual ms. Null while it runs. */
   #stoppedAt: number | null = null
 
-  /** `offsetMs`: what it shows at the beginning of virtual time. */
+  /** `offsetMs` is the clock's reading at the beginning of virtual time. */
   constructor(schedule: Schedule, drift: number, offsetMs: number) {
     this.#schedule = schedule
     this.drift = drift
@@ -32,7 +32,7 @@ export class SimClock {
     this.#stoppedAt ??= this.#schedule.now
   }
 
-  /** Returns what it has not counted since it was stopped, in its own ms; 0 if it was not. */
+  /** Restarts the clock, and returns the time that it missed, in its own ms. Returns 0 if it was not stopped. */
   goOn(): number {
     const ms = (this.#schedule.now - (this.#stoppedAt ?? this.#schedule.now)) * this.drift
     this.#stoppedAt = null

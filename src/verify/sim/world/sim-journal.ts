@@ -30,48 +30,48 @@ export interface SimJournalUser {
   readonly mode: FsyncMode
   /** Injected bug. */
   readonly countsFailed: boolean
-  /** Of a sync, now, ms. */
+  /** Draws the duration of a sync, in ms. */
   delay(): number
   durable(mark: number): void
   failed(): void
-  /** The process calls `reopen` when it next runs, and learns how far the log is. */
+  /**
+   * Called when a failed disk works again. The process calls `reopen` when it next runs, and gets the log's positions.
+   */
   works(reopen: () => LogPositions): void
 }
 
 export class SimJournal {
   readonly #schedule: Schedule
   #entries: LogEntry[] = []
-  /** What the real writer keeps, too, and refuses entries by. */
+  /** The same table that the real writer keeps, and uses to reject entries that do not follow. */
   #table = new SegmentTable()
   #synced = 0
   readonly incarnations: string[] = []
   #user: SimJournalUser | null = null
-  /** The number of an entry for its process, less its place here. */
+  /** The difference between an entry's number in the current process and its position in `#entries`. */
   #offset = 0
   #isSyncing = false
-  /** Grows with each failure: syncs of before say nothing any more. */
+  /** Grows with each failure and each new process, which cancels the syncs in flight. */
   #failures = 0
   isBroken = false
   /**
-   * A writer that has failed takes nothing more, also if the disk works again before its paused process has heard of
-   * either.
+   * False after a failure, until the process reopens the log. So a paused process writes nothing even if the disk has
+   * failed and recovered meanwhile.
    */
   #isOpen = false
-  /** What each sync takes longer than others do, ms. */
+  /** Extra time for each sync of this disk. */
   lateMs = 0
-  /** Injected bug: syncs fail and nobody cares, and where the first entry stands that only the system's memory has. */
+  /** For the injected bug: syncs are failing unnoticed. `#hole` is the first entry that is only in the page cache. */
   #failsUnnoticed = false
   #hole = Infinity
-  /** For scenarios: the failed disk has room again, which the node learns only if it asks for a try. */
+  /** For scenarios: the failed disk has room again, which the node learns only by retrying. */
   worksAtRetry = false
 
   constructor(schedule: Schedule) {
     this.#schedule = schedule
   }
 
-  /**
-   * Fills an empty engine with what is there; returns the buckets that are whole. `skipsOldImages`: an injected bug.
-   */
+  /** Loads the log into an empty engine, and returns the complete buckets. `skipsOldSnapshots` is an injected bug. */
   load(effects: Effects, skipsOldSnapshots = false): readonly number[] {
     const table = new SegmentTable()
     this.#entries.forEach(({kind, body}, i) => {
@@ -80,7 +80,7 @@ export class SimJournal {
     })
     if (skipsOldSnapshots) table.snapshot.set(table.begun)
     const content = new JournalContent(effects, table.firstSegments())
-    // As if all files were gone that may go.
+    // Skip all segments that could have been deleted.
     const neededFrom = table.neededFrom(Infinity)
     for (const [i, {kind, body}] of this.#entries.entries()) {
       const problem = segmentOf(i) < neededFrom ? null : content.take(kind, body, segmentOf(i))
@@ -89,7 +89,7 @@ export class SimJournal {
     return content.end()
   }
 
-  /** A function that gives a bucket's content as the disk has it; null if it is not whole there. */
+  /** Returns a function that gives a bucket's content on this disk, or null if the bucket is incomplete there. */
   reload(): (bucket: number) => Buffer | null {
     const engine = new Engine({nodeId: '', seed: 1, now: 0}, {requestWork: () => undefined} as unknown as Host)
     const whole = new Set(this.load(engine.effects))
@@ -144,7 +144,7 @@ export class SimJournal {
     })
   }
 
-  /** Nothing can be written for a while. `kept`: how much of what was not synced is there afterwards, 0 to 1. */
+  /** Fails all writes until `repair`. `kept` is the share of the unsynced entries that survive, from 0 to 1. */
   fail(kept: number): void {
     if (this.isBroken) return
     this.#failsUnnoticed = this.#user?.countsFailed ?? false
@@ -169,7 +169,7 @@ export class SimJournal {
     })
   }
 
-  /** Whoever opens a log makes durable what is there before it counts. */
+  /** Opening a log syncs its existing content before relying on it. */
   #settle(): void {
     this.isBroken = false
     this.#synced = this.#entries.length
@@ -182,7 +182,7 @@ export class SimJournal {
     if (words !== null) throw new Error(`an entry must follow what is there: ${words}`)
   }
 
-  /** The power goes. */
+  /** A power cut: discards the entries that are not durable. */
   cut(): void {
     this.#entries = this.#entries.slice(0, Math.min(this.#synced, this.#hole))
     this.#hole = Infinity

@@ -23,12 +23,12 @@ import type {Schedule} from './schedule.ts'
 
 export class SimLog {
   readonly #entries: LogEntry[] = []
-  /** Where what is durable leads to. */
+  /** The position of each bucket after all durable entries. */
   readonly positions = new LogPositions()
   readonly #schedule: Schedule
   readonly #violated: (text: string) => void
   readonly #cursor = new RecordCursor()
-  /** Processes that have used it. */
+  /** Grows with each open and crash, which cancels the writes in flight. */
   #incarnation = 0
   #lastAt = 0
 
@@ -37,14 +37,17 @@ export class SimLog {
     this.#violated = violated
   }
 
-  /** A process begins to write; what the one before it had not made durable is lost. `delay`: of the disk, now, ms. */
+  /**
+   * Opens the log for a new process. The previous one's writes in flight are lost. `delay` draws a write's duration in
+   * ms.
+   */
   open(delay: () => number, durable: (mark: number) => void): LogSink {
     const incarnation = ++this.#incarnation
     let count = 0
     return {
       append: (kind, body) => {
         const mark = ++count
-        // The sender's buffer may be used again by whoever else has it: a disk keeps what it was given.
+        // Copy the body, because the caller may reuse its buffer.
         const entry = {kind, body: Buffer.from(body)}
         const at = Math.max(this.#schedule.now + delay(), this.#lastAt)
         this.#lastAt = at
@@ -62,7 +65,10 @@ export class SimLog {
     this.#incarnation++
   }
 
-  /** A function that gives a bucket's content as the log has it, once for each; null if no snapshot of it is whole. */
+  /**
+   * Returns a function that rebuilds a bucket from the log. Call it once for each bucket. It returns null if the bucket
+   * has no complete snapshot.
+   */
   rebuild(): (bucket: number) => Buffer | null {
     const engine = new Engine({nodeId: '', seed: 1, now: 0}, {requestWork: () => undefined} as unknown as Host)
     const replay = new Replay(engine.effects)
@@ -79,7 +85,7 @@ export class SimLog {
     }
   }
 
-  /** Where the last snapshot of the bucket begins that is whole. */
+  /** The index of the entry that begins the bucket's last complete snapshot, or -1. */
   #lastSnapshot(bucket: number): number {
     let begun = -1
     let whole = -1

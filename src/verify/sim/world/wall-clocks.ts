@@ -14,9 +14,9 @@ export const WALL_CLOCKS = ['exact', 'forward', 'back', 'apart'] as const
 export type WallClockTrouble = (typeof WALL_CLOCKS)[number]
 /** Unix ms at the beginning. */
 const BEGAN_MS = 1_800_000_000_000
-/** The first comes before there is any client. */
+/** The first step comes before any client starts. */
 const FIRST_STEP_MS = 1_000
-/** More than any life lasts, so that none meets two steps. */
+/** Longer than any TTL, so that no key with a TTL sees two steps. */
 const STEP_EVERY_MS = 4_000
 const STEP_MS_MAX = 3_000
 const LONG_STEP_MS = 3_600_000
@@ -26,10 +26,10 @@ const APART_MS_MAX = 50
 
 export class WallClocks {
   readonly trouble: WallClockTrouble
-  /** How often all of them were set. */
+  /** The number of times that the clocks were set. */
   steps = 0
   readonly #schedule: Schedule
-  /** Its own: what else a seed does stays as it is. */
+  /** A separate generator, so that the clocks do not change the seed's other choices. */
   readonly #random: Prng
   /** By node number. */
   readonly #apart: number[] = []
@@ -44,7 +44,7 @@ export class WallClocks {
     if (this.trouble === 'back') this.#plan(-1, FIRST_STEP_MS)
   }
 
-  /** By so many ms the ends of a life may differ between a node's clock and the tester's. */
+  /** The most that a node's clock and the tester's may disagree on when a key expires. */
   get slackMs(): number {
     return this.trouble === 'apart' ? 2 * APART_MS_MAX : 0
   }
@@ -54,7 +54,7 @@ export class WallClocks {
     return BEGAN_MS + Math.floor(this.#schedule.now) + this.#setMs
   }
 
-  /** That of node `i`. */
+  /** The wall clock of node `i`. */
   ofNode(i: number): number {
     if (this.trouble !== 'apart') return this.now()
     return this.now() + (this.#apart[i] ??= this.#random.below(2 * APART_MS_MAX + 1) - APART_MS_MAX)

@@ -6,7 +6,7 @@ import {COMPLETE, RequestDecoder} from '../../../resp/request-decoder.ts'
 import {LINK_HEAD_BYTES} from '../../../core/cluster/peer/packet-writer.ts'
 import {Request} from '../../../resp/request.ts'
 
-/** Link's kind of a packet with one message that may be lost. */
+/** The packet kind, in link.ts, for a single message that may be lost. */
 const KIND_LOOSE = 3
 
 /**
@@ -16,7 +16,7 @@ export function looseType(packet: Buffer): number {
   return packet[0] === KIND_LOOSE && packet.length > LINK_HEAD_BYTES ? packet[LINK_HEAD_BYTES]! : -1
 }
 
-/** What a client sends: one whole request. */
+/** Decodes one complete request of a client. */
 export function decode(bytes: Buffer): Request {
   const decoder = new RequestDecoder()
   if (decoder.next(bytes, 0, bytes.length) !== COMPLETE) throw new Error('the workload writes whole requests')
