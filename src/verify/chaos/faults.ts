@@ -1,6 +1,6 @@
 /**
- * The needs of each kind of fault. The check for enough nodes and the fault budget read this table. The drivers
- * implement the faults, and docs/chaos.md describes them.
+ * The needs of each kind of fault, which decide whether a cluster of a given shape can have it. The drivers implement
+ * the faults, and docs/chaos.md describes them.
  */
 import type {FaultKind} from './driver.ts'
 
