@@ -5,13 +5,13 @@ import type {LogLine} from '../record/log-entry.ts'
 import type {RecordCursor} from '../record/codec.ts'
 
 export interface EntryVisitor {
-  /** A record of RECORDS or SNAPSHOT (`kind`), which stands for `count` changes from `seq` on. */
+  /** A record of a RECORDS or SNAPSHOT entry (`kind`). It covers `count` changes, starting at `seq`. */
   record(kind: number, bucket: number, epoch: number, seq: number, count: number): void
   /** A line of SNAPSHOT_BEGIN, SNAPSHOT_END or EPOCH. */
   line(kind: number, line: LogLine): void
 }
 
-/** Returns what is wrong with the body, in words, or null. What stands before the fault was told. */
+/** Returns a description of the body's fault, or null. The visitor has already seen everything before the fault. */
 export function walkEntry(kind: number, body: Buffer, cursor: RecordCursor, visitor: EntryVisitor): string | null {
   if (kind === LOG_NOTE) return null
   if (kind === LOG_RECORDS || kind === LOG_SNAPSHOT) {

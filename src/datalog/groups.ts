@@ -9,10 +9,10 @@ import {KvError} from '../errors.ts'
 import {RecordCursor, walkFrames} from '../record/codec.ts'
 import type {LoggedEntry} from './types.ts'
 
-/** Records of one group; all lie in `buf`. Valid during the call only. */
+/** The records of one group, all in `buf`. Valid only during the visitor's call. */
 export class Group {
   buf: Buffer = Buffer.alloc(0)
-  /** Records 0..count-1 are meant; the lists may be longer. */
+  /** The number of valid records. The arrays may be longer. */
   count = 0
   readonly off: number[] = []
   readonly end: number[] = []
@@ -20,7 +20,7 @@ export class Group {
   readonly epoch: number[] = []
   readonly firstSeq: number[] = []
   readonly seq: number[] = []
-  /** Unix ms of its last record: when it was made. */
+  /** When the group's last record was made, in Unix ms. */
   time = 0
 
   take(record: RecordCursor): void {
@@ -58,7 +58,7 @@ export class GroupReader {
   }
 }
 
-/** What is said of an entry that makes no sense though its CRC is right, or that does not follow the one before it. */
+/** The error for an entry that is malformed despite a correct CRC, or that does not follow the previous entry. */
 export function damaged(segment: number, offset: number, words: string): KvError {
   return new KvError(
     'E_LOG_DAMAGED',

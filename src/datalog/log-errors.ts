@@ -4,10 +4,10 @@ import {describeErrno} from '../disk/durable-file.ts'
 import {FolderLost, type FolderInUse} from '../disk/folder-lock.ts'
 import type {LogDamage} from './types.ts'
 
-/** For who wants to write: nothing is appended behind damage. */
+/** A hint for writers, which never append after damage. */
 const GO_ON = 'a log node can start from scratch in another folder'
 
-/** Passes errors of ours on and puts the others into words. */
+/** Returns a KvError unchanged, and wraps any other error in one. */
 export function logError(dir: string, error: unknown): KvError {
   if (error instanceof KvError) return error
   if (error instanceof FolderLost) return logLost(dir, error)
@@ -25,12 +25,12 @@ export function noLog(dir: string): KvError {
 export function logInUse(dir: string, {pid, owner}: FolderInUse): KvError {
   const words =
     pid === null ? 'is taken by one starting process after the other' : `is written by a running process (${owner})`
-  // A lock is copied with its folder, and there is no telling which of the two the process writes.
+  // Copying a folder copies its lock too, and we cannot tell which of the two folders the process writes.
   const hint = `stop that one first, or use another folder; if this is a copy of its folder, remove ${dir}/log-lock`
   return new KvError('E_LOG_IN_USE', `the data log ${dir} ${words}`, hint)
 }
 
-/** For who wrote it. */
+/** The error for a writer that has lost the folder's lock. */
 export function logLost(dir: string, error: FolderLost): KvError {
   const hint = 'stop one of the two permanently; new snapshots will cover what this one had not written'
   return new KvError('E_LOG_IN_USE', `the data log ${dir} is not this process's any more: ${error.message}`, hint)
@@ -53,7 +53,7 @@ export function missing(dir: string, first: number, last: number): KvError {
   )
 }
 
-/** By its writer, which keeps no more (`--keep-days`, `--keep-bytes`). */
+/** The error for segments that the writer's retention (`--keep-days`, `--keep-bytes`) removed during a read. */
 export function removedMeanwhile(what: string): KvError {
   return new KvError(
     'E_LOG_MISSING',

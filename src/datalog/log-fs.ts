@@ -8,21 +8,21 @@ import {QuickSync} from '../disk/quick-sync.ts'
 import {lockFolder, type FolderLock, type LockNotices} from '../disk/folder-lock.ts'
 import {LOG_READ_BYTES} from './limits.ts'
 
-/** Of all logs of this process. */
+/** Shared by all logs of this process. */
 const quickSync = new QuickSync()
 
-/** In the folder of a log; a node that uses the same folder as its data dir has a lock of its own. */
+/** The lock's name in a log's folder. A node that uses the same folder as its data dir takes a separate lock. */
 const LOCK = 'log-lock'
 
 /** The open segment. */
 export interface SegmentFile {
   /** Appends all of the bytes, in order; they must not change until it resolves. */
   append(buffers: readonly Uint8Array[]): Promise<void>
-  /** As `append`, at once. */
+  /** Like `append`, but synchronous. */
   appendNow(buffers: readonly Uint8Array[]): void
   /** fdatasync(2). */
   sync(): Promise<void>
-  /** As `sync`, waited for on the spot if that is a matter of moments: null then. Errors: the disk's. */
+  /** Like `sync`, but blocks and returns null if the sync is quick. Errors: the disk's. */
   syncNow(): Promise<void> | null
   close(): Promise<void>
 }
@@ -32,8 +32,8 @@ export interface LogFileSystem extends FileSystem {
   makeFolder(path: string): Promise<void>
   openSegment(path: string): Promise<SegmentFile>
   /**
-   * Cuts a file to so many bytes (or leaves it) and makes all of it durable. What stands from `durable` on is written
-   * once more: if an earlier process saw a sync of it fail, the system holds it for written and would not do it again.
+   * Truncates a file to `bytes` if it is longer, and makes all of it durable. The bytes from `durable` on are written
+   * again: if their sync failed in an earlier process, the kernel considers them written and would not retry.
    */
   settle(path: string, bytes: number, durable: number): Promise<void>
   /** Keeps other writers out. Errors: FolderInUse. */
@@ -68,7 +68,7 @@ export const nodeLogFileSystem: LogFileSystem = {
   lock: (dir, notices) => lockFolder(dir, LOCK, notices),
 }
 
-/** Writes what is there in its place. */
+/** Reads a range of the file and writes it back in place. */
 async function rewrite(handle: fsp.FileHandle, from: number, to: number): Promise<void> {
   const buf = Buffer.allocUnsafe(Math.min(LOG_READ_BYTES, to - from))
   for (let at = from; at < to;) {
@@ -91,7 +91,7 @@ function appendAllNow(fd: number, buffers: readonly Uint8Array[]): void {
     rest = restOf(rest, rest.length === 1 ? writeSync(fd, rest[0]!) : writevSync(fd, rest))
 }
 
-/** What is left when so many bytes of it were written. */
+/** Returns the part of `buffers` that remains after `bytesWritten` bytes. */
 function restOf(buffers: readonly Uint8Array[], bytesWritten: number): readonly Uint8Array[] {
   let over = bytesWritten
   const next = buffers.findIndex((buffer) => (over -= buffer.length) < 0)

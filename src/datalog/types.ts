@@ -2,11 +2,11 @@
 import type {LogEntry} from '../record/log-entry.ts'
 import type {LogPositions} from '../record/log-position.ts'
 
-/** Of a folder with a log: the cluster that it is of. */
+/** Identifies the cluster and the node that a log belongs to. */
 export interface LogIdentity {
   /** 40 hex digits. */
   readonly clusterId: string
-  /** 40 hex digits: of the data-log node. */
+  /** The data-log node's id, 40 hex digits. */
   readonly nodeId: string
 }
 
@@ -14,7 +14,7 @@ export interface LogIdentity {
 export interface LoggedEntry extends LogEntry {
   /** Number of the segment, from 1. */
   readonly segment: number
-  /** Of the entry in the (uncompressed) segment. */
+  /** The entry's offset in the uncompressed segment. */
   readonly offset: number
   /** Unix ms at which it was written; never falls within a log. */
   readonly time: number
@@ -22,13 +22,13 @@ export interface LoggedEntry extends LogEntry {
   readonly joinedCount?: number
 }
 
-/** Damage that a reader went around (`salvage`), or at which it stopped. */
+/** Damage that a reader skipped (`salvage`), or at which it stopped. */
 export interface LogDamage {
   readonly segment: number
   /** Path of the file. */
   readonly file: string
   readonly offset: number
-  /** For a person. */
+  /** A description for the user. */
   readonly words: string
 }
 
@@ -40,20 +40,20 @@ export interface LogPlace {
 
 export interface ReadOptions {
   /**
-   * Where to begin: with the first entry at or behind it (so an entry's offset + 1 means: after it). Default the
+   * Begin with the first entry at or after this place, so an entry's offset + 1 resumes after that entry. Default: the
    * beginning of the log.
    */
   readonly from?: LogPlace
   /**
-   * Skip what has nothing for these buckets or this time, as far as the footers of segments say so. Entries for others
-   * may still come.
+   * Skip the parts that, according to the segments' footers, have nothing for these buckets or this time. Other entries
+   * may still be returned.
    */
   readonly buckets?: ReadonlySet<number>
-  /** Unix ms, of entries as they were written (`LoggedEntry.time`). */
+  /** Unix ms, compared with the time at which entries were written (`LoggedEntry.time`). */
   readonly since?: number
   readonly until?: number
   /**
-   * Go on after damage: it is told, and reading begins again at the next entry or segment that is whole. Else damage is
+   * If set, damage is reported here, and reading resumes at the next intact entry or segment. Otherwise damage is
    * thrown as KvError E_LOG_DAMAGED.
    */
   readonly onDamage?: (damage: LogDamage) => void
@@ -77,7 +77,7 @@ export interface LogReader {
 /** Writes a folder's entries. One process at a time: the folder is locked. */
 export interface LogWriter {
   readonly identity: LogIdentity
-  /** What the log had when it was opened, and what was appended since: kept up to date by `append`. */
+  /** Each bucket's position: as recovered when the log was opened, and kept up to date by `append`. */
   readonly positions: LogPositions
   /**
    * Appends in order; the body is copied unless it is large (LARGE_BODY_BYTES). Returns the number of the append: 1, 2,
@@ -88,6 +88,6 @@ export interface LogWriter {
    * The number of the last append that is durable (group commit: a sync begins as soon as the one before has ended).
    */
   readonly durable: number
-  /** Flushes, seals nothing, gives the lock back. */
+  /** Flushes and releases the lock. The open segment is not sealed. */
   close(): Promise<void>
 }

@@ -18,7 +18,7 @@ export interface LogPoint {
   readonly seq: number
 }
 
-/** What does not fit, of one bucket. */
+/** An inconsistency in one bucket's entries. */
 export interface BucketMisfit {
   readonly bucket: number
   /** The first and the last change that is missing; null: none is. */
@@ -28,9 +28,9 @@ export interface BucketMisfit {
 
 export class LogChecker implements EntryVisitor {
   readonly #positions = new LogPositions()
-  /** What a table says. */
+  /** The positions from the latest HEAD or FOOT table. */
   readonly #rows = new LogPositions()
-  /** Buckets of whose snapshot a part may be lost. */
+  /** 1 for each bucket whose snapshot may have lost a part. */
   readonly #isTainted = new Uint8Array(BUCKET_COUNT)
   readonly #cursor = new RecordCursor()
   readonly #tell: (misfit: BucketMisfit) => void
@@ -40,14 +40,14 @@ export class LogChecker implements EntryVisitor {
     this.#tell = tell
   }
 
-  /** Something is missing here: snapshots that have begun may not be whole. */
+  /** Notes that data is missing here, so snapshots in progress may be incomplete. */
   damage(): void {
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
       if (this.#positions.state[bucket] === LOG_BEGUN) this.#isTainted[bucket] = 1
     }
   }
 
-  /** The log begins later than it seemed: the next table is taken as it is. */
+  /** Call this when the log turns out to begin later. The next table is then accepted unchecked. */
   restart(): void {
     this.#hasTable = false
     this.#isTainted.fill(0)
@@ -59,8 +59,8 @@ export class LogChecker implements EntryVisitor {
   }
 
   /**
-   * What a HEAD or FOOT says must be what the entries led to. False: its rows make no sense. The first table is taken
-   * as it is.
+   * Checks that the table of a HEAD or FOOT matches the positions that the entries led to. Returns false if its rows
+   * are malformed. The first table is accepted unchecked.
    */
   table(body: Buffer, isFoot: boolean): boolean {
     const rows = this.#rows
@@ -129,7 +129,7 @@ export class LogChecker implements EntryVisitor {
     if (state === LOG_BEGUN) this.#isTainted[bucket] = 1
   }
 
-  /** All that came after the last change, up to this one, is missing. */
+  /** Reports the changes after the current position, up to `last`, as missing, and continues from `last`. */
   #goOn(bucket: number, last: LogPoint, words: string): void {
     const at = this.#at(bucket)
     const first = {epoch: at.epoch, seq: at.seq + 1}

@@ -13,9 +13,12 @@ export interface SegmentInfo extends SegmentFoot {
   readonly number: number
   /** Path. */
   readonly file: string
-  /** On the disk. */
+  /** The file's size on disk. */
   readonly bytes: number
-  /** `damaged`: it has no footer though there is a later segment, or no head; its counts are of what can be read. */
+  /**
+   * `damaged`: the segment has no head, or has no footer although a later segment exists. Its counts then cover only
+   * the readable part.
+   */
   readonly state: 'sealed' | 'compressed' | 'open' | 'damaged'
 }
 

@@ -34,12 +34,12 @@ import {scanBuffer, scanSegment} from '../segment/segment-scan.ts'
 import {decodeFoot, rangeOf} from '../segment/segment-table.ts'
 import type {LogDamage, LogIdentity, LoggedEntry, LogReader, ReadOptions} from '../types.ts'
 
-/** Who follows a log looks so often whether it has grown. */
+/** How often a reader with `follow` checks whether the log has grown. */
 const LOG_FOLLOW_POLL_MS = 50
 
 /**
  * Opens the log in a folder. Errors: E_LOG (there is none, or it cannot be read), E_LOG_FORMAT, E_LOG_FOREIGN (segments
- * of two clusters), E_LOG_DAMAGED (no segment says whose it is). `entries` also throws E_LOG_MISSING.
+ * of two clusters), E_LOG_DAMAGED (no segment has a readable identity). `entries` also throws E_LOG_MISSING.
  */
 export async function openLogReader(
   dir: string,
@@ -69,7 +69,7 @@ export async function clusterOfLog(dir: string, fs: LogFileSystem = nodeLogFileS
   return reader.identity.clusterId
 }
 
-/** Null: it is damaged or gone. Errors: E_LOG_FORMAT, E_LOG_FOREIGN. */
+/** Returns null if the segment is damaged or gone. Errors: E_LOG_FORMAT, E_LOG_FOREIGN. */
 async function identityOf(
   dir: string,
   name: SegmentName,
@@ -86,7 +86,7 @@ async function identityOf(
   }
 }
 
-/** The first block of a segment, or null if that is no whole HEAD. */
+/** The first block of a segment, or null if that is not an intact HEAD. */
 export async function readHead(source: SegmentSource): Promise<Block | null> {
   let buf = await source.read(0, BLOCK_HEAD_BYTES)
   let verdict = readBlock(buf, 0, 0, source.name.number)
@@ -98,8 +98,8 @@ export async function readHead(source: SegmentSource): Promise<Block | null> {
 }
 
 /**
- * Whose segment it is, by the body of its HEAD or FOOT; null: the body makes no sense. Errors: E_LOG_FORMAT,
- * E_LOG_FOREIGN.
+ * Reads a segment's identity from the body of its HEAD or FOOT, and compares its cluster with `wanted`. Returns null if
+ * the body is malformed. Errors: E_LOG_FORMAT, E_LOG_FOREIGN.
  */
 export function checkIdentity(file: string, body: Buffer, wanted: LogIdentity | null): LogIdentity | null {
   const identity = readIdentity(body)
@@ -113,7 +113,7 @@ export function checkIdentity(file: string, body: Buffer, wanted: LogIdentity | 
   return {clusterId: identity.clusterId, nodeId: identity.nodeId}
 }
 
-/** How the reading of a segment ended: at its FOOT, at the end of what is wanted or there, or it was gone. */
+/** How reading a segment ended: at its FOOT, at the end of the wanted or available entries, or with the file gone. */
 type Ending = {readonly kind: 'sealed'; readonly crc: number | null} | {readonly kind: 'done'} | {readonly kind: 'gone'}
 
 export class FolderReader implements LogReader {
@@ -138,11 +138,11 @@ export class FolderReader implements LogReader {
       }
   }
 
-  /** The same, several at a time: far cheaper where entries are small. */
+  /** Like `entries`, but yields several at a time, which is far cheaper for small entries. */
   async *runs(options: ReadOptions = {}): AsyncGenerator<readonly LoggedEntry[], void> {
     const names = await this.#list()
     let number = options.from?.segment ?? names[0]?.number ?? 1
-    // Told before anything is read: who applies entries should not find out in the middle.
+    // Report missing segments before reading, so that a caller who applies entries does not fail halfway.
     if (!options.onDamage) this.#checkWhole(names, number)
     let crc: number | null = null
     let hasBegun = options.from !== undefined
@@ -154,7 +154,7 @@ export class FolderReader implements LogReader {
         continue
       }
       if (name.number > number) {
-        // What was removed before we came to it, at the beginning, is not missing.
+        // Segments that were removed from the log's start before reading began do not count as missing.
         if (hasBegun) this.#tellMissing(number, name.number - 1, options, name === listed[0])
         number = name.number
         crc = null
@@ -191,7 +191,7 @@ export class FolderReader implements LogReader {
     })
   }
 
-  /** False: there is no more to wait for. */
+  /** Waits for the log to grow. Returns false if the reader does not follow the log, or has stopped. */
   async #wait({follow}: ReadOptions): Promise<boolean> {
     if (!follow || follow.aborted || this.#isClosed) return false
     await sleep(LOG_FOLLOW_POLL_MS, undefined, {signal: follow}).catch(() => undefined)
@@ -207,7 +207,7 @@ export class FolderReader implements LogReader {
     }
   }
 
-  /** `isOldest`: nothing before them is there any more either, so that their writer has removed them. */
+  /** Reports missing segments. `isOldest`: no earlier segment exists either, so the writer must have removed them. */
   #tellMissing(first: number, last: number, {onDamage}: ReadOptions, isOldest: boolean): void {
     const isOne = first === last
     if (!onDamage) {
@@ -252,7 +252,7 @@ class SegmentReader {
   readonly #folder: FolderReader
   readonly #source: SegmentSource
   readonly #options: ReadOptions
-  /** Entries before it are passed over. */
+  /** Entries before this offset are skipped. */
   readonly #from: number
 
   constructor(folder: FolderReader, source: SegmentSource, options: ReadOptions) {
@@ -289,7 +289,7 @@ class SegmentReader {
         }
       }
       if (await this.#folder.hasLater(name.number)) {
-        // It may have been sealed since we read its end.
+        // The segment may have been sealed since we read its end, so read once more.
         if (isLastTry) {
           this.#tell(at, 'the segment is not sealed, though there is a later one')
           return {kind: 'sealed', crc: null}
@@ -315,7 +315,7 @@ class SegmentReader {
     return null
   }
 
-  /** The offset of the block that `from` names, itself or by the byte behind its first; 0: it names none. */
+  /** The offset of the block that starts at `from`, or one byte before it. 0 if there is no such block. */
   async #wantedFrom(): Promise<number> {
     if (this.#from === 0) return 0
     const base = this.#from - 1
@@ -330,7 +330,7 @@ class SegmentReader {
     this.#options.onDamage(damage)
   }
 
-  /** Offsets of the first and the last block that may be wanted; null: the footer says that none is. */
+  /** Offsets of the first and the last block that may be wanted. Null if the footer rules out every block. */
   #range(): {readonly first: number; readonly last: number} | null {
     const {buckets, since = 0, until = Infinity} = this.#options
     const all = {first: 0, last: Infinity}

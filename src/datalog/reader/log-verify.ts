@@ -22,13 +22,13 @@ import {scanSegment, type Scanned} from '../segment/segment-scan.ts'
 import {decodeFoot, SegmentTable, type SegmentCounts} from '../segment/segment-table.ts'
 import type {LogDamage, LogIdentity} from '../types.ts'
 
-/** What is wrong with a data log is listed up to this; the rest is counted. */
+/** The most findings that a report lists. Further ones are only counted. */
 const LOG_FINDINGS_MAX = 1_000
 
 export interface LogFinding extends LogDamage {
-  /** Of a finding about bytes: the offset behind them. */
+  /** For a finding about a range of bytes: the offset at which the range ends. */
   readonly end?: number
-  /** Of a finding about a bucket. */
+  /** Set if the finding concerns one bucket. */
   readonly bucket?: number
   /** The changes of the bucket that are missing, first and last. */
   readonly missing?: {readonly first: LogPoint; readonly last: LogPoint}
@@ -36,7 +36,7 @@ export interface LogFinding extends LogDamage {
 
 export interface LogTotals extends SegmentCounts {
   readonly segments: number
-  /** On the disk. */
+  /** The total size on disk. */
   readonly bytes: number
 }
 
@@ -46,8 +46,8 @@ export interface LogReport {
   readonly findings: readonly LogFinding[]
   readonly findingCount: number
   /**
-   * What stands at the end of the last segment and is not (yet) a whole block; null: nothing does. No finding: it was
-   * never acknowledged.
+   * The incomplete block at the end of the last segment, or null. This is not a finding, because the block was never
+   * acknowledged.
    */
   readonly torn: LogDamage | null
   readonly totals: LogTotals
@@ -86,7 +86,7 @@ class Verification {
   #identity: LogIdentity | null = null
   #torn: LogDamage | null = null
   #crc: number | null = null
-  /** Of what is being looked at. */
+  /** The place that is being checked. */
   #place = {segment: 0, file: '', offset: 0}
   #segmentFindings = 0
   readonly #counts = new SegmentTable()
@@ -139,7 +139,7 @@ class Verification {
 
   async #segment(name: SegmentName, isLast: boolean, onBytes: (bytes: number) => void): Promise<void> {
     const source = await openListed(this.#dir, name, this.#fs)
-    // Removed since it was listed, as all before it were.
+    // The writer has removed this segment, and all earlier ones, since they were listed.
     if (source === null) {
       this.#crc = null
       return this.#checker.restart()
@@ -202,7 +202,7 @@ class Verification {
       (['blocks', 'records', 'imageRecords', 'images', 'gaps', 'to'] as const).every(
         (key) => foot[key] === counted[key] || (key === 'to' && counted.blocks === 0),
       )
-    // Of a damaged segment it must count more than is left.
+    // In a damaged segment the footer is bound to count more than is left, so that is not a new finding.
     if (!isRight && this.#segmentFindings === 0)
       this.#find({...this.#place, words: 'the footer counts other entries than are there', end})
     if (source.foot !== null && source.foot.crc !== crc)

@@ -15,7 +15,7 @@ import {HEAD_BYTES} from '../../json/text/pieces.ts'
 import {decodeHead, readCount, totalOf} from '../../rdb/bloom-head.ts'
 import {HEAD_ID, ID_BYTES, ITEM_BYTES_AT, LAYER_SHIFT, isItem} from '../../core/storage/types/bloom/bloom-parts.ts'
 
-/** Bytes are the user's, and valid as long as the record is; texts are plain words of ours. */
+/** A Buffer holds the user's bytes, and is valid as long as the record is. A string is text that kv generates. */
 export type Fact = string | number | Buffer | readonly Buffer[]
 export type Facts = Readonly<Record<string, Fact>>
 
@@ -44,7 +44,7 @@ function nameFacts(type: number, part: Buffer): Facts {
   return part[names.KIND_AT] === names.OF_CONSUMER ? {group, consumer: part.readUInt32BE(names.CONSUMER_AT)} : {group}
 }
 
-/** An end that is open is left out. */
+/** Describes the range of a cut. An open end is left out. */
 function cutFacts(type: number, first: Buffer, end: Buffer): Facts {
   const isGroup = type === PART_OF_STREAM && first[0] === names.GROUPS && first.length === names.KIND_AT
   if (isGroup) return {group: first.readUInt32BE(names.GROUP_AT)}
@@ -86,6 +86,6 @@ function streamFacts(part: Buffer, value: Buffer): Facts {
   }
   if (part[names.KIND_AT] === names.OF_PENDING) return {consumer: value.readUInt32BE(0)}
   if (part[names.KIND_AT] === names.OF_CONSUMER) return {name: value.subarray(CONSUMER_BYTES)}
-  // Before the id stands how many entries the group has read.
+  // The id follows the count of entries that the group has read.
   return {name: value.subarray(GROUP_BYTES), lastId: idAt(BigInt64Array.BYTES_PER_ELEMENT)}
 }

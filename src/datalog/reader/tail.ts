@@ -39,7 +39,7 @@ export interface TailSource {
   entries(options: ReadOptions): AsyncIterable<LoggedEntry>
 }
 
-/** What is no record, by the kind of its entry. */
+/** The display names of entries that hold no records, by kind. */
 export const LINE_NAMES: Readonly<Record<number, string>> = {
   [LOG_SNAPSHOT_BEGIN]: 'image-begin',
   [LOG_SNAPSHOT_END]: 'image-end',
@@ -61,25 +61,29 @@ export const TAIL_OPS: readonly string[] = [
 export interface TailFilter {
   readonly buckets?: ReadonlySet<number> | undefined
   /**
-   * Glob, for the stored key or for its name in its database. Lines and notes, which have no key, are not shown then
-   * unless `ops` names them.
+   * A glob, matched against the stored key or its name in its database. With it, lines and notes (which have no key)
+   * are shown only if `ops` names them.
    */
   readonly key?: Buffer | undefined
-  /** The same for lines and notes. After SWAPDB it follows the database, from the note that tells of it. */
+  /**
+   * Hides lines and notes as `key` does. After SWAPDB the filter follows the database, starting at the catalog note
+   * that records the swap.
+   */
   readonly db?: number | undefined
-  /** Of TAIL_OPS. */
+  /** Names from TAIL_OPS. */
   readonly ops?: ReadonlySet<string> | undefined
-  /** Unix ms at which the change was made (a line or note: was written). */
+  /** Unix ms. Compared with the time at which a change was made, or a line or note was written. */
   readonly since?: number | undefined
   readonly until?: number | undefined
   /**
-   * Snapshots too: their records, and where they begin and end. Without it only those that begin after a gap are told.
+   * Also show snapshots: their records, beginnings and ends. Otherwise only the beginning of a snapshot that follows a
+   * gap is shown.
    */
   readonly images: boolean
 }
 
 export interface TailSink {
-  /** The record at which the cursor stands. `isImage`: part of a snapshot, no change of that moment. */
+  /** Gets the record at the cursor. `isSnapshot`: the record is part of a snapshot, not a change made at that time. */
   record(record: RecordCursor, isSnapshot: boolean, entry: LoggedEntry): void
   /** Lines of one entry, at least one; those of one call have the same code. */
   lines(name: string, lines: readonly LogLine[], entry: LoggedEntry): void
@@ -95,7 +99,7 @@ export class Tail {
   readonly #isOpWanted: boolean[]
   readonly #since: number
   readonly #until: number
-  /** Of the wanted database. */
+  /** The tag of the wanted database. */
   #tag: number
   #layout: DatabaseLayout = {}
 
@@ -108,7 +112,7 @@ export class Tail {
     this.#tag = filter.db ?? NO_TAG
   }
 
-  /** Shows what is wanted of an entry. Errors: E_LOG_DAMAGED. */
+  /** Passes the parts of an entry that match the filter to the sink. Errors: E_LOG_DAMAGED. */
   take(entry: LoggedEntry): void {
     const {db} = this.#filter
     if (db !== undefined && isCatalogNote(entry.kind, entry.body)) {

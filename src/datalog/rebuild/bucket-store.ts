@@ -13,10 +13,7 @@ import {isReceiptKey} from '../../base/receipt-key.ts'
 import type {KeyType} from '../../core/storage/types/type.ts'
 import {Change, type RecordCursor} from '../../record/codec.ts'
 
-/**
- * The hash of keys is for this process alone, and keys of a log are not chosen to collide under a seed that nobody can
- * change: any will do.
- */
+/** Any fixed seed will do: the hashes never leave this process, and a log's keys are not chosen to collide under it. */
 const SEED = 0x6b76
 const COLLECT_ALL = Number.MAX_SAFE_INTEGER
 
@@ -85,7 +82,7 @@ export class BucketStore {
     return this.effects.keyspace.bucketCount(bucket)
   }
 
-  /** Everything is gone, and its memory free. */
+  /** Removes all keys and frees their memory. */
   clear(): void {
     const {keyspace} = this.effects
     for (let bucket = keyspace.nextBucket(0); bucket >= 0; bucket = keyspace.nextBucket(bucket + 1)) {

@@ -47,7 +47,7 @@ import {encodeCatalog} from '../../record/catalog.ts'
 import type {BucketStore} from './bucket-store.ts'
 import type {LogReader, LogWriter} from '../types.ts'
 
-/** Bytes that a compaction has on their way to the disk. */
+/** The most bytes that a compaction keeps queued for the disk. */
 const COMPACT_PENDING_BYTES_MAX = 16 * 1024 * 1024
 /** Records written before the snapshot is put into the log. */
 const RECORDS_PER_STEP = 1_000
@@ -58,7 +58,7 @@ export interface CompactOptions {
   readonly signal: AbortSignal
   /** `done` is the share that was read, the keys that were written, or the entries that were checked. */
   readonly onProgress?: (phase: 'read' | 'write' | 'check', done: number) => void
-  /** Of the segments that are written. */
+  /** The size limit of the new segments. */
   readonly segmentBytes?: number
   readonly tempFolder?: string
   /** Injected bug `compact-drops-tombstone`: deleted keys come back. */
@@ -78,7 +78,7 @@ export interface CompactReport {
   /** Buckets with a snapshot now, and keys in them. */
   readonly buckets: number
   readonly keys: number
-  /** Records that were looked at, and that are left. */
+  /** The number of records before and after the compaction. */
   readonly recordsBefore: number
   readonly recordsAfter: number
   /** Buckets whose newest snapshot was never finished: they have the state before it. */
@@ -103,8 +103,8 @@ export async function compactLog(dir: string, options: CompactOptions): Promise<
 }
 
 /**
- * Its writers come one after the other, and nobody may come between them. If another process took the lock over all the
- * same, because this one was paused, nothing is removed: the last segments are that one's.
+ * Lets the compaction's successive writers share one lock, so that no other process writes between them. If another
+ * process took the lock anyway while this one was paused, nothing is removed: the last segments are that process's.
  */
 function underLock(fs: LogFileSystem, lock: FolderLock): LogFileSystem {
   const confirm = (): Promise<void> => lock.confirm()
@@ -138,7 +138,7 @@ async function compactLocked(
     throw error
   }
   await removeBefore(dir, first, fs)
-  // What was not compressed by then is by whoever writes the log next.
+  // The log's next writer compresses any segments that are still plain.
   return {...report, before, after: await sizeOf(dir, fs)}
 }
 
@@ -177,8 +177,8 @@ async function appendSnapshots(
 }
 
 /**
- * Seals the last segment and begins another one, whose number is returned. With a limit of one byte each entry that
- * does not stand first in its segment begins a new one.
+ * Seals the last segment, begins another, and returns its number. With a size limit of one byte, every entry that is
+ * not the first in its segment begins a new one.
  */
 async function beginSegment(dir: string, reader: LogReader, fs: LogFileSystem): Promise<number> {
   const {writer, failure} = await openWriter(dir, reader, {fs, segmentBytes: 1})
@@ -204,7 +204,7 @@ async function openWriter(
   const failed: KvError[] = []
   const writer = await openLogWriter(dir, {
     ...{identity, fs, isDaily: false, isCompressing},
-    // What is appended has the time of the last entry, not that of the compaction: the content is as of then.
+    // New entries get the time of the log's last entry, not the current time, because the content is as of then.
     now: 0,
     ...(segmentBytes !== undefined && {segmentBytes}),
     onFailed: (error) => failed.push(error),
@@ -259,7 +259,7 @@ class SnapshotAppender {
     }
   }
 
-  /** One bucket after the other: a kill leaves one snapshot unfinished at most. */
+  /** Buckets are written one at a time, so a kill leaves at most one snapshot unfinished. */
   async #snapshot(store: BucketStore, bucket: number): Promise<void> {
     const {effects} = store
     effects.epoch[bucket] = this.#outline.epoch[bucket]!
@@ -283,7 +283,7 @@ class SnapshotAppender {
     this.appended = this.#writer.append(kind, encodeLogLines(lines), this.#outline.lastTime)
   }
 
-  /** Records that are written go to the log, if they are more than so many bytes; waits while the disk is behind. */
+  /** Appends the buffered records to the log if they exceed `above` bytes. Waits while the disk is behind. */
   async #put(above: number): Promise<void> {
     if (this.#records.pendingBytes > above) {
       this.records += this.#records.recordCount
@@ -300,7 +300,7 @@ class SnapshotAppender {
   }
 }
 
-/** What was written is read again before what it stands for is removed. Errors: E_LOG_DAMAGED. */
+/** Reads the new snapshots back before the segments that they replace are removed. Errors: E_LOG_DAMAGED. */
 async function checkSnapshots(
   reader: LogReader,
   first: number,
@@ -327,7 +327,7 @@ function interrupted(): KvError {
   )
 }
 
-/** The oldest first, so that what is left is a log without a hole at every moment. Errors: E_LOG. */
+/** Removes the segments before `first`, oldest first, so that the log never has a hole. Errors: E_LOG. */
 async function removeBefore(dir: string, first: number, fs: LogFileSystem): Promise<void> {
   try {
     for (const {number} of await listSegments(dir, fs)) {
@@ -337,7 +337,7 @@ async function removeBefore(dir: string, first: number, fs: LogFileSystem): Prom
           if (errnoCode(error) !== 'ENOENT') throw error
         })
       }
-      // One by one, so that no power cut brings back an older one without the one after it.
+      // Sync after each removal, so that a power cut cannot bring back a segment without its successor.
       await fs.syncFolder(dir)
     }
   } catch (error) {
@@ -346,8 +346,9 @@ async function removeBefore(dir: string, first: number, fs: LogFileSystem): Prom
 }
 
 /**
- * Gives back the room of snapshots that came to nothing; on a full disk there would be none for the next run. The
- * newest first, for the same reason. What cannot be removed does no harm. The first segment of a log stays.
+ * Removes the snapshots of a failed run, or a full disk would have no room for the next run. The newest segment goes
+ * first, so that the log never has a hole. A segment that cannot be removed does no harm. The log's first segment
+ * stays.
  */
 async function removeFrom(dir: string, first: number, fs: LogFileSystem): Promise<void> {
   try {
@@ -358,7 +359,7 @@ async function removeFrom(dir: string, first: number, fs: LogFileSystem): Promis
       await fs.syncFolder(dir)
     }
   } catch {
-    // The error that led here is the one to tell.
+    // The caller reports the original error instead.
   }
 }
 

@@ -85,7 +85,7 @@ export class ContentPicker {
     return this.#entry >= this.#outline.begin[bucket]! && this.#entry < this.#outline.stop[bucket]!
   }
 
-  /** A group is too late: the bucket ends before it, unless it belongs to the snapshot. */
+  /** Ends the bucket's content before the current group. Returns false, and does not, if its snapshot is still open. */
   #cut(bucket: number): boolean {
     if (this.#entry < this.#outline.whole[bucket]!) return false
     this.#isCut[bucket] = 1

@@ -28,13 +28,16 @@ const WRITE_BYTES = 1024 * 1024
 
 export interface ExportOptions {
   readonly path: string
-  /** Whose form hashes get whose fields expire. `drop`: the fields stay for ever. Absent: such a hash is an error. */
+  /**
+   * The server whose format is used for hashes with expiring fields. With `drop` the fields never expire. If unset,
+   * such a hash is an error.
+   */
   readonly fieldExpiry?: rdb.Dialect | 'drop' | undefined
   /** All keys keep their stored names, in database 0. */
   readonly isOfCluster: boolean
-  /** Only the keys of these. */
+  /** Export only the keys of these buckets. */
   readonly buckets?: ReadonlySet<number> | undefined
-  /** What has expired at this time is left out. Unix ms. */
+  /** Keys and fields that have expired by this time are left out. Unix ms. */
   readonly now: number
   readonly signal?: AbortSignal | undefined
   readonly onProgress?: (keys: number, bytes: number) => void
@@ -54,7 +57,7 @@ export interface Exported {
   readonly libraries: number
   /** The commands that create the search indexes, which the file cannot hold. */
   readonly indexCommands: readonly string[][]
-  /** As the file begins: REDIS0010. */
+  /** The file's magic string, such as REDIS0010. */
   readonly format: string
 }
 
@@ -118,7 +121,7 @@ class Export {
   readonly #crc = new Crc64()
   readonly #dialect: rdb.Dialect | null
   readonly #layout: DatabaseLayout
-  /** Has database 0. */
+  /** Holds the partition with database 0. */
   readonly #first = new BucketStore()
   readonly #result: Exported
   #selected = -1

@@ -24,15 +24,15 @@ export const LOG_FOLDER = 'log'
 export interface Content {
   readonly path: string
   readonly kind: 'log' | FileKind | 'redis'
-  /** Who wrote it, or when: another one at the same path has another. */
+  /** Identifies the writer, or the file's size and time, so that other content at the same path has another value. */
   readonly source: string
-  /** Undefined: a savefile of kv 0.1, which does not say. */
+  /** Undefined for Redis' files, and for a savefile of kv 0.1, which does not record it. */
   readonly clusterId: string | undefined
-  /** False if it is known to have no users before it is read. */
+  /** False if the content is known, without reading it, to have no users. */
   readonly mayHaveUsers: boolean
   /** Buckets of which a node's own log has only a stale copy. They count as missing, unless `acceptsStale` is given. */
   readonly stale?: readonly number[]
-  /** Reads all of it, and keeps no record. It goes around damage in a log. Errors: those of its kind. */
+  /** Reads all of the content, keeping no records and skipping damage in a log. Errors: those of its kind. */
   survey(): Promise<Survey>
   /**
    * Errors: as `rebuildLog` or `rebuildFile`; E_USAGE if `until` is given for a file, or if a log has no content at
@@ -47,8 +47,7 @@ async function isLog(dir: string): Promise<boolean> {
 }
 
 /**
- * A data dir stands for its log, and that of a node with several cores for the log of each. Any other path stands for
- * itself.
+ * Resolves a data dir to its log, or to one log per core if the node has several. Any other path is returned unchanged.
  */
 export async function pathsIn(path: string): Promise<string[]> {
   if (await isLog(path)) return [path]

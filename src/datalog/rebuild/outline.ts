@@ -31,12 +31,12 @@ import type {Cuts} from './cuts.ts'
 import type {Group} from '../groups.ts'
 import type {LoggedEntry, LogPlace} from '../types.ts'
 
-/** Stands for "not in this log" and for "goes on to the end". */
+/** An entry number that means "not in this log" or "continues to the end". */
 export const NEVER = Infinity
 
 /**
- * Of one bucket of an outline: 0 = nothing whole is known of it, 1 = whole, 2 = whole, but a newer snapshot was begun
- * and not finished.
+ * A bucket's state in an outline. Unknown: the log has no complete snapshot of it. Whole: the log has one. Unfinished:
+ * the log has one, but a newer snapshot was begun and not finished.
  */
 export const BUCKET_UNKNOWN = 0
 export const BUCKET_WHOLE = 1
@@ -47,7 +47,7 @@ export interface OutlineOptions {
   readonly until?: number | undefined
   /** Snapshots that were finished after the cut of their bucket do not count either. */
   readonly cuts?: Cuts | undefined
-  /** Go on after a gap: it is noted, and what follows is taken as it is. */
+  /** Continue after a gap: record it in `gaps`, and accept the entries that follow. */
   readonly isSalvage?: boolean
 }
 
@@ -57,7 +57,7 @@ export class LogOutline {
   readonly begin = new Float64Array(BUCKET_COUNT).fill(NEVER)
   /** Entry of that snapshot's SNAPSHOT_END. */
   readonly whole = new Float64Array(BUCKET_COUNT).fill(NEVER)
-  /** Entry at which it stops: the next SNAPSHOT_BEGIN, or NEVER. */
+  /** Entry at which the content stops: the next SNAPSHOT_BEGIN, or NEVER. */
   readonly stop = new Float64Array(BUCKET_COUNT).fill(NEVER)
   /** Position to which the content leads, if no time cuts it off. */
   readonly epoch = new Uint32Array(BUCKET_COUNT)
@@ -65,7 +65,7 @@ export class LogOutline {
   /** Buckets in which records are missing (`isSalvage`). */
   readonly gaps = new Set<number>()
   entries = 0
-  /** Of each segment its first entry, in order. */
+  /** The first entry of each segment, in order. */
   readonly segments: {readonly segment: number; readonly entry: number}[] = []
   records = 0
   /** The last entry that was looked at; null: there is none. */
@@ -79,7 +79,7 @@ export class LogOutline {
 
   readonly #options: OutlineOptions
   readonly #reader = new GroupReader()
-  /** The position in the log, as far as it was looked at. */
+  /** Each bucket's position after the entries read so far. */
   readonly #positions = new LogPositions()
   /** Entry of the last SNAPSHOT_BEGIN, and whether that was before `until`. */
   readonly #begun = new Float64Array(BUCKET_COUNT).fill(NEVER)
@@ -157,7 +157,7 @@ export class LogOutline {
         this.#goTo(bucket)
         continue
       }
-      // Before its first snapshot nothing can be made of a bucket's records, wherever they stand.
+      // A bucket's records are useless before its first snapshot, whatever their position.
       if (positions.state[bucket] === LOG_NONE) continue
       const words = `record ${group.epoch[i]}.${group.seq[i]} of bucket ${bucket}`
       this.#miss(entry, bucket, words)
@@ -167,14 +167,14 @@ export class LogOutline {
     }
   }
 
-  /** The content leads to where the log stands, unless a next snapshot was begun. */
+  /** Advances the bucket's content to the log's current position, unless another snapshot was begun. */
   #goTo(bucket: number): void {
     if (this.stop[bucket] !== NEVER || this.#positions.state[bucket] !== LOG_WHOLE) return
     this.epoch[bucket] = this.#positions.epoch[bucket]!
     this.seq[bucket] = this.#positions.seq[bucket]!
   }
 
-  /** Something before this is missing. Errors: E_LOG_DAMAGED, unless it is to be gone around. */
+  /** Notes a gap before this entry. Errors: E_LOG_DAMAGED, unless `isSalvage` is set. */
   #miss({segment, offset}: LoggedEntry, bucket: number, what: string): void {
     const {epoch, seq} = this.#positions
     if (!this.#options.isSalvage)
@@ -187,15 +187,14 @@ export class LogOutline {
     if (lines === null) throw damaged(entry.segment, entry.offset, 'its lines cannot be read')
     for (const line of lines) {
       const {bucket} = line
-      // The snapshot that it belongs to was in a segment that is not kept any more.
+      // The line belongs to a snapshot whose segment has been removed.
       if (entry.kind !== LOG_SNAPSHOT_BEGIN && this.#positions.state[bucket] === LOG_NONE) continue
       if (!this.#follows(entry.kind, line)) {
         this.#miss(entry, bucket, `position ${line.epoch}.${line.seq} of bucket ${bucket}`)
         if (entry.kind === LOG_EPOCH) this.#positions.epoch[bucket] = line.epoch
         continue
       }
-      // Until a new snapshot of what is whole ends, the content goes on: what there is of that snapshot changes
-      // nothing.
+      // The content of a complete bucket continues until its renewal ends, because a partial renewal changes nothing.
       const isRenewal = entry.kind === LOG_SNAPSHOT_BEGIN && this.#positions.state[bucket] === LOG_WHOLE
       if (entry.kind === LOG_SNAPSHOT_BEGIN && line.code === SNAPSHOT_DROPPED) this.#drop(entry, bucket)
       else if (isRenewal) this.#begun[bucket] = this.entries
@@ -206,8 +205,9 @@ export class LogOutline {
   }
 
   /**
-   * A bucket may get a new master during a renewal, for it is whole then: but of that nothing is seen here once its old
-   * snapshot has been removed.
+   * Advances the bucket's position, and returns false if the line does not follow it. An EPOCH line is valid during a
+   * renewal: the bucket is complete and may get a new master. But once its old snapshot has been removed, the positions
+   * no longer show that it is complete.
    */
   #follows(kind: number, line: LogLine): boolean {
     const {state, epoch, seq} = this.#positions
@@ -225,12 +225,12 @@ export class LogOutline {
     return entry.time > (this.#options.until ?? NEVER) || (cut !== undefined && isAfter(entry, cut.place))
   }
 
-  /** Whoever wrote the log has nothing of the bucket any more. */
+  /** Handles SNAPSHOT_DROPPED: the log's writer no longer holds the bucket. */
   #drop(entry: LoggedEntry, bucket: number): void {
     if (!this.#isLate(entry, bucket)) this.forget(bucket)
   }
 
-  /** The bucket counts as unknown. */
+  /** Marks the bucket as unknown. */
   forget(bucket: number): void {
     this.begin[bucket] = this.whole[bucket] = this.stop[bucket] = NEVER
     this.#isPending[bucket] = 0

@@ -45,14 +45,14 @@ export class PartitionFiles {
   readonly #partitions: Partition[] = Array.from({length: REBUILD_PARTITIONS}, () => ({
     ...{file: null, buffer: null, used: 0, size: 0, records: 0},
   }))
-  /** Partitions whose buffer is full, or would be. */
+  /** Bytes that did not fit their partition's buffer, and wait for `flush`. */
   readonly #waiting: {readonly partition: number; readonly bytes: Buffer}[] = []
 
   private constructor(folder: string) {
     this.#folder = folder
   }
 
-  /** `parent`: the folder in which a folder for them is made; default that of the system. Errors: E_TEMP_FILE. */
+  /** Creates a temporary folder in `parent`, by default the system's. Errors: E_TEMP_FILE. */
   static async create(parent: string = tmpdir()): Promise<PartitionFiles> {
     try {
       return new PartitionFiles(await mkdtemp(join(parent, 'kv-rebuild-')))
@@ -104,7 +104,7 @@ export class PartitionFiles {
     }
   }
 
-  /** Its name is gone at once, and with the process its bytes, however that ends. */
+  /** Unlinks the file at once, so that its space is freed however the process ends. */
   async #open(number: number): Promise<FileHandle> {
     const path = join(this.#folder, String(number))
     const file = await open(path, 'wx+')

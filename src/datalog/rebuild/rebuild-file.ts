@@ -10,7 +10,7 @@ import {Rebuilt, type Origin, type RebuildOptions, type RebuildSummary} from './
 
 export type FileKind = 'savefile' | 'backup'
 
-/** What a file or a log can restore. */
+/** A summary of the buckets that a file or a log can restore. */
 export interface Survey {
   readonly summary: Pick<RebuildSummary, 'known' | 'unfinished' | 'lastTime'>
   readonly origin: Origin
@@ -18,7 +18,7 @@ export interface Survey {
 
 /**
  * Calls `visit` with a cursor before each run of records, and the share of the file that is read, if that is known.
- * Returns what the file says of itself.
+ * Returns the file's metadata.
  */
 export type FileReader = (
   visit: (cursor: RecordCursor, share?: number) => Promise<void>,
@@ -76,7 +76,7 @@ export function surveyFile(read: FileReader): Promise<Survey> {
   return scan(read, {}, null)
 }
 
-/** Nothing is returned unless all of the file is good. Errors: E_SAVEFILE, E_BACKUP, E_TEMP_FILE, E_INTERRUPTED. */
+/** Returns only if the whole file is valid. Errors: E_SAVEFILE, E_BACKUP, E_TEMP_FILE, E_INTERRUPTED. */
 export async function rebuildFile(read: FileReader, options: RebuildOptions = {}): Promise<Rebuilt> {
   const files = await PartitionFiles.create(options.tempFolder)
   try {

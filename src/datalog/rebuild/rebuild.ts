@@ -24,7 +24,7 @@ import type {LogOutline} from './outline.ts'
 import type {LogDamage, LogPlace, LogReader, ReadOptions} from '../types.ts'
 import type {RecordCursor} from '../../record/codec.ts'
 
-/** How often a log is read from its beginning, if its writer removes segments meanwhile. */
+/** The most times that a log is read from its beginning, if its writer keeps removing segments meanwhile. */
 const REBUILD_ATTEMPTS = 5
 
 export interface RebuildOptions extends Picking, Watching {
@@ -32,7 +32,7 @@ export interface RebuildOptions extends Picking, Watching {
   readonly before?: CutChoice | undefined
   /** The last entry that counts, as an earlier rebuild named it; default: the last one there is. */
   readonly end?: LogPlace | undefined
-  /** Go around damage and gaps; each is told. */
+  /** If set, damage and gaps are skipped, and each damage is reported here. */
   readonly onDamage?: ((damage: LogDamage) => void) | undefined
   /** Buckets that count as unknown, whatever the log has of them. */
   readonly without?: readonly number[]
@@ -40,7 +40,7 @@ export interface RebuildOptions extends Picking, Watching {
   readonly tempFolder?: string | undefined
 }
 
-/** What was found in the log, before any key is looked at. */
+/** The result of reading the log, before any key is loaded. */
 export interface RebuildSummary {
   /** Buckets whose content is known, of those asked for. */
   readonly known: readonly number[]
@@ -50,9 +50,9 @@ export interface RebuildSummary {
   readonly unfinished: readonly number[]
   /** Buckets in which records are missing (with `onDamage` only). */
   readonly gaps: readonly number[]
-  /** Places at which the log is damaged, that were gone around (with `onDamage` only). */
+  /** The number of damaged places that were skipped (with `onDamage` only). */
   readonly damages: number
-  /** Records that were looked at, and those of them that make up the content. */
+  /** The number of records that were read, and how many of them make up the content. */
   readonly records: number
   readonly applied: number
   /** The last entry that counted; null: a savefile or a backup. */
@@ -61,7 +61,7 @@ export interface RebuildSummary {
   readonly lastTime: number
 }
 
-/** Where each known bucket stands, and what belongs to the cluster as a whole. */
+/** The position of each known bucket, and the cluster-wide catalog. */
 export interface Origin {
   readonly epoch: Uint32Array
   readonly seq: Float64Array
@@ -96,7 +96,7 @@ export class Rebuilt {
     return this.#files.records(partition)
   }
 
-  /** The partition's buckets in memory; those of the one before are gone then. Errors: E_TEMP_FILE. */
+  /** Loads the partition's buckets into memory, replacing the previous partition. Errors: E_TEMP_FILE. */
   async load(partition: number): Promise<BucketStore> {
     this.#store ??= new BucketStore()
     const store = this.#store
@@ -121,9 +121,8 @@ export class Rebuilt {
 }
 
 /**
- * Rebuilds the content of a log. Its writer may be running, and remove old segments before they were read for the
- * second time: then all is read again. Errors: E_LOG_DAMAGED, E_LOG_MISSING, E_TEMP_FILE, E_INTERRUPTED, those of the
- * reader.
+ * Rebuilds the content of a log. A running writer may remove old segments before the second pass; the rebuild then
+ * starts again. Errors: E_LOG_DAMAGED, E_LOG_MISSING, E_TEMP_FILE, E_INTERRUPTED, those of the reader.
  */
 export async function rebuildLog(log: LogReader, options: RebuildOptions = {}): Promise<Rebuilt> {
   for (let attempt = 1; ; attempt++) {
@@ -171,7 +170,7 @@ async function spreadRecords(
   const picker = new ContentPicker(outline, files, options, options.cuts)
   if (from !== null) {
     const place = {segment: from.segment, offset: 0}
-    // What is damaged has been told.
+    // The first pass has already reported any damage.
     const again: ReadOptions = options.onDamage ? {from: place, onDamage: () => undefined} : {from: place}
     let hasBegun = false
     for await (const entry of passes.next(again)) {

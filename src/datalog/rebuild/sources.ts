@@ -40,13 +40,13 @@ export async function withSources<T>(paths: readonly string[], work: (sources: C
   }
 }
 
-/** Of these missing buckets, those of which a source has a stale copy. */
+/** Returns the missing buckets of which some source has a stale copy. */
 export function staleAmong(sources: readonly Content[], missing: readonly number[]): number[] {
   const stale = new Set(sources.flatMap((source) => source.stale ?? []))
   return missing.filter((bucket) => stale.has(bucket))
 }
 
-/** A later epoch wins over any seq: what a deposed master went on with was never acknowledged. */
+/** A later epoch wins over any seq, because a deposed master's further writes were never acknowledged. */
 export function chooseNewest(surveys: readonly Survey[]): Choice {
   const sourceOf = new Int16Array(BUCKET_COUNT).fill(NO_SOURCE)
   surveys.forEach(({summary, origin: {epoch, seq}}, index) => {

@@ -1,4 +1,4 @@
-/** What people are told while `kv database spread` has begun and not finished. */
+/** The message for users while `kv database spread` has begun and not finished. */
 import {spreadDatabase, type DatabaseLayout, type SpreadPhase} from '../../base/spread.ts'
 import {KvError} from '../../errors.ts'
 

@@ -8,7 +8,7 @@ import {chooseNewest, staleAmong, withSources, type Choice} from './sources.ts'
 export interface SourceReport {
   readonly path: string
   readonly kind: Content['kind']
-  /** Null for a file, which is good or an error. */
+  /** Null for a file, which is either valid or causes an error. */
   readonly log: LogReport | null
   readonly buckets: number
   /** Unix ms. */

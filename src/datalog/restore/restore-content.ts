@@ -25,11 +25,11 @@ import type {Rebuilt} from '../rebuild/rebuild.ts'
 
 export {EMPTY_DIGEST}
 
-/** Of one request: about so many records, or so many KB. */
+/** The size of one request: about this many records, or this many KB. */
 const REQUEST_BUDGET = 512
-/** Parts from which the size of a large value is estimated. */
+/** The number of parts that are sampled to estimate the size of a large value. */
 const SIZE_SAMPLES = 64
-/** The steps of an index's build between two looks at Ctrl-C. */
+/** The steps of an index's build between two yields to the event loop, which let Ctrl-C through. */
 const INDEX_STEPS = 20_000
 
 export interface Selection {
@@ -52,7 +52,7 @@ export interface Measures {
   /** The indexes' part of all those bytes. */
   readonly indexBytes: number
   readonly digests: readonly string[]
-  /** Of the databases that have keys. */
+  /** The tags of the databases that have keys. */
   readonly tags: ReadonlySet<number>
   readonly expired: number
   /** The types of the keys, as TYPE names them. */
@@ -60,7 +60,7 @@ export interface Measures {
 }
 
 export class RestoreContent {
-  /** Of the target, ascending. */
+  /** The target's buckets, ascending. */
   readonly buckets: readonly number[]
   /** The search indexes of these keys, as the target gets them. */
   readonly indexes: readonly StoredIndex[]
@@ -105,7 +105,7 @@ export class RestoreContent {
     return {keys, bytes, indexBytes, digests, tags, expired, types}
   }
 
-  /** Indexes the loaded keys, only to learn what that takes. No vectors are linked, which takes no further memory. */
+  /** Indexes the loaded keys, only to measure the memory. Vectors are not linked, as links take no further memory. */
   async #buildIndexes(): Promise<Indexes> {
     const {catalog, tags, signal} = this.#selection
     const indexes = new Indexes(this.#store.effects, () => true)
@@ -120,8 +120,8 @@ export class RestoreContent {
   }
 
   /**
-   * The frames of these buckets, in the order in which each bucket must get them. `keys`: how many begin there. Errors:
-   * E_TEMP_FILE, E_INTERRUPTED.
+   * The frames of these buckets, in the order in which each bucket must get them. `keys` counts the keys that begin in
+   * the frame. Errors: E_TEMP_FILE, E_INTERRUPTED.
    */
   async *requests(wanted: readonly number[]): AsyncGenerator<{bucket: number; records: Buffer; keys: number}> {
     const writer = new RecordWriter()
@@ -169,7 +169,7 @@ export class RestoreContent {
     return {bytes: memory.usedBytes - emptyBytes, expired}
   }
 
-  /** Gives the records of these buckets of the sources, which are of one partition. */
+  /** Passes the sources' records for these buckets to `take`. The buckets must be in one partition. */
   async #read(buckets: readonly number[], take: (record: RecordCursor) => void): Promise<void> {
     const {all, sourceOf, signal} = this.#selection
     const wanted = new Set(buckets)
@@ -183,8 +183,8 @@ export class RestoreContent {
   }
 
   /**
-   * Gives the final state of all buckets. Their histories cannot go into one bucket, because a CLEAR is meant for only
-   * one of them.
+   * Passes the final state of all buckets to `take`. Their histories cannot be merged into one bucket, because a CLEAR
+   * applies to only one of them.
    */
   async #gather(take: (record: RecordCursor) => void): Promise<void> {
     const [source, writer, cursor] = [new BucketStore(), new RecordWriter(), new RecordCursor()]

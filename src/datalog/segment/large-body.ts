@@ -10,7 +10,7 @@ import {bytesOf, runsOf} from '../../record/frame-rows.ts'
 import {LARGE_BODY_BYTES, hasFrames} from '../../record/log-entry.ts'
 import type {SummedBody} from './segment-format.ts'
 
-/** To sum a smaller row takes less time than to derive its CRC. */
+/** For a row up to this size, computing the CRC directly is faster than deriving it from the frames' CRCs. */
 const SUMMED_BYTES_MAX = 1024
 const SUM_STEP_FRAMES = 128
 
@@ -39,12 +39,12 @@ export function bodyOf(kind: number, rows: readonly Buffer[]): readonly Buffer[]
   return hasFrames(kind) && bytesOf(rows) > LARGE_BODY_BYTES ? new LargeBody(rows) : rows
 }
 
-/** Of a body that is not large. Frames have CRCs of their own, so their records are not read again. */
+/** The length and CRC of a body that is not large. Frames have their own CRCs, so their records are not read again. */
 export function sumOf(kind: number, rows: readonly Buffer[]): SummedBody {
   let [length, crc] = [0, 0]
   for (const row of rows) {
     length += row.length
-    // Node begins again from 0 if it is given no bytes.
+    // Node's crc32 resets to 0 if it is given no bytes.
     if (row.length === 0) continue
     if (row.length <= SUMMED_BYTES_MAX || !hasFrames(kind)) crc = crc32(row, crc)
     else

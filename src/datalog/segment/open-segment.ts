@@ -13,7 +13,7 @@ export interface OpenSegmentOptions {
   readonly dir: string
   readonly fs: LogFileSystem
   readonly lock: FolderLock
-  /** What recovery found; size 0: nothing that could be written on. */
+  /** The segment that recovery found. `size` is 0 if there is none to append to. */
   readonly number: number
   readonly size: number
   readonly crc: number
@@ -22,7 +22,7 @@ export interface OpenSegmentOptions {
 
 export class OpenSegment {
   number: number
-  /** Nothing was written since it was last said that all is durable. */
+  /** True if no block was written since the last one that declared everything durable. */
   isMarked: boolean
   readonly #dir: string
   readonly #fs: LogFileSystem
@@ -32,7 +32,7 @@ export class OpenSegment {
   #size: number
   #written: number
   #synced: number
-  /** Of the last block. */
+  /** The CRC of the last block. */
   #crc: number
 
   constructor({dir, fs, lock, number, size, crc, isMarked}: OpenSegmentOptions) {
@@ -53,7 +53,7 @@ export class OpenSegment {
     this.#file = await this.#fs.openSegment(path)
   }
 
-  /** Puts the next segment in place with its HEAD in one step: none is ever seen without. */
+  /** Creates the next segment atomically with its HEAD, so that no reader sees a segment without one. */
   async begin(number: number, head: Buffer, time: number): Promise<void> {
     const block = encodeBlockHead(
       {kind: BLOCK_HEAD, time, segment: number, offset: 0, previous: this.#crc, synced: 0},
@@ -86,7 +86,7 @@ export class OpenSegment {
     this.#written = this.#size
   }
 
-  /** Only while the lock is sure. */
+  /** Like `append`, but synchronous. Call it only while `lock.isSure()`. */
   appendNow(pieces: readonly Uint8Array[]): void {
     this.#file!.appendNow(pieces)
     this.#written = this.#size
@@ -98,7 +98,7 @@ export class OpenSegment {
     this.#synced = size
   }
 
-  /** Null: what was written is durable. A promise: that takes longer. */
+  /** Returns null if the written blocks are durable already, or a promise if the sync takes longer. */
   syncNow(): Promise<void> | null {
     const size = this.#written
     const rest = this.#file!.syncNow()

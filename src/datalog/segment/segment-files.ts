@@ -29,8 +29,8 @@ export function segmentFiles(dir: string, number: number): string[] {
 }
 
 /**
- * Ascending. One that is there in both forms is given once, compressed: that file was put in place whole. The plain one
- * may be older, in a copy of a folder that was brought up to date.
+ * Lists the segments in ascending order. If one exists in both forms, only the compressed file is listed, because it
+ * was created atomically. The plain one may be older, in a copy of the folder that was updated later.
  */
 export async function listSegments(dir: string, fs: LogFileSystem): Promise<SegmentName[]> {
   const byNumber = new Map<number, SegmentName>()
@@ -44,8 +44,8 @@ export async function listSegments(dir: string, fs: LogFileSystem): Promise<Segm
 }
 
 /**
- * What a writer left that died: files that it was making, and plain segments that are there compressed, too. Only who
- * has the lock may remove them.
+ * Lists the files that a crashed writer left: temporary files, and plain segments that also exist compressed. Only the
+ * lock's holder may remove them.
  */
 export async function listLeftovers(dir: string, fs: LogFileSystem): Promise<string[]> {
   const names = new Set(await fs.readdir(dir))
@@ -56,7 +56,7 @@ export async function listLeftovers(dir: string, fs: LogFileSystem): Promise<str
   return [...names].filter((name) => TEMP.test(name) || isTwin(name)).map((name) => join(dir, name))
 }
 
-/** For who has no lock: opens a segment in the form that it has by now; null: it was removed since it was listed. */
+/** Opens a segment in its current form, for a reader without the lock. Null if it was removed since it was listed. */
 export async function openListed(dir: string, name: SegmentName, fs: LogFileSystem): Promise<SegmentSource | null> {
   for (let now: SegmentName | undefined = name; now !== undefined;) {
     try {
@@ -74,7 +74,7 @@ export class SegmentSource {
   readonly name: SegmentName
   /** Bytes of the file. */
   readonly bytes: number
-  /** As the end of the file has it; null: the segment is not sealed, or the FOOT is damaged. */
+  /** The FOOT, read from the end of the file. Null if the segment is not sealed, or the FOOT is damaged. */
   readonly foot: Block | null
   readonly #file: OpenFile
   /** Null: it is not compressed. */

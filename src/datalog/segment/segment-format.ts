@@ -126,7 +126,7 @@ export function segmentFormatOf(level: number): number {
   return level >= LEVEL_PACKED_PARTS ? SEGMENT_FORMAT_WITH_PARTS : SEGMENT_FORMAT
 }
 
-/** Where a block stands; what its head says beside its body. */
+/** The fields of a block's head that do not depend on its body. */
 export interface BlockPlace {
   readonly kind: number
   /** Unix ms. */
@@ -147,7 +147,7 @@ export interface Block extends Omit<BlockPlace, 'segment'> {
 
 export type BlockVerdict =
   | {readonly kind: 'ok'; readonly block: Block}
-  /** At least so many bytes more. */
+  /** The block needs at least this many more bytes. */
   | {readonly kind: 'need'; readonly bytes: number}
   /** `end`: offset in the segment at which the next block must begin, if the head can be trusted; else null. */
   | {readonly kind: 'bad'; readonly words: string; readonly end: number | null}
@@ -172,7 +172,7 @@ export function readUint48(view: DataView, at: number): number {
   return view.getUint16(at + 4, true) * 2 ** 32 + view.getUint32(at, true)
 }
 
-/** The head of a block with this body, which is valid until the next call, and its crc, which the next block names. */
+/** Encodes a block's head, which is valid until the next call. Also returns its CRC, the next block's `previous`. */
 export function encodeBlockHead(place: BlockPlace, body: Buffer | SummedBody): {head: Buffer; crc: number} {
   assert(place.time >= 0 && place.time <= TIME_MS_MAX, 'a time has 48 bits')
   assert(body.length <= LOG_ENTRY_BYTES_MAX, 'an entry must fit its limit')
@@ -200,7 +200,7 @@ function isKind(kind: number): boolean {
 
 /**
  * Reads the block at `off` of a buffer whose byte 0 is byte `base` of the segment. Never throws on hostile bytes and
- * allocates nothing by a length it was told.
+ * never allocates based on a length in them.
  */
 export function readBlock(buf: Buffer, off: number, base: number, segment: number): BlockVerdict {
   const have = buf.length - off
@@ -214,7 +214,7 @@ export function readBlock(buf: Buffer, off: number, base: number, segment: numbe
   const kind = buf[off + FIELD.kind]!
   const length = buf.readUInt32LE(off + FIELD.length)
   const time = buf.readUIntLE(off + FIELD.time, 6)
-  // A right CRC over nonsense: not damage but a foreign or hostile writer.
+  // Invalid fields under a correct CRC come from a foreign or hostile writer, not from damage.
   if (!isKind(kind) || length > LOG_ENTRY_BYTES_MAX)
     return bad(`there is no block of kind ${kind} with ${length} bytes`)
   const bodyOff = off + BLOCK_HEAD_BYTES
@@ -232,8 +232,8 @@ export function readBlock(buf: Buffer, off: number, base: number, segment: numbe
 }
 
 /**
- * The next offset in the buffer, from `from` on, where the head of a block stands whole that belongs there; -1 if none
- * does.
+ * Returns the offset in the buffer, from `from` on, of the next intact block head that records its own position
+ * correctly. Returns -1 if there is none.
  */
 export function findBlockHead(buf: Buffer, from: number, base: number, segment: number): number {
   for (let at = buf.indexOf(MAGIC, from); at >= 0; at = buf.indexOf(MAGIC, at + 1)) {
@@ -245,12 +245,12 @@ export function findBlockHead(buf: Buffer, from: number, base: number, segment: 
   return -1
 }
 
-/** What the block whose head `findBlockHead` found says was durable before it. */
+/** Reads the `synced` field of a block head that `findBlockHead` found. */
 export function syncedOf(buf: Buffer, at: number): number {
   return buf.readUIntLE(at + FIELD.synced, 6)
 }
 
-/** What HEAD and FOOT say alike. */
+/** The fields that HEAD and FOOT share. */
 export interface SegmentIdentity extends LogIdentity {
   /** The version of kv that wrote it. */
   readonly kvVersion: string
@@ -266,7 +266,7 @@ export function writeIdentity(body: Buffer, {clusterId, nodeId}: LogIdentity, fo
   body.writeUInt32LE(rows, HEAD_ROWS_OFF - 4)
 }
 
-/** Why not, in words: of another format (`isFormat`), or no such body. */
+/** Why an identity cannot be read: the format is unknown (`isFormat`), or the body is malformed. */
 export interface IdentityFault {
   readonly words: string
   readonly isFormat: boolean
@@ -294,13 +294,13 @@ export function writeTrailer(body: Buffer, offset: number): void {
   body.set(TRAILER_MAGIC, at + 10)
 }
 
-/** From the last bytes of a file: where in the segment its FOOT begins, and its bytes; null: it is not sealed. */
+/** Reads the FOOT's offset in the segment, and its size, from a file's last bytes. Null if it is not sealed. */
 export function readTrailer(trailer: Buffer): {readonly offset: number; readonly bytes: number} | null {
   if (trailer.length < TRAILER_BYTES || !trailer.subarray(10).equals(TRAILER_MAGIC)) return null
   return {offset: trailer.readUIntLE(0, 6), bytes: trailer.readUInt32LE(6)}
 }
 
-/** What stands in front of the copy of FOOT in a compressed segment: zstd passes over as many bytes as it says. */
+/** The header before the copy of FOOT in a compressed segment. It makes zstd skip the next `bytes` bytes. */
 export function skippableHead(bytes: number): Buffer {
   const head = Buffer.alloc(SKIPPABLE_HEAD_BYTES)
   head.writeUInt32LE(SKIPPABLE_MAGIC, 0)

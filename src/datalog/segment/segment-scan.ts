@@ -23,17 +23,14 @@ export type Scanned =
    */
   | {readonly kind: 'blocks'; readonly span: Span | null; readonly blocks: readonly Block[]}
   /**
-   * Between these offsets there is no whole block; or, if they are equal, the block there does not follow the one
-   * before it.
+   * There is no intact block between these offsets. If they are equal, the block there does not follow the previous
+   * one.
    */
   | {readonly kind: 'damage'; readonly offset: number; readonly end: number; readonly words: string}
-  /**
-   * The last thing told. `torn`: what is wrong with the bytes from `offset` on that are not whole; null: there are
-   * none.
-   */
+  /** The last item of a scan. `torn` describes the incomplete bytes from `offset` on, and is null if there are none. */
   | {readonly kind: 'end'; readonly offset: number; readonly isSealed: boolean; readonly torn: string | null}
 
-/** So many blocks still die young. */
+/** A run is short enough for its block objects to be collected in V8's young generation. */
 const RUN_BLOCKS_MAX = 256
 const NOTHING: Buffer = Buffer.alloc(0)
 
@@ -90,7 +87,7 @@ export async function* scanSegment(
     }
     const words = verdict.kind === 'bad' ? verdict.words : 'the segment is cut'
     const next = await findNext(source, offset, (verdict.kind === 'bad' ? verdict.end : null) ?? offset + 1)
-    // HEAD was put in place whole, so it is never torn.
+    // HEAD is written atomically, so it is never torn.
     if (offset > 0 && source.foot === null && !next.isBehindSynced) {
       yield {kind: 'end', offset, isSealed: false, torn: words}
       return
@@ -126,9 +123,9 @@ async function* endBehindFoot(source: SegmentSource, foot: Block): AsyncGenerato
 }
 
 interface NextBlock {
-  /** Where the next head stands that is whole; null: none does. */
+  /** The offset of the next intact block head, or null if there is none. */
   readonly offset: number | null
-  /** One of the later blocks says that the one at the damage was durable. Not looked for in a sealed segment. */
+  /** True if a later block declares the damaged one durable. A sealed segment is not searched for that. */
   readonly isBehindSynced: boolean
   /** Where the segment ends, if there is no next. */
   readonly size: number
@@ -146,7 +143,7 @@ async function findNext(source: SegmentSource, damage: number, from: number): Pr
       at = findBlockHead(buf, at + 1, base, source.name.number)
     }
     if (buf.length < LOG_READ_BYTES) return {offset: first, isBehindSynced: false, size: base + buf.length}
-    // A head may stand across the edge.
+    // Overlap the reads, because a head may straddle the end of the buffer.
     base += buf.length - BLOCK_HEAD_BYTES + 1
   }
 }

@@ -37,17 +37,17 @@ import type {LogIdentity} from '../types.ts'
 const RENEWED_SHARE_OFF = 98
 const SHARE_MAX = 0xffff
 
-/** What a segment holds. */
+/** Counts of a segment's contents. */
 export interface SegmentCounts {
   /** Entries. */
   readonly blocks: number
-  /** Of RECORDS: changes. */
+  /** The number of changes in RECORDS entries. */
   readonly records: number
   /** The number of records in SNAPSHOT entries. A PARTS record counts once for each part. */
   readonly imageRecords: number
   /** Lines of SNAPSHOT_BEGIN. */
   readonly images: number
-  /** Those of them that begin after a gap. */
+  /** The number of snapshots that begin after a gap. */
   readonly gaps: number
 }
 
@@ -56,7 +56,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   /** Segment in which the last complete snapshot of each bucket begins, and of its last SNAPSHOT_BEGIN; 0 = none. */
   readonly snapshot = new Uint32Array(BUCKET_COUNT)
   readonly begun = new Uint32Array(BUCKET_COUNT)
-  /** Of the segment. It never falls within a log. */
+  /** The segment's format. It never decreases within a log. */
   format = SEGMENT_FORMAT
   /** Unix ms at which the segment was begun, and of its first and last entry. */
   created = 0
@@ -75,13 +75,13 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   #segment = 0
   #bytes = 0
   #renewedBytes = 0
-  /** Of the entry that is being taken. Its bytes are 0 once they count as renewed. */
+  /** The size, kind and offset of the current entry. The size becomes 0 once it has been counted as renewed. */
   #entryBytes = 0
   #kind = 0
   #offset = 0
   #misfit: string | null = null
 
-  /** The next segment begins: what it holds is counted from 0. */
+  /** Starts the next segment, and resets the counts. */
   begin(segment: number, created: number): void {
     this.#segment = segment
     this.created = this.from = this.to = created
@@ -91,8 +91,8 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   }
 
   /**
-   * Takes the entry that stands at `offset`. Returns why it cannot stand there, in words, or null; then the table is of
-   * no use any more.
+   * Adds the entry at `offset`. Returns null, or the reason why the entry is invalid there. After such a fault the
+   * table is unusable.
    */
   take(kind: number, body: Buffer, offset: number, time: number): string | null {
     this.#begin(kind, body.length, offset, time)
@@ -100,8 +100,8 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   }
 
   /**
-   * As `take`, of an entry whose bytes are known to be good: this process wrote them, or has checked them. Only frames
-   * come in several rows.
+   * Like `take`, for an entry whose bytes this process has written or already checked. Only frames come in several
+   * rows.
    */
   takeOwn(kind: number, rows: readonly Buffer[] | LargeBody, offset: number, time: number): string | null {
     if (rows instanceof LargeBody) return this.#takeLarge(kind, rows, offset, time)
@@ -154,7 +154,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
       return
     }
     this.records += count
-    // Of a bucket of which the log has no snapshot yet, records may come with those of others; they are of no use.
+    // An entry may include records of a bucket that has no snapshot in the log yet. They are ignored.
     if (this.positions.record(bucket, epoch, seq, seq + count - 1) || this.positions.state[bucket] === LOG_NONE) return
     this.#misfit ??= `record ${epoch}.${seq} of bucket ${bucket} does not follow ${this.#position(bucket)}`
   }
@@ -187,12 +187,12 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     return needed
   }
 
-  /** For each bucket the segment from which on it can be rebuilt; Infinity if there is nothing of it. */
+  /** For each bucket, the first segment that is needed to rebuild it. Infinity if the log does not have the bucket. */
   firstSegments(): Float64Array {
     return Float64Array.from({length: BUCKET_COUNT}, (_, bucket) => this.#firstOf(bucket))
   }
 
-  /** Buckets whose present cannot be rebuilt without this segment or one before it. */
+  /** The buckets whose current state cannot be rebuilt without this segment or an earlier one. */
   neededBy(segment: number): number[] {
     const buckets: number[] = []
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) if (this.#firstOf(bucket) <= segment) buckets.push(bucket)
@@ -213,7 +213,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     return body
   }
 
-  /** `offset`: where the FOOT will stand. */
+  /** `offset`: where the FOOT will be written. */
   encodeFoot(identity: LogIdentity, offset: number): Buffer {
     const buckets = this.#buckets()
     const body = Buffer.alloc(FOOT_ROWS_OFF + buckets.length * FOOT_ROW_BYTES + TRAILER_BYTES)
@@ -236,9 +236,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     return body
   }
 
-  /**
-   * Takes over what the rows of a HEAD or FOOT say. False: they are no such rows, and the table is of no use any more.
-   */
+  /** Loads the rows of a HEAD or FOOT. Returns false if they are malformed, which leaves the table unusable. */
   decodeRows(body: Buffer, isFoot: boolean): boolean {
     this.format = body.readUInt16LE(0)
     return eachRow(body, isFoot, ({bucket, state, epoch, seq, snapshot, begun}) => {
@@ -250,7 +248,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     })
   }
 
-  /** Those of which there is something to say. */
+  /** The buckets that need a row: those with a state, or with a block in this segment. */
   #buckets(): number[] {
     const buckets: number[] = []
     for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
@@ -259,7 +257,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
     return buckets
   }
 
-  /** By a view: a seal writes 32,768 rows in one turn, too seldom for V8 to have compiled Buffer's methods. */
+  /** Uses a DataView: a seal writes 32,768 rows in one turn, too seldom for V8 to have compiled Buffer's methods. */
   #writeRow(view: DataView, at: number, bucket: number): void {
     assert(bucket < BUCKET_COUNT, 'a row is of a bucket')
     view.setUint16(at, bucket, true)
@@ -280,7 +278,7 @@ export class SegmentTable implements EntryVisitor, SegmentCounts {
   }
 }
 
-/** What HEAD and FOOT say of a bucket. */
+/** One bucket's row in a HEAD or FOOT. */
 export interface TableRow {
   readonly bucket: number
   readonly state: number
@@ -290,7 +288,7 @@ export interface TableRow {
   readonly begun: number
 }
 
-/** Gives out the rows of a HEAD's or FOOT's body. False: what comes next is no row. */
+/** Calls `take` with each row of a HEAD's or FOOT's body. Stops and returns false if the rows are malformed. */
 export function eachRow(body: Buffer, isFoot: boolean, take: (row: TableRow) => void): boolean {
   const off = isFoot ? FOOT_ROWS_OFF : HEAD_ROWS_OFF
   const rowBytes = isFoot ? FOOT_ROW_BYTES : HEAD_ROW_BYTES
@@ -310,14 +308,14 @@ export function eachRow(body: Buffer, isFoot: boolean, take: (row: TableRow) => 
   return true
 }
 
-/** A FOOT, read. */
+/** A decoded FOOT. */
 export interface SegmentFoot extends SegmentCounts {
   readonly created: number
   readonly from: number
   readonly to: number
 }
 
-/** What a FOOT's body counts; null: it is none. */
+/** Decodes the counts and times in a FOOT's body. Null if the body is malformed. */
 export function decodeFoot(body: Buffer): SegmentFoot | null {
   if (body.length < FOOT_ROWS_OFF + TRAILER_BYTES) return null
   const counts = [0, 1, 2, 3, 4].map((i) => body.readDoubleLE(100 + 8 * i))
@@ -328,7 +326,7 @@ export function decodeFoot(body: Buffer): SegmentFoot | null {
 }
 
 /**
- * The share of renewed snapshots in a segment's bytes, 0 to 1. Older formats do not say it, so all their snapshot
+ * The share of renewed snapshots in a segment's bytes, 0 to 1. Older formats do not record it, so all their snapshot
  * records count.
  */
 export function renewedShareOf(body: Buffer, {records, imageRecords}: SegmentFoot): number {
@@ -336,7 +334,7 @@ export function renewedShareOf(body: Buffer, {records, imageRecords}: SegmentFoo
   return imageRecords / (records + imageRecords || 1)
 }
 
-/** From the first to the last block of a segment that speaks of one of the buckets: offsets; null: none does. */
+/** The offsets of a segment's first and last block that concern any of the buckets. Null if no block does. */
 export function rangeOf(
   foot: Buffer,
   buckets: ReadonlySet<number>,

@@ -8,7 +8,7 @@ import {createZstdDecompress} from 'node:zlib'
 const PIECE_BYTES = 256 * 1024
 const PIECE_BYTES_MIN = 4096
 
-/** Up to so many bytes of the file, from an offset on. */
+/** Reads up to `length` bytes of the file, starting at `offset`. */
 type ReadFile = (offset: number, length: number) => Promise<Buffer>
 
 export class Unpacker {
@@ -16,21 +16,21 @@ export class Unpacker {
   readonly #packedBytes: number
   readonly #plainBytesMax: number
   #stream: AsyncIterator<Buffer> | null = null
-  /** What was unpacked and may still be asked for, and where in the segment it begins and ends. */
+  /** Decompressed bytes that may still be requested, and their range in the segment. */
   #pieces: Buffer[] = []
   #from = 0
   #to = 0
   /** An error of the disk, as opposed to one of zstd. */
   #failure: {readonly error: unknown} | null = null
 
-  /** `packedBytes`: of the zstd frame. `plainBytesMax`: what the FOOT says, or Infinity. */
+  /** `packedBytes`: the size of the zstd frame. `plainBytesMax`: the plain size according to the FOOT, or Infinity. */
   constructor(readFile: ReadFile, packedBytes: number, plainBytesMax: number) {
     this.#readFile = readFile
     this.#packedBytes = packedBytes
     this.#plainBytesMax = plainBytesMax
   }
 
-  /** As `SegmentSource.read`. Behind damage there is nothing more: whoever reads the blocks finds them missing. */
+  /** Like `SegmentSource.read`. The data ends at any damage, so the caller finds the later blocks missing. */
   async read(offset: number, length: number, into?: Buffer): Promise<Buffer> {
     if (offset < this.#from) await this.close()
     this.#stream ??= this.#begin()
@@ -75,7 +75,7 @@ export class Unpacker {
   }
 
   async #unpackMore(stream: AsyncIterator<Buffer>): Promise<boolean> {
-    // Damage must not take more time than the segment.
+    // Stop at the expected size, so that a damaged file cannot take longer to read than an intact one.
     if (this.#to > this.#plainBytesMax) return false
     const next = await stream.next().catch(() => {
       if (this.#failure) throw this.#failure.error

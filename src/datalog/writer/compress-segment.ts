@@ -37,7 +37,7 @@ export async function compressSegment(dir: string, name: SegmentName, options: C
   const {fs, isThrifty} = options
   const source = await SegmentSource.open(name, fs)
   try {
-    // One without a FOOT is damaged, which its readers will report.
+    // A segment without a FOOT is damaged, which its readers will report.
     if (source.foot === null || (isThrifty && !(await shrinks(source)))) return false
     const file = await DurableFile.create(name.file.slice(0, -PLAIN_SUFFIX.length) + COMPRESSED_SUFFIX, fs)
     try {

@@ -23,7 +23,7 @@ import type {KvError} from '../../errors.ts'
 
 /** A torn tail that was cut off. */
 export interface LogCut extends LogDamage {
-  /** Where its bytes are kept. */
+  /** The file in which the removed bytes are kept. */
   readonly kept: string
   readonly bytes: number
 }
@@ -103,10 +103,10 @@ class OpenSegment {
     this.#fs = fs
   }
 
-  /** `crcBefore`: of the FOOT of the segment before; null: this is the first one. */
+  /** `crcBefore`: the CRC of the previous segment's FOOT, or null if this is the first segment. */
   async recover(crcBefore: number | null): Promise<Recovered> {
     const {name} = this.#source
-    // It was put in place whole.
+    // HEAD is written atomically, so a bad one is damage and not a torn tail.
     if ((await readHead(this.#source)) === null) throw refusal(name, 0, 'the head of the segment is damaged')
     let size = 0
     let torn: string | null = null

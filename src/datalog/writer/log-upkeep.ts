@@ -4,11 +4,11 @@
  *
  * Segments are removed oldest first, and each removal is made durable before the next, so a log never has a hole. A
  * segment is removed only if the current state can be rebuilt without it. So for every bucket, the segment in which its
- * last complete snapshot begins stays, with all later ones. The log's owner is told (`onNeeded`), so that it can get
- * new snapshots. The segment is then removed when a later one is sealed.
+ * last complete snapshot begins stays, with all later ones. The log's owner is notified (`onNeeded`), so that it can
+ * get new snapshots. The segment is then removed when a later one is sealed.
  *
- * A log that is too large asks in rounds, and one round ends before the next begins. While one bucket is late, newer
- * snapshots of the others free nothing.
+ * A log that is too large asks for snapshots in rounds, and one round ends before the next begins. While one bucket is
+ * lagging, newer snapshots of the others free nothing.
  */
 import {AssertionError} from '../../base/assert.ts'
 import {errnoCode} from '../../disk/durable-file.ts'
@@ -23,7 +23,7 @@ const DAY_MS = 86_400_000
 const REST_MS_MAX = 1_000
 
 export interface CpuBudget {
-  /** Of one core, 0 to 1. */
+  /** The share of one core, 0 to 1. */
   readonly share: number
   /** CPU time so far of the threads that compress, ms. */
   usedMs(): number
@@ -33,8 +33,8 @@ export interface UpkeepOptions {
   /** Compress sealed segments with zstd. Default false. */
   readonly isCompressing?: boolean
   /**
-   * Compression stays within it, begins with the newest segment, and leaves out those that are about to go or hardly
-   * shrink. Default: none.
+   * With a budget, compression stays within it, begins with the newest segment, and skips segments that are about to be
+   * removed or would hardly shrink. Default: none.
    */
   readonly budget?: CpuBudget
   /** Remove the oldest segments while all files together are larger. Default: keep all. */
@@ -42,23 +42,23 @@ export interface UpkeepOptions {
   /** Remove segments whose last entry is older than so many days. Default: keep all. */
   readonly keepDays?: number
   /**
-   * The log is only for a restart. Segments go as soon as the present can be rebuilt without them, and `keepBytes`
-   * counts what a restart reads: the bytes before compression. Default false.
+   * The log is only for a restart. Segments are removed as soon as the current state can be rebuilt without them, and
+   * `keepBytes` counts what a restart reads: the bytes before compression. Default false.
    */
   readonly keepsNoHistory?: boolean
   /** Nothing is removed or compressed before `release`, because the owner reads the files first. Default false. */
   readonly isUpkeepHeld?: boolean
   /** Compression or removal failed; the log itself goes on. */
   readonly onTrouble?: (error: KvError) => void
-  /** Segments up to this one are too old or too much, but the present cannot be rebuilt without them. */
+  /** Segments up to this one exceed the age or size limit, but are still needed to rebuild the current state. */
   readonly onNeeded?: (segment: number) => void
 }
 
-/** Where the log is when upkeep begins. */
+/** The log's state when upkeep begins. */
 export interface Standing {
   /** The open segment. */
   readonly open: number
-  /** The first one that is needed to rebuild what is durable. */
+  /** The first segment that is needed to rebuild the durable state. */
   readonly neededFrom: number
   /** Unix ms. */
   readonly now: number
@@ -78,7 +78,7 @@ export class LogUpkeep {
   readonly #dir: string
   readonly #fs: LogFileSystem
   readonly #options: UpkeepOptions
-  /** Of sealed segments, by number: a FOOT can have 600 KB. */
+  /** Cached for sealed segments, by number, because a FOOT can be 600 KB. */
   readonly #facts = new Map<number, SegmentFacts>()
   readonly #leftPlain = new Set<number>()
   #standing: Standing = {open: 0, neededFrom: 0, now: 0}
@@ -99,7 +99,7 @@ export class LogUpkeep {
     this.#isHeld = options.isUpkeepHeld ?? false
   }
 
-  /** A segment was sealed, or the log was opened. */
+  /** Call this when a segment was sealed, or the log was opened. */
   begin(standing: Standing): void {
     const {isCompressing, keepBytes, keepDays} = this.#options
     if (this.#isStopped || (isCompressing !== true && keepBytes === undefined && keepDays === undefined)) return
@@ -114,7 +114,7 @@ export class LogUpkeep {
     if (this.#isDue) this.begin(this.#standing)
   }
 
-  /** Resolves when what is under way has ended; nothing else is begun. A compression with a budget is given up. */
+  /** Starts no further work, and resolves when the current work has ended. A compression with a budget is abandoned. */
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#wake()
@@ -159,8 +159,8 @@ export class LogUpkeep {
   }
 
   /**
-   * Rests between the pieces of a segment. That can take minutes, so old segments are removed meanwhile: this one too,
-   * which ends its compression.
+   * Returns a function that pauses between the pieces of a segment, to keep within the budget. That can take minutes,
+   * so old segments are removed meanwhile. If this segment is removed too, its compression ends.
    */
   #pacer(number: number, budget: CpuBudget): () => Promise<boolean> {
     let [since, usedMs] = [performance.now(), budget.usedMs()]
@@ -214,7 +214,7 @@ export class LogUpkeep {
     if (this.awaited > 0) this.#options.onNeeded?.(this.awaited)
   }
 
-  /** In both forms: a compression that failed may have left both. */
+  /** Removes the plain and the compressed file, because a failed compression may have left both. */
   async #remove(number: number): Promise<void> {
     this.#removedUpTo = number
     for (const path of segmentFiles(this.#dir, number)) {
@@ -247,12 +247,12 @@ export class LogUpkeep {
 }
 
 /**
- * Renewed snapshots take room, too. To make room they are worth it only if they are at most half of the log: else a
- * limit below the size of the data would have them written for ever. So, in the long run, a log writes at most twice
- * what its cluster does.
+ * Renewed snapshots take room too. Renewing to free space pays only if they are at most half of the log. Otherwise a
+ * limit below the size of the data would cause endless renewals. So in the long run a log writes at most twice as much
+ * as its cluster.
  *
- * Snapshots that follow a gap or a move count like changes. They come again and again, and one bucket at rest would
- * keep them all.
+ * Snapshots that follow a gap or a move count as changes. They recur, and a single idle bucket would keep all of them
+ * from being removed.
  */
 function isWorthRenewing(segments: readonly SegmentFacts[]): boolean {
   return segments.reduce((sum, {plainBytes, renewedBytes}) => sum + plainBytes - 2 * renewedBytes, 0) >= 0

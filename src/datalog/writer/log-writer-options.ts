@@ -26,9 +26,9 @@ export interface LogWriterOptions extends UpkeepOptions {
   readonly isLazy?: () => boolean
   /** All appends up to this one are on the disk. */
   readonly onDurable?: (number: number) => void
-  /** Told once: nothing more will be durable. */
+  /** Called once, when the writer has failed. No further append becomes durable. */
   readonly onFailed?: (error: KvError) => void
-  /** What is to be known of the lock of a process that cannot be seen from here. */
+  /** Gets notices for the user about a lock whose holder cannot be seen from this process. */
   readonly onLock?: (words: string) => void
   /** A torn tail was cut off, before the writer is returned. */
   readonly onCut?: (cut: LogCut) => void

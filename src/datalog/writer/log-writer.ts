@@ -1,5 +1,5 @@
 /**
- * Writes the log of a folder. `append` decides where a segment ends, and what its FOOT and the next HEAD say;
+ * Writes the log of a folder. `append` decides where a segment ends, and the contents of its FOOT and the next HEAD;
  * write-queue.ts takes all of that to the disk, and log-upkeep.ts looks after the sealed segments.
  */
 import {assert} from '../../base/assert.ts'
@@ -54,7 +54,7 @@ export class FolderWriter implements LogWriter {
   readonly #segmentBytes: number
   readonly #table: SegmentTable
   readonly #recovered: Recovered
-  /** As `append` sees it: the segment, where in it the next entry will stand, the time of the last one. */
+  /** The state as `append` sees it: the segment's number, the next entry's offset, and the last entry's time. */
   #number: number
   #offset: number
   #time: number
@@ -63,10 +63,10 @@ export class FolderWriter implements LogWriter {
   #sealedNeededFrom = 0
   /** The next entry begins a segment. */
   #isRotating = false
-  /** The last note of the functions: each segment begins with it, so that it does not go with an old one. */
+  /** The latest catalog note. Each segment begins with it, so that removing old segments does not lose it. */
   #catalog: Buffer | null = null
   readonly #upkeep: LogUpkeep
-  /** As the disk has it. */
+  /** The segment that is open on disk. It can lag behind `#number`. */
   readonly #segment: OpenSegment
   readonly #queue: WriteQueue
   #closing: Promise<void> | null = null
@@ -120,7 +120,7 @@ export class FolderWriter implements LogWriter {
     return this.#queue.pendingBytes
   }
 
-  /** Its entries may have records of PARTS. */
+  /** True if the log's entries may have PARTS records. */
   get hasParts(): boolean {
     return this.#wantedFormat >= SEGMENT_FORMAT_WITH_PARTS
   }
@@ -133,12 +133,12 @@ export class FolderWriter implements LogWriter {
     return this.#table.positions
   }
 
-  /** Buckets whose present cannot be rebuilt without this segment or one before it. */
+  /** The buckets whose current state cannot be rebuilt without this segment or an earlier one. */
   neededBy(segment: number): readonly number[] {
     return this.#table.neededBy(segment)
   }
 
-  /** For each bucket the segment from which on it can be rebuilt; Infinity if there is nothing of it. */
+  /** For each bucket, the first segment that is needed to rebuild it. Infinity if the log does not have the bucket. */
   firstSegments(): Float64Array {
     return this.#table.firstSegments()
   }
@@ -153,8 +153,8 @@ export class FolderWriter implements LogWriter {
   }
 
   /**
-   * What is appended must be well-formed and follow what is there (LogPositions); records of buckets of which the log
-   * has no snapshot yet may be among it.
+   * The entry must be well-formed and follow the log's positions (LogPositions). It may include records of buckets that
+   * have no snapshot in the log yet.
    */
   append(kind: number, bytes: Buffer | readonly Buffer[], time: number): number {
     const given = Buffer.isBuffer(bytes) ? [bytes] : bytes
@@ -179,19 +179,19 @@ export class FolderWriter implements LogWriter {
   }
 
   /**
-   * Writes what was appended, unless the disk is busy: then it follows. True if it had to be synced, and is durable;
-   * `onDurable` has said so then.
+   * Writes the appended entries now, or later if the disk is busy. Returns true if they were also synced; `onDurable`
+   * has then been called.
    */
   writeNow(): boolean {
     return this.#queue.writeNow()
   }
 
-  /** Somebody waits for what was appended to be durable. */
+  /** Requests a sync soon, because a caller waits for the appended entries to be durable. */
   hurry(): void {
     this.#queue.hurry(this.#appended)
   }
 
-  /** What was appended becomes durable first, unless the disk has failed. Never throws. */
+  /** Makes the appended entries durable, unless the disk has failed, and closes the log. Never throws. */
   close(): Promise<void> {
     this.#closing ??= this.#end()
     return this.#closing
@@ -202,7 +202,7 @@ export class FolderWriter implements LogWriter {
     this.#upkeep.release()
   }
 
-  /** Another process writes it now. */
+  /** Stops writing, because another process has taken over the log. */
   giveUp(error: Error): void {
     this.#queue.fail(error)
   }
@@ -214,7 +214,10 @@ export class FolderWriter implements LogWriter {
     return this.#options.isDaily !== false && Math.floor(this.#time / DAY_MS) > Math.floor(this.#table.created / DAY_MS)
   }
 
-  /** Old segments go only after a seal. A log without history does not wait for the next one, which may never come. */
+  /**
+   * Old segments are removed only after a seal. So a log without history seals as soon as the awaited snapshots are
+   * complete: the next regular seal may never come.
+   */
   #sealIfRenewed(): void {
     const {awaited} = this.#upkeep
     if (awaited === 0 || !this.#options.keepsNoHistory || this.#closing !== null) return

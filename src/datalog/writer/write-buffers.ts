@@ -35,7 +35,7 @@ export class WriteBuffer {
     return at
   }
 
-  /** One of its entries is written. */
+  /** Call this when one of the buffer's entries has been written. */
   release(): void {
     if (--this.entries === 0) this.used = 0
   }
@@ -66,12 +66,12 @@ export class WriteBuffers {
     return this.#filling
   }
 
-  /** The system begins to read from the buffer that was being filled. */
+  /** Call this when a write from the filling buffer begins. New entries go to the other buffer, if that is empty. */
   swap(): void {
     if (this.#other.entries === 0) [this.#filling, this.#other] = [this.#other, this.#filling]
   }
 
-  /** Nothing reads from the buffers any more. */
+  /** Frees the buffers. No write may be in progress. */
   close(): void {
     if (this.#timer) clearTimeout(this.#timer)
     for (const buffer of [this.#filling, this.#other]) buffer.free()

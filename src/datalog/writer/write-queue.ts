@@ -27,19 +27,19 @@ import type {LogWriterOptions} from './log-writer-options.ts'
 /** Bytes of the entries that are written together; a larger entry goes alone. */
 const GROUP_BYTES_MAX = 16 * 1024 * 1024
 /**
- * A lazy queue waits for `writeNow`, which is cheaper than its own write in another thread: so long, or until so much
- * has gathered.
+ * A lazy queue waits for `writeNow`, which is cheaper than a write in another thread. It waits at most this long, or
+ * until this many bytes are queued.
  */
 const LAZY_WRITE_MS = 20
 const LAZY_WRITE_BYTES = 256 * 1024
-/** After a write that held the loop for longer than this, none is made on the spot during ten times as long. */
+/** After a write that blocked the loop for longer than this, synchronous writes pause for ten times its duration. */
 const SLOW_WRITE_MS = 50
-/** A call to the disk gets `hangMs` once more for each so many bytes that wait. */
+/** A disk call's time limit grows by `hangMs` for each multiple of this many pending bytes. */
 const HANG_BYTES = 32 * 1024 * 1024
 /** The time of a call is counted in ticks, so that a pause of the whole process counts as one. */
 const HANG_TICKS = 10
 
-/** A body that stands in a buffer, behind room for the head of its block. */
+/** A body in a write buffer, preceded by room for its block's head. */
 interface BufferedBody extends SummedBody {
   readonly buffer: WriteBuffer
   readonly at: number
@@ -49,7 +49,7 @@ interface Entry {
   readonly kind: number
   readonly body: BufferedBody | LargeBody
   readonly time: number
-  /** Of the last append up to here. */
+  /** The number of the last append up to and including this entry. */
   readonly number: number
 }
 
@@ -84,10 +84,10 @@ export class WriteQueue {
   #written = 0
   #unsyncedCount = 0
   #unsyncedBytes = 0
-  /** Somebody waits for the appends up to this one. */
+  /** A caller waits for the appends up to this number to be durable. */
   #awaited = 0
   #isWriting = false
-  /** Until then `writeNow` does nothing, monotonic ms. */
+  /** `writeNow` makes no synchronous write before this time, in monotonic ms. */
   #restsUntil = 0
   #running: Promise<void> | null = null
   #syncing: Promise<void> | null = null
@@ -140,15 +140,15 @@ export class WriteQueue {
     this.#start()
   }
 
-  /** Somebody waits for the appends up to this one to be durable. */
+  /** Requests a sync soon, because a caller waits for the appends up to `number` to be durable. */
   hurry(number: number): void {
     this.#awaited = Math.max(this.#awaited, number)
     this.#start()
   }
 
   /**
-   * Writes what waits, unless the disk is busy: then it follows. True if it had to be synced, and is durable;
-   * `onDurable` has said so then.
+   * Writes the queued entries now, or later if the disk is busy. Returns true if they were also synced; `onDurable` has
+   * then been called.
    */
   writeNow(): boolean {
     if (this.#waiting.length === 0) return false
@@ -185,7 +185,7 @@ export class WriteQueue {
   }
 
   async #run(): Promise<void> {
-    // All appends of this moment go together.
+    // Yield once, so that all appends of this tick form one group.
     await Promise.resolve()
     while (this.#failure === null && this.#waiting.length > 0) {
       if (this.#syncing !== null && !this.#isLazy) await this.#syncing
@@ -252,7 +252,7 @@ export class WriteQueue {
     }
   }
 
-  /** Begins a sync if one is due, and else sees to it that one follows. */
+  /** Begins a sync if one is due, and otherwise schedules one. */
   #planSync(isDue = false): void {
     if (this.#failure !== null || this.#syncing !== null || this.#unsyncedCount === 0) return
     if (isDue || this.durable < this.#awaited || !this.#isLazy) {
@@ -280,7 +280,7 @@ export class WriteQueue {
       })
   }
 
-  /** What is written and not durable yet; the function that is returned notes that it is. */
+  /** Captures the entries that are written but not yet durable. The returned function marks them as durable. */
   #unsynced(): () => void {
     const [number, count, bytes] = [this.#written, this.#unsyncedCount, this.#unsyncedBytes]
     return () => {
@@ -291,7 +291,7 @@ export class WriteQueue {
     }
   }
 
-  /** Not from within: an error of the caller's is none of the disk. */
+  /** Calls `onDurable` in a microtask, so that an error in the callback is not taken for a disk failure. */
   #tellDurable(): void {
     const {durable} = this
     const {onDurable} = this.#options
@@ -304,8 +304,8 @@ export class WriteQueue {
   }
 
   /**
-   * FOOT vouches for all before it, so it is written when that is durable; and it is durable itself before there is
-   * another segment.
+   * FOOT declares everything before it durable, so it is written after a sync. It is synced itself before the next
+   * segment is created.
    */
   async #seal({foot, head, time, done}: Seal): Promise<void> {
     const segment = this.#segment
@@ -317,7 +317,8 @@ export class WriteQueue {
   }
 
   /**
-   * A call that does not return counts as a failure. It is still waited for: its bytes must stay, and its file open.
+   * Fails the queue if a disk call hangs. The call is still awaited, because its buffers must stay valid and its file
+   * open.
    */
   async #timed(call: Promise<void>): Promise<void> {
     const {hangMs} = this.#options
@@ -349,7 +350,7 @@ export class WriteQueue {
     this.#buffers.close()
   }
 
-  /** After `drain`: says that all is durable, and closes the segment. */
+  /** Call this after `drain`. Writes a MARK, which declares everything durable, and closes the segment. */
   async close(time: number): Promise<void> {
     if (this.#failure === null && !this.#segment.isMarked)
       await this.#segment.write(BLOCK_MARK, Buffer.alloc(0), time).catch((error: unknown) => this.fail(error))
