@@ -19,7 +19,8 @@ const REPLY_MS = 10_000
 export type TakeRecords = (records: Buffer) => void
 
 /**
- * Its methods throw only E_BACKUP. A node that goes away is no error: it has no buckets any more, and `isGone` is set.
+ * The methods throw only E_BACKUP. A node that goes away is not an error: the source loses its buckets, and `isGone` is
+ * set.
  */
 export class Source {
   readonly buckets = new Set<number>()
@@ -34,7 +35,7 @@ export class Source {
     this.#connection = connection
   }
 
-  /** Null: it does not answer now. Errors: those of a login. */
+  /** Returns null if the node is unreachable. Errors: those of a login. */
   static async connect(address: Address, access: Access): Promise<Source | null> {
     try {
       return new Source(
@@ -46,7 +47,7 @@ export class Source {
     }
   }
 
-  /** Returns how many of them the node has taken. */
+  /** Asks the node to send these buckets. Returns how many of them it has accepted. */
   async follow(wanted: readonly number[]): Promise<number> {
     const taken = parseBuckets(replyText(await this.#send('FOLLOW', formatBuckets(wanted))) ?? '') ?? []
     for (const bucket of taken) this.buckets.add(bucket)

@@ -29,11 +29,11 @@ import type {ClusterLink} from '../cluster/cluster-link.ts'
 
 /** Between two searches for the masters of buckets. */
 const ASSIGN_MS = 100
-/** A backup that has copied the cluster so many times over will not end, and only fills the disk. */
+/** A backup that has copied the whole cluster this many times will never finish, and only fills the disk. */
 const COPIES_MAX = 5
 /** After a cut that failed, writes flow for so many times the longest pause. */
 const REST_FACTOR = 4
-/** Of the longest pause, what a node may need to notice that its hold is over. */
+/** The part of the longest pause that is reserved for a node to notice that its hold has ended. */
 const SLACK_MS = HOLD_TICK_MS + 5
 export const STDOUT = '-'
 export const PAUSE_MS_MIN = SLACK_MS + 10
@@ -42,9 +42,9 @@ export interface BackupOptions {
   readonly link: ClusterLink
   /** STDOUT: the backup goes to standard output. */
   readonly path: string
-  /** No write is held for so long. */
+  /** The longest time for which a write may be held. */
   readonly maxPauseMs: number
-  /** The backup is given up when it has not come any closer to its end for so long. */
+  /** The backup fails after making no progress for this long. */
   readonly timeoutMs: number
   readonly signal: AbortSignal
   readonly onProgress: (progress: BackupProgress) => void
@@ -55,7 +55,7 @@ export interface BackupOptions {
 export interface BackupProgress {
   readonly phase: 'copy' | 'check'
   readonly buckets: number
-  /** Of records: read from the nodes, or read back from the file. */
+  /** The bytes of records that were read from the nodes, or read back from the file. */
   readonly bytes: number
 }
 
@@ -103,12 +103,12 @@ class Copy {
   readonly #writer: BackupWriter
   /** By the node's id. */
   readonly #sources = new Map<string, Source>()
-  /** Monotonic ms: before these no masters are looked for, and no cut is tried. */
+  /** The earliest times for the next search for masters and for the next cut, in monotonic ms. */
   #assignAt = 0
   #cutAt = 0
   /** Buckets, counted each time that one was assigned. */
   #begun = 0
-  /** The most buckets that were done, and when it last got further. */
+  /** The highest number of finished buckets so far, and the time of the last progress. */
   #best = {buckets: -1, at: performance.now()}
 
   constructor(options: BackupOptions, clusterId: string, writer: BackupWriter) {
@@ -153,7 +153,7 @@ class Copy {
     await Promise.all(sources.map((source) => source.read((records) => this.#writer.add(records), holdMs)))
   }
 
-  /** One node after the other, so that no bucket comes from two. */
+  /** Assigns the remaining buckets to their masters. Asks one node at a time, so that no bucket comes from two. */
   async #assign(): Promise<void> {
     const {link} = this.#options
     const state = await link.state().catch((error: unknown) => {
@@ -166,7 +166,7 @@ class Copy {
       const wanted = bucketsWhere((bucket) => !active.some(({buckets}) => buckets.has(bucket)))
       if (wanted.length === 0) break
       const known = this.#sources.get(member.id)
-      // What the only node calls itself may be an address for others.
+      // A single node may announce an address that only other hosts can reach, so use the one that already works.
       const address = members.length === 1 ? link.address : member
       const source = known && !known.isGone ? known : await Source.connect(address, link.access)
       if (source) this.#sources.set(member.id, source)
@@ -180,7 +180,7 @@ class Copy {
     this.#assignAt = performance.now() + ASSIGN_MS
   }
 
-  /** Null: it does not count. */
+  /** Attempts a cut. Returns null if the cut is not valid. */
   async #cut(): Promise<BackupEnd | null> {
     const sources = this.#active
     const {maxPauseMs} = this.#options
@@ -195,14 +195,14 @@ class Copy {
     const pauseMs = Math.min(Math.ceil(performance.now() - beganMs), holdMs + HOLD_TICK_MS)
     this.longestPauseMs = Math.max(this.longestPauseMs, pauseMs)
     const cuts = replies.filter((reply): reply is Released => reply?.isCut === true)
-    // During an upgrade only the newer nodes tell the settings.
+    // During an upgrade only the newer nodes report the settings.
     const catalog = (cuts.find((cut) => cut.catalog.config) ?? cuts[0])?.catalog
     if (!wasCurrent || cuts.length < sources.length || cuts.some((cut) => cut.catalog.version !== catalog!.version))
       return null
     return {cutUnixMs, keys: cuts.reduce((sum, {keys}) => sum + keys, 0), kvVersion: KV_VERSION, catalog: catalog!}
   }
 
-  /** `isMoving`: a snapshot has got further, which for one large bucket is all that shows. Errors: E_TIMEOUT. */
+  /** `isMoving`: a snapshot has advanced, which is the only sign of progress in one large bucket. Errors: E_TIMEOUT. */
   #noteProgress(isMoving: boolean): void {
     const {onProgress, timeoutMs, maxPauseMs} = this.#options
     const assigned = this.#assigned

@@ -13,13 +13,13 @@ import {fromClusterPort, referral} from './cluster-port.ts'
 import {isUnreachable} from '../../client/routing/retry.ts'
 import type {Access} from '../../client/connection/access.ts'
 
-/** What a node says when a change cannot be taken down at this moment. */
+/** Part of a node's error reply when it cannot propose a change right now. */
 const NO_LEADER = 'has no leader at the moment'
 
 /** `nodes`: the reply of the node at `asked` to CLUSTER NODES. */
 type DescribeRedis = (nodes: string, asked: Address, access: Access) => Promise<ClusterState>
 
-/** The node was started, and will answer. */
+/** The node is still loading its data, and will answer later. */
 export class StillReading extends KvError {}
 
 export class ClusterLink {
@@ -60,7 +60,7 @@ export class ClusterLink {
     return state
   }
 
-  /** For a command that only looks: `state` then describes a Redis or Valkey cluster too. */
+  /** For read-only commands: lets `state` describe a Redis or Valkey cluster too. */
   allowRedis(describe: DescribeRedis): this {
     this.#describeRedis = describe
     return this
@@ -84,9 +84,9 @@ export class ClusterLink {
   }
 
   /**
-   * Proposes an entry of the cluster map. True: it was taken down, and may still be lost; false: there is no leader
-   * right now. Either way look at the state, and propose it again if it is still missing. Errors: E_REPLY if it is
-   * refused.
+   * Proposes an entry of the cluster map. Returns true if it was accepted, though it may still be lost, and false if
+   * there is no leader right now. In both cases check the state, and propose it again if it is missing. Errors: E_REPLY
+   * if it is refused.
    */
   async change(entry: Readonly<Record<string, unknown>>): Promise<boolean> {
     const reply = await this.#send(['CLUSTER', 'CHANGE', JSON.stringify(entry)])
@@ -109,7 +109,7 @@ export class ClusterLink {
 
   async #send(args: readonly (string | Buffer)[]): Promise<Reply> {
     const last = this.#connection
-    // It may have been closed while nobody asked anything; its node is tried once more then, as the first of all.
+    // The last connection may have closed while idle, so its node is the first to be tried again.
     const candidates = [...(last ? [last.address] : []), ...this.#seeds, ...this.#members]
     const names = candidates.map((address) => formatAddress(address))
     const attempts: (Connection | Address)[] = candidates.filter((_, i) => names.indexOf(names[i]!) === i)
@@ -121,14 +121,14 @@ export class ClusterLink {
       } catch (error) {
         this.close()
         if (!isUnreachable(error)) throw error
-        // The node that was named is the one to be told of.
+        // Report the first node's error, which is the node that the user named or that answered last.
         firstError ??= error
       }
     }
     throw firstError
   }
 
-  /** Errors: also E_CONNECT of a node that still reads its data: another may know more. */
+  /** Errors: also E_CONNECT if the node is still loading its data, so that the caller tries another node. */
   async #sendBy(attempt: Connection | Address, args: readonly (string | Buffer)[]): Promise<Reply> {
     const first = await this.#ask(attempt, args)
     const clusterPort = referral(first, this.address)

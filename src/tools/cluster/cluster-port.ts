@@ -11,7 +11,7 @@ export function referral(reply: Reply, asked: Address): Address | null {
   return isError(reply) ? clusterPortIn(reply.text, asked) : null
 }
 
-/** Gives back the reply to a CLUSTER command. Errors: E_USAGE if it is that of a standalone port. */
+/** Returns the reply to a CLUSTER command unchanged. Errors: E_USAGE if it came from a standalone port. */
 export function fromClusterPort(reply: Reply, address: Address): Reply {
   if (!saysStandalone(reply)) return reply
   const named = referral(reply, address)

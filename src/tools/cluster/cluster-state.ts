@@ -19,10 +19,10 @@ const LOST = -1
 /** Enough of an id to tell nodes apart, for people. */
 const SHORT_ID_CHARS = 8
 
-/** What only a node of a Redis or Valkey cluster has. */
+/** The fields that only a node of a Redis or Valkey cluster has. */
 export interface RedisMember {
   readonly masterId: string | null
-  /** Why it did not answer; null if it did. */
+  /** Why the node did not answer, or null if it did. */
   readonly silence: string | null
   /** Its table of slots differs from that of the asked node. */
   readonly disagrees: boolean
@@ -32,7 +32,7 @@ export interface MemberState {
   /** 40 hex digits. */
   readonly id: string
   readonly incarnation: string
-  /** Of its kv; older ones do not say it. */
+  /** The node's kv version. Older nodes do not report it. */
   readonly version?: string
   /** The highest feature level that it supports. */
   readonly level?: number
@@ -41,30 +41,30 @@ export interface MemberState {
   readonly peerHost: string
   readonly peerPort: number
   readonly standalonePort?: number
-  /** What fails together with it; older nodes do not say it. */
+  /** The node's failure zone. Older nodes do not report it. */
   readonly zone?: string
   readonly sentinelPort?: number
   readonly core?: CorePlace
-  /** Absent: the node, or the one that was asked, is too old to tell. */
+  /** Absent if this node, or the one that was asked, is too old to report it. */
   readonly hasDataDir?: boolean
   readonly slot: number
   readonly isVoterOnly: boolean
-  /** A data-log node: is it to be waited for, and is it? */
+  /** For a data-log node: its configured mode, and whether masters currently wait for it. */
   readonly log?: 'async' | 'sync'
   readonly isLogOn?: boolean
   readonly isDown: boolean
   readonly isLeaving: boolean
-  /** It has announced a stop of this kind. */
+  /** The kind of stop that the node has announced. */
   readonly stop?: 'restart' | 'leave' | 'cluster'
-  /** It is down on purpose, and the cluster waits for it until this time, Unix ms. */
+  /** The node has stopped on purpose, and the cluster waits for it until `awayUntil`, in Unix ms. */
   readonly isAway?: boolean
   readonly awayUntil?: number
-  /** It is back from a planned stop, and is getting its buckets again. */
+  /** The node is back from a planned stop, and is getting its buckets again. */
   readonly isReturning?: boolean
   readonly role: 'leader' | 'voter' | 'learner' | 'master' | 'replica'
   readonly redis?: RedisMember
   readonly isVoter: boolean
-  /** Buckets of which it is master, has a copy in sync, is being given a copy. */
+  /** The number of buckets of which the node is master, has an in-sync copy, and is receiving a copy. */
   readonly masters: number
   readonly copies: number
   readonly syncing: number
@@ -75,7 +75,7 @@ export interface MemberState {
 
 export interface Move {
   readonly kind: 'copy' | 'master' | 'drop'
-  /** Ids; null: nobody. */
+  /** Node ids, or null for no node. */
   readonly from: string | null
   readonly to: string | null
   readonly buckets: string
@@ -101,7 +101,7 @@ export interface LogLagState {
 }
 
 export interface ClusterState extends DatabaseLayout {
-  /** Absent for kv. Otherwise the description was put together here (redis-state.ts). */
+  /** Absent for kv. For Redis and Valkey, the CLI assembles the state itself (redis-state.ts). */
   readonly product?: 'Redis' | 'Valkey'
   readonly version: number
   /** Empty: the node belongs to no cluster. */
@@ -111,35 +111,35 @@ export interface ClusterState extends DatabaseLayout {
   readonly revision: number
   readonly leader: string | null
   readonly isAdmitted: boolean
-  /** Copies besides the master that are wished for, and what so many nodes can give, the master included. */
+  /** The configured number of replicas. `wantedCopies` is what the present nodes can hold, including the master. */
   readonly replicas: number
-  /** The feature level that was agreed on; older nodes do not know of any. */
+  /** The agreed feature level. Older nodes have none. */
   readonly level?: number
-  /** When changes are safe on disks; older nodes do not say. */
+  /** When changes are synced to disk. Older nodes do not report it. */
   readonly fsync?: FsyncMode
   readonly wantedCopies: number
   readonly isBalancing: boolean
   readonly term: number
-  /** The leader has renewed it within the failure timeout. */
+  /** True if the leader has renewed the asked node's lease within the failure timeout. */
   readonly hasLease: boolean
   readonly joinProblem: string
-  /** Why the node that was asked cannot write what is agreed on, or ''; absent: its version does not say. */
+  /** Why the asked node cannot write its Raft state to disk, or ''. Older nodes do not report it. */
   readonly diskProblem?: string
-  /** Why it cannot write what it holds to its disk, or ''. */
+  /** Why the asked node cannot write its buckets to disk, or ''. */
   readonly ownDiskProblem?: string
   readonly hasUsers?: boolean
   /** The node's --acl-file differs from the cluster's users. */
   readonly hasOtherUsersFile?: boolean
-  /** Those other users are directives of its configuration file. */
+  /** The differing users come from directives in the node's configuration file. */
   readonly hasUserDirectives?: boolean
   /**
-   * What should keep others from the node that was asked, and does not, though other machines reach it: `password`,
-   * `secret`; absent: its version does not say.
+   * The protections that the asked node lacks although other machines can reach it: `password`, `secret`. Older nodes
+   * do not report it.
    */
   readonly lacks?: readonly string[]
-  /** Where others of its cluster are or were; only of a node that is not let in. */
+  /** The current or last known addresses of the other members. Set only if the asked node is not admitted. */
   readonly waitsFor?: readonly (Address & Partial<MemberState>)[]
-  /** That node handed its buckets over when it last stopped. */
+  /** The asked node handed its buckets over when it last stopped. */
   readonly hasLeft?: boolean
   /** The nodes that had to leave the cluster for a restart, and are not back. */
   readonly awaited?: readonly {readonly id: string; readonly address: string}[]
@@ -151,10 +151,11 @@ export interface ClusterState extends DatabaseLayout {
   /** The stale copies that the asked node has of lost buckets. */
   readonly staleCopies?: readonly (readonly [bucket: number, epoch: number, seq: number])[]
   /**
-   * Copies that stay missing because no node has the memory. `willEvict`: a cache makes room for them after the wait.
+   * Replicas that stay missing because no node has the memory. `willEvict`: a cache evicts keys for them after the
+   * wait.
    */
   readonly noRoom?: {readonly buckets: string; readonly bytes: number; readonly willEvict: boolean}
-  /** Why the node that was asked refuses writes: `memory`, `min-replicas`, `disk`; absent: its version does not say. */
+  /** Why the node that was asked refuses writes: `memory`, `min-replicas`, `disk`; older nodes do not report it. */
   readonly refusedWrites?: readonly string[]
   /** The search indexes that the asked node is still building. `progress` is from 0 to 1. */
   readonly unbuiltIndexes?: readonly {readonly name: string; readonly progress: number; readonly lacksRoom: boolean}[]
@@ -171,7 +172,7 @@ export interface ClusterState extends DatabaseLayout {
   readonly plan?: RebalancePlan
 }
 
-/** Errors: E_PROTOCOL if it is anything else. */
+/** Errors: E_PROTOCOL if the text is not a state in a known format. */
 export function parseState(text: string, from: Address): ClusterState {
   let value: unknown
   try {
@@ -182,7 +183,7 @@ export function parseState(text: string, from: Address): ClusterState {
   const state = value as (ClusterState & {readonly underWay?: Pick<ClusterState, 'isBalancing' | 'moves'>}) | null
   const isWhole = Array.isArray(state?.members) && Array.isArray(state.ranges) && Array.isArray(state.moves)
   if (isWhole && state?.version === VERSION) {
-    // While copies are missing the first version's fields are silent about what is under way
+    // While replicas are missing, the version 1 fields omit the moves in progress, which are in `underWay` instead
     // (core/commands/cluster/cluster-state.ts).
     const {underWay, ...rest} = state
     return {...rest, ...underWay}
@@ -191,7 +192,7 @@ export function parseState(text: string, from: Address): ClusterState {
   throw new KvError('E_PROTOCOL', `${name} describes its cluster in a format that this version of kv cannot read.`)
 }
 
-/** The node is no part of a cluster and never was: it serves everything itself. */
+/** True if the node has never been in a cluster, and serves all buckets itself. */
 export function isAlone(state: ClusterState): boolean {
   return state.clusterId === '' && state.revision > 0
 }
@@ -225,8 +226,8 @@ export function nodeAddress(text: string): Address | undefined {
 }
 
 /**
- * A node by its id, its address, or the beginning of its id that no other has; `7380` and `localhost` are addresses,
- * too. Errors: E_NOT_FOUND, E_USAGE if it fits several.
+ * Finds a node by its id, its address, or a unique prefix of its id. `7380` and `localhost` count as addresses. Errors:
+ * E_NOT_FOUND, E_USAGE if several nodes match.
  */
 export function findMember({members}: ClusterState, text: string): MemberState {
   const wanted = cleanTyped(text).toLowerCase()
@@ -254,7 +255,7 @@ export function requireBuckets(text: string): number[] {
   const buckets = new Set<number>()
   const ranges = cleanTyped(text).replace(/\s*(-|\.\.+)\s*/g, '-')
   for (const part of typedList(ranges)) {
-    // 1,000-1,100 is no list of three.
+    // Reject leading zeros, so that 1,000-1,100 is not read as a list of three items.
     const some = /(^|-)0\d/.test(part) ? null : parseBuckets(part)
     if (!some)
       throw new KvError(
@@ -272,10 +273,12 @@ export function countOf(ranges: string): number {
   return parseBuckets(ranges)?.length ?? 0
 }
 
-/** What is known of one bucket. Slots; LOST or NOBODY = -1. */
+/**
+ * Each bucket's master and replicas, as member slots. -1 means that the bucket is lost, or that there is no such node.
+ */
 export class BucketTable {
   readonly master = new Int16Array(BUCKET_COUNT).fill(LOST)
-  /** Who is being given a copy, who shall become master. */
+  /** The node that is receiving a copy, and the node that is to become master. */
   readonly syncing = new Int16Array(BUCKET_COUNT).fill(LOST)
   readonly target = new Int16Array(BUCKET_COUNT).fill(LOST)
   readonly #replicas: (readonly number[])[] = new Array<readonly number[]>(BUCKET_COUNT).fill([])

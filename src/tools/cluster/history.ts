@@ -13,8 +13,8 @@ const REPORT_CHARS_MAX = 400
 const UPGRADE = 'Its nodes only log events. `kv cluster upgrade` starts the history, once all nodes run this version.'
 
 /**
- * Adds an event to the history; `text` is a sentence without its full stop. False: the cluster did not take it, which
- * is no reason to fail a command.
+ * Adds an event to the history; `text` is a sentence without its full stop. Returns false if the cluster did not accept
+ * it, which should not fail a command.
  */
 export async function reportEvent(
   link: ClusterLink,
@@ -34,7 +34,7 @@ export async function reportEvent(
 
 /** Gives each event once, whichever node answers. */
 export class HistoryReader {
-  /** False: the node that answered last is cut off from its cluster. */
+  /** False if the node that answered last is cut off from its cluster. */
   isCurrent = true
   readonly #link: ClusterLink
   #clusterId = ''
@@ -72,7 +72,7 @@ export class HistoryReader {
     while (await sleep(FOLLOW_MS, true, {signal}).catch(() => false)) {
       try {
         const events = await this.next()
-        // The link learns the members from the state, and asks them when its node stops. They change only with an
+        // Refresh the link's list of members, which it falls back on when its node stops. Members change only with an
         // event.
         if (isFirst || events.length > 0) await this.#link.state().catch(() => undefined)
         isFirst = false

@@ -13,16 +13,16 @@ export interface RebalanceOptions {
   readonly link: ClusterLink
   readonly timeoutMs: number
   readonly signal: AbortSignal
-  /** False: come back as soon as it has begun. */
+  /** If false, return as soon as the rebalance has begun. */
   readonly isWaiting: boolean
   readonly onProgress: (state: ClusterState) => void
 }
 
 export interface RebalanceResult {
-  /** Entries of the map that it took. */
+  /** The number of cluster map revisions that the rebalance took. */
   readonly revisions: number
   readonly state: ClusterState
-  /** It has ended with an uneven spread, because some node has no memory for its share. */
+  /** The rebalance ended uneven, because some node has no memory for its share. */
   readonly lacksRoom: boolean
 }
 
@@ -53,7 +53,7 @@ export async function rebalance(options: RebalanceOptions): Promise<RebalanceRes
     // Near a memory limit, each new estimate may find room for one more bucket.
     if (!plan || plan.moves.length === 0 || (lacksRoom && hasRepeated)) return {...result, lacksRoom}
     hasRepeated = true
-    // The map changed for another reason, and what we asked for was lost.
+    // The map changed for another reason and our proposal was lost, so propose it again.
     await link.change({type: 'rebalance'})
     return undefined
   })
@@ -64,7 +64,7 @@ export function requireCluster(state: ClusterState): void {
   if (isAlone(state)) throw new KvError('E_USAGE', 'That node is in no cluster: it has all buckets by itself.')
 }
 
-/** Buckets with a copy or a master on its way. */
+/** The number of buckets whose replica or master is being moved. */
 export function underWay({moves}: ClusterState): number {
   return moves.reduce((sum, {count}) => sum + count, 0)
 }

@@ -15,7 +15,7 @@ import type {Address} from '../../base/address.ts'
 import type {ClusterState, MemberState} from './cluster-state.ts'
 import type {ClusterLink} from './cluster-link.ts'
 
-/** Buckets of a node that are asked whether they have keys already. */
+/** The most buckets per node that are checked for existing keys. */
 const ASKED_BUCKETS_MAX = 64
 
 /** Errors: E_LEVEL. */
@@ -25,7 +25,9 @@ export function requireLevel({level = 1}: ClusterState, needed = LEVEL_RDB): voi
   throw new KvError('E_LEVEL', text, 'When all nodes run this version, type kv cluster upgrade.')
 }
 
-/** Replies that are errors, or missing because the node does not answer, say nothing. */
+/**
+ * Sends the requests to one node. Returns no replies if the node does not answer; error replies are returned as values.
+ */
 async function ask(
   address: Address,
   {access}: ClusterLink,
@@ -38,7 +40,7 @@ async function ask(
     .finally(() => connection.close())
 }
 
-/** `count`: the highest database that is needed, and one. Errors: E_TARGET. */
+/** `count`: the highest database number that is needed, plus one. Errors: E_TARGET. */
 export async function requireDatabases(state: ClusterState, link: ClusterLink, count: number): Promise<void> {
   const [port] = standalonePorts(state, link.address, 0)
   const has = (port && count > 1 && (await databaseCount(port, link))) || Infinity
@@ -53,13 +55,13 @@ export async function requireDatabases(state: ClusterState, link: ClusterLink, c
   )
 }
 
-/** 0: the node does not say. */
+/** Returns 0 if the node does not report it. */
 async function databaseCount(port: Address, link: ClusterLink): Promise<number> {
   const [setting] = await ask(port, link, [['CONFIG', 'GET', 'databases']])
   return setting && isList(setting) ? Number(replyText(setting[1])) : 0
 }
 
-/** Of each standalone port that says it. */
+/** The number of databases on each standalone port that reports it. */
 export async function databaseCounts(state: ClusterState, link: ClusterLink): Promise<number[]> {
   const up = {...state, members: state.members.filter(({isDown}) => !isDown)}
   const counts = await Promise.all(standalonePorts(up, link.address, 0).map((port) => databaseCount(port, link)))
@@ -67,8 +69,8 @@ export async function databaseCounts(state: ClusterState, link: ClusterLink): Pr
 }
 
 /**
- * Waits until each node has on its disk what it holds now. A change of the cluster map survives a power cut, so keys
- * that it relies on must too.
+ * Waits until each node has synced its current data to disk. A change of the cluster map survives a power cut, so the
+ * keys that it relies on must too.
  */
 export async function syncLogs(link: ClusterLink, timeoutMs: number): Promise<void> {
   const state = await link.state()
@@ -109,7 +111,10 @@ async function spreadCounts(state: ClusterState, link: ClusterLink): Promise<Spr
   return texts.filter((text) => text.startsWith('{')).map((text) => JSON.parse(text) as SpreadCount)
 }
 
-/** As `ask`. The node that the link uses is reached by the link's address, because its own may be one for others. */
+/**
+ * Like `ask`. The link's own node is reached by the link's address, because the address that it announces may work only
+ * for other hosts.
+ */
 export function askMember(
   state: ClusterState,
   member: MemberState,
@@ -122,7 +127,7 @@ export function askMember(
 /** The memory of one node. Its numbers are NaN if it does not answer. */
 export interface Room {
   readonly member: MemberState
-  /** For its copies of the new data. */
+  /** The bytes that the node needs for its copies of the new data. */
   readonly needed: number
   readonly used: number
   readonly limit: number
@@ -133,7 +138,7 @@ export interface Room {
   readonly hasKeys: boolean
 }
 
-/** Of each node that is up and holds buckets. `bytes`: the memory that the data needs, by bucket. */
+/** The memory of each node that is up and holds buckets. `bytes`: the memory that the data needs, by bucket. */
 export function roomsFor(state: ClusterState, link: ClusterLink, bytes: ArrayLike<number>): Promise<Room[]> {
   const holders = state.members.filter(({isDown, copies}) => !isDown && copies > 0)
   return Promise.all(
@@ -162,7 +167,7 @@ export function roomsFor(state: ClusterState, link: ClusterLink, bytes: ArrayLik
 /** `bytes`: the memory that the data needs, by bucket. Errors: E_TARGET. */
 export async function requireRoom(state: ClusterState, link: ClusterLink, bytes: ArrayLike<number>): Promise<void> {
   for (const {member, needed, used, limit, limitName, hasKeys} of await roomsFor(state, link, bytes)) {
-    // Keys that are there may be these same ones, from an import that was interrupted.
+    // Existing keys may be these same keys, from an interrupted import, so their memory is not subtracted.
     const left = hasKeys ? limit : limit - used
     if (needed === 0 || !(needed > left)) continue
     throw new KvError(

@@ -14,14 +14,14 @@ export interface WatchOptions {
   readonly timeoutMs: number
   /** Aborted by Ctrl-C. */
   readonly signal: AbortSignal
-  /** How far it has come and how to go on, for the message of E_TIMEOUT and E_INTERRUPTED. */
+  /** Describes the progress so far and how to continue, for the message of E_TIMEOUT and E_INTERRUPTED. */
   readonly standing: () => {readonly text: string; readonly hint: string}
-  /** The pause before the next look; absent: a tenth of a second. */
+  /** The pause before the next poll. Default: 100 ms. */
   readonly pauseMs?: () => number
 }
 
 /**
- * Calls `look` with the state, several times a second, until it gives something. Errors: E_TIMEOUT, E_INTERRUPTED,
+ * Calls `look` with the state, several times a second, until it returns a value. Errors: E_TIMEOUT, E_INTERRUPTED,
  * those of `look` and of the first state.
  */
 export async function untilState<T>(

@@ -7,10 +7,10 @@ import type {Access} from '../../client/connection/access.ts'
 
 const ASK_TIMEOUT_MS = 2_000
 
-/** A node's clock against that of whoever asked it. */
+/** The offset of a node's clock from this machine's. */
 export interface ClockReading {
   readonly aheadMs: number
-  /** It may be so much more or less: half of the time that the answer took. */
+  /** The uncertainty in either direction: half of the round trip. */
   readonly errorMs: number
 }
 
@@ -19,7 +19,7 @@ export interface Clocked {
   readonly clock?: ClockReading
 }
 
-/** Undefined if the node does not tell. Errors: those of `Connection.send`. */
+/** Returns undefined if the node does not report its time. Errors: those of `Connection.send`. */
 export async function readClock(connection: Connection): Promise<ClockReading | undefined> {
   const sentMs = Date.now()
   const reply = await connection.send(['TIME'])
@@ -30,7 +30,7 @@ export async function readClock(connection: Connection): Promise<ClockReading | 
   return Number.isFinite(unixMs) ? {aheadMs: unixMs - sentMs - takenMs / 2, errorMs: takenMs / 2} : undefined
 }
 
-/** What a member says of itself, or why it says nothing. */
+/** A member's own view of the cluster, or the error that prevented getting it. */
 export interface Witness extends Clocked {
   readonly state?: ClusterState
   readonly error?: KvError

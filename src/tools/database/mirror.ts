@@ -42,7 +42,7 @@ export class Mirror {
   async catchUp(onProgress: (records: number) => void): Promise<void> {
     for (let isCurrent = false; !isCurrent;) {
       const source = await this.#follow()
-      // This reply needs a lease. So a master that was replaced cannot pass for current.
+      // This reply needs a lease, so a master that was replaced cannot appear current.
       await source.release()
       do {
         const pieces: Buffer[] = []

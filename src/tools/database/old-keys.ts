@@ -13,7 +13,7 @@ const PAGE_KEYS = 2_000
 /** Requests that are in flight at a time. */
 export const WORKERS = 64
 
-/** Its methods throw the errors of `ReplayTarget.call`. Names have no prefix. */
+/** The methods throw the errors of `ReplayTarget.call`. Names are passed and returned without the prefix. */
 export class OldKeys {
   readonly tag: number
   readonly bucket: number
@@ -29,7 +29,7 @@ export class OldKeys {
     this.#signal = signal
   }
 
-  /** A name comes twice if the bucket moves meanwhile. */
+  /** Yields the names in pages. A name may repeat if the bucket moves meanwhile. */
   async *pages(): AsyncGenerator<Buffer[]> {
     const prefix = this.#prefix
     let cursor = '0'
@@ -47,7 +47,7 @@ export class OldKeys {
     return this.#target.countKeys(this.bucket)
   }
 
-  /** It waits until their master takes no more writes to them. */
+  /** Counts the old keys, after waiting until their master takes no more writes to them. */
   async count(): Promise<number> {
     return Number(await this.#step(this.#prefix, 'COUNT'))
   }
@@ -56,7 +56,7 @@ export class OldKeys {
     await this.#step(this.#prefix, 'CLEAR')
   }
 
-  /** The first of these names of one bucket that a key of the cluster port has too. */
+  /** Returns the first of these names that also exists as a key of the cluster port. All must be in one bucket. */
   async twinAmong(names: readonly Buffer[]): Promise<Buffer | undefined> {
     const hasAny = async (some: readonly Buffer[]): Promise<boolean> =>
       (await this.#target.call(['EXISTS', ...some], some[0]!)) !== 0
@@ -70,7 +70,7 @@ export class OldKeys {
     if (records !== null) return void (await this.#target.call(['KVSPREADPUT', name, records], name))
     const key = this.#stored(name)
     const [payload, at] = await Promise.all(['DUMP', 'PEXPIRETIME'].map((one) => this.#target.call([one, key], key)))
-    // It has expired, or was evicted.
+    // The key has expired, or was evicted.
     if (!Buffer.isBuffer(payload) || at === -2) return
     await this.#target.call(['KVSPREADPUT', name, Math.max(0, Number(at)), payload], name)
   }

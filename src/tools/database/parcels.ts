@@ -14,7 +14,7 @@ export interface Parcel {
   readonly name: Buffer
   readonly keys: number
   readonly bytes: number
-  /** Null: it is one key, which is copied with DUMP. */
+  /** Null if the parcel is a single key, which is copied with DUMP. */
   readonly records: Buffer | null
 }
 

@@ -13,7 +13,7 @@ import type {ClusterLink} from '../cluster/cluster-link.ts'
 import type {Mirror} from './mirror.ts'
 import type {OldKeys} from './old-keys.ts'
 
-/** The table of a bucket that gets its first keys. */
+/** The memory that a bucket's hash table takes when it gets its first keys. */
 const BUCKET_BYTES = 64
 
 export interface Checked {
@@ -55,9 +55,7 @@ export class SpreadCheck {
     return Math.max(databases, this.#state.databaseTags?.length ?? 0)
   }
 
-  /**
-   * Looks only at the buckets in which a name can be taken, so it is quick enough to be repeated while writers wait.
-   */
+  /** Checks only the buckets in which a name can conflict, so it is quick enough to repeat while writers wait. */
   async names(databases: number): Promise<void> {
     const mirror = this.#mirror
     const filled = await filledBuckets(this.#options.link)

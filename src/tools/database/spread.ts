@@ -20,11 +20,11 @@ import {SpreadCheck, type Checked} from './spread-check.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 
 const SYNC_MS = 60_000
-/** After so many bytes the replies are read, so that nodes work while the next requests are made. */
+/** Replies are read each time this many bytes were sent, so that nodes work while the next requests are built. */
 const TURN_BYTES = 256 * 1024
 /** Offline, the old keys are deleted whenever so many bytes are copied. */
 const MOVE_BYTES = 1024 * 1024
-/** Writers wait about so many times as long as the check has taken, which reads all keys on the same machines. */
+/** Writes pause for about this multiple of the check's duration. The check reads all keys on the same machines. */
 const WAIT_FACTORS = {copy: 1.2, move: 4, keyByKey: 15}
 
 export type SpreadStep = 'read' | 'check' | 'copy' | 'move' | 'undo'
@@ -37,7 +37,7 @@ export interface SpreadOptions extends Checked {
 }
 
 export interface SpreadResult {
-  /** That this run has copied or moved. */
+  /** The number of keys that this run has copied or moved. */
   readonly keys: number
   readonly wasSpread: boolean
   /** How long this run has kept writers out. */
@@ -107,7 +107,7 @@ class Run {
     return {keys: this.#done, wasSpread, closedMs: this.#closedMs}
   }
 
-  /** Before anything changes. */
+  /** Runs the checks and asks for confirmation, before anything changes. */
   async #look(): Promise<void> {
     const {isOffline, confirm, onProgress} = this.#options
     const databases = await this.#check.databases()
@@ -141,12 +141,12 @@ class Run {
     this.#closedMs = Math.round(performance.now() - beganMs)
     await this.#mirror.close()
     await this.#old.clear()
-    // After a power cut they must not come back as keys of the spread database.
+    // Sync the deletion, or a power cut could bring the old keys back as keys of the spread database.
     await this.#sync(total)
     await this.#enter('done')
   }
 
-  /** Writers on either port may have added a name since the first look. */
+  /** Checks the names again, because writers on either port may have added one since the first check. */
   async #checkAgain(): Promise<void> {
     const {link} = this.#options
     const state = await link.state()
@@ -160,7 +160,7 @@ class Run {
       await this.#check.names(state.spread!.databases)
     } catch (error) {
       if (!(error instanceof KvError && error.code === 'E_TARGET')) throw error
-      // In a later phase another process has passed this check, and the twin is its copy.
+      // In a later phase, another process has passed this check, and the conflicting key is its copy.
       if ((await link.state()).spread?.phase === 'checking') {
         await this.#enter('none')
         throw error

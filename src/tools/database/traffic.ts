@@ -25,7 +25,7 @@ export interface TrafficFinding {
   /** Such as `RENAME over several buckets`. */
   readonly what: string
   count: number
-  /** The first one's keys, in Latin-1. */
+  /** The keys of the first such request, in Latin-1. */
   readonly keys: readonly string[]
   readonly client: string
 }
@@ -36,7 +36,7 @@ interface Seen {
   readonly argumentCount: number
   /** The request has keys in another database, or moves one there. */
   readonly leavesDatabase: boolean
-  /** Of a script: the commands that it has called. */
+  /** For a script: the commands that it has called. */
   readonly calls: readonly Seen[]
 }
 
@@ -49,7 +49,10 @@ const SPLIT_WITHOUT_KEYS = /^(s?publish|ping|echo|time|lolwut|wait|waitaof)$/
 /** These see or change all buckets, one master after the other. */
 const NOT_AT_ONCE = /^(keys|dbsize|flushdb|flushall)$/
 const SHOWN_KEYS = 2
-/** Of clients with an open transaction or watched keys. One that disconnects in between is never heard of again. */
+/**
+ * The most clients with an open transaction or watched keys that are tracked. MONITOR does not show a disconnect, so
+ * entries could pile up.
+ */
 const CLIENTS_MAX = 100_000
 
 export class Traffic {
@@ -96,7 +99,7 @@ export class Traffic {
     else this.#last = null
   }
 
-  /** A key that the database holds. */
+  /** Checks the name of a key that is stored in the database. */
   takeStored(key: string): void {
     if (this.#tagOf(key) !== NO_TAG) this.#note('refused', "a stored key that begins with a database's tag", [key], '')
   }

@@ -23,7 +23,7 @@ export interface AbortOptions {
 /** Returns the servers whose fence it could not lift. Errors: E_MIGRATION, E_REFUSED, those of the connections. */
 export async function abortMigration({target, source, confirm, ...options}: AbortOptions): Promise<Fenced[]> {
   let {migration} = options
-  // Before any question: the old server must take writes again.
+  // Lift the fence before asking for any confirmation, because the old server must take writes again.
   const hasFence = isHeld(migration) || migration.fenced.length > 0
   if (hasFence) migration = await giveUpCutover(target, source, migration)
   refuseCutover(migration)

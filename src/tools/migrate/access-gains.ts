@@ -13,11 +13,11 @@ import type {Address} from '../../base/address.ts'
 import type {StoredUser} from '../../record/catalog.ts'
 import type {Target} from './target.ts'
 
-/** Until the cutover CONFIG and SHUTDOWN act only on kv, which has a copy. */
+/** Commands that affect only the node itself. Until the cutover they can harm only kv, which has just a copy. */
 const OF_NODES = /^(p?sync|replconf|shutdown|config(\|.*)?)$/
 
 export interface Gain {
-  /** It matters only from the cutover on. */
+  /** The gain matters only after the cutover. */
   readonly isLater?: boolean
   readonly text: string
   /** What the operator can do about it. */
@@ -36,13 +36,13 @@ interface SidesWithUsers extends Sides {
   readonly old: readonly StoredUser[] | null
 }
 
-/** `removed`: of `removedCommands`. `willDisable`: those that kv can disable do not count. */
+/** `removed`: the result of `removedCommands`. `willDisable`: ignore the commands that kv can disable. */
 export async function findGains(sides: Sides, removed: readonly string[], willDisable: boolean): Promise<Gain[]> {
   const both = {...sides, own: await ownUsers(sides.target), old: await usersOf(sides.source, sides.master)}
   return [...(await loginGains(both)), ...(await commandGains(both, removed, willDisable))]
 }
 
-/** True if a login of the old user gets into kv's. */
+/** True if credentials of the old server's user also log in as kv's user. */
 function sharesLogin(own: Rules, old: Rules): boolean {
   return own.isOn && (own.passwords === null || [...own.passwords].some((hash) => old.passwords?.has(hash)))
 }
@@ -64,7 +64,7 @@ function gainOf(name: string, own: Rules, old: Rules): Gain | null {
   }
 }
 
-/** Of the users that both sides have. The others come along with their own rules. */
+/** The gains of users that exist on both sides. Other users are copied with their own rules. */
 async function loginGains({target, source, master, own, old}: SidesWithUsers): Promise<Gain[]> {
   const {password} = source.spec.login
   const unlisted = {

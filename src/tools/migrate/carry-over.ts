@@ -1,5 +1,5 @@
 /**
- * What comes along beside the keys and functions: users, what the old server refuses to all clients, the eviction
+ * Carries over everything besides keys and functions: users, the old server's restrictions on all clients, the eviction
  * policy and keyspace notifications.
  */
 import {Connection} from '../../client/connection/connection.ts'
@@ -21,8 +21,8 @@ const LIMITS = ['proto-max-bulk-len', 'client-query-buffer-limit']
 
 /**
  * Users that kv has stay as they are, so that no operator is locked out. `default` gets the old passwords beside its
- * own, unless they would gain by that. Returns the names of those that were made and kept, and sentences about those
- * that kv refuses.
+ * own, unless they would get more permissions that way. Returns the names of the users that were created or kept, and
+ * messages about those that kv refuses.
  */
 export async function carryUsers(
   target: Target,
@@ -55,8 +55,8 @@ export async function carryUsers(
 }
 
 /**
- * On the standalone port they hold for all nodes and are stored; on the cluster port each node has its own. Returns
- * sentences for the operator.
+ * Copies the eviction policy and keyspace notifications. Set through the standalone port, they are stored and apply to
+ * all nodes. On the cluster port each node has its own. Returns messages for the operator.
  */
 export async function carrySettings(target: Target, source: Source, master: Address, isOfCluster: boolean) {
   const policy = (await source.info(master, 'memory')).get('maxmemory_policy')

@@ -1,5 +1,5 @@
 /**
- * `kv migrate check`, and what `kv migrate start` looks at first: whether the source can be followed, and whether kv
+ * `kv migrate check`, also the first step of `kv migrate start`: whether the source can be followed, and whether kv
  * can take it. It changes nothing.
  */
 import {requireSettled} from '../../datalog/rebuild/unfinished-spread.ts'
@@ -25,11 +25,11 @@ import type {Target} from './target.ts'
 import {indexesOfSource} from './indexes.ts'
 
 /**
- * kv takes at least this share of what Redis does for the same keys. The follower measures the snapshot before it loads
- * it.
+ * kv needs at least this share of the memory that Redis uses for the same keys. The follower measures the snapshot
+ * before it loads it.
  */
 const LEAST_MEMORY_SHARE = 0.5
-/** A small server's figure is mostly not keys. */
+/** Memory use up to this size is ignored, because on a small server most of it is not keys. */
 const MEMORY_NOISE_BYTES = 4 * 1024 * 1024
 /** Servers, sentinels and operators send these; applications do not. */
 const OF_SERVERS = /^(p?sync|replconf|replicaof|slaveof|failover|(cluster|debug|module)(\|.*)?)$/
@@ -56,7 +56,7 @@ export interface Checked {
   readonly hasPsync: boolean
   readonly users: readonly string[] | null
   readonly modules: readonly string[]
-  /** Commands that its clients cannot use. */
+  /** The commands that the old server's clients cannot use. */
   readonly removed: readonly string[]
   readonly findings: readonly Finding[]
 }
@@ -102,7 +102,10 @@ export async function checkMigration(target: Target, source: Source): Promise<Ch
 
 type Facts = Omit<Checked, 'findings'>
 
-/** All that kv has, so that a client of the standalone port never sees a mix of both sides. */
+/**
+ * The number of databases to migrate: all that kv has, so that a client of the standalone port never sees a mix of both
+ * sides.
+ */
 async function databasesOf({state, link}: Target, {keys}: MasterFacts): Promise<number> {
   const [port] = standalonePorts(state, link.address, 0)
   if (port === undefined) return Math.max(DATABASES_DEFAULT, keys.length)
@@ -207,7 +210,7 @@ async function targetFindings(target: Target, facts: Facts): Promise<Finding[]> 
   return findings
 }
 
-/** By bucket. A database gets the share of its keys. */
+/** A lower bound of the memory needed, by bucket. Databases share it in proportion to their keys. */
 function leastBytes({state}: Target, {masters}: Facts): Float64Array {
   const least = new Float64Array(BUCKET_COUNT)
   for (const {shard, keys, bytes} of masters) {

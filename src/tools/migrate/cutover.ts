@@ -1,7 +1,7 @@
 /**
  * `kv migrate cutover`:
  *
- *   1  agree on `holding`; every node stops passing requests, and has the replies to those that it has passed
+ *   1  agree on `holding`; every node stops passing requests, and receives the replies to those already passed
  *   2  fence the source
  *   3  read its offsets, once, since expiry keeps moving them; wait until kv has applied that much
  *   4  agree on `done`; the requests that have waited run on kv
@@ -40,7 +40,7 @@ export interface CutoverOptions {
   readonly source: Source
   readonly migration: Migration
   readonly fences: boolean
-  /** It gives up when it has held requests for so long. */
+  /** The cutover gives up after holding requests for this long. */
   readonly maxPauseMs: number
   readonly signal: AbortSignal
   /** Asked before anything changes. Errors: E_REFUSED. */
@@ -48,7 +48,9 @@ export interface CutoverOptions {
 }
 
 export interface CutoverResult {
-  /** From the first request that may have waited until all nodes serve; null: an earlier run has taken over. */
+  /**
+   * The time from the first request that may have waited until all nodes serve. Null if an earlier run did the cutover.
+   */
   readonly pauseMs: number | null
   readonly fenced: readonly Fenced[]
   readonly disconnected: number
@@ -103,7 +105,7 @@ function unlessDone(error: unknown): Migration {
   throw error
 }
 
-/** Throws the error, with the state in which the source is left. */
+/** Gives up the cutover and throws the error, extended with the state in which the source is left. */
 async function giveUp({target, source}: CutoverOptions, tried: Migration, error: unknown): Promise<never> {
   if (!isHeld(tried) && tried.fenced.length === 0) throw error
   const after = await giveUpCutover(target, source, tried).catch(() => null)
@@ -149,7 +151,9 @@ async function prepare(options: CutoverOptions): Promise<{shards: readonly Shard
   return {shards, fenced}
 }
 
-/** The follower has seen those of direct clients, and the nodes those that they have passed on. */
+/**
+ * Warns of requests that span buckets. The follower sees those of direct clients, and the nodes those they forwarded.
+ */
 async function crossingWarnings(target: Target): Promise<string[]> {
   if (!target.state.spread) return []
   const states = await target.askAll('STATE')
@@ -179,7 +183,10 @@ export async function gainWarnings({target, source}: CutoverOptions, shard: Shar
   return gains.map(({text, hint}) => `${text} ${hint}`)
 }
 
-/** It measures time, because the same number of bytes may be a few large values or many slow commands. */
+/**
+ * Waits until the follower's lag is small. Lag is measured in time, because the same number of bytes may be a few large
+ * values or many slow commands.
+ */
 async function untilCaughtUp(options: CutoverOptions): Promise<void> {
   const until = waiter(options, performance.now() + CATCH_UP_MS)
   let {shards} = await runningFollower(options.target)
@@ -227,7 +234,10 @@ export function waiter({signal}: CutoverOptions, endMs: number): Until {
   }
 }
 
-/** A silent node is waited for until it is down: then its lease is over, and it passes nothing on. */
+/**
+ * Waits until every node holds its requests. A silent node is waited for until it is down: then its lease is over, and
+ * it forwards nothing.
+ */
 async function untilHeld(target: Target, holdId: string, until: Until): Promise<void> {
   let [late, refreshedMs] = [[] as string[], Number.NEGATIVE_INFINITY]
   const confirmed = new Set<string>()
@@ -276,7 +286,7 @@ async function untilApplied(options: CutoverOptions, shards: readonly Shard[], h
   )
 }
 
-/** `source`: null if it is dead. */
+/** Runs step 5, after kv has taken over. `source` is null if the old server is dead. */
 export async function tidy(
   {target, source}: {readonly target: Target; readonly source: Source | null},
   migration: Migration,
@@ -311,7 +321,7 @@ async function shutOut(source: Source, fenced: readonly Fenced[]): Promise<{disc
   return {disconnected, notes}
 }
 
-/** After the migration's end. */
+/** Deletes the buckets' marks, after the migration has ended. */
 export async function removeMarks(target: Target, {buckets}: Migration): Promise<void> {
   await impatientLanes({target, follower: ''}).readMarks(parseBuckets(buckets)!)
 }

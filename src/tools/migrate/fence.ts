@@ -1,9 +1,9 @@
 /**
- * The fence: a server of the source refuses all writes, because it is told to want more replicas than it has. Unlike
- * CLIENT PAUSE it never executes a write later, and it holds for a replica that is promoted.
+ * The fence: a server of the source refuses all writes, because it is configured to require more replicas than it has.
+ * Unlike CLIENT PAUSE it never executes a write later, and it holds for a replica that is promoted.
  *
- * The cluster agrees on the servers and their settings before the first of them is fenced. So whoever comes next can
- * lift it.
+ * The cluster agrees on the servers and their settings before the first of them is fenced. So any later command can
+ * lift the fence.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {parseBuckets} from '../../base/bucket-ranges.ts'
@@ -36,8 +36,8 @@ export function noConfig(address: Address): KvError {
 }
 
 /**
- * The settings of all servers, with those of `known` as they are. It tries CONFIG SET with the same values. Errors:
- * E_MIGRATION, those of `Source`.
+ * Reads the current settings of all servers that are not in `known`, and adds them to it. Tests CONFIG SET by writing a
+ * value back unchanged. Errors: E_MIGRATION, those of `Source`.
  */
 export async function planFence(source: Source, shards: readonly Shard[], known: readonly Fenced[]): Promise<Fenced[]> {
   const servers = shards.flatMap(({master, replicas}) => [...replicas, master]).filter((one) => !known.some(isAt(one)))
@@ -53,7 +53,7 @@ export async function planFence(source: Source, shards: readonly Shard[], known:
   return [...known, ...(await Promise.all(found))]
 }
 
-/** Replicas first, so that a failover meanwhile finds them fenced. Errors: E_MIGRATION, those of `Source`. */
+/** Fences replicas first, so that a failover meanwhile finds them fenced. Errors: E_MIGRATION, those of `Source`. */
 export async function raiseFence(source: Source, shards: readonly Shard[], fenced: readonly Fenced[]): Promise<void> {
   const raise = async (address: Address): Promise<void> => {
     // A lag of 0 turns the check off.
@@ -65,13 +65,13 @@ export async function raiseFence(source: Source, shards: readonly Shard[], fence
   await all(shards.map((shard) => proveFence(source, shard)))
 }
 
-/** After an error no other request is under way, so none can overtake the lifting. */
+/** Like Promise.all, but fails only when all requests have ended, so that none can arrive after the fence is lifted. */
 async function all(work: readonly Promise<void>[]): Promise<void> {
   await Promise.allSettled(work)
   await Promise.all(work)
 }
 
-/** With a write that would change nothing. */
+/** Tests the fence with a write that would change nothing. */
 async function proveFence(source: Source, {master, slots}: Shard): Promise<void> {
   const reply = await source.send(master, ['DEL', markName(keyOfBucket(parseBuckets(slots)![0] ?? 0))])
   if (isError(reply) && reply.text.startsWith('NOREPLICAS')) return
@@ -96,7 +96,7 @@ async function liftFence(source: Source, fenced: readonly Fenced[]): Promise<Fen
   return fenced.filter((_, i) => lifted[i]!.status === 'rejected')
 }
 
-/** What a person types to lift the fence of a server. */
+/** The command with which an operator lifts a server's fence by hand. */
 export function liftCommand({host, port, replicasToWrite, maxLag}: Fenced): string {
   const lag = maxLag === '0' ? ` ${MAX_LAG} 0` : ''
   return `redis-cli -h ${shellQuote(host)} -p ${port} CONFIG SET ${REPLICAS} ${shellQuote(replicasToWrite)}${lag}`

@@ -29,19 +29,17 @@ export async function dropSpools(dir: string): Promise<void> {
   for (const name of spools) await rm(join(dir, name), {recursive: true, force: true})
 }
 
-/**
- * After a migration's end, if the folder is on this machine. A follower that still runs does it itself. Never throws.
- */
+/** Removes an ended migration's folder, if it is on this machine. A running follower does that itself. Never throws. */
 export async function removeFolder(dir: string): Promise<void> {
   const lock = await lockFolder(dir, LOCK).catch(() => null)
   if (lock === null) return
   await Promise.allSettled([dropSpools(dir), forgetLogin(dir)])
   await lock.release()
-  // It may have other files.
+  // This fails if the folder has other files, which stay.
   await rmdir(dir).catch(() => undefined)
 }
 
-/** An error of the file system, in words; any other stays as it is. */
+/** Wraps a file system error in a KvError, and returns any other error unchanged. */
 export function ofFolder(error: unknown, dir: string, setting = '--dir'): unknown {
   if (!(error instanceof Error && 'syscall' in error)) return error
   const hint = `Make room there or name another folder with ${setting}, and run it again.`

@@ -27,7 +27,7 @@ const OPTIONS = [
 ] as const
 
 export interface SourceIndexes {
-  /** The tag of each is the number of its database. */
+  /** The `tag` of each index is the number of its database. */
   readonly indexes: StoredIndex[]
   /** Sentences about the indexes that kv cannot take. */
   readonly problems: string[]

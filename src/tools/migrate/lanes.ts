@@ -22,7 +22,7 @@ const RETRY_MS_MAX = 500
 const PIECE_BYTES = 256 * 1024 * 1024
 /** Requests under way at a time. */
 const WINDOW = 1024
-/** Of a round with more lanes than this, only small buffers are used again. */
+/** After a round with more lanes than this, only small buffers are reused. */
 const SPARE_LANES = 16
 const SPARE_BYTES = 4096
 const NOTHING = Buffer.alloc(0)
@@ -34,7 +34,10 @@ export interface LaneOptions {
   readonly target: Target
   readonly follower: string
   readonly signal?: AbortSignal
-  /** Told why a request is repeated, and '' when one succeeds after that. It may throw to end the waiting. */
+  /**
+   * Called with the reason when a request is retried, and with '' when one then succeeds. May throw to stop the
+   * retries.
+   */
   readonly onProblem?: (problem: string) => void
 }
 
@@ -48,7 +51,7 @@ export class Lane {
     this.out = out
   }
 
-  /** Before a command. `time`: when it ran on the source, Unix ms; 0: that does not matter. */
+  /** Call this before adding a command. `time`: when the command ran on the source, in Unix ms, or 0 if irrelevant. */
   select(tag: number, time = 0): this {
     if (tag !== this.#tag) this.add(['KVTAG', (this.#tag = tag)])
     if (time !== this.#time) this.add(['KVTIME', (this.#time = time)])
@@ -66,7 +69,7 @@ export class Lane {
 }
 
 export class Lanes {
-  /** By bucket: the mark that it has when the rounds so far have ended. */
+  /** By bucket: its mark after the rounds that have ended. */
   readonly marks = new Map<number, string>()
   readonly #options: LaneOptions
   /**
@@ -99,7 +102,7 @@ export class Lanes {
       out.clear()
       if (batches.length <= SPARE_LANES || out.buf.length <= SPARE_BYTES) this.#spare.push(out)
     }).then(then)
-    // It is awaited before the next one.
+    // A failure surfaces when the next `send` or `drain` awaits the round.
     this.#round.catch(() => undefined)
   }
 
@@ -141,7 +144,7 @@ export class Lanes {
     this.marks.set(bucket, to)
   }
 
-  /** A request may be sent any number of times, so it outlasts a failover. */
+  /** KVAPPLY is idempotent, so it is retried through a failover. */
   async #call(bucket: number, from: string, to: string, commands: Buffer = NOTHING): Promise<Reply> {
     const {target, follower, signal, onProblem} = this.#options
     const key = keyOfBucket(bucket)
@@ -174,8 +177,8 @@ function errorOf(text: string): KvError {
 }
 
 /**
- * Lanes for a command that a person waits for: it gives up when kv has refused for so long. Errors of its methods: also
- * E_TIMEOUT.
+ * Lanes for an interactive command, which give up when kv has refused requests for `patienceMs`. Errors of their
+ * methods: also E_TIMEOUT.
  */
 export function impatientLanes(options: Omit<LaneOptions, 'onProblem'>, patienceMs = 15_000): Lanes {
   let sinceMs = 0

@@ -79,7 +79,7 @@ async function copyDatabase(
       const key = keys[i]!
       const bucket = (tag === NO_TAG ? null : databaseBucket(target.state, db)) ?? keyBucket(key, 0, key.length)
       if (!lanes.marks.has(bucket)) throw slotHasMoved(bucket)
-      // It has expired meanwhile.
+      // The key has expired since the scan.
       if (!Buffer.isBuffer(payload) || at === -2) continue
       lanes
         .of(bucket)
@@ -93,7 +93,7 @@ async function copyDatabase(
   } while (cursor !== '0')
 }
 
-/** Unix ms, or -1 and -2 as PTTL gives them. Before Redis 7 a server tells only the time that is left. */
+/** Unix ms, or -1 and -2 as PTTL gives them. Before Redis 7 a server reports only the remaining time. */
 async function expiryOf(connection: Connection, key: Buffer): Promise<number> {
   const at = await connection.send(['PEXPIRETIME', key])
   if (!isError(at)) return Number(at)
@@ -101,7 +101,7 @@ async function expiryOf(connection: Connection, key: Buffer): Promise<number> {
   return left < 0 ? left : Date.now() + left
 }
 
-/** By master and command: the calls of all that write, by kv's own table of commands. */
+/** The call counts of all write commands, by master and command. kv's own command table decides which are writes. */
 async function writesOf({target, source, topology}: FollowerOptions): Promise<Map<string, string>> {
   const listed = (await target.link.call(['ACL', 'CAT', 'write'])) as Reply[]
   const writing = new Set(listed.map((name) => `cmdstat_${replyText(name)}`))

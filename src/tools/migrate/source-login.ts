@@ -83,7 +83,7 @@ function savedLogin(dir: string): Partial<SourceSpec> {
   }
 }
 
-/** The source of a migration that has begun. Flags go before the saved login. Errors: as `parseSource`. */
+/** The source of a migration that has begun. Flags take precedence over the saved login. Errors: as `parseSource`. */
 export function sourceOf({source, dir, master}: Migration, flags: SourceFlags): Source {
   const [spec, saved] = [parseSource(source, flags), savedLogin(dir)]
   const {user, password = saved.login?.password, tls} = spec.login

@@ -13,7 +13,7 @@ import type {Argument} from '../../client/protocol/encoder.ts'
 
 const CONNECT_MS = 2_000
 const REPLY_MS = 5_000
-/** A replica leads to its master, but no further than this. */
+/** The most replica-to-master hops that are followed to find a master. */
 const HOPS_MAX = 3
 const PASSWORD_HINT = 'Give it in the URL, with --source-password-file FILE, or in KV_SOURCE_PASSWORD.'
 
@@ -39,14 +39,14 @@ export interface Topology {
 
 export type Info = ReadonlyMap<string, string>
 
-/** Text of a server, fit for a terminal. */
+/** Makes a server's text safe to print on a terminal. */
 export function printable(text: string): string {
   return text.replace(/[^ -~]/g, '?').slice(0, 300)
 }
 
 export class Source {
   readonly spec: SourceSpec
-  /** Those that were given, and those that they have named. */
+  /** The addresses that the user gave, and those learned from them. */
   #seeds: readonly Address[]
   #masterName: string | undefined
   #kind: Topology['kind'] | null = null
@@ -58,7 +58,7 @@ export class Source {
     this.#masterName = spec.masterName
   }
 
-  /** Without the password. After `topology` it has all sentinels. */
+  /** The source's URL, without the password. After `topology` it lists all sentinels. */
   get url(): string {
     const {user, tls} = this.spec.login
     const isSentinel = this.#kind === 'sentinel'
@@ -194,7 +194,7 @@ export class Source {
     return this.#connections.get(name)!
   }
 
-  /** An error reply is a value. Errors: as `open`, and those of the connection. */
+  /** Returns an error reply instead of throwing it. Errors: as `open`, and those of the connection. */
   async send(address: Address, args: readonly Argument[]): Promise<Reply> {
     const connection = await this.#cached(formatAddress(address), () => this.open(address))
     return connection.send(args)
@@ -213,7 +213,7 @@ export class Source {
     return parseInfo(await this.call(address, ['INFO', ...sections]))
   }
 
-  /** Null: the server does not tell. */
+  /** Returns null if the server does not report the setting. */
   async setting(address: Address, name: string): Promise<string | null> {
     const reply = await this.send(address, ['CONFIG', 'GET', name])
     return isList(reply) ? (replyText(reply[1]) ?? null) : null
@@ -225,7 +225,7 @@ export class Source {
   }
 }
 
-/** The client's errors speak of kv's nodes and flags. */
+/** Rewords an error of the client library for the old server, because its messages refer to kv's nodes and flags. */
 export function ofSource(error: unknown, address: Address): unknown {
   if (!(error instanceof KvError)) return error
   const {code, message} = error
@@ -248,7 +248,7 @@ function parseInfo(reply: Reply): Info {
   return new Map(Array.from(lines, ([, name, value]) => [printable(name!), printable(value!)]))
 }
 
-/** A follower announces no port. */
+/** The replicas that INFO lists. A migration's follower announces no port, and is left out. */
 function replicasIn(info: Info): Address[] {
   return [...info].flatMap(([name, value]) => {
     const [, host, port] = (/^slave\d+$/.test(name) && /^ip=(.*),port=([1-9]\d*),/.exec(value)) || []

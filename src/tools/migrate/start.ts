@@ -80,12 +80,12 @@ async function spreadFirst({target, source, signal, onNote}: StartOptions, datab
   await target.refresh()
 }
 
-/** Returns whether it is to copy by SCAN. */
+/** Checks the findings, and returns true if the source is to be copied by SCAN. */
 async function admit(options: StartOptions, checked: Checked): Promise<boolean> {
   const {target, source, replaces, allowsOpen, scans, confirm, onNote} = options
   const {migration} = target.state
   for (const {kind, severity, code, text, hint} of checked.findings) {
-    // A follower that resumes opens nothing, and the cutover asks again.
+    // Resuming grants no new access, and the cutover asks about permissions again.
     const isAccepted = (kind === 'own-keys' && replaces) || (kind === 'open' && (allowsOpen || isActive(migration)))
     if (severity === 'blocker' && !isAccepted) throw new KvError(code!, text, hint)
     if (kind === 'open' || (severity === 'warning' && kind !== 'no-psync')) onNote(text)

@@ -1,4 +1,4 @@
-/** What the source says of itself. Nothing here changes it. */
+/** Reads facts about the source, without changing it. */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {isError, isList, replyText} from '../../client/protocol/reply.ts'
 import {OWN_CLIENT_NAME} from '../../protocol/migration.ts'
@@ -11,11 +11,11 @@ export interface MasterFacts {
   readonly shard: Shard
   /** `Redis 7.0.15`, `Valkey 9.1.0`. */
   readonly product: string
-  /** Of Redis, or of the Redis that it is compatible with. */
+  /** The major version of Redis, or of the Redis that the server is compatible with. */
   readonly major: number
-  /** By database. */
+  /** The number of keys in each database. */
   readonly keys: readonly number[]
-  /** What its keys take in memory. */
+  /** The memory that the master's keys take. */
   readonly bytes: number
   readonly info: Info
 }
@@ -50,7 +50,7 @@ export function bucketsOfShards(shards: readonly Shard[]): number[] {
   return shards.flatMap(({slots}) => parseBuckets(slots)!).sort((a, b) => a - b)
 }
 
-/** Each master lists only its own. */
+/** True if a slot is being moved. All masters are asked, because each lists only its own open slots. */
 export async function hasOpenSlots(source: Source, shards: readonly Shard[]): Promise<boolean> {
   const lists = await Promise.all(shards.map(({master}) => source.call(master, ['CLUSTER', 'NODES'])))
   return lists.some((list) => / \[\d+-[<>]-/.test(replyText(list) ?? ''))
@@ -71,8 +71,8 @@ export async function allowsPsync(source: Source, {shard, major}: MasterFacts): 
 }
 
 /**
- * Those of masters and replicas, but not kv's own, sentinels and replication links. Null: a server does not list its
- * clients.
+ * The clients of masters and replicas, except kv's own connections, sentinels and replication links. Null if a server
+ * does not list its clients.
  */
 export async function directClients(source: Source, shards: readonly Shard[]): Promise<DirectClient[] | null> {
   const servers: Address[] = shards.flatMap(({master, replicas}) => [master, ...replicas])

@@ -65,7 +65,7 @@ async function livingShards({source}: CutoverOptions): Promise<readonly Shard[] 
     await Promise.all(shards.map(({master}) => source.info(master, 'replication')))
     return shards
   } catch (error) {
-    // A wrong password is no sign of death.
+    // A wrong password does not mean that the server is dead.
     if (!(error instanceof KvError) || /^E_(AUTH|TLS|USAGE)$/.test(error.code)) throw error
     return null
   }
@@ -79,7 +79,7 @@ async function fence({target, source, migration}: CutoverOptions, shards: readon
   return fenced
 }
 
-/** Until kv has all that the follower has received, but for an incomplete transaction. */
+/** Waits until kv has applied all that the follower has received, except an incomplete transaction. */
 async function untilDrained(options: CutoverOptions): Promise<void> {
   const {target} = options
   const hold = {id: newId(), ms: CATCH_UP_MS}

@@ -15,13 +15,13 @@ import {isTemporary} from '../../client/routing/retry.ts'
 import type {Address} from '../../base/address.ts'
 import type {ClusterState} from '../cluster/cluster-state.ts'
 
-/** A change waits out a failover of kv, but no more. */
+/** A change is retried for this long, enough to outlast a failover of kv. */
 const CHANGE_MS = 30_000
 const RETRY_MS = 20
-/** A node that takes longer to tell its state counts as silent. */
+/** A node that takes longer to report its state counts as silent. */
 const STATE_MS = 1_000
 
-/** True for what ends by itself, or when an operator makes room. */
+/** True for a temporary error: one that ends by itself, or when an operator makes room. */
 export function isPassing(error: unknown): error is KvError {
   return isTemporary(error, ['BUSY', 'NOREPLICAS', 'MISCONF', 'OOM', 'CHANGED'])
 }
@@ -32,7 +32,7 @@ export function newId(): string {
 
 export class Target {
   readonly link: ClusterLink
-  /** For keys. */
+  /** Routes requests for keys. */
   readonly client: Router
   /** As of the last `refresh`. */
   state: ClusterState
@@ -46,7 +46,7 @@ export class Target {
     this.#nodes = Router.forTool(seeds, {...link.access, connectTimeoutMs: STATE_MS, replyTimeoutMs: STATE_MS})
   }
 
-  /** `close` it in the end. Errors: those of the connection; E_LEVEL. */
+  /** The caller must `close` the target. Errors: those of the connection; E_LEVEL. */
   static async over(link: ClusterLink): Promise<Target> {
     const state = await link.state()
     requireLevel(state)
@@ -59,7 +59,7 @@ export class Target {
     return (this.state = await this.link.state())
   }
 
-  /** Those that are not down. */
+  /** The addresses of the members that are not down, without data-log nodes. */
   get nodes(): Address[] {
     const {members, self} = this.state
     const up = members.filter(({isDown, log}) => !isDown && log === undefined)
@@ -77,7 +77,7 @@ export class Target {
     return Promise.all(this.nodes.map((node) => this.ask(node, ...args)))
   }
 
-  /** What any one node says. Errors: those of the link. */
+  /** The migration's state according to any one node. Errors: those of the link. */
   async follow(): Promise<FollowState> {
     return JSON.parse(replyText(await this.link.call(['KVFOLLOW', 'STATE']))!) as FollowState
   }
@@ -91,9 +91,9 @@ export class Target {
   }
 
   /**
-   * Has the cluster agree on what `plan` makes of the migration; null leaves it as it is. If another process changes it
-   * first, `plan` is asked again. Returns the migration afterwards. `tags`: of the databases. Errors: those of `plan`
-   * and of the link. The change may still happen after one of the latter.
+   * Has the cluster agree on the changes that `plan` returns; null changes nothing. If another process changes the
+   * migration first, `plan` is called again. Returns the resulting migration. `tags`: the databases' tags. Errors:
+   * those of `plan` and of the link. After an error of the link the change may still happen.
    */
   async change(
     plan: (migration: Migration | null) => Partial<Migration> | null,

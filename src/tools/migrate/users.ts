@@ -12,7 +12,7 @@ function usersIn(reply: Reply): StoredUser[] {
   })
 }
 
-/** Null: it does not list them. Before Redis 6 there are none. */
+/** Returns null if the server does not list its users. Before Redis 6 there are none. */
 export async function usersOf(source: Source, master: Address): Promise<StoredUser[] | null> {
   const reply = await source.send(master, ['ACL', 'LIST'])
   return isError(reply) ? null : usersIn(reply)

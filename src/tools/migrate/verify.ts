@@ -49,7 +49,7 @@ export interface VerifyOptions {
 
 export interface Verdict {
   keys: number
-  /** Keys that differ, are missing or are too many; some of them in words. */
+  /** The number of keys that differ, are missing or are extra. `examples` describes some of them. */
   differences: number
   readonly examples: string[]
   /** Streams that differ only in `Digest.deliveries`. */
@@ -115,7 +115,7 @@ async function verifyShard(options: VerifyOptions, {slots, master}: Shard, path:
     await target.refresh()
     const lanes = impatientLanes({target, follower: (await runningFollower(target)).follower, signal})
     for (const [bucket, mark] of await lanes.readMarks(parseBuckets(slots || migration.buckets)!)) {
-      // A follower that was restarted reads again what the buckets have already.
+      // A restarted follower rereads commands that the buckets already have, so a mark can be ahead of its report.
       if (!(Number(mark.split(':')[1]) <= offset)) throw disturbed()
       lanes.marks.set(bucket, mark)
     }
@@ -135,7 +135,7 @@ interface SourceKey {
   readonly digest: Digest
 }
 
-/** Reads the snapshot, and asks kv for the same keys. A mark that has moved ends it. */
+/** Reads the snapshot, and asks kv for the same keys. The comparison fails if a bucket's mark moves. */
 class Comparison extends ValueDigest implements FileSink {
   readonly #options: VerifyOptions
   readonly #lanes: Lanes

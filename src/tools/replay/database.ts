@@ -8,7 +8,7 @@ import type {BucketStore, RebuiltKey} from '../../datalog/rebuild/bucket-store.t
 import type {Content} from '../../datalog/rebuild/open-content.ts'
 import type {Rebuilt, RebuildOptions} from '../../datalog/rebuild/rebuild.ts'
 
-/** `db` undefined: all that the options choose. Errors: as `Content.rebuild`. */
+/** Without `db`, rebuilds everything that the options select. Errors: as `Content.rebuild`. */
 export async function rebuildDatabase(
   content: Content,
   db: number | undefined,
@@ -20,7 +20,7 @@ export async function rebuildDatabase(
   const rebuilt = await rebuild(db)
   const tag = tagIn(rebuilt, db)
   if (tag === db) return rebuilt
-  // That SWAPDB gave it another tag shows only when the log has been read.
+  // The database has another tag, as after SWAPDB. That is known only once the log has been read, so read it again.
   await rebuilt.close()
   return rebuild(tag)
 }

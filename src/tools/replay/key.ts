@@ -12,7 +12,7 @@ import type {ReplayTarget} from './target.ts'
 const PTTL_TOLERANCE_MS = 5_000
 
 /**
- * Makes the key on the target. It is not expired. `isFresh`: nothing of it can be there. Errors: as
+ * Creates the key, which must not be expired, on the target. `isFresh`: no part of it can exist there. Errors: as
  * `ReplayTarget.call`.
  */
 export function writeKey(target: ReplayTarget, entry: RebuiltKey, isFresh: boolean): Promise<Written> {
@@ -29,8 +29,8 @@ export function countKey(target: ReplayTarget, entry: RebuiltKey): Written {
 }
 
 /**
- * Compares the key with what the target has now; undefined: it is the same, else what differs, in words. What expires
- * while it is looked at is no difference. `since`: Unix ms at which the replay began; what had expired then was not
+ * Compares the key with the target's, and describes the difference. Returns undefined if there is none; expiry during
+ * the comparison is not a difference. `since`: when the replay began, in Unix ms. Data that had expired by then was not
  * written. Errors: as `ReplayTarget.call`.
  */
 export async function differenceOf(
@@ -51,13 +51,13 @@ function serverOf({facts}: ReplayTarget): ForeignServer {
   return {hasFieldExpiry: facts.hasFieldExpiry, now: Date.now}
 }
 
-/** Sends what the dialogue says, one after the other, and gives it what is answered. */
+/** Runs a dialogue: sends its requests one at a time, and passes each reply back to it. */
 async function hold<Result>(dialogue: Dialogue<Result>, ask: (request: Request) => Promise<unknown>): Promise<Result> {
   let step = dialogue.next()
   while (!step.done) {
     step = await ask(step.value).then(
       (reply) => dialogue.next(reply),
-      // A type may know an error that is none.
+      // Pass the error to the dialogue, because the type may expect it.
       (error: unknown) => dialogue.throw(error),
     )
   }
@@ -85,7 +85,7 @@ async function readOr(target: ReplayTarget, request: Request, key: Buffer): Prom
   }
 }
 
-/** Bytes that writing the key keeps on their way, at most about. */
+/** An estimate of the most bytes that are in flight while the key is written. */
 export function weightOf({key, node, type}: RebuiltKey): number {
   return key.length + type.foreign.weight(node)
 }

@@ -25,9 +25,9 @@ import type {ReplayTarget, TargetFacts} from './target.ts'
 import type {Rebuilt, RebuildSummary} from '../../datalog/rebuild/rebuild.ts'
 import type {LogPlace} from '../../datalog/types.ts'
 
-/** Keys that a target refuses before a replay gives up. */
+/** A replay gives up after the target has refused this many keys. */
 const REPLAY_REFUSED_MAX = 100
-/** Names that a report of a replay lists: of keys that differ, were refused, or have no equivalent. */
+/** The most names in each list of a report: keys that differ, were refused, or have no equivalent. */
 const REPLAY_NAMES_MAX = 20
 
 /**
@@ -38,7 +38,7 @@ export type ReplayMode = 'into-empty' | 'overwrite'
 
 export interface ReplayOptions {
   readonly identity: ReplayIdentity
-  /** Up to this entry, if an earlier run began with that; null: to the end (or a savefile). */
+  /** Rebuilds up to `end`, the last entry of an earlier run. With null it rebuilds the whole log, or a savefile. */
   readonly rebuild: (end: LogPlace | null) => Promise<Rebuilt>
   readonly connect: () => Promise<ReplayTarget>
   readonly mode: ReplayMode
@@ -56,15 +56,16 @@ export interface ReplayOptions {
 
 export interface ReplaySteps {
   readonly phase: 'count' | 'write' | 'verify'
-  /** Records of the log whose keys are done, and all of them; keys so far. */
+  /** The log records whose keys are finished, the total of records, and the keys so far. */
   readonly done: number
   readonly total: number
   readonly keys: number
 }
 
 /**
- * Runs it. Errors: E_TARGET (refused before anything is written), E_REPLAY_STATE, E_INTERRUPTED, those of the rebuild
- * and of the target. A report with `refused`, `leftOut` or differences is no error: the caller says so.
+ * Runs the replay. Errors: E_TARGET (refused before anything is written), E_REPLAY_STATE, E_INTERRUPTED, those of the
+ * rebuild and of the target. A report with `refused`, `leftOut` or differences is not an error here: the caller reports
+ * it.
  */
 export async function replay(options: ReplayOptions): Promise<ReplayReport> {
   const path = statePath(options.identity)
@@ -87,9 +88,9 @@ export async function replay(options: ReplayOptions): Promise<ReplayReport> {
 }
 
 /**
- * What an earlier run into this target left. A target that is empty has nothing of it: it lost its memory, or another
- * one took its place. One that is not empty and has none of the nodes that were written to is another one: null, as if
- * nothing had been begun.
+ * The progress of an earlier run into this target. An empty target has lost its data or was replaced, so no bucket
+ * counts as done. A non-empty target with none of the earlier nodes is a different one, so the result is null, as if no
+ * run had begun.
  */
 async function earlierProgress(path: string, {keys, ids}: TargetFacts): Promise<ReplayProgress | null> {
   const progress = await readProgress(path)
@@ -211,7 +212,7 @@ class Run {
     return this.#report
   }
 
-  /** They belong to no bucket and no key, so a replay of only some leaves them out. */
+  /** Libraries belong to no bucket or key, so a replay of selected buckets, keys or one database leaves them out. */
   async #loadLibraries(): Promise<void> {
     const {identity, isDryRun} = this.#options
     if (identity.buckets !== '' || identity.key !== '' || identity.db !== undefined) return
@@ -232,7 +233,7 @@ class Run {
     return writeProgress(this.#path, {end, startedAt: this.#startedAt, target, done: this.#done})
   }
 
-  /** Says how to go on after it. */
+  /** Adds the progress so far, and how to resume, to an error. */
   #goOnWith(error: unknown): unknown {
     if (!(error instanceof KvError) || error.code === 'E_REPLAY_STATE') return error
     const {keys} = this.#report.written
@@ -348,7 +349,7 @@ class Run {
     name(this.#report.verified.differing, `${key.toString()} (bucket ${bucket}): ${difference}`)
   }
 
-  /** In a target that was empty there is nothing but what was written. */
+  /** Checks that a target which began empty has no keys besides those that were written. */
   async #countTarget(): Promise<void> {
     const {known, unknown} = this.#rebuilt.summary
     this.#report.verified.buckets = known.length

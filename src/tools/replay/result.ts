@@ -11,10 +11,10 @@ export interface Named {
 export interface ReplayReport {
   readonly summary: RebuildSummary
   readonly target: TargetFacts
-  /** It went on with what an earlier run had begun. */
+  /** This run resumed an earlier one. */
   readonly isResumed: boolean
   readonly isDryRun: boolean
-  /** Of this run; with `isDryRun`, what would be written. */
+  /** Counts for this run. With `isDryRun`, what would be written. */
   readonly written: {
     keys: number
     strings: number
@@ -33,7 +33,7 @@ export interface ReplayReport {
   readonly libraries: string[]
   /** Databases whose keys were written with another one's tag, which SWAPDB had given them. */
   readonly swapped: {readonly db: number; readonly tag: number}[]
-  /** Not written: their time has come. */
+  /** Keys and fields that were not written because they had expired. */
   readonly expired: {keys: number; fields: number}
   /** Keys that the target evicted meanwhile: its own, or those of the replay. */
   evicted: number
@@ -41,6 +41,6 @@ export interface ReplayReport {
   readonly leftOut: Named
   /** Keys that the target refused, and why. */
   readonly refused: Named
-  /** Keys read back, and those that differ. Buckets: that have a difference. */
+  /** The keys and buckets that were read back, and those that differ. */
   readonly verified: {keys: number; buckets: number; readonly differing: Named; readonly differingBuckets: number[]}
 }

@@ -17,11 +17,11 @@ import type {LogPlace} from '../../datalog/types.ts'
 
 const FORMAT = 1
 
-/** What makes two runs the same replay. */
+/** Two runs are the same replay if all of these fields match. */
 export interface ReplayIdentity {
   /** Path of the log or savefile. */
   readonly path: string
-  /** Who wrote it, or when: another one at the same path is another. */
+  /** Identifies the content (`Content.source`), so that another file at the same path is another replay. */
   readonly source: string
   readonly to: string
   readonly until: number | undefined
@@ -50,7 +50,7 @@ export function statePath(identity: ReplayIdentity): string {
   return `${resolve(identity.path)}.replay-${name}.json`
 }
 
-/** What an earlier run left; null: there was none. Errors: E_REPLAY_STATE. */
+/** Reads an earlier run's progress, or returns null if there was none. Errors: E_REPLAY_STATE. */
 export async function readProgress(path: string): Promise<ReplayProgress | null> {
   let text: string
   try {

@@ -18,11 +18,11 @@ import type {DatabaseLayout} from '../../base/spread.ts'
 import type {Argument} from '../../client/protocol/encoder.ts'
 import type {Access} from '../../client/connection/access.ts'
 
-/** A replay waits so long for a target that is away for a moment, or in a failover, before it gives up. */
+/** How long a replay retries while the target is unreachable or in a failover. */
 const REPLAY_RETRY_MS = 15_000
 const BACKOFF = {baseMs: 20, jitter: 0}
 const PAUSE_MS_MAX = 1_000
-/** Error replies that also end by themselves. */
+/** Further error replies that are temporary, and so are retried. */
 const WAITED_OUT = ['ASK', 'NOREPLICAS', 'BUSY']
 
 /** Only a kv cluster has a layout. */
@@ -33,10 +33,10 @@ export interface TargetFacts extends DatabaseLayout {
   readonly masters: number
   /** The target has HPEXPIREAT and related commands. */
   readonly hasFieldExpiry: boolean
-  /** PEXPIRETIME is there; else only PTTL, which is less exact. */
+  /** The target has PEXPIRETIME. Otherwise PTTL is used, which is less exact. */
   readonly hasExpireTime: boolean
   /**
-   * Ids of its nodes; of a server without cluster mode, that of its process. Who has none of them is another target.
+   * The ids of the target's nodes, or the run id of a standalone server. A target with none of them is a different one.
    */
   readonly ids: readonly string[]
   /** Keys on all masters when it was asked. */
@@ -45,9 +45,9 @@ export interface TargetFacts extends DatabaseLayout {
 
 export interface TargetOptions {
   readonly access?: Access
-  /** Of a standalone server. */
+  /** The database to select on a standalone server. */
   readonly db?: number | undefined
-  /** Aborted: nothing is waited out any more. */
+  /** Aborting it stops the retries. */
   readonly signal?: AbortSignal | undefined
   /** How long a target that is away is waited for; default REPLAY_RETRY_MS. */
   readonly retryMs?: number
@@ -90,7 +90,8 @@ export class ReplayTarget {
         endMs ||= performance.now() + retryMs
         const pauseMs = backoffMs(BACKOFF, failures, PAUSE_MS_MAX)
         if (!isTemporary(error, WAITED_OUT) || performance.now() + pauseMs > endMs) throw error
-        // Not cut short in the middle of a key if it can be helped: Ctrl-C ends it at the next key.
+        // The signal is checked only before a retry, to avoid half-written keys. Otherwise Ctrl-C ends the replay at
+        // the next key.
         if (signal?.aborted) throw new KvError('E_INTERRUPTED', `Interrupted during a retry: ${error.message}`)
         await sleep(pauseMs)
       }
@@ -99,8 +100,8 @@ export class ReplayTarget {
   }
 
   /**
-   * Keys that there are now: of one bucket in a cluster, of everything (`bucket` is ignored) without. Errors: as
-   * `call`.
+   * The current number of keys in one bucket of a cluster. For a standalone server it counts the whole database, and
+   * ignores `bucket`. Errors: as `call`.
    */
   async countKeys(bucket: number): Promise<number> {
     const {map} = this.#client
@@ -165,7 +166,7 @@ async function ask(client: Router): Promise<TargetFacts> {
   }
 }
 
-/** A user who may not ask is taken to have a cluster without SWAPDB. */
+/** If the user may not run CLUSTER STATE, the cluster is assumed to have had no SWAPDB. */
 async function layoutOf(client: Router): Promise<DatabaseLayout> {
   const reply = await (await client.connectionTo(client.map.masters[0]!)).send(['CLUSTER', 'STATE'])
   const {databaseTags = [], spread} = isError(reply) ? {} : (JSON.parse(replyText(reply)!) as DatabaseLayout)
@@ -192,7 +193,7 @@ async function idsOf(client: Router, isCluster: boolean): Promise<string[]> {
   return [...new Set(replyText(reply)?.match(ids) ?? [])]
 }
 
-/** True if every master knows the command; MOVED and the like are said by those who do. */
+/** True if every master knows the command. MOVED and similar errors count as knowing it. */
 async function hasCommand(client: Router, probe: readonly Argument[]): Promise<boolean> {
   for (const master of client.map.masters) {
     const reply = await (await client.connectionTo(master)).send(probe)

@@ -4,9 +4,9 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 
-/** Keys that a replay has on their way at a time. */
+/** The most keys that a replay has in flight. */
 const REPLAY_KEYS_MAX = 2_000
-/** Bytes of keys and values that it has on their way; a larger one travels alone. */
+/** The most bytes of keys and values in flight. A larger key is sent alone. */
 const REPLAY_BYTES_MAX = 32 * 1024 * 1024
 /** Being ahead of the pace by less than this is not worth a timer. */
 const PACE_SLACK_MS = 5
@@ -25,7 +25,7 @@ export class ReplayWindow {
     this.#rate = rate
   }
 
-  /** Something failed, or there is no room: `admit` must be awaited before the next `begin`. */
+  /** True if work has failed, or a limit is reached. `admit` must then be awaited before the next `begin`. */
   isClosed(bytes: number): boolean {
     return this.#failure !== null || this.#isFull(bytes) || this.#aheadMs() > PACE_SLACK_MS
   }
@@ -42,7 +42,7 @@ export class ReplayWindow {
     if (this.#failure !== null) await this.drain()
   }
 
-  /** Starts work of this weight; its failure is that of the next `admit` or `drain`. */
+  /** Tracks work of this size. If it fails, the next `admit` or `drain` throws its error. */
   begin(bytes: number, work: Promise<void>): void {
     this.#begun++
     this.#keys++
@@ -60,7 +60,7 @@ export class ReplayWindow {
     })
   }
 
-  /** Resolves when nothing is on its way. Errors: the first one of any work. */
+  /** Resolves when no work is in flight. Errors: the first one of any work. */
   async drain(): Promise<void> {
     while (this.#keys > 0) await this.#change()
     if (this.#failure !== null) throw this.#failure.error
@@ -78,7 +78,9 @@ export class ReplayWindow {
   }
 }
 
-/** It ends only when no work is under way any more, also after an error. */
+/**
+ * Runs `work` for each item, at most `atOnce` at a time. Even after an error, it settles only when all work has ended.
+ */
 export async function eachAtMost<T>(
   atOnce: number,
   items: readonly T[],

@@ -1,6 +1,6 @@
 /**
  * Makes sure that the data of a restore fits every node. An empty cluster has placed its buckets by their number, so it
- * may have several large databases on one node. If that node would be nearly full, the planner is told the sizes
+ * may have several large databases on one node. If that node would be nearly full, the planner gets the sizes
  * beforehand, and moves the buckets while they are still empty.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
@@ -18,8 +18,8 @@ import type {TargetOptions} from './restore-target.ts'
 const LEVEL_CACHE_EXCESS = 9
 const NEARLY_FULL = 0.9
 /**
- * A bucket is placed by its size if it has this share of all data, and so many times the bytes of the average other
- * bucket.
+ * A bucket is placed by its size if it has at least this share of all data, and HEAVY_FACTOR times the average size of
+ * the other buckets.
  */
 const HEAVY_SHARE = 1 / 512
 const HEAVY_FACTOR = 16
@@ -27,7 +27,7 @@ const HEAVY_FACTOR = 16
 const FREEING_MS = 5_000
 const POLL_MS = 100
 
-/** The state when no bucket moves any more. Errors: E_TIMEOUT, E_INTERRUPTED. */
+/** Waits until no bucket is moving, and returns the state. Errors: E_TIMEOUT, E_INTERRUPTED. */
 export function untilAtRest({link, timeoutMs, signal}: TargetOptions): Promise<ClusterState> {
   const standing = (): {text: string; hint: string} => ({
     text: 'buckets of the cluster are still moving.',
@@ -87,7 +87,7 @@ export async function evictsAtLimit({link}: TargetOptions, filePolicy?: string):
   return rooms.every(evicts)
 }
 
-/** The first node that `bytes` more, by bucket, would take over its limit. */
+/** Returns the first node that would exceed its limit with `bytes` more, given by bucket. */
 export async function lackOfRoom(
   {link}: TargetOptions,
   bytes: Float64Array,

@@ -44,7 +44,7 @@ export interface RestoreSource {
   readonly sourceOf: Int16Array
   readonly kind: Content['kind']
   readonly catalog: RecordedCatalog | undefined
-  /** Of the chosen database at the chosen moment. */
+  /** The tag that the chosen database had at the chosen moment. */
   readonly tag: number | undefined
   /** The same for the same data, whatever its path. A log stays the same source while it grows. */
   readonly identity: string
@@ -96,7 +96,7 @@ async function readAll(contents: readonly Content[], choice: SourceChoice, all: 
   refuseUnfit(contents, choice)
   for (const content of contents) all.push(await rebuild(content, choice, contents))
   const {sourceOf, unfinished, newest, ...chosen} = chooseNewest(all)
-  // A flush passes over the buckets that are empty.
+  // A flush skips empty buckets, so only those without a snapshot count as missing.
   const missing = before ? all[0]!.summary.unknown : chosen.missing
   const {catalog} = all[newest]!
   const {kind, clusterId} = contents[newest]!

@@ -30,11 +30,11 @@ export interface TargetOptions {
   readonly signal: AbortSignal
 }
 
-/** Its methods throw the errors of the connection if they last, E_REPLY and E_INTERRUPTED. */
+/** The methods throw E_REPLY, E_INTERRUPTED, and connection errors that outlast the retries. */
 export class RestoreTarget {
-  /** As of the start. */
+  /** The cluster's state when the command began. */
   readonly state: ClusterState
-  /** The one that this process has found or made. */
+  /** The restore in progress, which this process has found or begun. */
   restore: Restore | null
   readonly keys: ReplayTarget
   readonly #options: TargetOptions
@@ -88,7 +88,7 @@ export class RestoreTarget {
     if (indexes.length > 0) await this.#call(['KVINDEXES', 'ADD', JSON.stringify(indexes)])
   }
 
-  /** For each index, what has its name in the cluster: `none`, the `same` definition, or an `other` one. */
+  /** For each index, whether the cluster has one of that name: `none`, the `same` definition, or an `other` one. */
   async compareIndexes(indexes: readonly StoredIndex[]): Promise<(string | undefined)[]> {
     const reply = indexes.length > 0 ? await this.#call(['KVINDEXES', 'CHECK', JSON.stringify(indexes)]) : []
     return (reply as Reply[]).map(replyText)

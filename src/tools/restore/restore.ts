@@ -30,7 +30,7 @@ import {LEVEL_MODULE_TYPES} from '../../base/feature-level.ts'
 import {isModuleType} from '../../base/modules.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 
-/** After so many bytes the replies are read, so that nodes work while the next requests are made. */
+/** Replies are read each time this many bytes were sent, so that nodes work while the next requests are built. */
 const TURN_BYTES = 256 * 1024
 
 export interface RestoreOptions extends SourceChoice, TargetOptions {
@@ -59,7 +59,7 @@ export interface RestoreResult {
   readonly source: Pick<RestoreSource, 'kind' | 'asOf' | 'catalog'>
   readonly keys: number
   readonly expired: number
-  /** Of one copy. */
+  /** The memory that one copy of the keys takes. */
   readonly memoryBytes: number
   readonly isResumed: boolean
   /** Null: only a database was restored. */
@@ -75,7 +75,7 @@ export function restore(options: RestoreOptions): Promise<RestoreResult> {
   return RestoreTarget.with(options, async (target) => {
     requireSettled(target.state)
     const into = await intoOf(target, options)
-    // Before the files are read, which may take long.
+    // Check this before reading the files, which may take long.
     if (!target.restore && !options.replacing) await requireEmpty(target, into)
     return withRestoreSource(options, (source) => new Run(options, target, source, into).run())
   })
@@ -193,7 +193,7 @@ class Run {
     throw new KvError(code, `${message} Nothing was written.`, hint)
   }
 
-  /** By bucket, less the keys that are replaced. Those of the spread database count as evenly divided. */
+  /** The memory growth by bucket, net of replaced keys. Those of the spread database count as evenly divided. */
   async #growth({bytes, indexBytes}: Measures): Promise<Float64Array> {
     const {into} = this.#restore
     const {buckets} = this.#content

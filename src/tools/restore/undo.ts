@@ -123,12 +123,12 @@ function requireRunningLog({members}: ClusterState): void {
   )
 }
 
-/** Only one at a time keeps its keys in memory. */
+/** Creates the contents lazily, so that only one at a time has its keys in memory. */
 function* contentsOf(parts: readonly Part[], expiredAt: number, {signal}: UndoOptions): Generator<RestoreContent> {
   for (const {source, tags} of parts) yield new RestoreContent({...source, tags, expiredAt, signal})
 }
 
-/** One reading of the log ends each bucket once. So events that may share a bucket get separate readings. */
+/** One pass over the log can cut each bucket only once, so events that may share a bucket get separate passes. */
 function readings(events: readonly HistoryEvent[]): HistoryEvent[][] {
   const turnOf = (event: HistoryEvent, i: number): number =>
     bucketOf(event) === undefined
@@ -168,7 +168,7 @@ function renamingOf(event: HistoryEvent, {catalog}: RestoreSource, state: Cluste
   }
   const toSpread = state.spread
   if (bucket === undefined) return {from: SPREAD_TAG, to: SPREAD_TAG, fromSpread: toSpread, toSpread}
-  // The log may have heard of a SWAPDB only after the flush that followed it.
+  // The log may have recorded a SWAPDB only after the flush that followed it.
   const likely = [tagOfDatabase(catalog ?? {}, event.database), ...Array(SPREAD_TAG).keys()]
   const from = likely.find((tag) => tagBucket(tag) === bucket)!
   return {from, to: ownerOfTag(toSpread, from), toSpread}

@@ -8,8 +8,8 @@ import {cleanTyped, typedList} from './pasted-text.ts'
 const EXAMPLE = 'Write host:port, for example 127.0.0.1:7379.'
 
 /**
- * Parses an address argument; a bare host gets the default port, a bare number is a port of this machine, and an URL
- * (`redis://host:port/`) names a node if it says nothing else. Errors: E_USAGE.
+ * Parses an address argument; a bare host gets the default port, a bare number is a port of this machine, and a URL
+ * (`redis://host:port/`) is accepted if it has no password or database. Errors: E_USAGE.
  */
 export function requireAddress(text: string): Address {
   const typed = cleanTyped(text).replace(/\/+$/, '')

@@ -6,7 +6,7 @@
 const QUOTES = /^["'`\u00ab\u00bb\u2018-\u201f\u2039\u203a]+|["'`\u00ab\u00bb\u2018-\u201f\u2039\u203a]+$/g
 const DASHES = /[\u2010-\u2015\u2212]/g
 
-/** The same as the keyboard would have it, without blanks and quotes around it. */
+/** Replaces look-alike characters with plain ones, and strips surrounding whitespace and quotes. */
 export function cleanTyped(text: string): string {
   return text
     .replace(/\p{Cf}/gu, '')
@@ -17,7 +17,7 @@ export function cleanTyped(text: string): string {
     .trim()
 }
 
-/** The parts of a list, whatever stands between them: commas, semicolons, blanks, and more of them at its ends. */
+/** Splits a list at commas, semicolons and whitespace, and drops empty items. */
 export function typedList(text: string): string[] {
   return cleanTyped(text)
     .split(/[\s,;]+/)

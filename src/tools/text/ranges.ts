@@ -3,7 +3,7 @@ import {formatCount} from './units.ts'
 
 /** Longer lists of ranges are for `--json`. */
 const RANGES_CHARS_MAX = 60
-/** `,+999 more`. */
+/** Room for a suffix such as `,+999 more`. */
 const MORE_CHARS = 10
 
 /** The first ranges, if there are many. */
@@ -19,7 +19,7 @@ export function shortRanges(ranges: string, charsMax = RANGES_CHARS_MAX): string
     : `${kept.join(',')},+${formatCount(count - kept.length)} more`
 }
 
-/** The same for a column that is so wide. */
+/** Like `shortRanges`, for a column that is `chars` wide. */
 export function rangesWithin(ranges: string, chars: number): string {
   const isWhole = ranges.length <= Math.min(chars, RANGES_CHARS_MAX)
   return isWhole ? ranges : shortRanges(ranges, Math.max(0, Math.min(chars - MORE_CHARS, RANGES_CHARS_MAX)))

@@ -9,7 +9,7 @@ import {shellQuote} from './shell-quote.ts'
 
 const LINE_FEED = 0x0a
 
-/** Clients type it as UTF-8, so a line that is none would be a password that nobody can give. Errors: E_USAGE. */
+/** The line must be valid UTF-8: clients send passwords as UTF-8, so no client could give another. Errors: E_USAGE. */
 export function readPasswordLine(file: string): string {
   const line = firstLine('password', file)
   const text = utf8Text(line)
@@ -18,7 +18,7 @@ export function readPasswordLine(file: string): string {
   throw new KvError('E_USAGE', `The password file ${file} cannot be used: ${message}.`, hint)
 }
 
-/** Nobody types it, so any bytes will do; nodes of one cluster read them alike. Errors: E_USAGE. */
+/** Any bytes are accepted, because no user types the secret and all nodes decode it alike. Errors: E_USAGE. */
 export function readSecretLine(file: string): string {
   return requireText('secret', file, firstLine('secret', file).toString())
 }

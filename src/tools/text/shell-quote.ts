@@ -13,7 +13,7 @@ export function selfCommand(env: NodeJS.ProcessEnv = process.env): string {
   return isAbsolute(calledAs) && isOnPath ? basename(calledAs) : calledAs
 }
 
-/** Hints write commands as `kv ...` in backticks; this puts in what works for this reader. */
+/** Replaces the `kv` of commands in backticks with the name by which this user runs it. */
 export function personalHint(hint: string): string {
   return hint.replaceAll('`kv ', `\`${selfCommand()} `)
 }

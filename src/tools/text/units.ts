@@ -56,12 +56,14 @@ function parseAmount(text: string, units: ReadonlyMap<string, number>): number |
   const match = /^(\d(?:.*\d)?)\s*([a-z]*)$/i.exec(cleanTyped(text))
   if (!match) return undefined
   const [, number, unit] = match as unknown as [string, string, string]
-  // Some write 1.000 for a thousand and others for one; where there are no fractions it was hardly one.
+  // 1.000 means a thousand to some and one to others. Without a unit it is unlikely to mean one, so refuse it.
   if (unit === '' && /^\d{1,3}\.\d{3}$/.test(number)) return undefined
   return wholeAmount(ungrouped(number), units.get(unit.toLowerCase()))
 }
 
-/** `1,234,567`, `1_000`, `1.234.567` and their like without what divides them; a single point is that of a fraction. */
+/**
+ * Removes the digit separators from `1,234,567`, `1_000`, `1.234.567` and the like. A single point is a decimal point.
+ */
 function ungrouped(number: string): string {
   const separator = GROUPED.exec(number)?.[1]
   const isFraction = separator === '.' && number.indexOf('.') === number.lastIndexOf('.')
@@ -74,7 +76,7 @@ function wholeAmount(number: string, unit: number | undefined): number | undefin
   return Number.isSafeInteger(amount) ? amount : undefined
 }
 
-/** `1.4 GB`, `512 B`: three digits that matter. */
+/** Formats with three significant digits: `1.40 GB`, `512 B`. */
 export function formatBytes(bytes: number): string {
   const names = ['B', 'KB', 'MB', 'GB', 'TB']
   let value = bytes
@@ -104,7 +106,7 @@ export function formatUptime(seconds: number): string {
   return seconds < 86_400 ? `${Math.floor(seconds / 3_600)} h` : `${Math.floor(seconds / 86_400)} d`
 }
 
-/** `412 of 1,000, 120/s, 5 s left`: how far something has come. */
+/** Formats progress: `412 of 1,000, 120/s, 5 s left`. */
 export function formatRate(done: number, total: number, elapsedMs: number): string {
   const rate = elapsedMs > 0 ? (done * 1_000) / elapsedMs : 0
   const left = rate > 0 ? `, ${formatUptime(Math.ceil((total - done) / rate))} left` : ''

@@ -16,7 +16,7 @@ export interface SourceOptions extends Omit<ExportOptions, 'now' | 'fieldExpiry'
   /** `as-needed`: Redis' form, if a hash has fields that expire. */
   readonly fieldExpiry?: ExportOptions['fieldExpiry'] | 'as-needed'
   readonly isOfCluster: boolean
-  /** Unix ms: of a log, its content at that time. */
+  /** For a log: export its content as of this time, in Unix ms. */
   readonly until?: number | undefined
 }
 

@@ -22,18 +22,18 @@ export interface ImportOptions {
   readonly skipsUnsupported: boolean
   readonly isDryRun: boolean
   readonly signal: AbortSignal
-  /** `done`: bytes of the `total` of all files. */
+  /** `done` and `total` are bytes, over all files. */
   readonly onProgress: (phase: 'check' | 'write', done: number, total: number) => void
 }
 
 export interface ImportResult {
   readonly findings: readonly Findings[]
-  /** Keys that existed, and stay as they were; and such libraries. */
+  /** The number of keys, and of libraries, that already existed and were left unchanged. */
   readonly kept: number
   readonly keptLibraries: number
   /** Keys that the cluster evicted meanwhile: its own, or those of the import. */
   readonly evicted: number
-  /** Of the files, and about what one copy of the keys takes in memory. */
+  /** The size of the files, and the approximate memory that one copy of the keys takes. */
   readonly bytes: number
   readonly memoryBytes: number
   readonly remarks: readonly string[]
@@ -133,7 +133,10 @@ async function write(
   }
 }
 
-/** Before the keys, because only a node can tell whether it takes a library. Returns how many existed. */
+/**
+ * Loads libraries and scripts before the keys, because only a node can check a library. Returns how many libraries
+ * already existed.
+ */
 async function loadCatalog(
   checked: readonly Checked[],
   {link, replaces, skipsUnsupported}: ImportOptions,

@@ -10,7 +10,7 @@ import {LargeKey} from './large-key.ts'
 import type {ReplayTarget} from '../replay/target.ts'
 import type {KeySink} from '../../redis-files/key-reader.ts'
 
-/** So much is gathered while as much is on its way. */
+/** Up to this many bytes are gathered while the previous batch is in flight. */
 const GATHERED_BYTES = 4 * 1024 * 1024
 
 export class KeySender implements KeySink {
@@ -23,7 +23,7 @@ export class KeySender implements KeySink {
   readonly #small = new RecordWriter()
   readonly #request = new RecordWriter()
   readonly #deletion = Object.assign(new Change(), {op: OP_DELETE, epoch: 0, seq: 0, time: 0})
-  /** Those with something to send; the last may still be growing. */
+  /** The large keys that have records to send. The last one may still be growing. */
   #large: LargeKey[] = []
   #current: LargeKey | null = null
   #keys = 0
@@ -52,7 +52,7 @@ export class KeySender implements KeySink {
     this.#small.write(this.#deletion)
   }
 
-  /** Between steps of the reading. Errors: as `ReplayTarget.call`. */
+  /** Call this between steps of reading the file. Errors: as `ReplayTarget.call`. */
   sendIfFull(): Promise<void> | undefined {
     const bytes = this.#large.reduce((sum, key) => sum + key.pendingBytes, this.#small.pendingBytes)
     return bytes < GATHERED_BYTES ? undefined : this.#send(false)
@@ -65,7 +65,7 @@ export class KeySender implements KeySink {
     await this.#sending
   }
 
-  /** After an error: waits for what is on its way, and removes what was built aside. */
+  /** Call this after an error. Waits for the requests in flight, and deletes the temporary keys of large values. */
   async abandon(): Promise<void> {
     await this.#sending.catch(() => undefined)
     for (const key of this.#large) await key.discard()
@@ -84,7 +84,7 @@ export class KeySender implements KeySink {
       if (key.isDone) this.#count(1, Number(key.isKept))
     })
     this.#sending = Promise.allSettled([...small, ...large]).then(() => Promise.all([...small, ...large]))
-    // It is awaited before the next sending.
+    // A failure surfaces when this promise is awaited, before the next send.
     this.#sending.catch(() => undefined)
   }
 

@@ -10,7 +10,7 @@ import type {RebuiltKey} from '../../datalog/rebuild/bucket-store.ts'
 import type {Change} from '../../record/codec.ts'
 import type {KeySink} from '../../redis-files/key-reader.ts'
 
-/** A request is full with half of what a node takes, so that one more key of as much still fits. */
+/** A request counts as full at half of a node's limit, so that one more key of that size still fits. */
 export const REQUEST_CHANGES = LOAD_CHANGES_MAX / 2 - 1
 export const REQUEST_BYTES = 512 * 1024
 /** The least that a key takes in memory beside its bytes. */
@@ -31,7 +31,7 @@ export function isLargeKey({key, node, type}: RebuiltKey): boolean {
 }
 
 export class KeySizes implements KeySink {
-  /** By bucket; rather too low than too high. */
+  /** The estimated memory by bucket. The estimate errs on the low side. */
   readonly bytes = new Float64Array(BUCKET_COUNT)
   #large = new Set<number>()
   #keys = 0
@@ -53,7 +53,7 @@ export class KeySizes implements KeySink {
     if (this.#keyChanges > REQUEST_CHANGES || this.#keyBytes > REQUEST_BYTES) this.#large.add(this.#keys)
   }
 
-  /** After a reading: its large keys, by their places in it, from 1. */
+  /** Returns the ordinal numbers (from 1) of the large keys in the file just read, and resets for the next file. */
   takeLarge(): ReadonlySet<number> {
     const large = this.#large
     this.#large = new Set()

@@ -12,7 +12,7 @@ import type {ReplayTarget} from '../replay/target.ts'
 
 const UNFINISHED_MS = 24 * 3_600_000
 
-/** By bucket, as far as they were needed. */
+/** A hash tag for each bucket, computed on demand. */
 const TAGS = new Map<number, string>()
 let nextTag = 0
 
@@ -28,7 +28,7 @@ export class LargeKey {
   isDone = false
   /** The key existed, and stays as it was. */
   isKept = false
-  /** Of records that wait to be sent. */
+  /** The size of the records that wait to be sent. */
   pendingBytes = 0
   readonly #target: ReplayTarget
   readonly #replaces: boolean
@@ -65,7 +65,7 @@ export class LargeKey {
     if (this.#changes >= REQUEST_CHANGES || this.#writer.pendingBytes >= REQUEST_BYTES) this.#endRequest()
   }
 
-  /** From its end to its start, so that the node allocates it once. */
+  /** Writes the string from its end to its start, so that the node allocates it once. */
   #addString({value, valueOff, valueLen}: Change): void {
     const offset = Buffer.alloc(op.RANGE_OFFSET_BYTES)
     this.#change.setPart(offset, 0, offset.length)
@@ -80,7 +80,7 @@ export class LargeKey {
     } while (end > 0)
   }
 
-  /** All of its changes were added. */
+  /** Call this when all of the key's changes have been added. */
   end(): void {
     this.#endRequest(this.#expireAt)
     this.#isComplete = true
@@ -103,7 +103,7 @@ export class LargeKey {
     return this.#target.call(args, this.#name)
   }
 
-  /** Sends what there is now, in order. Errors: as `ReplayTarget.call`. */
+  /** Sends the pending requests, in order. Errors: as `ReplayTarget.call`. */
   async send(): Promise<void> {
     const [requests, isLast] = [this.#requests.splice(0), this.#isComplete]
     this.pendingBytes = 0

@@ -1,4 +1,4 @@
-/** Where rdb-main.ts is, in the sources as in what was built of them. */
+/** The path of rdb-main.ts, both in the sources and in the build. */
 import {extname} from 'node:path'
 import {fileURLToPath} from 'node:url'
 

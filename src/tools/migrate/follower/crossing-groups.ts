@@ -9,7 +9,10 @@ const DELETIONS = new Set(['del', 'unlink'])
 
 export class CrossingGroups {
   crossing: Crossing | undefined
-  /** Of the open group; null: there is none, or it is counted. */
+  /**
+   * The bucket of the open group. Undefined before its first command; null if no group is open, or it is counted
+   * already.
+   */
   #bucket: number | undefined | null = null
 
   control(name: string): void {

@@ -2,9 +2,9 @@
  * The process of `kv migrate start`, once the cluster has agreed that it is the follower. It runs one `ShardFollower`
  * for each master, and beside them:
  *
- *   the heartbeat   tells every node its report and the source's login, and hears of cutovers and verifications
- *   the watch       asks the source who its masters are
- *   the upkeep      keeps the migration's phase and master true, and gives up a cutover whose command has died
+ *   the heartbeat   sends each node the report and the source's login, and learns of cutovers and verifications
+ *   the watch       asks the source for its current masters
+ *   the upkeep      keeps the migration's phase and master current, and gives up a cutover whose command died
  */
 import {setMaxListeners} from 'node:events'
 import {join} from 'node:path'
@@ -29,11 +29,11 @@ import {Spool} from './spool.ts'
 import type {Source, Topology} from '../source.ts'
 
 const HEARTBEAT_MS = 100
-/** While clients or an operator wait for its report. */
+/** The heartbeat's interval while a cutover holds requests and waits for the follower's report. */
 const QUICK_HEARTBEAT_MS = 10
 const WATCH_MS = 250
 const MEMBERS_MS = 1_000
-/** A cutover that holds requests for so much longer than it has said has lost its command. */
+/** If a cutover holds requests this much longer than it announced, its command is assumed to have died. */
 const CUTOVER_GRACE_MS = 5_000
 /** With less than this left to apply, the copy counts as complete. */
 const CAUGHT_UP_BYTES = 1024 * 1024
@@ -42,7 +42,7 @@ export interface FollowerOptions {
   readonly target: Target
   readonly source: Source
   readonly topology: Topology
-  /** As it was agreed, with this follower in it. */
+  /** The migration as the cluster agreed on it, naming this follower. */
   readonly migration: Migration
   readonly replaces: boolean
   readonly signal: AbortSignal
@@ -63,7 +63,7 @@ export class Follower implements ShardOwner {
   readonly #heard = new Map<string, FollowState>()
   readonly #asked = new Set<string>()
   #migration: Migration
-  /** When it was first heard of, monotonic ms. */
+  /** When the follower learned of this revision of the migration, in monotonic ms. */
   #heardAt = performance.now()
 
   constructor(options: FollowerOptions) {
@@ -87,8 +87,8 @@ export class Follower implements ShardOwner {
   }
 
   /**
-   * Returns the migration when that has ended, or has another follower. Errors: whatever it cannot wait out; the
-   * signal's reason.
+   * Follows the source until the migration ends or gets another follower, and returns it. Errors: any that is not
+   * temporary; the signal's reason.
    */
   async run(): Promise<Migration> {
     const {topology, migration} = this.#options
@@ -120,7 +120,7 @@ export class Follower implements ShardOwner {
     return this.#migration.phase === 'holding'
   }
 
-  /** A node that hangs delays no other. */
+  /** Sends the report to all nodes without waiting, so that a node that hangs delays no other. */
   readonly #beat = (): void => {
     const report = this.#report
     const args = ['REPORT', JSON.stringify(report), JSON.stringify(this.login)]
@@ -158,7 +158,7 @@ export class Follower implements ShardOwner {
   readonly #findNodes = async (): Promise<void> => void (await this.target.refresh())
 
   readonly #watchSource = async (): Promise<void> => {
-    // While no sentinel or node answers, the masters that are known stay.
+    // While no sentinel or node answers, keep the known masters.
     const topology = await this.#options.source.topology().catch(() => null)
     if (topology === null) return
     for (const shard of this.#shards) {
@@ -176,7 +176,7 @@ export class Follower implements ShardOwner {
     } else if (this.#due(migration) !== null) await this.#change((now) => this.#due(now))
   }
 
-  /** What should be different in the migration. */
+  /** The update that the migration needs, or null if it is current. */
   #due({phase, master}: Migration): Partial<Migration> | null {
     const {shards} = this.#report
     const now = this.#shards[0]!.master
@@ -210,8 +210,8 @@ export class Follower implements ShardOwner {
   }
 
   /**
-   * FUNCTION and SCRIPT, in forms that may be repeated. All masters of a cluster have the same libraries, so only the
-   * first counts.
+   * Forwards FUNCTION and SCRIPT to kv, in idempotent forms. All masters of a cluster have the same libraries, so only
+   * the first counts.
    */
   async changeScripts(shard: ShardFollower, args: Buffer[]): Promise<void> {
     const [name, step] = args.slice(0, 2).map((arg) => arg.toString().toUpperCase())

@@ -5,7 +5,7 @@
 import {latin1} from '../../../base/latin1.ts'
 import {COMPLETE, NEED_MORE, RequestDecoder} from '../../../resp/request-decoder.ts'
 
-/** Most transactions have come whole, and share one decoder. */
+/** Most transactions arrive complete, and share this decoder. */
 let firstLook = new RequestDecoder()
 
 export class OpenTransaction {
@@ -38,7 +38,7 @@ export class OpenTransaction {
     return false
   }
 
-  /** All that was held back, and then these bytes. */
+  /** Returns all bytes that were held back, followed by `bytes`. */
   with(bytes: Buffer): Buffer {
     return Buffer.concat([...this.#pieces, bytes])
   }

@@ -15,18 +15,19 @@ import {ofSource, printable} from '../source.ts'
 import type {Socket} from 'node:net'
 
 /**
- * Valkey gives up a snapshot with what the replica's version does not know. This is the newest whose files kv reads.
+ * The version announced to Valkey, which aborts a snapshot with data that the replica's version does not support. This
+ * is the newest version whose files kv reads.
  */
 const VALKEY_VERSION = '9.1.0'
-/** As a replica's `repl-timeout`. A master says something every ten seconds. */
+/** Like a replica's `repl-timeout`. A master sends something at least every ten seconds. */
 const SILENCE_MS = 60_000
-/** It receives so much while the disk syncs, so a slow disk only makes the writes larger. */
+/** The link receives up to this much while the disk syncs, so a slow disk only makes the writes larger. */
 const READ_AHEAD_BYTES = 8 * 1024 * 1024
 const LINE_BYTES_MAX = 4096
 const LF = 10
 const NOTHING: Buffer = Buffer.alloc(0)
 
-/** `offset`: of the last byte that the replica has. */
+/** `offset` is that of the last byte that the replica has. */
 export interface StreamPosition {
   readonly replicationId: string
   readonly offset: number
@@ -49,7 +50,7 @@ export class ReplicaLink {
   /** A snapshot at that position comes first. */
   hasSnapshot = false
   readonly #socket: Socket
-  /** What has come and was not read yet. */
+  /** Bytes that were received and not read yet. */
   #chunks: Buffer[] = []
   #bytes = 0
   #onChange = (): void => undefined
@@ -68,7 +69,7 @@ export class ReplicaLink {
     })
   }
 
-  /** Errors: E_CONNECT for all that may pass; E_AUTH, E_TLS, E_MIGRATION. */
+  /** Errors: E_CONNECT for every temporary failure; E_AUTH, E_TLS, E_MIGRATION. */
   static async open(options: LinkOptions): Promise<ReplicaLink> {
     const {address, login, signal} = options
     const socket = await openSocket(address, {tls: login.tls, signal}).catch((error: unknown) => {
@@ -168,7 +169,7 @@ export class ReplicaLink {
         const bytes = chunk.subarray(0, Math.min(chunk.length, total - done))
         this.#unread(chunk.subarray(bytes.length))
         await file.writeFile(bytes)
-        // The master sends nothing behind the mark until it is acknowledged.
+        // The master sends nothing after the end mark until the snapshot is acknowledged.
         if (endMark) tail = Buffer.concat([tail, bytes.subarray(-endMark.length)]).subarray(-endMark.length)
         onProgress((done += bytes.length), endMark ? 0 : total)
       }
@@ -179,12 +180,12 @@ export class ReplicaLink {
     }
   }
 
-  /** WAIT on the source counts it, so the bytes up to this offset must be on disk. */
+  /** The source's WAIT counts this acknowledgement, so the bytes up to this offset must be on disk. */
   acknowledge(offset: number): void {
     if (!this.#socket.destroyed) this.#socket.write(encodeRequest(['REPLCONF', 'ACK', offset]))
   }
 
-  /** What was not read is dropped. */
+  /** Drops any unread bytes. */
   close(): void {
     this.#chunks = []
     this.#bytes = 0

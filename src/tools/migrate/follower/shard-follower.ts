@@ -24,13 +24,15 @@ const RECONNECT_MS = 200
 /** After a read of this size the next one waits a moment: each costs a sync, and a request to kv. */
 const BUSY_BYTES = 4 * 1024
 const GATHER_MS = 10
-/** A new snapshot waits so long for the old stream to be applied. */
+/** A new snapshot waits at most this long for the old stream to be applied. */
 const LAST_WRITES_MS = 10_000
 const ACK_MS = 1_000
-/** Of one round. A node runs a database's commands in one go, while those of a cluster are spread over many buckets. */
+/**
+ * The size of one round. A node runs a database's commands in one go, while a cluster's are spread over many buckets.
+ */
 const DATABASE_ROUND_BYTES = 128 * 1024
 const CLUSTER_ROUND_BYTES = 1024 * 1024
-/** The spool keeps what was applied for one or two times so long: far more than `--fsync everysec` can lose. */
+/** The spool keeps applied commands for one to two times this interval: far more than `--fsync everysec` can lose. */
 const CHECKPOINT_MS = 15_000
 
 export interface ShardOwner {
@@ -42,7 +44,8 @@ export interface ShardOwner {
   /** The operator allows a snapshot to replace a much larger copy. */
   readonly replaces: boolean
   /**
-   * How far the master with these slots may be applied, and the token of whoever wants its marks checked; '': nobody.
+   * The offset up to which this master's stream may be applied, and the token of the cutover or verification that wants
+   * the marks checked ('' if none does).
    */
   orderFor(slots: string): {readonly limit: number; readonly check: string}
   /** Resolves when the cluster has agreed on `copying`, so that no cutover takes half of a snapshot. */
@@ -94,7 +97,7 @@ export class ShardFollower {
     }
   }
 
-  /** True if that is another master than before. */
+  /** Switches to this master. Returns false if it is the current one. */
   moveTo(master: Address): boolean {
     if (formatAddress(master) === formatAddress(this.master)) return false
     this.master = master
@@ -102,12 +105,12 @@ export class ShardFollower {
     return true
   }
 
-  /** The owner's order may have changed. */
+  /** Wakes the applying loop: the spool has grown, or the result of `orderFor` may have changed. */
   wake(): void {
     this.#wakes.emit('wake')
   }
 
-  /** Ends only with an error: the signal's reason, or what it cannot wait out. */
+  /** Ends only with an error: the signal's reason, or one that is not temporary. */
   async run(signal: AbortSignal): Promise<never> {
     try {
       for (;;) {
@@ -144,7 +147,7 @@ export class ShardFollower {
     this.#link = null
   }
 
-  /** Runs `work` on a link again and again, until it ends by itself. */
+  /** Runs `work` on a link to the master. After a temporary error it reconnects and runs `work` again. */
   async #linked(signals: {loop: AbortSignal; link: AbortSignal}, work: (link: ReplicaLink) => Promise<void>) {
     for (;;) {
       signals.loop.throwIfAborted()
@@ -173,7 +176,7 @@ export class ShardFollower {
       const tell = (done: number, total: number): void => void (this.#progress = {step: 'receiving', done, total})
       await link.saveSnapshot(this.#spool.snapshotPath, tell)
       link.hasSnapshot = false
-      // The version is known only when the snapshot is read, and until then the times are noted in any case.
+      // The source's version is known only once the snapshot is read, so record arrival times until then.
       const rest = {attempt: newId(), slots: this.slots, checkpoint: null, hasRelativeTimes: true}
       await this.#spool.begin({...link.position, ...rest})
     })
@@ -300,7 +303,9 @@ export class ShardFollower {
     }
   }
 
-  /** A bucket that gets no commands would never show that it has lost some. */
+  /**
+   * Compares the marks in kv with the expected ones. A bucket that gets no commands would otherwise never show a loss.
+   */
   async #checkMarks(lanes: Lanes, token: string): Promise<void> {
     await lanes.drain()
     for (const [bucket, mark] of await lanes.readMarks(token === '' ? [] : this.#buckets))

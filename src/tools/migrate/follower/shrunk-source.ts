@@ -8,7 +8,7 @@ const LEAST_SHARE = 0.5
 /** A few keys may just have been deleted, unless none is left. */
 const FEW_KEYS = 100
 
-/** `keys`: of the snapshot for these buckets. Errors: E_REFUSED, E_CONNECT. */
+/** `keys`: the snapshot's key count for these buckets. Errors: E_REFUSED, E_CONNECT. */
 export async function refuseShrunk(target: Target, buckets: readonly number[], keys: number): Promise<void> {
   await target.client.refresh()
   const own = await target.countKeys(buckets).catch((error: Error) => {

@@ -13,7 +13,7 @@ import type {Spread} from '../../../base/spread.ts'
 import type {Findings} from '../../../redis-files/findings.ts'
 import type {Lanes} from '../lanes.ts'
 
-/** Of one round. A database's records all go to one node, which applies them in one go. */
+/** The size of one round. A database's records all go to one node, which applies them in one go. */
 const DATABASE_ROUND_BYTES = 256 * 1024
 const CLUSTER_ROUND_BYTES = 4 * 1024 * 1024
 
@@ -26,7 +26,7 @@ export interface LoadOptions {
   readonly databases: number
   readonly tags: readonly number[]
   readonly spread?: Spread | null | undefined
-  /** What the buckets have in the end. */
+  /** The mark that the buckets have when the load is complete. */
   readonly mark: string
   readonly signal: AbortSignal
   /** Called before kv's copy is deleted, with the number of keys that replace it. */
@@ -39,7 +39,7 @@ export async function loadSnapshot(options: LoadOptions): Promise<Findings> {
   const {lanes, buckets, databases, tags, spread, signal, onProgress} = options
   const data = await RedisData.open(options.path, signal)
   try {
-    // The source deletes a key when it expires there, and may prolong it before.
+    // Load expired keys too: the source sends a delete when a key expires there, and may extend its TTL before that.
     const reading = {isOfCluster: databases === 0, databaseTags: tags, spread, expiredAt: -Infinity, signal}
     const tell = (share: number): undefined => void onProgress(Math.floor(share * data.size), data.size)
     const sizes = new KeySizes()
@@ -90,7 +90,9 @@ export function tooFewDatabases(index: number): KvError {
   return new KvError('E_TARGET', `The old server uses database ${index}, which the migration does not copy.`, hint)
 }
 
-/** Two masters would send the same key, and no order between their streams is known. */
+/**
+ * The error for a slot that moves on the source. Two masters would send the same key, in streams with no known order.
+ */
 export function slotHasMoved(slot?: number): KvError {
   return new KvError(
     'E_MIGRATION',

@@ -1,10 +1,10 @@
 /**
- * What the follower keeps on disk of one master: its snapshot until that is loaded, and its replication stream, byte
+ * The follower's files for one master: its snapshot until that is loaded, and its replication stream, byte
  * for byte, in files that are named by their first offset. So the source needs no buffer while kv is slow or away, and
  * a bucket that has lost changes can get them again.
  *
- * It does not say how far kv has come; only the marks do. The *checkpoint* is a place well behind them, from which the
- * stream is read after a restart.
+ * Only the marks, not the spool, record how much kv has applied. The *checkpoint* is a place well behind them, from
+ * which the stream is read after a restart.
  */
 import {open, readFile, readdir, rm, stat, type FileHandle} from 'node:fs/promises'
 import {join} from 'node:path'
@@ -14,7 +14,7 @@ const VERSION = 1
 const STATE_FILE = 'state.json'
 const SEGMENT_BYTES = 16 * 1024 * 1024
 const SEGMENT_NAME = /^stream-(\d+)$/
-/** The time at which bytes came is noted no more exactly than this. */
+/** The precision with which arrival times are recorded. */
 const ARRIVAL_MS = 20
 
 /** A place between two commands, and what is needed to read on from there. */
@@ -32,7 +32,7 @@ export interface SpoolState {
   readonly attempt: string
   readonly slots: string
   readonly replicationId: string
-  /** Of the snapshot. */
+  /** The stream offset at which the snapshot was taken. */
   readonly offset: number
   /** Null: the snapshot is not loaded yet. */
   readonly checkpoint: Checkpoint | null
@@ -41,7 +41,7 @@ export interface SpoolState {
 }
 
 export class Spool {
-  /** Null: it has nothing. */
+  /** Null while the spool is empty. */
   state: SpoolState | null = null
   /** The stream is durable up to this offset. */
   end = 0
@@ -59,7 +59,9 @@ export class Spool {
     this.#dir = dir
   }
 
-  /** What is damaged, of another version or of other slots is dropped, since the source has it all. */
+  /**
+   * Discards a spool that is damaged, of another version or for other slots, because the source still has all the data.
+   */
   static async open(dir: string, slots: string): Promise<Spool> {
     const spool = new Spool(dir)
     await makeFolder(dir)
@@ -105,13 +107,13 @@ export class Spool {
     for (const name of await readdir(this.#dir)) await rm(join(this.#dir, name), {force: true})
   }
 
-  /** The snapshot is on disk. */
+  /** Call this once the snapshot is on disk. */
   begin(state: SpoolState): Promise<void> {
     this.end = state.offset
     return this.update(state)
   }
 
-  /** Deletes what is before a new checkpoint. */
+  /** Saves the changed state. With a new checkpoint, deletes the snapshot and the stream files before it. */
   async update(changes: Partial<SpoolState>): Promise<void> {
     const state = (this.state = {...this.state!, ...changes})
     const bytes = Buffer.from(JSON.stringify({...state, version: VERSION}))

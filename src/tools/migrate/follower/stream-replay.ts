@@ -1,7 +1,7 @@
 /**
  * Turns the replication stream of one master into rounds for its buckets. A bucket's mark is the offset at which its
- * last command ends. So after any crash the stream is read again from the checkpoint, and each bucket skips what it
- * has.
+ * last command ends. So after any crash the stream is read again from the checkpoint, and each bucket skips the
+ * commands that it already has.
  *
  * A transaction is taken only when all of it has come. MULTI and EXEC are then dropped, because no client reads a
  * followed bucket.
@@ -43,12 +43,12 @@ export interface ReplayOptions {
   readonly databases: number
   readonly spread?: Spread | null | undefined
   readonly state: SpoolState
-  /** These two must be fit to be repeated. */
+  /** These two callbacks must be idempotent. */
   readonly setTags: (tags: readonly number[]) => Promise<void>
   readonly changeScripts: (args: Buffer[]) => Promise<void>
-  /** A message is left out. */
+  /** Called when a published message is skipped because it is too large. */
   readonly dropSubscribers: () => Promise<void>
-  /** All commands up to this offset are in kv. `incomplete`: as in `ShardReport`. */
+  /** Called when all commands up to this offset are in kv. `incomplete`: as in `ShardReport`. */
   readonly onApplied: (offset: number, incomplete: number) => void
 }
 
@@ -85,7 +85,7 @@ class Run {
 const isReplace = (arg: Buffer): boolean => arg.toString().toUpperCase() === 'REPLACE'
 
 export class StreamReplay {
-  /** Where the bytes end that it was given, and where the last complete command does. */
+  /** The stream offset after the bytes taken so far. `#offset` is the end of the last complete command. */
   readEnd: number
   #offset: number
   #db: number
@@ -97,7 +97,8 @@ export class StreamReplay {
   readonly #options: ReplayOptions
   readonly #decoder = new RequestDecoder()
   /**
-   * By bucket: the offset that it had at the beginning, NaN if it is another master's; and that of its last command.
+   * By bucket: its offset when the replay began, or NaN if it belongs to another master. `#changed` has the offset of
+   * its last command.
    */
   readonly #had = new Float64Array(BUCKET_COUNT).fill(Number.NaN)
   readonly #changed: Map<number, number>
@@ -106,7 +107,7 @@ export class StreamReplay {
   readonly #groups = new CrossingGroups()
   readonly #tagBuckets: number[] = []
 
-  /** `lanes.marks` must be those in kv. `end`: of the spool. Throws NeedsSnapshot. */
+  /** `lanes.marks` must match the marks in kv. `end`: the spool's end offset. Throws NeedsSnapshot. */
   constructor(options: ReplayOptions, end: number) {
     const {lanes, state} = options
     const {offset, db, tags, changed} = state.checkpoint!
@@ -201,7 +202,7 @@ export class StreamReplay {
     return known
   }
 
-  /** Null: the command's bucket has it already. */
+  /** Returns null if the command's bucket has applied it already. */
   #laneOf(name: string, request: Request, end: number): Lane | null {
     const tag = this.#tagOf(this.#db)
     if (tag !== NO_TAG && tag !== SPREAD_TAG) return this.#ofBucket(this.#bucketOf(tag), tag, end)
@@ -224,7 +225,7 @@ export class StreamReplay {
     return tag === spread?.tag ? SPREAD_TAG : tag
   }
 
-  /** `key`: decides where the tag does not. */
+  /** `key` decides the bucket if the tag does not: for a cluster, and for the spread database. */
   #bucketOf(tag: number, key = NO_KEY): number {
     if (tag === NO_TAG || tag === SPREAD_TAG) return keyBucket(key, 0, key.length)
     return (this.#tagBuckets[tag] ??= tagBucket(tag))
