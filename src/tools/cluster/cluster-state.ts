@@ -24,7 +24,7 @@ export interface RedisMember {
   readonly masterId: string | null
   /** Why the node did not answer, or null if it did. */
   readonly silence: string | null
-  /** Its table of slots differs from that of the asked node. */
+  /** The node's table of slots differs from that of the asked node. */
   readonly disagrees: boolean
 }
 

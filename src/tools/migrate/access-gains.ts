@@ -13,14 +13,14 @@ import type {Address} from '../../base/address.ts'
 import type {StoredUser} from '../../record/catalog.ts'
 import type {Target} from './target.ts'
 
-/** Commands that affect only the node itself. Until the cutover they can harm only kv, which has just a copy. */
+/** Commands that manage a server. Until the cutover, CONFIG and SHUTDOWN act only on kv, which has just a copy. */
 const OF_NODES = /^(p?sync|replconf|shutdown|config(\|.*)?)$/
 
 export interface Gain {
   /** The gain matters only after the cutover. */
   readonly isLater?: boolean
   readonly text: string
-  /** What the operator can do about it. */
+  /** How the operator can remove the gain. */
   readonly hint: string
 }
 

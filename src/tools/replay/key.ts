@@ -19,7 +19,7 @@ export function writeKey(target: ReplayTarget, entry: RebuiltKey, isFresh: boole
   return hold(entry.type.foreign.write(entry, serverOf(target), isFresh), (request) => target.call(request, entry.key))
 }
 
-/** What `writeKey` would do; nothing is sent. */
+/** Counts what `writeKey` would write, and sends nothing. */
 export function countKey(target: ReplayTarget, entry: RebuiltKey): Written {
   const dialogue = entry.type.foreign.write(entry, serverOf(target), true)
   for (;;) {

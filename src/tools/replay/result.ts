@@ -1,4 +1,4 @@
-/** What a replay has written, left out and found. */
+/** The report of a replay: the data that it wrote or left out, and the differences that it found. */
 import type {RebuildSummary} from '../../datalog/rebuild/rebuild.ts'
 import type {TargetFacts} from './target.ts'
 

@@ -1,5 +1,5 @@
 /**
- * What the first reading of an import learns from the keys: the memory that each bucket will need, and which keys are
+ * Measures the keys in the first pass of an import: the memory that each bucket will need, and which keys are
  * too large for one request.
  */
 import {BUCKET_COUNT} from '../../constants.ts'
