@@ -14,12 +14,12 @@ import {LoadSource, makeValue, MixSource, requestArgs, type KeySpace, type Reque
 import {Stats} from './stats.ts'
 import type {Access} from '../../client/connection/access.ts'
 
-/** Requests in flight on one lane: loading; and at a fixed rate, when the server falls behind. */
+/** The most requests in flight on one lane: while loading, and at a fixed rate when the server falls behind. */
 const LOAD_PIPELINE = 64
 const OPEN_LOOP_IN_FLIGHT_MAX = 65_536
 
 export interface BenchPlan {
-  /** Of one cluster; the first that answers will do. */
+  /** Nodes of one cluster. The first that answers is used. */
   readonly nodes: readonly Address[]
   readonly access: Access
   readonly db?: number | undefined
@@ -31,7 +31,7 @@ export interface BenchPlan {
   readonly requests: number
   readonly durationMs: number
   readonly ratePerSecond: number | undefined
-  /** Write first what the mix reads. */
+  /** First write the keys that the mix reads. */
   readonly isLoading: boolean
 }
 
@@ -55,7 +55,7 @@ export interface BenchOutcome extends DriveOutcome {
   readonly clients: number
 }
 
-/** What both phases share. */
+/** The state that the load phase and the run phase share. */
 interface Bench {
   readonly plan: BenchPlan
   readonly watch: BenchWatch

@@ -22,9 +22,9 @@ const SPIN_MS = 2
 
 export interface DriveOptions {
   readonly laneCount: number
-  /** Opens a lane to where it belongs now. */
+  /** Opens a lane to its current master. */
   readonly openLane: (index: number) => Promise<Lane>
-  /** Where a lane belongs now: the same object as long as that is the same place. */
+  /** The address of a lane's current master. The object stays the same while the address does. */
   readonly homeOf: (index: number) => Address
   /** Requests in one batch of the closed loop. */
   readonly pipeline: number
@@ -33,9 +33,9 @@ export interface DriveOptions {
   readonly durationMs: number
   /** Requests per second for the open loop; undefined for the closed one. */
   readonly ratePerSecond: number | undefined
-  /** Replies so far, over all lanes: how a hung server is noticed. */
+  /** The replies so far, over all lanes. A hung server is detected when this stops growing. */
   readonly replies: () => number
-  /** If a lost connection ends the run. */
+  /** True if a lost connection ends the run. */
   readonly isLossFatal: boolean
   readonly signal: AbortSignal
   readonly onTick: (elapsedMs: number) => void
@@ -103,7 +103,7 @@ class Drive {
     if (isClosedLoop) this.#feed(index, lane)
   }
 
-  /** Closed loop: the next batch of a lane whose last one is answered. */
+  /** Closed loop: sends a lane's next batch, once its last one is answered. */
   #feed(index: number, lane: Lane): void {
     if (!this.#isDraining && this.#isAstray(index, lane)) return
     const count = this.#isDraining ? 0 : Math.min(this.#options.pipeline, this.#left, lane.source.remaining)
@@ -136,7 +136,9 @@ class Drive {
     else setImmediate(() => this.#pump())
   }
 
-  /** True if the lane belongs elsewhere: it gets no more requests, and is replaced when the last is answered. */
+  /**
+   * True if the lane's master has changed. The lane gets no more requests, and is replaced when the last is answered.
+   */
   #isAstray(index: number, lane: Lane): boolean {
     if (lane.address === this.#options.homeOf(index)) return false
     if (lane.inFlight > 0) return true
@@ -169,7 +171,7 @@ class Drive {
     if (nowMs - this.#lastReplyMs > CLIENT_REPLY_TIMEOUT_MS && this.#isWaiting()) this.#finish(true)
   }
 
-  /** True if somebody waits for the server: a reply is due, or a connection is gone. */
+  /** True if the run waits for the server: a reply is due, or a connection is gone. */
   #isWaiting(): boolean {
     return this.#lanes.some((lane) => lane === undefined || lane.inFlight > 0)
   }
@@ -184,7 +186,7 @@ class Drive {
   #finishIfDone(): void {
     const hasMore = !this.#isDraining && this.#left > 0 && this.#lanes.some((lane) => lane && lane.source.remaining > 0)
     if (hasMore || this.#lanes.some((lane) => lane && lane.inFlight > 0)) return
-    // While all connections are gone, one that comes back goes on with the run.
+    // The run is not over while a lost connection may come back and continue it.
     const isCutOff = !this.#isDraining && this.#left > 0 && this.#lanes.includes(undefined)
     if (!isCutOff) this.#finish(false)
   }

@@ -21,10 +21,10 @@ import type {Stats} from './stats.ts'
 import type {Access} from '../../client/connection/access.ts'
 
 const READ_BUFFER_BYTES = 64 * 1024
-/** In place of an operation in the ring: its reply will come from another node. */
+/** Replaces an operation in the ring when its reply will come from another node. */
 const FOLLOWED = 0xff
 
-/** Sends one request where it belongs now. Errors: any that mean that there was no reply. */
+/** Sends one request to its current master. Errors: any that mean that there was no reply. */
 export type Follow = (operation: number, element: number) => Promise<Reply>
 
 export interface LaneOptions {
@@ -52,12 +52,12 @@ export class Lane {
   readonly #operations: Uint8Array
   readonly #elements: Uint32Array
   readonly #mask: number
-  /** Requests sent and replies got so far; their difference is in flight, and so is what follows a bucket. */
+  /** Counts of requests sent, replies received, and redirected requests that are still in flight. */
   #sent = 0
   #answered = 0
   #followed = 0
   #out: Buffer
-  /** The connection ended while requests follow a bucket: the lane ends after them. */
+  /** Set if the connection ended while redirected requests were in flight. The lane ends after them. */
   #endedBy: KvError | undefined
   #isOver = false
 
@@ -123,10 +123,10 @@ export class Lane {
     return this.#endedBy ? 0 : this.#mask + 1 - this.inFlight
   }
 
-  /** Sends requests in one write; `dueMs` tells for each, by its number, when it was due (performance.now()). */
+  /** Sends requests in one write. `dueMs` returns the time at which each was due, on the clock of performance.now(). */
   send(count: number, dueMs: (index: number) => number): void {
     const size = count * this.source.bytesMax
-    // While nothing is in flight the last write has left the process for sure, and its buffer can be written over.
+    // With nothing in flight, the last write has certainly left the process, so its buffer can be reused.
     if (this.inFlight > 0 || this.#out.length < size) this.#out = Buffer.allocUnsafe(size)
     const out = this.#out
     let at = 0
@@ -140,7 +140,7 @@ export class Lane {
     this.#socket.write(at === out.length ? out : out.subarray(0, at))
   }
 
-  /** Ends the connection; what is in flight is lost and counted so. */
+  /** Closes the connection. Requests in flight count as lost. */
   close(): void {
     this.#lose(undefined)
   }

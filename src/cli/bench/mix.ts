@@ -6,20 +6,20 @@ import {typedList} from '../../tools/text/pasted-text.ts'
 export interface BenchScript {
   readonly source: Buffer
   readonly sha: string
-  /** Undefined: the value is its only one. */
+  /** The script's arguments. If undefined, the value is its only argument. */
   readonly args: readonly string[] | undefined
 }
 
 /**
- * An element of the run's key space is a number; each operation says which key it is. Maps, lists and sorted sets hold
- * ten elements each, so that element 42 is the field `f2` of the map 4.
+ * An element of the run's key space is a number; each operation says which key it is. Hashes, lists and sorted sets
+ * hold ten elements each, so that element 42 is the field `f2` of hash 4.
  */
 export interface Operation {
-  /** Part of the key's name, so that strings, maps, counters, lists and sorted sets never meet. */
+  /** Part of the key's name, so that strings, hashes, counters, lists and sorted sets never share a key. */
   readonly family: 's' | 'm' | 'c' | 'l' | 'z' | 'e'
   /** Elements that share one key. */
   readonly elementsPerKey: number
-  /** What must have been written before, for a read to find something. */
+  /** The write that must run first, so that this read finds something. */
   readonly loadedBy?: OperationName
   readonly args: (key: string, field: string, value: Uint8Array, script?: BenchScript) => Argument[]
 }
@@ -48,7 +48,7 @@ export const OPERATIONS = {
 
 export type OperationName = keyof typeof OPERATIONS
 
-/** What applications do, by name. */
+/** Named mixes that imitate typical applications. */
 export const MIXES: ReadonlyMap<string, string> = new Map([
   ['queue', 'lpush:1,rpop:1'],
   ['leaderboard', 'zincrby:9,zrange:1'],

@@ -14,9 +14,9 @@ export class Placement {
   readonly #space: KeySpace
   readonly #operations: readonly OperationName[]
   #map: SlotMap
-  /** For each operation; undefined while one master holds everything and nobody needs to know the buckets. */
+  /** One index for each operation. Undefined while one master holds everything, so that buckets do not matter. */
   #indexes: readonly ElementIndex[] | undefined
-  /** For each lane. */
+  /** The master of each lane. */
   readonly #homes: Address[]
   #choices = new Map<Address, ElementChoice>()
 
@@ -31,12 +31,12 @@ export class Placement {
     throw new KvError('E_USAGE', 'There are too few keys for every master to hold one.', 'Ask for more with --keys.')
   }
 
-  /** The same object for as long as the lane need not go elsewhere. */
+  /** The lane's master. The object stays the same until the lane has to move. */
   homeOf(lane: number): Address {
     return this.#homes[lane]!
   }
 
-  /** What to ask the lane's master for; for each operation. */
+  /** The elements that the lane's master holds, for each operation. */
   choiceOf(lane: number): ElementChoice {
     return this.#choices.get(this.#homes[lane]!)!
   }
@@ -49,7 +49,8 @@ export class Placement {
   }
 
   /**
-   * Takes the newest map; true if it is another one. Masters that hold none of the keys are left out, unless all do.
+   * Adopts the newest cluster map, and returns true if it changed. Masters that hold none of the keys are left out. If
+   * no master holds any, the map is ignored.
    */
   update(map: SlotMap): boolean {
     if (map === this.#map || !this.#choose(map)) return false
@@ -71,7 +72,7 @@ export class Placement {
     return true
   }
 
-  /** Finds out who holds what; false if nobody holds anything. */
+  /** Finds the elements that each master holds. Returns false if no master holds any. */
   #choose(map: SlotMap): boolean {
     if (map.masters.length > 1) {
       this.#indexes ??= this.#operations.map((name) => new ElementIndex(this.#space, name))
@@ -95,7 +96,7 @@ export class Placement {
 }
 
 /**
- * The elements of one operation in the order of their keys' buckets, so that what a master holds is a few stretches.
+ * The elements of one operation, sorted by their keys' buckets, so that a master's elements are a few contiguous runs.
  */
 class ElementIndex {
   readonly #elements: Uint32Array
@@ -134,7 +135,7 @@ class ElementIndex {
     return lists
   }
 
-  /** Calls for each run of buckets that belong to one master, with the places of their elements. */
+  /** Calls `onStretch` for each run of buckets with one master, with the range of their elements. */
   #eachOwned(map: SlotMap, onStretch: (owner: number, start: number, end: number) => void): void {
     for (let first = 0; first < BUCKET_COUNT;) {
       const owner = map.ownerIndexOf(first)

@@ -24,7 +24,7 @@ export interface BenchReport {
   readonly followed: number
   readonly errors: number
   readonly errorsByWord: Readonly<Record<string, number>>
-  /** Requests without a reply: their connection ended, or the run. */
+  /** Requests that got no reply before their connection or the run ended. */
   readonly lost: number
   readonly latencyMs: Latency
   readonly operations: Readonly<Record<string, {readonly requests: number; readonly latencyMs: Latency}>>
@@ -90,7 +90,7 @@ function conditions(report: BenchReport): string {
   return facts.join(', ')
 }
 
-/** Why the numbers are not the whole story; undefined if they are. */
+/** Describes the error replies and lost requests that distort the results. Undefined if there were none. */
 export function benchTrouble(report: BenchReport, firstError: string | undefined): string | undefined {
   const parts: string[] = []
   if (report.errors > 0) parts.push(`${formatCount(report.errors)} error replies (the first: ${firstError})`)
@@ -98,7 +98,7 @@ export function benchTrouble(report: BenchReport, firstError: string | undefined
   return parts.length === 0 ? undefined : parts.join(', ')
 }
 
-/** One line while it runs. */
+/** The progress line that is shown during a run. */
 export function progressLine({phase, elapsedMs, stats, total}: BenchProgress): string {
   const perSecond = formatCount((stats.replies / Math.max(1, elapsedMs)) * 1_000)
   const share = Number.isFinite(total) ? ` ${Math.floor((100 * stats.replies) / Math.max(1, total))}%` : ''

@@ -13,7 +13,7 @@ export interface KeySpace {
   readonly prefix: string
   /** Elements: strings, fields or counters. */
   readonly size: number
-  /** What the operation `script` runs on them. */
+  /** The script that the `script` operation runs. */
   readonly script?: BenchScript
 }
 
@@ -74,7 +74,7 @@ export interface RequestSource {
   /** Index of the operation that `write` wrote last, and its element. */
   readonly operation: number
   readonly element: number
-  /** Requests that it still has; Infinity if it never ends. */
+  /** The number of requests left, or Infinity. */
   readonly remaining: number
   write(out: Buffer, at: number): number
 }
@@ -91,7 +91,7 @@ export class MixSource implements RequestSource {
   /** May change at any time: buckets move. */
   choice: ElementChoice
   readonly #templates: readonly Template[]
-  /** Sums of the weights up to and with each operation. */
+  /** The cumulative weights, up to and including each operation. */
   readonly #bounds: readonly number[]
   readonly #size: number
 
@@ -117,7 +117,7 @@ export class MixSource implements RequestSource {
   }
 }
 
-/** One operation over the elements first, first + step, ... of a master's: how the data is loaded. */
+/** Loads the data: runs one operation over a master's elements first, first + step, and so on. */
 export class LoadSource implements RequestSource {
   readonly bytesMax: number
   readonly operation = 0

@@ -18,7 +18,7 @@ export interface Latency {
 export class Stats {
   /** Replies that came, errors included. */
   replies = 0
-  /** Requests whose connection ended, or the run, before their reply. */
+  /** Requests that got no reply before their connection or the run ended. */
   lost = 0
   /** Replies that came from another node than the one that was asked first: their bucket had moved. */
   followed = 0
@@ -46,7 +46,7 @@ export class Stats {
     this.#histograms[operation]!.record(ns < 1 ? 1 : ns > RANGE.highest ? RANGE.highest : ns)
   }
 
-  /** One reply that came by a detour. */
+  /** Records the reply to a redirected request. */
   recordFollowed(operation: number, latencyMs: number, reply: Reply): void {
     this.record(operation, latencyMs)
     this.followed++
@@ -56,7 +56,7 @@ export class Stats {
     this.addReplies({nulls: 0, errors: new Map([[word, 1]]), firstError: reply.text})
   }
 
-  /** Takes over what a lane's counter saw. */
+  /** Adds the misses and errors from a lane's counter. */
   addReplies(counter: {
     readonly nulls: number
     readonly errors: ReadonlyMap<string, number>

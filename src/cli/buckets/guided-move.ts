@@ -1,4 +1,4 @@
-/** `kv buckets move` for a person who does not know yet which buckets, or where to. */
+/** Prompts for the buckets and the target of `kv buckets move`, if the user left them out. */
 import {shortRanges} from '../../tools/text/ranges.ts'
 import {findMember} from '../../tools/cluster/cluster-state.ts'
 import {requireNamedBuckets} from '../cluster/databases.ts'
@@ -21,8 +21,8 @@ export interface MoveFlags extends ConnectFlags {
 }
 
 /**
- * What was given, or is answered. Errors: E_USAGE if something is missing and nobody can be asked; E_REFUSED,
- * E_INTERRUPTED.
+ * Returns the buckets and the target, as given or as answered. Errors: E_USAGE if one is missing and there is no
+ * terminal; E_REFUSED, E_INTERRUPTED.
  */
 export async function whatAndWhere(
   given: string | undefined,

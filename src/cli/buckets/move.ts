@@ -4,8 +4,8 @@
  * command stops midway, ordered moves still complete and the other buckets stay, so there is nothing to undo.
  *
  * During a rebalance, the leader takes buckets from a node that has more than its share, unless it knows that an
- * operator wants them there (core/cluster/planner/operator-orders.ts). So it is also told about buckets that are
- * already in place, and each new leader is told again.
+ * operator wants them there (core/cluster/planner/operator-orders.ts). So the command also claims the buckets that are
+ * already in place, and repeats that for each new leader.
  */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {COPIES_MAX, PLAN_BUCKETS_MAX} from '../../constants.ts'
@@ -26,26 +26,26 @@ export interface Blocked {
 }
 
 export interface MoveGroup {
-  /** Id of the master now. */
+  /** The id of the current master. */
   readonly from: string
   readonly buckets: string
   readonly count: number
-  /** Of these the target has no copy yet. */
+  /** The number of these buckets of which the target has no copy yet. */
   readonly toCopy: number
 }
 
 export interface MovePlan {
   readonly to: MemberState
-  /** Still to be moved, ascending, and the same by their master. */
+  /** The buckets that are still to be moved, ascending. `groups` has the same buckets by their master. */
   readonly moving: readonly number[]
   readonly groups: readonly MoveGroup[]
-  /** The target is master of these already, and nothing else is planned with them. */
+  /** The buckets of which the target is already master, with no move planned. */
   readonly there: readonly number[]
   readonly already: number
   readonly blocked: readonly Blocked[]
 }
 
-/** What there is to do. Errors: E_USAGE if this node can be master of nothing. */
+/** Plans the move. Errors: E_USAGE if the target cannot be a master. */
 export function planBuckets(state: ClusterState, buckets: readonly number[], toId: string): MovePlan {
   const to = requireTarget(state, toId)
   const table = new BucketTable(state)
@@ -128,8 +128,8 @@ export interface MoveResult {
 }
 
 /**
- * Resolves when the node is master of all that can go there. Errors: as `planBuckets`, E_TIMEOUT, E_INTERRUPTED,
- * E_REPLY.
+ * Resolves when the target is master of every bucket that can move there. Errors: as `planBuckets`, E_TIMEOUT,
+ * E_INTERRUPTED, E_REPLY.
  */
 export async function moveBuckets(options: MoveOptions): Promise<MoveResult> {
   const {link, buckets, toId, onProgress} = options
@@ -160,7 +160,7 @@ export async function moveBuckets(options: MoveOptions): Promise<MoveResult> {
       already = plan.already
     }
     left = plan.moving.length
-    // Somebody else moves some of them away again.
+    // The count can grow, if another operator or the planner moves some buckets away again.
     total = Math.max(total, left)
     onProgress(total - left, total)
     const balancer = state.isBalancing ? `${state.leader} ${state.term}` : ''
@@ -174,8 +174,8 @@ export async function moveBuckets(options: MoveOptions): Promise<MoveResult> {
 }
 
 /**
- * Each look costs the node some milliseconds. So a long move is looked at seldom, but well before the buckets under way
- * can have arrived.
+ * The pause before the next poll. Each poll costs the node some milliseconds, so a long move is polled seldom, but well
+ * before the buckets in transit can have arrived.
  */
 export function pauseAfter(elapsedMs: number, done: number, left: number): number {
   const expectedMs = elapsedMs * (done === 0 ? 1 : Math.min(left, PLAN_BUCKETS_MAX) / done)
@@ -188,14 +188,14 @@ function isAwaited(state: ClusterState, id: string): boolean {
 }
 
 /**
- * Tells the leader that what is there is to stay there: an order that changes nothing in the map. False: there is no
- * leader to hear it.
+ * Tells the leader that the buckets already on the target must stay there. This order changes nothing in the map.
+ * Returns false if there is no leader.
  */
 async function claim(link: ClusterLink, {to, there}: MovePlan): Promise<boolean> {
   return there.length === 0 || link.change({type: 'target', node: to.id, buckets: formatBuckets(there)})
 }
 
-/** Entries that are missing in the map, for as many buckets as may be under way. */
+/** The map entries that the move still needs, for as many buckets as may be in transit at once. */
 function ordersFor(state: ClusterState, {to, moving}: MovePlan): Readonly<Record<string, unknown>>[] {
   const table = new BucketTable(state)
   const {slot, id} = to
@@ -208,7 +208,7 @@ function ordersFor(state: ClusterState, {to, moving}: MovePlan): Readonly<Record
   for (const bucket of moving) {
     if (isOrdered(bucket) || room-- <= 0) continue
     if (table.master[bucket] === slot) {
-      // It was about to go elsewhere. The leader hears of it as well, see `claim`.
+      // The bucket was about to move elsewhere. Cancel that, and claim it as `claim` does.
       untarget.push(bucket)
       target.push(bucket)
       continue

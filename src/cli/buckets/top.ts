@@ -20,13 +20,13 @@ import type {Address} from '../../base/address.ts'
 import type {Access} from '../../client/connection/access.ts'
 
 const ASK_TIMEOUT_MS = 5_000
-/** Buckets of one request: its reply should keep no node for long. */
+/** The buckets per request: few enough that the reply does not block a node for long. */
 const STEP = 2_048
 
 export const TOP_METRICS = ['ops', 'bytes', 'keys'] as const
 export type TopMetric = (typeof TOP_METRICS)[number]
 
-/** Counters of all buckets at one moment; they only grow, unless a node forgot them. */
+/** The counters of all buckets at one moment. They only grow, unless a node has reset them. */
 export interface BucketSample {
   /** Monotonic ms. */
   readonly atMs: number
@@ -54,7 +54,7 @@ export function emptySample(atMs: number): BucketSample {
   return {atMs, keys: figures(), operations: figures(), bytesIn: figures(), bytesOut: figures()}
 }
 
-/** The busiest first, those with nothing left out. A counter that is smaller than before was reset. */
+/** The busiest buckets first, without idle ones. A counter that is smaller than before was reset. */
 export function busiest(before: BucketSample, after: BucketSample, by: TopMetric, limit: number): BusyBucket[] {
   const seconds = Math.max(after.atMs - before.atMs, 1) / 1_000
   const rate = (name: 'operations' | 'bytesIn' | 'bytesOut', bucket: number): number => {
@@ -87,7 +87,7 @@ export class BucketSampler {
   readonly #state: ClusterState
   readonly #table: BucketTable
   readonly #connections = new Map<MemberState, Connection>()
-  /** Who did not answer, and is not asked any more. */
+  /** The nodes that did not answer, and are no longer asked. */
   readonly silent: SilentNode[] = []
 
   private constructor(state: ClusterState) {
@@ -96,8 +96,8 @@ export class BucketSampler {
   }
 
   /**
-   * Errors: none, who cannot be reached is among the `silent`. `alone`: where the node was found if it is in no
-   * cluster.
+   * Connects to the nodes. Errors: none; unreachable nodes are listed in `silent`. `alone`: the address of a node that
+   * is in no cluster.
    */
   static async open(state: ClusterState, access: Access, alone: Address | null): Promise<BucketSampler> {
     const sampler = new BucketSampler(state)
@@ -125,7 +125,7 @@ export class BucketSampler {
     return sample
   }
 
-  /** What grew in this time. Errors: aborted by `signal`. */
+  /** The busiest buckets during the next `intervalMs`. Errors: aborted by `signal`. */
   async top(intervalMs: number, by: TopMetric, limit: number, signal?: AbortSignal): Promise<BusyBucket[]> {
     const before = await this.sample()
     await sleep(intervalMs, undefined, {signal})
@@ -136,7 +136,7 @@ export class BucketSampler {
     return this.#state.members.find(({slot}) => slot === this.#table.master[bucket])
   }
 
-  /** Some key of each of these buckets, to see what lies in it; null where there is none. */
+  /** One sample key from each of these buckets, or null for an empty bucket. */
   sampleKeys(buckets: readonly number[]): Promise<(Buffer | null)[]> {
     return Promise.all(
       buckets.map(async (bucket) => {

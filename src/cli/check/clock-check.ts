@@ -9,14 +9,14 @@ import type {ClockReading, Clocked} from '../../tools/cluster/witnesses.ts'
 
 const APART_MS_MAX = 1_000
 
-/** No two of these clocks are further apart, ms. */
+/** An upper bound on the difference between any two of these clocks, in ms. */
 export function clocksApartMs(clocks: readonly ClockReading[]): number {
   if (clocks.length < 2) return 0
   const latest = Math.max(...clocks.map(({aheadMs, errorMs}) => aheadMs + errorMs))
   return latest - Math.min(...clocks.map(({aheadMs, errorMs}) => aheadMs - errorMs))
 }
 
-/** Those whose clocks are certainly more than a second from the one in the middle. */
+/** Reports the members whose clocks are certainly more than a second from the median. */
 export function clockProblems(members: readonly Clocked[]): Problem[] {
   const clocks = members.flatMap(({member, clock}) => (clock ? [{member, ...clock}] : []))
   clocks.sort((a, b) => a.aheadMs - b.aheadMs)

@@ -21,7 +21,7 @@ import {shortRanges} from '../../tools/text/ranges.ts'
 import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Problem, Asked} from './problem.ts'
 
-/** Problems that one node's description shows. root-cause.ts puts them in order. */
+/** The problems that one node's view of the cluster shows. root-cause.ts puts them in order. */
 export function problemsOf(state: ClusterState, asked: Asked): Problem[] {
   if (state.product) return redisProblems(state, asked)
   if (isAlone(state)) return []
@@ -40,7 +40,7 @@ export function problemsOf(state: ClusterState, asked: Asked): Problem[] {
   ]
 }
 
-/** What is not in any process's memory any more may still be in a data log. */
+/** Buckets that are in no node's memory any more may still be in a data log. */
 function lostProblem({lost, members}: ClusterState, nodeFlag: string): Problem {
   const what = `The last copy of ${bucketText(lost)} is gone: they are not served.`
   const problem = {kind: 'lost', severity: 'outage', buckets: lost} as const
@@ -57,7 +57,10 @@ function lostProblem({lost, members}: ClusterState, nodeFlag: string): Problem {
   return {...problem, text, command: load('./log')}
 }
 
-/** Also while they are being made: an operator who stops the next node now may lose what only that one has. */
+/**
+ * Missing replicas are a problem even while they are being created: an operator who stops the next node now may lose
+ * data that only it has.
+ */
 function copiesProblem(state: ClusterState, nodeFlag: string): Problem {
   const {underReplicated, wantedCopies, isBalancing, moves, noRoom} = state
   const isOne = countOf(underReplicated) === 1
@@ -150,9 +153,7 @@ function redundancyProblems(state: ClusterState, {address}: Asked): Problem[] {
   ]
 }
 
-/**
- * Of these problems those that a table of nodes does not show: of buckets, and whatever keeps clients from their data.
- */
+/** Selects the problems that a table of nodes does not show: outages, and problems of buckets. */
 export function hiddenProblems(problems: readonly Problem[]): Problem[] {
   return problems.filter(({severity, buckets}) => severity === 'outage' || buckets !== undefined)
 }
@@ -179,8 +180,8 @@ export function lacksNotes(witnesses: readonly Witness[]): string[] {
 }
 
 /**
- * What the members' own words add: who cannot be reached from here, who belongs elsewhere, who sees another leader,
- * whose clock is wrong.
+ * The problems found in the members' own reports, such as nodes that are unreachable from here, belong to another
+ * cluster, follow another leader or have a wrong clock.
  */
 export function disagreements(state: ClusterState, witnesses: readonly Witness[]): Problem[] {
   const files = witnesses.flatMap(({member, state: own}) =>
@@ -203,13 +204,13 @@ function usersFileProblem(member: MemberState, {hasUserDirectives}: ClusterState
   return {kind: 'acl-file', severity: 'risk', text, command: `kv exec --node ${shellAddress(member)} ACL SAVE`}
 }
 
-/** It serves its buckets, and nobody else notices. */
+/** The node cannot write its Raft log. It still serves its buckets, so no other node notices. */
 function diskProblem(member: MemberState, why: string): Problem {
   const text = `${memberName(member)} cannot write its Raft log, so it has no vote, and the next crash may stop everything: ${why}.`
   return {kind: 'disk', severity: 'risk', text, command: `kv node info ${shellAddress(member)}`}
 }
 
-/** It reads on, and others take over what they can. */
+/** The node cannot write its data. It still serves reads, and other nodes take over the buckets that they can. */
 function ownDiskProblem(member: MemberState, why: string): Problem {
   const name = memberName(member)
   const text = `${name} cannot write its data to disk: ${why}. Other nodes take its buckets; where there are none it refuses writes. It recovers by itself when the disk works again.`

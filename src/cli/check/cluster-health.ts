@@ -20,18 +20,18 @@ import type {ClusterState} from '../../tools/cluster/cluster-state.ts'
 import type {ConnectFlags} from '../connection/connect.ts'
 import type {Problem} from './problem.ts'
 
-/** A node answers in less, if only that it reads its data ... */
+/** A starting node answers within this time, if only with LOADING. */
 const START_MS = 3_000
-/** ... and has read most that fits into its memory. */
+/** Within this time a node has loaded most data sets that fit its memory. */
 const READING_MS = 60_000
 const START_POLL_MS = 200
-/** A leader that orders nothing for so long can balance no further. */
+/** If a balancing leader orders no move for this long, it can balance no further. */
 const PLANNING_MS = 2_000
 
 export interface Checked {
   readonly state: ClusterState
   readonly problems: readonly Problem[]
-  /** What is no problem of the cluster, and should be known. */
+  /** Warnings that do not make the cluster unhealthy. */
   readonly notes: readonly string[]
 }
 
@@ -98,12 +98,12 @@ export async function whenWell(
   }
 }
 
-/** Moves are no problem, but the next step of a script expects that every bucket stays where it is. */
+/** Tracks moves. They are not a problem, but the next step of a script expects every bucket to stay where it is. */
 export class MoveWatch {
   #revision = -1
   #changedAtMs = 0
 
-  /** Null: the cluster is at rest. */
+  /** Describes the moves that are left. Returns null if the cluster is at rest. */
   left({moves, isBalancing, revision}: ClusterState): string | null {
     const now = performance.now()
     if (revision !== this.#revision) [this.#revision, this.#changedAtMs] = [revision, now]
@@ -119,8 +119,8 @@ function countText(problems: readonly Problem[]): string {
 }
 
 /**
- * A node that was just started does not know its cluster before its data is read: who asks for its health then is not
- * told that nobody is there.
+ * Retries `ask` while the node is starting or loading its data. Until then the node does not know its cluster, and a
+ * health check should not report that no node is there.
  */
 export async function onceUp<T>(ask: () => Promise<T>, readingMs = READING_MS): Promise<T> {
   const beganMs = performance.now()

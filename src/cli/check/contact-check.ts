@@ -8,7 +8,7 @@ import {shellAddress} from '../../tools/text/shell-quote.ts'
 import {startCommand} from './start-command.ts'
 import type {Asked, Problem} from './problem.ts'
 
-/** Longer lists of nodes are of no use: one or two are missing for a majority. */
+/** The most nodes that a message lists. Only one or two are missing for a majority. */
 const NAMES_MAX = 4
 
 export function contactProblems(state: ClusterState, asked: Asked): Problem[] {
@@ -20,7 +20,7 @@ export function contactProblems(state: ClusterState, asked: Asked): Problem[] {
   return [{kind: 'no-lease', severity: 'outage', text, command: elsewhere(state, asked.address)}]
 }
 
-/** It is let in by a leader; without one it waits for the others. */
+/** The problem of a node that is not admitted. Only a leader can admit it, so without one it waits for other nodes. */
 function outsideProblem(state: ClusterState, asked: Asked): Problem {
   const name = formatAddress(asked.address)
   const {joinProblem, leader, revision, waitsFor = []} = state
@@ -59,12 +59,12 @@ function leaderProblem(state: ClusterState, {address, nodeFlag}: Asked): Problem
   return {...problem, text, command: startCommand(away[0]!, address)}
 }
 
-/** There is a way out without them. */
+/** The hint on how to recover without the missing nodes. */
 function goneText(address: Address): string {
   return `If their disks are permanently lost: \`kv cluster recover --node ${shellAddress(address)}\`.`
 }
 
-/** Another node may see more; not one that this one does not reach. */
+/** A command that checks through another node, which may see more. Only a node connected to this one is suggested. */
 function elsewhere(state: ClusterState, asked: Address): string {
   const other = state.members.find(({id, isDown, isConnected}) => id !== state.self && !isDown && isConnected)
   return `kv cluster check${other ? '' : ' --wait'} --node ${shellAddress(other ?? asked)}`

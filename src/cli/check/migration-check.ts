@@ -1,4 +1,4 @@
-/** What a cutover or an abort of a migration has left behind if it did not reach its end. */
+/** The problems that an unfinished cutover or abort of a migration has left. */
 import {formatAddress} from '../../base/address.ts'
 import {isHeld, type Migration} from '../../protocol/migration.ts'
 import type {Asked, Problem} from './problem.ts'

@@ -6,9 +6,9 @@ export interface Problem {
   readonly kind: string
   readonly severity: 'outage' | 'risk'
   readonly text: string
-  /** Whole, as ranges; absent if it is not about buckets. */
+  /** All affected buckets, as ranges. Absent if the problem is not about buckets. */
   readonly buckets?: string
-  /** Fixes it, or is the first step. Begins with `kv`, except for a Redis cluster. */
+  /** The command that fixes the problem, or its first step. Begins with `kv`, except for a Redis cluster. */
   readonly command: string
   /** The kind of the problem that this one follows from; absent: it is a root cause. */
   readonly causedBy?: string
@@ -17,6 +17,6 @@ export interface Problem {
 /** How a command names the node that was asked, if it must. */
 export interface Asked {
   readonly address: Address
-  /** ` --node host:port`, or nothing if the next command finds it without. */
+  /** ` --node host:port` or ` --context NAME`, or '' if the next command finds the node without a flag. */
   readonly nodeFlag: string
 }

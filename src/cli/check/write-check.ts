@@ -1,9 +1,9 @@
-/** Finds the nodes that refuse writes now. Each node says so itself. */
+/** Finds the nodes that refuse writes now. Each node reports that itself. */
 import {memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {shellAddress} from '../../tools/text/shell-quote.ts'
 import type {Problem} from './problem.ts'
 
-/** By the node's word for the reason: what clients get and why, and the first step. */
+/** For each reason that a node reports: the error that clients get and why, and the first step of the fix. */
 const REASONS: Readonly<Record<string, (node: string) => readonly [text: string, command: string]>> = {
   memory: (node) => [
     'with OOM: it is at its memory limit and can evict nothing. Delete keys, add a node, or raise the limit.',

@@ -9,18 +9,18 @@ import {formatCount} from '../../tools/text/units.ts'
 import type {ClusterState, MemberState} from '../../tools/cluster/cluster-state.ts'
 import type {Asked, Problem} from './problem.ts'
 
-/** What fails together with a node; older ones do not say it. */
+/** The node's failure zone. Older nodes report none, so their host is used. */
 export function zoneOfMember({zone, host}: MemberState): string {
   return zone ?? host
 }
 
-/** True if somebody has given zones names: the hosts alone are told by the addresses. */
+/** True if the operator has named zones. Zones that are just hosts already show in the addresses. */
 export function hasNamedZones({members}: ClusterState): boolean {
   const zones = new Set(members.map(zoneOfMember))
   return zones.size > 1 && members.some((member) => zoneOfMember(member) !== member.host)
 }
 
-/** Of a cluster that is in one zone there is nothing to say: it may be all that there is. */
+/** Reports nothing for a cluster in a single zone, because there may be no other. */
 export function zoneProblems(state: ClusterState, {address, nodeFlag}: Asked): Problem[] {
   const holders = state.members.filter(({isVoterOnly}) => !isVoterOnly)
   const zones = new Set(holders.map(zoneOfMember))

@@ -14,7 +14,7 @@ import type {Problem} from '../check/problem.ts'
 
 const HEAVY_SHOWN = 3
 
-/** What every table of nodes begins with; `memberCells` fills them. */
+/** The first columns of every table of nodes. `memberCells` fills them. */
 export const MEMBER_COLUMNS: readonly Column[] = [
   {title: 'NODE', rank: 2},
   {title: 'ADDRESS'},
@@ -36,7 +36,7 @@ export function summaryLines(state: ClusterState, problems: readonly Problem[], 
   const colour = {healthy: style.green, 'at risk': style.yellow, unhealthy: style.red}[health]
   const served = servedCount(state)
   const [worst] = problems
-  // Its first sentence: what keeps clients from their data, and what to do.
+  // Show the outage's first sentence, which has its cause and what to do.
   const why = worst?.severity === 'outage' ? `: ${worst.text.split(/\.(?: |$)/)[0]}` : ''
   const facts: [string, string][] = [
     ['health', style.bold(colour(health)) + why],
@@ -76,8 +76,8 @@ function levelText(state: ClusterState): string {
 }
 
 /**
- * Buckets whose master lives. The node that was asked knows that only while it has a lease; the map alone tells of a
- * cluster that was.
+ * The number of buckets with a running master. The asked node knows that only while it has a lease, because its map may
+ * otherwise be out of date.
  */
 function servedCount(state: ClusterState): number {
   const {revision, lost, down, isAdmitted, hasLease} = state
@@ -93,7 +93,7 @@ function copiesText({replicas, wantedCopies, underReplicated}: ClusterState): st
   return wantedCopies < wished ? `${copies} of each where ${wished} are configured` : `${copies} of each`
 }
 
-/** What the map says is on its way. */
+/** Describes the moves that are in progress according to the cluster map. */
 export function movesText({moves, isBalancing}: ClusterState): string {
   const count = (kind: string): number => moves.reduce((sum, move) => sum + (move.kind === kind ? move.count : 0), 0)
   const parts: string[] = []
@@ -129,7 +129,7 @@ export function memberCells(state: ClusterState, member: MemberState, style: Cha
   ]
 }
 
-/** Its part in the agreement, and whether it keeps data. */
+/** The member's role in Raft, and whether it keeps data. */
 export function roleText(state: ClusterState, {role, isVoterOnly, log, isLogOn, redis}: MemberState): string {
   if (redis?.masterId) return `replica of ${shortId(redis.masterId)}`
   if (isAlone(state)) return 'alone'
@@ -223,7 +223,7 @@ export function rangesTable(state: ClusterState, style: ChalkInstance): string {
 
 const MOVE_WORDS = {master: 'hand over', copy: 'copy', drop: 'drop'} as const
 
-/** What a rebalance would do, and what each node would have then. */
+/** Tables of a rebalance's moves, and of each node's buckets afterwards. */
 export function planTables(state: ClusterState, {moves, members}: RebalancePlan, style: ChalkInstance): string {
   if (moves.length === 0) return 'Everything is in balance: nothing would move.'
   const name = (id: string | null): string => {

@@ -23,12 +23,12 @@ export type DatabaseKind = 'ordinary' | 'spreading' | 'spread'
 export interface DatabaseRow {
   readonly db: number
   readonly kind: DatabaseKind
-  /** Null: it is spread, and has no master of its own. */
+  /** Null if the database is spread, and so has no single bucket or master. */
   readonly bucket: number | null
-  /** Ids; null also if the bucket is lost. */
+  /** Node ids. `master` is also null if the bucket is lost. */
   readonly master: string | null
   readonly replicas: readonly string[]
-  /** Null: its master did not say. */
+  /** Null if the master did not report the count. */
   readonly keys: number | null
 }
 
@@ -81,7 +81,7 @@ export async function listDatabases(
     throw new KvError('E_NOT_FOUND', `There is no database ${missing}.`, `The last one is db${count - 1}.`)
   const rows = (wanted ?? Array.from({length: count}, (_, db) => db)).map((db) => placeOf(state, db))
   const keys = new Map<number, number>()
-  // A connection for each master: one that hangs holds up no other.
+  // Use one connection per master, so that a master that hangs delays no other.
   const asking = [...Map.groupBy(rows, ({master, bucket}) => bucket === null || master)].map(async ([master, some]) => {
     if (master !== true && memberById(state, master)?.isDown !== false) return
     const requests = some.flatMap(({db}) => [['SELECT', String(db)], ['DBSIZE']])
@@ -104,7 +104,7 @@ export function placeOf(state: ClusterState, db: number): Omit<DatabaseRow, 'key
   return {db, kind, bucket, master: idOf(master) ?? null, replicas: replicas.flatMap((slot) => idOf(slot) ?? [])}
 }
 
-/** Empty if the node does not answer: the rest of a status is wanted most then. */
+/** Returns no replies if the node does not answer, because that is when the rest of the status matters most. */
 async function ask(address: Address, access: Access, requests: readonly string[][]): Promise<Reply[]> {
   try {
     const limits = {connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
@@ -128,7 +128,7 @@ const COLUMNS: readonly Column[] = [
   {title: 'KEYS', align: 'right', rank: 1},
 ]
 
-/** Empty databases but the first are only counted, unless `isAll`. */
+/** Unless `isAll`, empty ordinary databases other than db0 are counted and not listed. */
 export function databasesTable(
   state: ClusterState,
   databases: readonly DatabaseRow[],

@@ -8,7 +8,7 @@ import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 import type {ClusterState} from '../../tools/cluster/cluster-state.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 
-/** The feature level that knows it. */
+/** The first feature level with fsync modes. */
 const LEVEL = 3
 
 export const FSYNC_WORDS: Readonly<Record<FsyncMode, string>> = {
@@ -56,7 +56,7 @@ export function setFsync({link, mode, timeoutMs, signal}: FsyncOptions): Promise
 
 /** The nodes that have not heard of the mode, still write their logs, or do not answer. */
 async function nodesBehind(state: ClusterState, {access, address}: ClusterLink): Promise<string[]> {
-  // In this order: a node that has not heard of the mode looks like one without a data dir.
+  // Ask for the mode first: in INFO, a node that has not learned of it looks like one without a data dir.
   const witnesses = state.members.length === 1 ? [] : await askMembers(state, access)
   const unaware = witnesses.filter((witness) => witness.state?.fsync !== state.fsync).map(({member}) => member.id)
   const rows = await listNodes(state, access, address)

@@ -23,17 +23,17 @@ export interface JoinOptions {
 
 export interface JoinResult {
   readonly id: string
-  /** Null: the cluster's users hold now, and let this command see nothing. */
+  /** Null if the cluster's users now apply, and do not let this command read the state. */
   readonly members: number | null
-  /** Buckets that have fewer copies than are wished for, right after the join. */
+  /** The number of buckets with too few copies, right after the join. */
   readonly lacking: number
-  /** It was in that cluster before: nothing was done. */
+  /** The node was already in that cluster, so nothing was done. */
   readonly wasMember: boolean
 }
 
 /**
- * Resolves when the node is a member. Errors: E_JOIN (what is in the way, in the node's words), E_ADDRESS (`to` has no
- * such name), E_TIMEOUT, and those of `Connection.connect`.
+ * Resolves when the node is a member. Errors: E_JOIN (with the node's reason), E_ADDRESS (the host of `to` is unknown),
+ * E_TIMEOUT, and those of `Connection.connect`.
  */
 export async function joinCluster({address, to, access, timeoutMs}: JoinOptions): Promise<JoinResult> {
   const host = await resolveHost(to.host)
@@ -55,7 +55,7 @@ export async function joinCluster({address, to, access, timeoutMs}: JoinOptions)
   }
 }
 
-/** Said once it is in. */
+/** The message after a successful join. */
 export function joinedText({members, lacking, wasMember}: JoinResult, {address}: Pick<JoinOptions, 'address'>): string {
   if (members === null) return `${formatAddress(address)} has joined, and has the users of its cluster now.`
   if (wasMember) return `${formatAddress(address)} is in that cluster already, one of ${members} nodes.`

@@ -12,24 +12,24 @@ import type {Access} from '../../client/connection/access.ts'
 
 const ASK_TIMEOUT_MS = 2_000
 const VERSION = 1
-/** Nobody is there, as far as this machine can tell. */
+/** The errors which mean that no node is there, as far as this machine can tell. */
 const SILENT: ReadonlySet<ErrorCode> = new Set(['E_CONNECT', 'E_CLOSED_UNSENT', 'E_CLOSED_MAYBE', 'E_TIMEOUT'])
 
-/** What CLUSTER RECOVER says of a node: the cluster as the whole of its log has it. */
+/** A node's reply to CLUSTER RECOVER: the cluster according to its whole Raft log. */
 export interface Survivor {
   readonly address: Address
   readonly clusterId: string
   readonly self: string
   readonly leader: string | null
   readonly log: {readonly term: number; readonly index: number}
-  /** The feature level of the cluster knows of recoveries. */
+  /** True if the cluster's feature level supports recovery. */
   readonly canRecover: boolean
   readonly members: readonly Pick<
     MemberState,
     'id' | 'host' | 'port' | 'slot' | 'isVoter' | 'isVoterOnly' | 'isConnected'
   >[]
   readonly ranges: readonly RangeState[]
-  /** Buckets that it read whole from its disk, in sync or not, while it waits to be let in. */
+  /** The buckets that the node has loaded completely from its disk, in sync or not, while it waits to be admitted. */
   readonly whole: string
 }
 

@@ -20,17 +20,17 @@ import type {Access} from '../../client/connection/access.ts'
 type Left = Survivor['members'][number]
 
 export interface RecoveryPlan {
-  /** Of those that are left the one whose log is furthest: the others follow it. */
+  /** The survivor with the most advanced Raft log. The others follow it. */
   readonly from: Survivor
   readonly survivors: readonly Left[]
   readonly givenUp: readonly Left[]
   /** Buckets of which survivors have a copy that was in sync when they last heard of the others. */
   readonly kept: string
-  /** ... that only has what was there before others went on without it. */
+  /** Buckets of which survivors have only a stale copy. */
   readonly older: string
-  /** ... that nobody has. */
+  /** Buckets that no survivor has. */
   readonly lost: string
-  /** Who has the older ones. */
+  /** The survivors that hold the stale copies. */
   readonly holders: readonly {readonly node: string; readonly buckets: string}[]
 }
 
@@ -61,7 +61,7 @@ export function planRecovery(survivors: readonly Survivor[]): RecoveryPlan {
   }
 }
 
-/** As Raft compares logs; of equals the smaller id, so that two people choose the same. */
+/** Compares logs as Raft does. A tie goes to the smaller id, so that two operators choose the same survivor. */
 function isFurther(a: Survivor, b: Survivor): boolean {
   if (a.log.term !== b.log.term) return a.log.term > b.log.term
   return a.log.index === b.log.index ? a.self < b.self : a.log.index > b.log.index
@@ -102,7 +102,7 @@ export function nameOf(member: Left): string {
   return `${formatAddress(member)} (${shortId(member.id)})`
 }
 
-/** What will happen, for a person to say yes to. */
+/** Describes the plan, for the operator to confirm. */
 export function planLines({from, survivors, givenUp, kept, older, lost}: RecoveryPlan): string[] {
   const names = (members: readonly Left[]): string => members.map(nameOf).join(', ')
   const lines = [
@@ -123,7 +123,7 @@ function bucketsText(ranges: string): string {
   return `${count === 1 ? '1 bucket' : `${formatCount(count)} buckets`} (${shortRanges(ranges)})`
 }
 
-/** Tells the survivor. Errors: E_REPLY if it sees more than we do. */
+/** Sends the plan to the leading survivor. Errors: E_REPLY if it refuses, as when it still reaches a given-up node. */
 export async function orderRecovery({from, givenUp, holders}: RecoveryPlan, access: Access): Promise<void> {
   const mark = randomBytes(4).toString('hex')
   const entry = {type: 'given-up', nodes: givenUp.map(({id}) => id), older: holders, mark}

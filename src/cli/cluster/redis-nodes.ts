@@ -2,7 +2,7 @@
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import type {Address} from '../../base/address.ts'
 
-/** A slot that a node was told to give away or to take, and has not finished with. */
+/** A slot in an unfinished migration: the node is importing it, or migrating it away. */
 export interface OpenSlot {
   readonly slot: number
   readonly isImporting: boolean
@@ -14,19 +14,19 @@ export interface NodeLine extends Address {
   readonly id: string
   readonly busPort: number
   readonly flags: readonly string[]
-  /** Id; '' for a master. */
+  /** The id of the node's master, or '' if it is a master. */
   readonly masterId: string
   readonly epoch: number
   readonly isConnected: boolean
   readonly slots: readonly number[]
-  /** A node lists only its own. */
+  /** A node lists only its own open slots. */
   readonly open: readonly OpenSlot[]
 }
 
 const LINE = /^([0-9a-f]{40}) ([\w.:%-]*):(\d+)(?:@(\d+))?\S* (\S+) (\S+) \d+ \d+ (\d+) (\w+)(.*)$/
 
 /**
- * It passes over lines that describe no node. A node that has met no other does not know its own host, and gets
+ * Skips lines that describe no node. A node that has met no other does not know its own host, and gets
  * `askedHost`.
  */
 export function parseNodes(text: string, askedHost = ''): NodeLine[] {

@@ -1,5 +1,5 @@
 /**
- * A Redis or Valkey cluster, described as kv describes its own, for the commands that only look. Every node is asked,
+ * A Redis or Valkey cluster, described as kv describes its own, for read-only commands. Every node is asked,
  * since only it knows its open slots and its link.
  */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
@@ -15,7 +15,7 @@ import type {ClusterState, MemberState, Move, RangeState, RedisMember} from '../
 
 const ASK_TIMEOUT_MS = 1_000
 
-/** A node as the asked one lists it, and what it says itself. */
+/** A node's line in the asked node's CLUSTER NODES, and its own report or the reason why there is none. */
 export interface RedisNode {
   readonly line: NodeLine
   readonly own: {readonly nodes: readonly NodeLine[]; readonly info: ReadonlyMap<string, string>} | string
@@ -120,7 +120,7 @@ function rangesOf(nodes: readonly RedisNode[], members: readonly MemberState[]):
 
 /** A slot counts once, whether one side of its migration has it open or both. */
 function movesOf(nodes: readonly RedisNode[]): Move[] {
-  // Valkey's replicas repeat their master's.
+  // Only masters count, because Valkey's replicas repeat their master's open slots.
   const masters = nodes.filter(({line}) => line.masterId === '')
   const open = masters.flatMap((node) =>
     (ownLine(node)?.open ?? []).map(({slot, isImporting, other}) => {

@@ -30,7 +30,7 @@ export interface RestartOptions {
   readonly link: ClusterLink
   readonly flags: ConnectFlags
   readonly clusterId: string
-  /** For each step. */
+  /** The time limit of each step. */
   readonly timeoutMs: number
   /** How long a stopped node's port may stay closed. */
   readonly startTimeoutMs: number
@@ -38,7 +38,10 @@ export interface RestartOptions {
   readonly onProgress: (text: string) => void
 }
 
-/** False: the node had restarted before. Errors: E_TIMEOUT, E_INTERRUPTED, E_PARTIAL, and those of `stopNode`. */
+/**
+ * Returns false if the node had already restarted. Errors: E_TIMEOUT, E_INTERRUPTED, E_PARTIAL, and those of
+ * `stopNode`.
+ */
 export async function restartNode(cores: readonly Process[], options: RestartOptions): Promise<boolean> {
   const state = await options.link.state()
   if (cores.every((old) => isReplaced(old, state))) return false

@@ -1,6 +1,6 @@
 /**
- * Asks a node whether the cluster has the memory for a move, or for the loss of a node. A node that cannot say, such as
- * one of 0.7, objects to nothing.
+ * Asks a node whether the cluster has the memory for a move, or for the loss of a node. If the node does not support
+ * the request, as in kv 0.7, the check passes.
  */
 import {formatBuckets} from '../../base/bucket-ranges.ts'
 import {ReplyError} from '../../client/errors.ts'
@@ -15,7 +15,7 @@ interface Caller {
 
 export interface Losses {
   readonly losses: readonly LossForecast[]
-  /** Of the node that was asked. */
+  /** The `--min-replicas` of the node that was asked. */
   readonly minReplicas: number
 }
 

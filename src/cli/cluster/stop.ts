@@ -16,9 +16,9 @@ const IN_TURN = 'Stop one node after the other with `kv node stop`.'
 
 export interface ClusterStopResult {
   readonly stopped: readonly MemberState[]
-  /** They counted as down, and no process was found at their addresses. */
+  /** Members that were marked down, and had no process at their addresses. */
   readonly down: readonly MemberState[]
-  /** They may still run, and why. */
+  /** Members that may still be running, each with the reason. */
   readonly unconfirmed: readonly {readonly member: MemberState; readonly why: string}[]
 }
 
@@ -99,7 +99,7 @@ async function stopOne(connection: Connection, options: string[], deadlineMs: nu
   return answer
 }
 
-/** What the operator should know before the next start. */
+/** Notes that the operator should read before the next start. */
 export function stopNotes({underReplicated}: ClusterState, {down, unconfirmed}: ClusterStopResult): string[] {
   return [
     ...down.map((member) => `${memberName(member)} was already down.`),

@@ -9,11 +9,11 @@ import {untilState} from '../../tools/cluster/wait.ts'
 import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 export interface Levels {
-  /** Agreed on. */
+  /** The level that the cluster has agreed on. */
   readonly now: number
-  /** The highest that any member reaches. */
+  /** The highest level that any member supports. */
   readonly newest: number
-  /** Who does not reach that. */
+  /** The members that do not support `newest`. */
   readonly late: readonly MemberState[]
 }
 
@@ -23,12 +23,12 @@ export function levelsOf({level = LEVEL_FIRST, members}: ClusterState): Levels {
   return {now: level, newest, late: members.filter((member) => reach(member) < newest)}
 }
 
-/** A version as people read it; nodes of the first level do not say theirs. */
+/** The member's version, for display. Nodes of the first feature level do not report theirs. */
 export function versionOf({version}: MemberState): string {
   return version === undefined ? 'before 0.2' : version.replace(/[^\x21-\x7e]/g, '?').slice(0, 20)
 }
 
-/** Errors: E_LEVEL, with those who hold it back. */
+/** Errors: E_LEVEL, which names the members that hold the level back. */
 export function requireLevel({newest, late}: Levels): void {
   if (late.length === 0) return
   const names = late.map(lateName)
@@ -62,8 +62,8 @@ export interface RaiseOptions {
 }
 
 /**
- * Resolves when the cluster has agreed. Errors: E_LEVEL if a node that does not reach it came meanwhile, E_TIMEOUT,
- * E_INTERRUPTED, E_REPLY.
+ * Resolves when the cluster has agreed. Errors: E_LEVEL if a node that does not support the level has joined meanwhile,
+ * E_TIMEOUT, E_INTERRUPTED, E_REPLY.
  */
 export function raiseLevel({link, level, timeoutMs, signal}: RaiseOptions): Promise<ClusterState> {
   const standing = (): {text: string; hint: string} => ({

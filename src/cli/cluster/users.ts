@@ -14,9 +14,9 @@ const PASSWORD_BYTES = 32
 export interface UserFacts {
   readonly name: string
   readonly isOn: boolean
-  /** How many it has; null: any will do. */
+  /** The number of passwords. Null if any password is accepted. */
   readonly passwords: number | null
-  /** What it may do, as ACL SETUSER takes it. */
+  /** The user's permissions, in the syntax of ACL SETUSER. */
   readonly rules: string
 }
 
@@ -43,7 +43,8 @@ export interface PasswordFlags {
 }
 
 /**
- * Resolves when it holds on every living node; `password`: the one that was made. Errors: E_USAGE, and as `listUsers`.
+ * Resolves when the change applies on every running node. `password` is the generated one, if any. Errors: E_USAGE, and
+ * as `listUsers`.
  */
 export async function setUser(
   link: ClusterLink,
@@ -60,7 +61,7 @@ export async function setUser(
   const removal = removed === undefined ? [] : [`!${passwordHash(readPasswordLine(removed))}`]
   const words = rules.flatMap((rule) => rule.split(/\s+/).filter(Boolean))
   await ask(link, 'SETUSER', name, ...words, ...removal, ...passwords.map((one) => `#${passwordHash(one)}`))
-  // Who has changed their own rules may not be allowed to look any more.
+  // A user who has changed their own rules may no longer be allowed to list users.
   const all = await listUsers(link).catch(() => [])
   return {user: all.find((user) => user.name === name), password}
 }
@@ -89,7 +90,7 @@ export function usersTable(users: readonly UserFacts[], bold: (text: string) => 
   return renderTable(columns, rows, bold)
 }
 
-/** What keeps a user from doing anything, and what to type; null: nothing. */
+/** Warns if the user cannot do anything, or needs no password. Returns null if neither applies. */
 export function userNote({name, isOn, passwords, rules}: UserFacts): string | null {
   if (!isOn) return `It is off: \`kv user set ${name} on\`.`
   if (passwords === 0)

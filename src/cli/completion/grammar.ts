@@ -1,5 +1,5 @@
 /**
- * What can be typed after `kv`, taken from oclif's manifest: the one source of all three completion files. Pure:
+ * The words that may follow `kv`, from oclif's manifest: the one source of all three completion files. Pure:
  * manifest in, words out.
  */
 
@@ -36,10 +36,10 @@ export interface Manifest {
   >
 }
 
-/** Names that are asked of kv when they are needed: names.ts. */
+/** The kinds of names that the shell requests from kv at completion time (names.ts). */
 export type NameKind = 'nodes' | 'contexts'
 
-/** A word that may come next, and what it is. */
+/** A word that may come next, with its description. */
 export interface Word {
   readonly word: string
   readonly text: string
@@ -48,7 +48,7 @@ export interface Word {
 export interface FlagGrammar extends Word {
   /** With dashes: the long form first. */
   readonly forms: readonly string[]
-  /** Null: it takes none. Empty: anything. */
+  /** The values that the flag accepts. Null if it takes no value, and empty if it takes any. */
   readonly values: readonly string[] | null
   readonly isPath: boolean
   readonly names?: NameKind
@@ -59,15 +59,15 @@ export interface CommandGrammar {
   readonly name: string
   readonly text: string
   readonly flags: readonly FlagGrammar[]
-  /** What its first argument may be; empty: anything. */
+  /** The values that the first argument accepts. Empty if it takes any. */
   readonly argValues: readonly string[]
   readonly hasArgs: boolean
-  /** ... or one of these. */
+  /** The kind of run-time names that the first argument accepts. */
   readonly argNames?: NameKind
 }
 
 export interface Grammar {
-  /** What may stand first. */
+  /** The words that may come first. */
   readonly first: readonly Word[]
   /** The second words of each topic. */
   readonly topics: ReadonlyMap<string, readonly Word[]>
@@ -78,7 +78,7 @@ export interface Grammar {
 const PATH_VALUES: ReadonlySet<string> = new Set(['file', 'dir', 'path', 'command'])
 /** Values that name a node, as flags and arguments call them. */
 const NODE_VALUES = /^(node|address|host:port(,\.\.\.)?)$/
-/** Commands whose argument is a context that is there. */
+/** Commands whose argument is an existing context. */
 const OF_CONTEXTS: ReadonlySet<string> = new Set(['context:use', 'context:remove'])
 const HELP: FlagGrammar = {word: '--help', forms: ['--help', '-h'], text: 'Show help.', values: null, isPath: false}
 

@@ -11,7 +11,7 @@ import {DEFAULT_PORT} from '../../constants.ts'
 
 const ANSWER_MS_MAX = 500
 
-/** `typed`: the line so far, which may say of which cluster. Never rejects. */
+/** `typed`: the line so far, whose flags may select the cluster. Never rejects. */
 export async function namesOf(kind: string, typed: readonly string[]): Promise<readonly string[]> {
   try {
     const {byName} = readContexts()
@@ -47,6 +47,6 @@ async function members(typed: readonly string[]): Promise<string[]> {
 
 function valueOf(typed: readonly string[], flags: readonly string[]): string | undefined {
   const at = typed.findIndex((word) => flags.includes(word))
-  // What stands last is being typed.
+  // Ignore a flag whose value is still being typed.
   return at < 0 || at + 1 >= typed.length ? undefined : typed[at + 1]
 }

@@ -20,7 +20,7 @@ export function completionScript(shell: Shell, grammar: Grammar): string {
   return {bash: bashScript, zsh: zshScript, fish: fishScript}[shell](grammar)
 }
 
-/** As one word of any of the three shells. */
+/** Quotes text as one word, for any of the three shells. */
 function quoted(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`
 }
@@ -33,7 +33,7 @@ function valueFlags({flags}: CommandGrammar): FlagGrammar[] {
   return flags.filter(({values}) => values !== null)
 }
 
-/** What was typed in `typed`, and in `cur` the word that is not whole yet. */
+/** Bash code that puts the finished words in `typed`, and the word being typed in `cur`. */
 const BASH_WORDS = `  # Bash cuts host:port at the colon.
   for word in "\${COMP_WORDS[@]:1:COMP_CWORD}"; do
     if [[ \${#typed[@]} -gt 0 && ($word == : || -n $glue) ]]; then typed[-1]+=$word; else typed+=("$word"); fi
@@ -43,13 +43,13 @@ const BASH_WORDS = `  # Bash cuts host:port at the colon.
   unset 'typed[-1]'
 `
 
-/** `typed` is what stands before the cursor's word, without `help`, which all commands may follow. */
+/** In the script, `typed` has the words before the cursor's, without a leading `help`, which any command may follow. */
 function bashScript({first, topics, commands}: Grammar): string {
   const topicCases = [...topics].map(([topic, words]) => `    ${quoted(topic)}) words=${quoted(wordsOf(words))} ;;`)
   const valueCases = commands.flatMap((command) =>
     valueFlags(command).map(({forms, values, names}) => {
       const patterns = forms.map((form) => quoted(`${command.name} ${form}`)).join('|')
-      // Of anything bash knows only the names of files, which it offers by itself if we offer nothing.
+      // For a free-form value we offer nothing, and bash then offers file names by itself.
       return `    ${patterns}) words=${quoted(values!.join(' '))}; flags=''; names=${quoted(names ?? '')} ;;`
     }),
   )
@@ -227,7 +227,7 @@ function fishCommand({name, flags, argValues, argNames, hasArgs}: CommandGrammar
   return lines
 }
 
-/** fish knows a backslash within single quotes; the other shells do not. */
+/** fish treats a backslash within single quotes as an escape. The other shells do not. */
 function fishQuoted(text: string): string {
   return `'${text.replaceAll(/[\\']/g, '\\$&')}'`
 }

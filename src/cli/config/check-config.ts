@@ -1,5 +1,5 @@
 /**
- * What `kv node start --check-config` prints: each value that the node would start with, and its origin. It shows no
+ * The report of `kv node start --check-config`: each value that the node would start with, and its origin. It shows no
  * password, hash or secret.
  */
 import type {ChalkInstance} from 'chalk'

@@ -27,7 +27,7 @@ export interface Directive {
 export interface ConfigFile {
   /** In their order, with included ones in the place of their `include`. */
   readonly directives: readonly Directive[]
-  /** What relative paths start from. As in Redis it is the working directory, until `dir` changes it. */
+  /** The base of relative paths. As in Redis it is the working directory, until `dir` changes it. */
   readonly folder: string
 }
 
@@ -47,7 +47,7 @@ export function onlyArgument(directive: Directive): string {
   throw configError(directive, `${name} takes one value, and has ${args.length}`, hint)
 }
 
-/** Undefined: it is neither. */
+/** Parses yes or no and their synonyms. Returns undefined for anything else. */
 export function parseSwitch(text: string): boolean | undefined {
   if (/^(yes|true|on|1)$/i.test(text)) return true
   return /^(no|false|off|0)$/i.test(text) ? false : undefined

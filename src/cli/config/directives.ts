@@ -21,7 +21,7 @@ import {readStorage} from './redis-storage.ts'
 import type {KvError} from '../../errors.ts'
 import type {KnownSettings} from '../../node/options.ts'
 
-/** They say how to read a file, so a file cannot have them. */
+/** These flags control how a file is read, so a file cannot set them. */
 const COMMAND_LINE_ONLY = ['config', 'check-config']
 const NAME_CHARS_MAX = 64
 

@@ -1,4 +1,4 @@
-/** What a configuration file asks for, in kv's terms. directives.ts fills it in. */
+/** The values that a configuration file sets, in kv's terms. directives.ts fills them in. */
 import type {Configuration} from '../../node/options.ts'
 import type {ConfigFile, Directive} from './config-file.ts'
 

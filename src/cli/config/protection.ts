@@ -77,7 +77,7 @@ export function refuseWeaker(values: FileValues, options: NodeOptions): void {
     throw configError(user, 'user directives and an aclfile cannot both define the users', 'Move them to that file.')
 }
 
-/** What the node enforces, since only it knows its users. Errors: E_CONFIG. */
+/** The protections that the node itself enforces, because only it knows its users. Errors: E_CONFIG. */
 export function protectionOf(values: FileValues): Protection {
   const mode = values.last('protected-mode')
   const debug = values.last('enable-debug-command')

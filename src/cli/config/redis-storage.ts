@@ -37,8 +37,8 @@ export function readStorage(values: FileValues): void {
 }
 
 /**
- * With no word about disks, Redis saves into its working directory. kv then takes a folder there that is named after
- * the port, so that several nodes can start from one place.
+ * Without directives about disks, Redis saves into its working directory. kv then takes a folder there that is named
+ * after the port, so that several nodes can start from one place.
  */
 export function withUsualFolder(values: FileValues, options: NodeOptions): NodeOptions {
   const {dataDir, saveFile, fsync, isVoterOnly, standalonePort, port} = options

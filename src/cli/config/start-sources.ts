@@ -90,7 +90,7 @@ export class StartSources {
     return this.originOf('password-file') ?? variable ?? this.file?.password?.origin
   }
 
-  /** What the operator should know, as sentences. Complete after `complete`. */
+  /** Messages for the operator. The list is final only after `complete`. */
   get notes(): string[] {
     return [...misspelledVariables(this.#shapes, this.#env), ...(this.file?.notes ?? [])]
   }
@@ -106,7 +106,7 @@ export class StartSources {
     for (const note of this.notes) log.warn({}, note)
   }
 
-  /** Adds to the options of the flags what no flag can say. Errors: E_CONFIG. */
+  /** Adds the file's values that no flag can express to the options from the flags. Errors: E_CONFIG. */
   async complete(ofFlags: NodeOptions): Promise<NodeOptions> {
     const {file} = this
     const configuration = {hasFile: false, settings: [], users: [], origins: this.#settingOrigins()}
@@ -123,7 +123,7 @@ export class StartSources {
       ...options,
       ...(password !== undefined && {password}),
       ...(secret !== undefined && {secret}),
-      // That is what Redis' socket allows under the usual umask.
+      // Redis' socket allows the same access under the usual umask.
       ...(isOwnerOnly && {unixSocketMode: 0o700}),
       configuration: {...configuration, hasFile: true, settings, users, protection: protectionOf(file)},
     }

@@ -27,7 +27,7 @@ export const clusterFlags = {
   }),
 }
 
-/** `address`: of the node that answered. */
+/** `address` is that of the node that answered. */
 function askedOf({node, context}: ConnectFlags, address: Address): Asked {
   const current = process.env['KV_NODE'] || (contextNamed(process.env['KV_CONTEXT'])?.node ?? DEFAULT_NODE)
   if (node === current) return {address, nodeFlag: ''}
@@ -35,14 +35,14 @@ function askedOf({node, context}: ConnectFlags, address: Address): Asked {
   return {address, nodeFlag: isOfContext ? ` --context ${shellQuote(context)}` : ` --node ${shellAddress(address)}`}
 }
 
-/** The problems that a node's description shows, with commands that get in as this one did. */
+/** The problems that a node's state shows. Their suggested commands log in the same way as this one did. */
 export function problemsFor(state: ClusterState, flags: ConnectFlags, address: Address): Problem[] {
   return byCause(problemsOf(state, askedOf(flags, address))).map((problem) => withAccess(problem, flags))
 }
 
 /**
- * Its command is given the user, password file and certificates that it would not find in the environment or in a
- * context.
+ * Adds the user, password file and certificates to a problem's command, unless it would find them in the environment or
+ * in a context.
  */
 export function withAccess(problem: Problem, flags: ConnectFlags): Problem {
   const {command} = problem
@@ -58,11 +58,11 @@ export function withAccess(problem: Problem, flags: ConnectFlags): Problem {
     return !value || isFound ? [] : [` --${name} ${shellQuote(value)}`]
   })
   if (flags.tls && !flags.ca && !known.tls && !env['KV_TLS']) words.push(' --tls')
-  // What stands behind the name of a data command is that one's.
+  // For `kv exec` the flags go before the data command, because everything after it is data.
   return {...problem, command: command.replace(/(?<=^kv exec)|$/, () => words.join(''))}
 }
 
-/** Null if there is none, or none can be read: whoever named a node does not need it. */
+/** Returns null if the context is missing or unreadable, because a user who named a node does not need it. */
 function contextNamed(name: string | undefined): Context | null {
   try {
     return chosenContext(name)

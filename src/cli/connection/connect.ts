@@ -18,7 +18,7 @@ export interface AccessFlags {
 
 export interface ConnectFlags extends AccessFlags {
   readonly node: string
-  /** Name of a context, see contexts.ts; `node` is what came of it. */
+  /** The name of a context (contexts.ts). If the context is used, `node` already has its address. */
   readonly context?: string | undefined
 }
 
@@ -32,7 +32,7 @@ export function readPassword(file: string | undefined): string | undefined {
   return process.env['KV_PASSWORD']?.replace(/[\r\n]+$/, '') || undefined
 }
 
-/** To name a certificate is to ask for TLS. */
+/** Any certificate flag implies TLS. */
 export function wantsTls({tls, ca, cert, 'cert-key': key}: AccessFlags): boolean {
   return tls === true || (ca ?? cert ?? key) !== undefined
 }
@@ -50,7 +50,7 @@ export function readAccess(flags: AccessFlags): Access {
   return {...login, tls}
 }
 
-/** The same for a command of kv that this one starts; what is empty does not count there. */
+/** Passes the credentials to a child kv command as environment variables. The child treats an empty one as unset. */
 export function accessEnv(
   {user = '', password = '', tls}: Access,
   flags: AccessFlags,

@@ -30,7 +30,7 @@ export interface Context {
 
 const FILES = {passwordFile: 'password-file', ca: 'ca', cert: 'cert', certKey: 'cert-key'} as const
 
-/** The flags that it stands for, beside `node`; KV_PASSWORD goes before its file. */
+/** The access flags that a context implies. KV_PASSWORD takes precedence over its password file. */
 export function accessFlagsOf(context: Context, env: Env = process.env): AccessFlags {
   const {user, tls, passwordFile, ca, cert, certKey} = context
   return {user, tls, ca, cert, 'cert-key': certKey, 'password-file': env['KV_PASSWORD'] ? undefined : passwordFile}
@@ -47,7 +47,9 @@ export function contextsPath(env: Env = process.env): string {
   return join(xdgFolder('XDG_CONFIG_HOME', env), 'kv', 'contexts.json')
 }
 
-/** None, if the file is not there. Errors: E_CONTEXT if it cannot be read, or is none of ours. */
+/**
+ * Returns no contexts if the file does not exist. Errors: E_CONTEXT if it cannot be read, or is not a contexts file.
+ */
 export function readContexts(path = contextsPath()): Contexts {
   let text: string | StrangeLine
   try {
@@ -74,7 +76,7 @@ export function readContexts(path = contextsPath()): Contexts {
   )
 }
 
-/** Text says what is wrong with the file. */
+/** If the file is invalid, returns a string that describes the problem. */
 function parseContexts(text: string): Contexts | string {
   let value: {version?: unknown; current?: unknown; contexts?: unknown} | null
   try {
@@ -96,7 +98,7 @@ function parseContexts(text: string): Contexts | string {
   return {current, byName: new Map(entries as [string, Context][])}
 }
 
-/** In one step: whoever reads meanwhile sees the old file or the new one. Errors: E_CONTEXT. */
+/** Replaces the file atomically, so that a reader sees the old or the new one. Errors: E_CONTEXT. */
 function writeContexts({current, byName}: Contexts, path = contextsPath()): void {
   const contexts = Object.fromEntries([...byName].sort(([a], [b]) => a.localeCompare(b)))
   const temporary = `${path}.${process.pid}.tmp`
@@ -116,7 +118,7 @@ function writeContexts({current, byName}: Contexts, path = contextsPath()): void
   }
 }
 
-/** The first one becomes the current one. Errors: E_USAGE for a name or an address that is none, E_CONTEXT. */
+/** The first context becomes the current one. Errors: E_USAGE for an invalid name or address, E_CONTEXT. */
 export function addContext(name: string, flags: ConnectFlags): Contexts {
   if (!NAME.test(name)) {
     throw new KvError(
@@ -150,7 +152,7 @@ export function useContext(name: string): Context {
   return context
 }
 
-/** Without it, if it was the current one, no context is. Errors: E_NOT_FOUND, E_CONTEXT. */
+/** Removing the current context leaves no context current. Errors: E_NOT_FOUND, E_CONTEXT. */
 export function removeContext(name: string): Contexts {
   const contexts = readContexts()
   if (!contexts.byName.has(name))
@@ -174,7 +176,7 @@ function requireContext({byName}: Contexts, name: string): Context {
 }
 
 /**
- * The context that decides where no node is named: the one of this name, else the current one; null: none. Errors:
+ * The context to use when no node is named: the one with this name, else the current one, else null. Errors:
  * E_NOT_FOUND, E_CONTEXT.
  */
 export function chosenContext(name: string | undefined): Context | null {

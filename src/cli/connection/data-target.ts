@@ -12,9 +12,9 @@ import type {Access} from '../../client/connection/access.ts'
 export interface DataTarget {
   readonly seeds: readonly Address[]
   readonly access: Access
-  /** Undefined: the keys that the seeds have without SELECT. */
+  /** If undefined, the seeds are used without SELECT. */
   readonly db: number | undefined
-  /** As they were typed, which may be cluster ports. */
+  /** The addresses as the user typed them, which may be cluster ports. */
   readonly named: readonly Address[]
   /** An URL ends in `/0`, which chooses no database. */
   readonly namesZero?: boolean
@@ -47,7 +47,10 @@ export async function dataTarget(flags: ConnectFlags & {readonly db?: number | u
   }
 }
 
-/** On a cluster port FLUSHDB empties every database, which nobody means who has named database 0. Errors: E_REFUSED. */
+/**
+ * On a cluster port FLUSHDB empties every database, which a user who named database 0 does not intend. Errors:
+ * E_REFUSED.
+ */
 export async function refuseWideFlush(target: FlushTarget, command: string): Promise<void> {
   if (!target.namesZero || !(await isWideFlush(target, command))) return
   const text = 'The address is a cluster port, where FLUSHDB would empty every database. Nothing was deleted.'

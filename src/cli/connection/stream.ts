@@ -20,10 +20,10 @@ export function isStream(name: string): boolean {
 export interface StreamOptions {
   readonly address: Address
   readonly access: Access
-  /** Of a standalone port. */
+  /** The database to select, on a standalone port. */
   readonly db?: number
   readonly words: readonly Argument[]
-  /** Ends it, without an error. */
+  /** Ends the stream without an error. */
   readonly signal: AbortSignal
   /** Each reply and each push, in order. */
   readonly onReply: (reply: Reply) => void
@@ -59,7 +59,7 @@ export async function streamReplies({address, access, db, words, signal, onReply
     await ended.promise
   } finally {
     signal.removeEventListener('abort', stop)
-    // Whoever lost the race above has nobody to tell.
+    // Closing the socket rejects `ended`, and nothing may be awaiting it any more.
     ended.promise.catch(() => undefined)
     socket.destroy()
   }

@@ -1,6 +1,6 @@
 /**
- * What the dashboard's server sends to the page, once a second. Both sides import this file, so it uses nothing of
- * Node.js.
+ * The frames that the dashboard's server sends to the page, once a second. Both sides import this file, so it uses
+ * nothing of Node.js.
  */
 import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 
@@ -15,23 +15,23 @@ export const KEYS_HEADER = 'x-count-keys'
 export interface FrameNode {
   readonly id: string
   readonly address: string
-  /** Its number in `ranges`. */
+  /** The node's number in `ranges`. */
   readonly slot: number
   readonly role: string
   /** `silent`: the cluster takes it to be up, but it does not answer the dashboard. */
   readonly status: 'up' | 'leaving' | 'down' | 'silent'
   readonly masters: number
   readonly copies: number
-  /** Each of these is null if the node did not say. */
+  /** Each of these is null if the node did not report it. */
   readonly requestsPerSecond: number | null
   readonly p99Us: number | null
   readonly memoryBytes: number | null
   readonly memoryMaxBytes: number | null
   readonly keys: number | null
   readonly clients: number | null
-  /** Of one core. */
+  /** The share of one core. */
   readonly cpuShare: number | null
-  /** Of its log; null also if it has none. */
+  /** The size of the node's journal. Also null if it has none. */
   readonly diskBytes: number | null
   /** Sent to its replicas and not acknowledged yet. */
   readonly replicationLagBytes: number | null
@@ -75,7 +75,7 @@ export interface FrameIndex {
   readonly documents: number
   readonly bytes: number
   readonly failures: number
-  /** The shares of the keys that the index has read, and of its vectors that the graph has. */
+  /** The share of the keys that the index has read, and the share of its vectors that are linked into the graph. */
   readonly built: number
   readonly linked: number
 }
@@ -94,13 +94,15 @@ export interface Sample {
   /** Unix ms. */
   readonly time: number
   readonly requestsPerSecond: number | null
-  /** Of the slowest node. */
+  /** The latencies of the slowest node. */
   readonly p50Us: number | null
   readonly p99Us: number | null
   readonly memoryBytes: number | null
 }
 
-/** `time`: Unix ms of the last one that succeeded; null: the history has none. `hasFailed`: a later one did not. */
+/**
+ * `time`: when the last backup succeeded, in Unix ms; null if the history has none. `hasFailed`: a later one failed.
+ */
 export interface LastBackup {
   readonly time: number | null
   readonly hasFailed: boolean
@@ -113,7 +115,7 @@ export interface PrefixRow {
   readonly bytesWithoutTtl: number
 }
 
-/** The answer to the page's request for `keys`, unless that is a string that says why there is none. */
+/** The answer to the page's request for `keys`. On an error the answer is a string with the reason instead. */
 export interface KeysView {
   /** Unix ms. */
   readonly time: number

@@ -2,7 +2,7 @@
  * Watches a cluster for the dashboard, and makes a frame each second. However many pages are open, the cluster is asked
  * once.
  *
- * Each look reads the cluster's state, the nodes' statistics and the new events. The *details* cost more, since they
+ * Each poll reads the cluster's state, the nodes' statistics and the new events. The *details* cost more, since they
  * need new connections: the second half of `kv cluster check`, the databases and the slow log. They are read in the
  * background every few seconds, and at once when a node's status changes.
  */

@@ -19,7 +19,7 @@ import {KEYS_HEADER, type Frame, type KeysView} from './frame.ts'
 const HOST = '127.0.0.1'
 const OWN_HOST = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/i
 const CONNECTIONS_MAX = 64
-/** A page that has so much unread is cut off. It connects again by itself. */
+/** A page with this many unread bytes is disconnected. It reconnects by itself. */
 const UNREAD_BYTES_MAX = 8 * 1024 * 1024
 
 const HEADERS = {

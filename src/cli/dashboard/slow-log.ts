@@ -8,7 +8,7 @@ import type {SlowRequest} from './frame.ts'
 const ENTRIES_MAX = 20
 const TEXT_CHARS_MAX = 200
 
-/** Newest first. A text is the error with which all nodes refuse. */
+/** Returns the entries, newest first, or an error's text if no node provides its slow log. */
 export async function readSlowLog(
   poller: ClusterPoller,
   members: readonly MemberState[],

@@ -18,7 +18,7 @@ export interface DatabaseFacts {
   /** Null: not known. */
   readonly keys: number | null
   readonly bytes: number | null
-  /** Addresses of the nodes that hold it. Of an ordinary one the master is the first. */
+  /** Addresses of the nodes that hold the database. For an ordinary database the master is first. */
   readonly nodes: readonly string[]
 }
 
@@ -61,7 +61,7 @@ export function describeDatabases(
   })
 }
 
-/** Empty ordinary databases but the first are only counted. */
+/** Empty ordinary databases other than db0 are counted and not listed. */
 export function kindsTable(databases: readonly DatabaseFacts[], style: ChalkInstance, width: number): string {
   const rows = databases
     .filter(({db, kind, keys}) => db === 0 || kind !== 'ordinary' || keys !== 0)

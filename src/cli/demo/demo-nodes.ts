@@ -8,19 +8,16 @@ import type {ChildProcess} from 'node:child_process'
 export type Ending = number | NodeJS.Signals
 
 export interface Watch {
-  /** Those with data first; a data log behind them. One that is started again takes the place of the dead. */
+  /** The data nodes, followed by a data-log node if there is one. A restarted node replaces its dead process. */
   readonly children: ChildProcess[]
-  /** How many have data. */
+  /** The number of data nodes. */
   readonly count: number
   isStopping(): boolean
-  /** One has ended that nobody here has stopped. */
+  /** Called when a node has ended without being stopped by the demo. */
   onLost(index: number, how: Ending): void
-  /**
-   * Starts those with data again, all of which were killed; resolves to false if there is nothing to start them with,
-   * or they do not start.
-   */
+  /** Restarts the data nodes after all were killed. Resolves to false if they have no data dirs, or fail to start. */
   revive(): Promise<boolean>
-  /** Ends whoever is left: a data log alone is no cluster. */
+  /** Stops the remaining processes, because a data-log node alone is not a cluster. */
   stop(): void
 }
 
@@ -30,7 +27,7 @@ export async function watchNodes(watch: Watch): Promise<number> {
   return Math.max(...(await Promise.all(codes)))
 }
 
-/** One that dies while others play on does not count. */
+/** Resolves to the node's exit code. A node that dies while others keep running counts as 0. */
 async function untilOver(watch: Watch, index: number): Promise<number> {
   const {children, count} = watch
   const child = children[index]!
@@ -51,7 +48,7 @@ export function isRunning(child: ChildProcess): boolean {
   return child.exitCode === null && child.signalCode === null
 }
 
-/** Our second signal may come when it listens to none any more. */
+/** Death by SIGTERM counts as success: our repeated signal may arrive after the node has removed its handlers. */
 function codeOf(how: Ending): number {
   return typeof how === 'number' ? how : how === 'SIGTERM' ? 0 : 1
 }

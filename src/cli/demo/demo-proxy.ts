@@ -10,7 +10,7 @@ import type {DemoNode} from './demo.ts'
 
 const HOST = '127.0.0.1'
 
-/** Resolves to its URL. `port`: 0, and one that is taken, mean a free one. */
+/** Resolves to the proxy's URL. If `port` is 0 or taken, a free port is used. */
 export async function startDemoProxy(nodes: readonly DemoNode[], port: number, signal: AbortSignal): Promise<string> {
   const proxy = await startProxy(
     {

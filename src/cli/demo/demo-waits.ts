@@ -29,7 +29,9 @@ export async function served(address: Address): Promise<void> {
   }
 }
 
-/** Returns each address's bucket count once the counts are even. Errors: E_TIMEOUT if the cluster map stands still. */
+/**
+ * Returns each address's bucket count once the counts are even. Errors: E_TIMEOUT if the cluster map stops changing.
+ */
 export async function sharedOut(
   address: Address,
   nodes: number,

@@ -26,30 +26,32 @@ import type {NodeEvent} from '../node/run.ts'
 import {addDemoIndex} from './demo-index.ts'
 
 export interface DemoOptions {
-  /** Of the first node; the others take free ones. */
+  /** The first node's port. The others take free ones. */
   readonly port: number
-  /** Of the first node, and the others count on from it; 0, and one that is taken: a free one. */
+  /** The first node's standalone port; the others count up from it. If it is 0 or taken, a free port is used. */
   readonly standalonePort: number
   /** The same for the sentinel ports. */
   readonly sentinelPort: number
   readonly nodes: number
   readonly replicas: number
   readonly isDetached: boolean
-  /** A data-log node as well, which writes to this folder. */
+  /** If set, a data-log node is started too, and writes to this folder. */
   readonly logDir?: string
-  /** Where nodes keep what they hold, each in a folder of its own; without it nowhere. */
+  /** The parent folder of the nodes' data dirs. Without it they keep nothing on disk. */
   readonly dataDir?: string
-  /** Ends what has been started while it is not ready yet. */
+  /** Aborts the start, and stops the nodes that are already running. */
   readonly signal: AbortSignal
-  /** What it is about while nobody can use it yet. */
+  /** Gets a description of each step of the start. */
   readonly onProgress?: (text: string) => void
-  /** A node has ended that nobody here has stopped; `how`: its exit code, or the signal that killed it. */
+  /**
+   * Called when a node has ended without being stopped by the demo. `how`: its exit code, or the signal that killed it.
+   */
   readonly onLost?: (node: DemoNode, how: Ending) => void
   /** A node has taken a free port instead of this one. */
   readonly onPortTaken?: (port: number) => void
-  /** All were killed, and are being started again. */
+  /** Called when all nodes were killed, and are being restarted. */
   readonly onDark?: () => void
-  /** They serve what they had; `nodes`: with their new processes. */
+  /** Called when the restarted nodes serve their data again. `nodes` has their new pids. */
   readonly onLight?: (nodes: readonly DemoNode[], tookMs: number) => void
 }
 
@@ -80,9 +82,9 @@ export interface Demo {
 }
 
 /**
- * Nothing of a throw-away cluster is worth handing over, and a second signal skips the handover; but a node takes a
- * second one that comes at once for an echo, and one that is busy sees several as one. So they are repeated, and at
- * last it is killed.
+ * A throwaway cluster needs no handover, and a second signal skips it. But a node ignores an immediate second signal as
+ * an echo, and a busy node sees several as one. So the signal is repeated at this interval, and after KILL_MS the node
+ * is killed.
  */
 const SIGNAL_INTERVAL_MS = 300
 const KILL_MS = 10_000
@@ -112,7 +114,7 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
     const {host, port} = started[0]!.event
     if (options.nodes > 1) onProgress(`It is up. ${counted(options.nodes - 1, 'more node')} on the way...`)
     const others = Array.from({length: options.nodes - 1}, (_, i) => startOne(options, i + 1, 0, {host, port}, logFile))
-    // All of them, so that none is forgotten if one fails.
+    // Wait for every start, so that no child is left running if one fails.
     const outcomes = await Promise.allSettled(others)
     for (const outcome of outcomes) if (outcome.status === 'fulfilled') started.push(outcome.value)
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason
@@ -184,7 +186,9 @@ function describe(event: StartedEvent, name: string, counts: ReadonlyMap<string,
   }
 }
 
-/** With the ports and folders that they had. Null: they keep nothing, or one does not start. */
+/**
+ * Restarts the nodes with their old ports and folders. Returns null if they have no data dirs, or one fails to start.
+ */
 async function startAgain(options: DemoOptions, nodes: readonly DemoNode[]): Promise<readonly Started[] | null> {
   const {dataDir, onDark, onLight} = options
   if (dataDir === undefined) return null
@@ -231,7 +235,10 @@ function startOne(
   })
 }
 
-/** 6379 is often that of a Redis: then the node takes a free port, and only what it says of itself is shown. */
+/**
+ * Falls back to a free port if a wanted one is taken, as 6379 often is by a Redis. Only the ports that the node reports
+ * are shown.
+ */
 async function startWithPorts(
   wanted: readonly [standalone: number, sentinel: number],
   ...[command, ...rest]: Parameters<typeof startChild>
@@ -241,7 +248,7 @@ async function startWithPorts(
   const ports = await Promise.all(wanted.map(async (port) => (port !== 0 && (await isPortFree(port)) ? port : 0)))
   if (ports.every((port) => port === 0)) return start(ports)
   return start(ports).catch((error: unknown) => {
-    // Another process was quicker.
+    // Another process took the port after our check.
     if (error instanceof KvError && error.code === 'E_PORT_IN_USE') return start([0, 0])
     throw error
   })
@@ -298,7 +305,7 @@ function childError(error: {readonly code: string; readonly message: string; rea
   return new KvError(code, error.message, error.hint)
 }
 
-/** For clients that know no cluster. */
+/** The URL for clients without cluster support. */
 export function demoUrl({address, standalonePort: port}: DemoNode): string | undefined {
   return port === undefined ? undefined : `redis://${formatAddress({...address, port})}/0`
 }

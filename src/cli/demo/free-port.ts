@@ -2,7 +2,7 @@
 import {once} from 'node:events'
 import {createServer} from 'node:net'
 
-/** True if one can listen there now; somebody else may be quicker all the same. */
+/** True if the port is free now. Another process may still take it first. */
 export async function isPortFree(port: number, host = '127.0.0.1'): Promise<boolean> {
   const server = createServer()
   try {

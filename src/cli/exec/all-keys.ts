@@ -2,8 +2,8 @@
  * Data commands that cover all keys. Each master has only its own share, so the masters are asked in turn and their
  * replies are merged: numbers are added, and lists joined.
  *
- * SCAN goes through the masters in the order of their addresses. Its cursor is the one of the node * 1,000 + the number
- * of that node, so that it stays one number, with 0 for the beginning and the end.
+ * SCAN goes through the masters in the order of their addresses. Its cursor is the node's cursor times 1,000, plus the
+ * node's index. So it stays one number, with 0 for the beginning and the end.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
@@ -20,14 +20,14 @@ export function isAboutAllKeys(name: string): boolean {
 }
 
 export interface Masters {
-  /** More than one; a single node answers for itself. */
+  /** At least two masters. A single one is asked directly. */
   readonly addresses: readonly Address[]
   readonly ask: (address: Address, words: readonly Argument[]) => Promise<Reply>
 }
 
 /**
- * The cluster's answer; an error reply of one node is that of all. Errors: those of `ask`, E_PARTIAL if only some nodes
- * are emptied or saved.
+ * The merged reply of all masters. An error reply from one node becomes the whole reply. Errors: those of `ask`,
+ * E_PARTIAL if only some nodes are emptied or saved.
  */
 export function askAllMasters(words: readonly Argument[], masters: Masters): Promise<Reply> {
   const name = String(words[0]).toUpperCase()
@@ -86,12 +86,12 @@ function partial(name: string, done: number, addresses: readonly Address[], why:
 async function scan(words: readonly Argument[], {addresses, ask}: Masters): Promise<Reply> {
   const [name, given, ...options] = words
   const nodes = addresses.toSorted((a, b) => (formatAddress(a) < formatAddress(b) ? -1 : 1))
-  // The node says what is wrong with it.
+  // Let a node produce the error for a missing or invalid cursor.
   if (given === undefined || !/^\d+$/.test(String(given))) return ask(nodes[0]!, words)
   const cursor = BigInt(String(given))
   const at = Number(cursor % SCAN_NODES_MAX)
   const node = nodes[at]
-  // A node has gone since.
+  // The cursor's node is gone, so the scan ends.
   if (!node) return [Buffer.from('0'), []]
   const reply = await ask(node, [name!, cursor / SCAN_NODES_MAX, ...options])
   if (isError(reply) || !isList(reply)) return reply
@@ -101,12 +101,12 @@ async function scan(words: readonly Argument[], {addresses, ask}: Masters): Prom
   return [Buffer.from(String(own === 0n ? following : own * SCAN_NODES_MAX + BigInt(at))), keys]
 }
 
-/** Each key is as likely as any other: a node with more of them is asked more often. */
+/** Picks a master with a probability proportional to its keys, so that all keys are equally likely. */
 async function randomKey(words: readonly Argument[], {addresses, ask}: Masters): Promise<Reply> {
   const shares: {address: Address; weight: number}[] = []
   for (const address of addresses) {
     const size = Number(await ask(address, ['DBSIZE']))
-    // Among shares drawn like this the largest is that of a node with the chance of its size.
+    // With weights drawn like this, a node's chance to have the largest is proportional to its size.
     if (size > 0) shares.push({address, weight: Math.random() ** (1 / size)})
   }
   for (const {address} of shares.sort((a, b) => b.weight - a.weight)) {

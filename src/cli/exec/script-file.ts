@@ -6,10 +6,10 @@ import {SCRIPT_BYTES_MAX} from '../../constants.ts'
 import {describeErrno} from '../../disk/durable-file.ts'
 import {KvError} from '../../errors.ts'
 
-/** In UTF-16, with its mark. */
+/** The size of the largest script in UTF-16, with its byte-order mark. */
 const FILE_BYTES_MAX = 2 * SCRIPT_BYTES_MAX + 2
 
-/** In UTF-8, however it was saved. Errors: E_USAGE. */
+/** Returns the script in UTF-8, whatever the file's encoding. Errors: E_USAGE. */
 export async function readScript(path: string): Promise<Buffer> {
   const saved = await buffer(createReadStream(path, {end: FILE_BYTES_MAX})).catch((error: unknown) => {
     throw new KvError('E_USAGE', `The script ${path} cannot be read: ${describeErrno(error)}.`)
@@ -22,7 +22,7 @@ export async function readScript(path: string): Promise<Buffer> {
     )
   }
   const text = savedText(saved)
-  // A node looks for a line feed behind a shebang.
+  // Convert bare carriage returns, because a node expects a line feed after a shebang.
   if (typeof text === 'string') return Buffer.from(text.includes('\n') ? text : text.replaceAll('\r', '\n'))
   const {message, hint} = strangeWords(text)
   throw new KvError('E_USAGE', `The script ${path} cannot be read: ${message}.`, hint)

@@ -12,7 +12,7 @@ export function helpAsFlag(argv: readonly string[]): readonly string[] {
 }
 
 /**
- * `kv -n host:port node list` is `kv node list -n host:port`: flags that many commands have may stand before the
+ * `kv -n host:port node list` is `kv node list -n host:port`: flags that many commands have may come before the
  * command.
  */
 export function flagsBehind(argv: readonly string[]): readonly string[] {
@@ -20,13 +20,13 @@ export function flagsBehind(argv: readonly string[]): readonly string[] {
   while (argv[at]?.startsWith('-') && argv[at] !== '--') at += EXEC_VALUE_FLAGS.includes(argv[at]!) ? 2 : 1
   if (at === 0 || at >= argv.length || argv[at] === '--') return argv
   const [flags, command] = [argv.slice(0, at), argv.slice(at)]
-  // What follows `exec` is the data command's.
+  // For `exec` the flags go right after its name, because the later words belong to the data command.
   const end = command[0] === 'exec' ? 1 : command.includes('--') ? command.indexOf('--') : command.length
   return [...command.slice(0, end), ...flags, ...command.slice(end)]
 }
 
 /**
- * Values of flags and arguments that have a list of them, as the list writes them: `--log-level INFO`,
+ * Normalizes the case of values that come from a fixed list, as in `--log-level INFO`,
  * `--log-ack=Sync`, `completion ZSH`.
  */
 export function choicesAsListed(
@@ -50,7 +50,7 @@ export function choicesAsListed(
   })
 }
 
-/** Flags of `kv exec` that take a value in the next argument; a test holds them against the command. */
+/** Flags of `kv exec` that take a value in the next argument; a test compares them with the command's flags. */
 export const EXEC_VALUE_FLAGS: readonly string[] = [
   '--node',
   '-n',
@@ -81,8 +81,7 @@ export function misplacedExecFlags(argv: readonly string[]): string[] {
 }
 
 /**
- * The same arguments with `--` before the name and the rules, if this is `user set`: `-@admin` and `-hset` are no
- * flags.
+ * For `user set`, inserts `--` before the name and the rules, so that `-@admin` and `-hset` are not parsed as flags.
  */
 export function shieldRules(argv: readonly string[]): string[] {
   if (argv[0] !== 'user' || argv[1] !== 'set' || argv.includes('--')) return [...argv]
@@ -92,7 +91,7 @@ export function shieldRules(argv: readonly string[]): string[] {
     const arg = argv[at]!
     if (!/^(--|-.$)/.test(arg)) words.push(arg)
     else if (!EXEC_VALUE_FLAGS.includes(arg) && !/^--[\w-]+-file$/.test(arg)) flags.push(arg)
-    // Without its value it would take the `--` for one.
+    // The flag lacks its value. Add no `--`, or oclif would take that as the value.
     else if (++at === argv.length) return ['user', 'set', ...flags, arg]
     else flags.push(arg, argv[at]!)
   }

@@ -1,5 +1,5 @@
 /**
- * What every command shares: `--json`, errors as one line or one object, exit codes through `process.exitCode` (never
+ * The base of all commands: `--json`, errors as one line or one object, exit codes through `process.exitCode` (never
  * `this.exit`, which cuts output that is still on its way into a pipe), and the streams: stdout is data, stderr is the
  * rest.
  */
@@ -15,7 +15,7 @@ import {failureJson, failureLine, toFailure} from './error-report.ts'
 import {styleFor} from '../output/style.ts'
 import {cleanTyped, typedList} from '../../tools/text/pasted-text.ts'
 
-/** Names of keys, which may have no letter, and a context, of which none is the current one. */
+/** Flags that accept an empty value: a key's name may be empty, and an empty context means the current one. */
 const MAY_BE_EMPTY: ReadonlySet<string> = new Set(['context', 'key', 'prefix'])
 
 /** Flags or arguments by name, as oclif has them. */
@@ -28,14 +28,14 @@ export abstract class BaseCommand extends Command {
   protected readonly style: ChalkInstance = styleFor(process.stdout)
   protected readonly errorStyle: ChalkInstance = styleFor(process.stderr)
 
-  /** Characters in a line of stdout; where no terminal cuts them, as many as there are. */
+  /** The width of stdout in characters. Infinity if it is not a terminal. */
   protected get columns(): number {
     return process.stdout.isTTY ? process.stdout.columns || Infinity : Infinity
   }
 
   /**
-   * As oclif does it; a node that nobody named is the context's. Errors: E_NOT_FOUND, E_CONTEXT if that cannot be used,
-   * E_USAGE for a flag with nothing behind it.
+   * Parses as oclif does, then takes the node from the context if none was named. Errors: E_NOT_FOUND, E_CONTEXT if the
+   * context cannot be used, E_USAGE for a flag with an empty value.
    */
   protected override async parse<F extends Named, B extends Named, A extends Named>(
     options?: Interfaces.Input<F, B, A>,
@@ -45,7 +45,7 @@ export abstract class BaseCommand extends Command {
     const output = await super.parse(options, choicesAsListed(argv ?? this.argv, known, args))
     const {flags, metadata} = output as {flags: Record<string, unknown>; metadata: typeof output.metadata}
     refuseSlips(output.raw, this.ctor.flags ?? {})
-    // Both may come from the environment; what was typed goes before that.
+    // --node and --context may both come from the environment. A typed flag takes precedence.
     const isTyped = (name: string): boolean => output.raw.some((token) => token.type === 'flag' && token.flag === name)
     const isNamed = metadata.flags['node']?.setFromDefault !== true && (isTyped('node') || !isTyped('context'))
     const isFree = !isNamed && 'context' in (this.ctor.flags ?? {})
@@ -56,7 +56,7 @@ export abstract class BaseCommand extends Command {
     return output
   }
 
-  /** The exit code of a command that ran through but has bad news. */
+  /** Sets the exit code of a command that completed but found a problem. */
   protected setExit(code: (typeof EXIT)[keyof typeof EXIT]): void {
     process.exitCode = code
   }
@@ -76,7 +76,7 @@ export abstract class BaseCommand extends Command {
     process.stdout.write(`${JSON.stringify(value)}\n`)
   }
 
-  /** A single document: spread out for a reader, one line for a pipe. */
+  /** Prints a single document: indented on a terminal, on one line for a pipe. */
   protected override logJson(value: unknown): void {
     process.stdout.write(`${JSON.stringify(value, null, process.stdout.isTTY ? 2 : undefined)}\n`)
   }
@@ -85,20 +85,20 @@ export abstract class BaseCommand extends Command {
     return failureJson(toFailure(error, {commandId: this.id}))
   }
 
-  // oclif rethrows here and lets its runner print and exit; we have said everything and only leave the code.
+  // oclif would rethrow here, and its runner would print and exit. We print the error and only set the exit code.
   protected override catch(error: Error): Promise<void> {
     const failure = toFailure(error, {commandId: this.id})
     process.exitCode = failure.exitCode
     if (this.jsonEnabled()) this.logJson(failureJson(failure))
     else this.note(`${this.errorStyle.red('kv:')} ${failureLine(failure)}`)
     if (process.env['KV_DEBUG']) this.note(error.stack ?? error.message)
-    // Flags that could not be parsed are not flags that nobody parsed, of which oclif would warn.
+    // oclif warns about a command that never parsed its flags. A failed parse must not trigger that warning.
     this.parsed = true
     return Promise.resolve()
   }
 }
 
-/** Wherever a node is named, `rediss://user@` says what --tls and --user say. */
+/** In any flag or argument that names a node, `rediss://user@` implies --tls and --user. */
 function followUrls(flags: Named, args: Named): void {
   for (const text of [flags['node'], flags['to'], flags['attach'], args['node'], args['log']]) {
     const urls = typeof text === 'string' ? typedList(text).map(cleanTyped).filter(isUrl) : []
@@ -109,12 +109,12 @@ function followUrls(flags: Named, args: Named): void {
   }
 }
 
-/** What a shell made of a line that was meant otherwise, and what must not mean anything. Errors: E_USAGE. */
+/** Refuses empty values and an unexpanded `~`, which are nearly always shell mistakes. Errors: E_USAGE. */
 function refuseSlips(raw: Interfaces.ParserOutput['raw'], flags: Named): void {
   for (const token of raw) {
     if (token.type !== 'flag') continue
     const {flag, input} = token
-    // `--host "$HOST"` of a variable that is not set.
+    // For example `--host "$HOST"` when the variable is not set.
     if (input.trim() === '' && !MAY_BE_EMPTY.has(flag))
       throw new KvError(
         'E_USAGE',
@@ -123,7 +123,7 @@ function refuseSlips(raw: Interfaces.ParserOutput['raw'], flags: Named): void {
       )
     const {helpValue} = (flags[flag] ?? {}) as {readonly helpValue?: string}
     const isPath = helpValue === 'file' || helpValue === 'dir' || helpValue === 'path'
-    // `--data-dir=~/kv`: a shell puts the home in only where a word begins.
+    // `--data-dir=~/kv`: a shell expands `~` only at the start of a word.
     if (isPath && input.startsWith('~/') && !existsSync('~'))
       throw new KvError(
         'E_USAGE',

@@ -43,10 +43,7 @@ const commandNotFound: Hook.CommandNotFound = function ({id, config}) {
   throw new KvError('E_UNKNOWN_COMMAND', `There is no command "kv ${typed}".`, hint)
 }
 
-/**
- * oclif has glued the words together with colons, which an address has, too; only the process still knows where each
- * began.
- */
+/** Recovers the typed words from process.argv. oclif has joined them with colons, which also occur in addresses. */
 function typedWords(id: string): string[] {
   const argv = process.argv.slice(2)
   const count = argv.findIndex((_, i) => argv.slice(0, i + 1).join(':') === id) + 1

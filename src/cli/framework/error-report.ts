@@ -23,7 +23,7 @@ interface ParserError extends Error {
   readonly parse?: {readonly input?: {readonly flags?: Readonly<Record<string, unknown>>}}
 }
 
-/** What a command was called, for "see ... --help". */
+/** The command's name, for the hint "see ... --help". */
 export interface Where {
   readonly commandId: string | undefined
 }
@@ -73,7 +73,7 @@ function usageFailure(error: ParserError, where: Where): Failure {
   return {code: 'E_USAGE', exitCode: EXIT.usage, message: usageMessage(error), hint: personalHint(hint)}
 }
 
-/** With the flag that it lacks, if it was one argument too many. */
+/** For an unexpected argument, returns it with the flag that was probably meant. */
 function misplacedArgument(error: ParserError): string | undefined {
   const [, argument] = /^Unexpected argument: (\S+)$/m.exec(error.message) ?? []
   const flag = argument && flagFor(argument, Object.keys(error.parse?.input?.flags ?? {}))

@@ -22,7 +22,7 @@ export function amountOf(unit: keyof typeof AMOUNTS, flag: string, text: string)
   throw new KvError('E_USAGE', `--${flag} wants ${what} such as ${example}, not "${text}".`, numberHint(text))
 }
 
-/** Commas and points mean the one thing here and the other there. */
+/** A hint for ambiguous numbers, because commas and points have opposite meanings in different locales. */
 function numberHint(text: string): string | undefined {
   if (/\d,\d/.test(text)) return `A fraction has a point, thousands have a comma: 1.5k, 1,500.`
   return /^\s*\d+\.\d{3}\s*$/.test(text)
@@ -51,7 +51,7 @@ export const contextArg = {
   }),
 }
 
-/** Who a command is to a node, and whom it trusts. */
+/** The flags for a command's login and TLS certificates. */
 export const accessFlags = {
   user: Flags.string({env: 'KV_USER', helpValue: 'name', helpGroup: 'ACCESS', description: 'Log in as this user.'}),
   'password-file': Flags.string({
@@ -96,7 +96,7 @@ export const connectFlags = {
   ...accessFlags,
 }
 
-/** Of the commands that work with keys. */
+/** The flags of the commands that work with keys. */
 export const databaseFlags = {
   db: wholeNumber({
     min: 0,

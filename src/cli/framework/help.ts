@@ -1,4 +1,4 @@
-/** oclif's help, with the commands of a first week before all others. */
+/** oclif's help, with the commands that a new user needs listed first. */
 import {Help} from '@oclif/core'
 
 const FIRST_WEEK: readonly (readonly [command: string, purpose: string])[] = [

@@ -5,7 +5,7 @@
 import {shellQuote} from '../../tools/text/shell-quote.ts'
 import {nearest} from '../../base/suggest.ts'
 
-/** Words of other programs, and what is called so here. */
+/** Commands of other programs, and their equivalents in kv. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
   'cluster create': 'node start',
   'cluster info': 'cluster status',
@@ -24,7 +24,8 @@ const SYNONYMS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Whole lines to type, without `kv`; none if nothing is near. `commands` and `topics` have blanks between their words.
+ * Returns the suggested command lines, without `kv`, or none if nothing is close. The names in `commands` and `topics`
+ * have spaces between their words.
  */
 export function meantCommands(
   words: readonly string[],
@@ -46,7 +47,7 @@ export function meantCommands(
     const near = actions.includes(action(second)) ? action(second) : nearest(second, actions)
     return near === undefined ? [] : [lineOf(topic + near, rest)]
   }
-  // Nodes are what most commands are about.
+  // List `node` commands first, because they are the most likely to be meant.
   const withoutTopic = commands
     .filter((name) => name.endsWith(` ${action(first)}`))
     .sort((a, b) => Number(b.startsWith('node ')) - Number(a.startsWith('node ')))

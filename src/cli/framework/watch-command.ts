@@ -21,7 +21,7 @@ import {KvError, type EXIT} from '../../errors.ts'
 import {withCluster, linkTo, type ConnectFlags} from '../connection/connect.ts'
 import {isUnreachable} from '../../client/routing/retry.ts'
 
-/** A node that hangs holds a look up no longer than this. */
+/** The longest time for which a hung node can delay a refresh. */
 const LOOK_TIMEOUT_MS = 2_000
 const INTERVAL_MS_MIN = 50
 const INTERVAL = '2s'
@@ -30,16 +30,16 @@ export const watchFlags = {
   watch: Flags.boolean({char: 'w', description: 'Refresh the output until Ctrl-C.'}),
   interval: Flags.string({
     helpValue: 'time',
-    // No default of oclif's: it would count as typed, and ask for --watch each time.
+    // No oclif default: it would count as typed, and so always require --watch.
     dependsOn: ['watch'],
     description: `Time between refreshes with --watch. Default: ${INTERVAL}.`,
   }),
 }
 
-/** What a command sees in one look. */
+/** The result of one refresh. */
 export interface View {
   readonly text: string
-  /** For stderr: what is missing in it. */
+  /** Notes for stderr about what the view lacks. */
   readonly notes?: readonly string[]
   readonly exit?: (typeof EXIT)[keyof typeof EXIT]
   readonly document: object
@@ -52,7 +52,7 @@ export interface WatchFlags extends ConnectFlags {
 
 type Look = (link: ClusterLink) => Promise<View>
 
-/** What came of one look while it watches: a view, or why there is none. */
+/** The outcome of one refresh under --watch: a view, or the error that prevented it. */
 interface Seen {
   /** Milliseconds since 1970, as in kv top. */
   readonly time: number
@@ -61,7 +61,7 @@ interface Seen {
 }
 
 export abstract class WatchCommand extends BaseCommand {
-  /** Shows what `look` sees, once or again and again. Errors: those of the first look. */
+  /** Shows the view from `look`, once or repeatedly. Errors: those of the first call of `look`. */
   protected async show(flags: WatchFlags, look: Look): Promise<unknown> {
     if (!flags.watch) return this.showOnce(await withCluster(flags, look))
     const intervalMs = Math.max(INTERVAL_MS_MIN, amountOf('milliseconds', 'interval', flags.interval ?? INTERVAL))
@@ -145,9 +145,7 @@ async function lookOnce(link: ClusterLink, look: Look, isFirst: boolean): Promis
   }
 }
 
-/**
- * Stable names: `time` and `error` beside what the command says without --watch; that is missing if no node answered.
- */
+/** The JSON for one refresh: `time`, `error`, and the command's usual fields, which are missing if no node answered. */
 function documentOf({time, view, error}: Seen): object {
   return {time, error: error && {code: error.code, message: error.message}, ...view?.document}
 }

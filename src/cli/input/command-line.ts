@@ -60,7 +60,7 @@ export function parseLine(text: string): Parsed {
   return words.length === 0 ? {kind: 'nothing'} : {kind: 'statement', statement: {words, to: SCREEN}}
 }
 
-/** The statements of a text of several lines, each with all lines that it needs; `isOpen`: the last one wants more. */
+/** Splits several lines into statements, each with its continuation lines. `isOpen`: the last one is unfinished. */
 export function statementsOf(text: string): {readonly statements: readonly string[]; readonly isOpen: boolean} {
   const statements: string[] = []
   let begun: string | undefined
@@ -159,7 +159,7 @@ function readQuoted(text: string, from: number, quote: '"' | "'"): Piece {
   return {word: wordOf(Buffer.concat(bytes), true), from, to, quote, isOpen, problem}
 }
 
-/** What stands at `at` within double quotes, and where what follows begins. */
+/** Decodes the character or escape at `at` within double quotes. Returns its bytes and the next position. */
 function escapedAt(text: string, at: number): readonly [Buffer, number] {
   if (text[at] !== '\\' || at + 1 >= text.length) return characterAt(text, at)
   const hex = /^x([0-9a-f]{2})/i.exec(text.slice(at + 1, at + 4))

@@ -6,13 +6,13 @@ import {createInterface} from 'node:readline/promises'
 import {KvError} from '../../errors.ts'
 
 export interface Confirmation {
-  /** What will happen, as a sentence. */
+  /** A sentence that describes what will happen. */
   readonly text: string
   /** `--yes` was given. */
   readonly isGiven: boolean
 }
 
-/** Resolves if it is wanted. Errors: E_REFUSED without a terminal, or if the answer is no. */
+/** Resolves if the user confirms. Errors: E_REFUSED without a terminal, or if the answer is no. */
 export async function confirm({text, isGiven}: Confirmation): Promise<void> {
   if (isGiven) return
   if (!process.stdin.isTTY || !process.stderr.isTTY) throw new KvError('E_REFUSED', text, 'Add --yes to do it.')

@@ -21,7 +21,7 @@ export interface Choice {
   readonly value: string
 }
 
-/** Somebody is there who can be asked: questions go to stderr. */
+/** True if the user can be prompted: stdin and stderr, where the questions go, are terminals. */
 export function hasPerson(): boolean {
   return process.stdin.isTTY === true && process.stderr.isTTY === true
 }
@@ -38,7 +38,7 @@ interface Answer<T> {
 type Prompt = Awaited<ReturnType<typeof promptModule>>
 
 async function promptModule() {
-  // Only who is asked waits for it to load.
+  // Imported lazily, so that only commands that prompt pay for loading it.
   const {default: inquirer} = await import('inquirer')
   return inquirer.createPromptModule({input: process.stdin, output: process.stderr})
 }
@@ -60,7 +60,7 @@ export async function askChoice(message: string, choices: readonly Choice[]): Pr
   return answered((prompt) => prompt<Answer<string>>([{type: 'select', name: 'answer', ...wording}]))
 }
 
-/** Errors: E_INTERRUPTED; E_REFUSED if it is not wanted. */
+/** Errors: E_INTERRUPTED; E_REFUSED if the answer is no. */
 export async function askWhether(message: string): Promise<void> {
   const isWanted = await answered((prompt) =>
     prompt<Answer<boolean>>([{type: 'confirm', name: 'answer', message, default: true}]),
@@ -92,12 +92,12 @@ export function nodeChoices({members, self}: ClusterState, isWanted: (member: Me
     })
 }
 
-/** For `askText`: what is wrong with these buckets. */
+/** A validator for `askText`: returns the problem with these buckets, or true. */
 export function bucketsProblem(text: string): string | true {
   return problemOf(() => requireBuckets(text))
 }
 
-/** ... or with this address. */
+/** A validator for `askText`: returns the problem with this address, or true. */
 export function addressProblem(text: string): string | true {
   return problemOf(() => requireAddress(text.trim()))
 }
@@ -111,7 +111,7 @@ function problemOf(read: () => unknown): string | true {
   }
 }
 
-/** What to type next time. */
+/** A note with the equivalent command that needs no prompts. */
 export function sameCommand(words: readonly string[]): string {
   return `The same without questions: ${[selfCommand(), ...words].map(shellQuote).join(' ')}`
 }

@@ -18,7 +18,7 @@ import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 const BUCKETS_PER_REQUEST = 256
 const RETRY_MS = 200
-/** A failover takes less. Buckets that no node has served for so long are left out. */
+/** Buckets that no node has served for this long are left out. A failover takes less time. */
 const PATIENCE_MS = 5_000
 const WATCH_MS = 1_000
 const RIGHTS = 'Name a user with `+cluster|state +cluster|keystats +cluster|hotkeys allkeys alldbs`: --user NAME.'
@@ -34,9 +34,9 @@ export interface ClusterKeysOptions {
 }
 
 export interface ClusterKeys {
-  /** What the keys take on masters and replicas together. */
+  /** The memory that the keys take on masters and replicas together. */
   readonly bytesWithReplicas: number
-  /** Null: they were not counted. */
+  /** Null if requests were not sampled. */
   readonly hottest: readonly HotKey[] | null
   /** Ranges of the buckets that no node served. */
   readonly missingBuckets: string
@@ -58,7 +58,7 @@ class Reading {
   bytesWithReplicas = 0
   readonly #o: ClusterKeysOptions
   readonly #left = new Set(bucketsWhere(() => true))
-  /** With the id of each one's node. */
+  /** The open connections, each with its node's id. */
   readonly #connections = new Map<Connection, string>()
   readonly #closed = new AbortController()
   readonly #signal: AbortSignal
@@ -122,7 +122,7 @@ class Reading {
   ): Promise<void> {
     const {link} = this.#o
     const onMaster = async (member: MemberState): Promise<void> => {
-      // What the only node calls itself may be an address for others.
+      // A single node may announce an address that only other hosts can reach, so use the one that already works.
       const {host, port}: Address = members.length === 1 ? link.address : member
       let connection: Connection | undefined
       try {

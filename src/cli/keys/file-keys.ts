@@ -29,7 +29,7 @@ export async function readFileKeys(options: FileKeysOptions): Promise<void> {
 
 async function read({path, query, merger, signal, onProgress, onSkipped}: FileKeysOptions): Promise<void> {
   const [first, ...others] = await pathsIn(path)
-  // Their replicas would be counted twice.
+  // The cores replicate each other's buckets, so keys would be counted twice.
   if (others.length > 0)
     throw new KvError(
       'E_USAGE',

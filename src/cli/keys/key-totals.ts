@@ -4,7 +4,7 @@ import type {HotKeyReport, KeyReport, KeySum, LargeKey, NamedKey, PrefixSum} fro
 
 export interface HotKey extends NamedKey {
   readonly requestsPerSecond: number
-  /** Of all requests for keys, 0 to 1. */
+  /** The key's share of all requests for keys, 0 to 1. */
   readonly share: number
 }
 
@@ -12,7 +12,7 @@ export interface HotKey extends NamedKey {
 export interface KeyTotals extends KeyReport {
   readonly total: KeySum
   readonly databases: readonly (KeySum & {readonly db: number | null})[]
-  /** What is not among the listed prefixes. */
+  /** The sum of all keys outside the listed prefixes. */
   readonly otherPrefixes: KeySum
 }
 

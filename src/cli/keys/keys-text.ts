@@ -79,7 +79,7 @@ function sumCells({keys, bytes, bytesWithoutTtl}: KeySum, total: KeySum): string
   return [formatCount(keys), formatBytes(bytes), percent(bytes, total.bytes), percent(bytesWithoutTtl, bytes)]
 }
 
-/** Only all is 100%, and only nothing is 0%. */
+/** Never rounds to 100% or 0%: it shows >99% and <1% instead. */
 function percent(part: number, whole: number): string {
   const rounded = Math.round((100 * part) / whole)
   return rounded === 0 && part > 0 ? '<1%' : rounded === 100 && part < whole ? '>99%' : `${rounded}%`

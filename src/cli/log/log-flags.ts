@@ -6,13 +6,15 @@ import {cleanTyped} from '../../tools/text/pasted-text.ts'
 import {parseDurationMs} from '../../tools/text/units.ts'
 
 const ISO = /^(\d{4})-(\d{2})-(\d{2})(?:[T ](\d{2}:\d{2}(?::\d{2}(?:\.\d{1,3})?)?))?\s*(Z|UTC|GMT|[+-]\d{2}:?\d{2})?$/i
-/** Of our time: fewer digits are no date, more or others are a date without its dashes. */
+/**
+ * Current Unix times have exactly this many digits. Other lengths are more likely a mistake, or a date without dashes.
+ */
 const UNIX_MS = /^\d{13}$/
 const UNIX_S = /^\d{10}$/
 
 /**
  * Unix ms of `2026-11-22T10:00:00Z`, `2026-11-22 10:00` (UTC unless it says otherwise), of Unix time in milliseconds or
- * seconds, or of `5 min`, `1h30m`: so long ago. Errors: E_USAGE.
+ * seconds, or of `5 min`, `1h30m`, which mean that long ago. Errors: E_USAGE.
  */
 export function requireTime(flag: string, text: string): number {
   const time = fixedTime(flag, text) ?? agoOf(text)
@@ -33,12 +35,12 @@ export function requireFixedTime(flag: string, text: string): number {
 
 function agoOf(text: string): number | undefined {
   const typed = cleanTyped(text).replace(/\s+ago$/i, '')
-  // A number alone is Unix time, or a slip.
+  // A bare number is a Unix time or a mistake, never an age.
   const ms = /^[\d.]*$/.test(typed) ? undefined : parseDurationMs(typed)
   return ms === undefined ? undefined : Date.now() - ms
 }
 
-/** Undefined if it is none. Errors: E_USAGE for a day that is not in the calendar. */
+/** Returns undefined if the text is not an absolute time. Errors: E_USAGE for a day that is not in the calendar. */
 function fixedTime(flag: string, text: string): number | undefined {
   const typed = cleanTyped(text)
   if (UNIX_MS.test(typed)) return Number(typed)
@@ -46,7 +48,7 @@ function fixedTime(flag: string, text: string): number | undefined {
   const [, year, month, day, clock = '00:00', zone = 'Z'] = ISO.exec(typed) ?? []
   const time = Date.parse(`${year}-${month}-${day}T${clock}${/^[zug]/i.test(zone) ? 'Z' : zone}`)
   if (Number.isNaN(time)) return undefined
-  // Date.parse carries on what is too much: 31 November would be 1 December.
+  // Date.parse rolls over: 31 November would become 1 December.
   const days = new Date(Date.UTC(Number(year), Number(month), 0)).getUTCDate()
   if (Number(day) <= days) return time
   throw new KvError('E_USAGE', `--${flag} ${text}: there is no such day, ${year}-${month} has ${days}.`)
@@ -62,7 +64,7 @@ export function bucketsOf(text: string | undefined): ReadonlySet<number> | undef
   return text === undefined ? undefined : new Set(requireBuckets(text))
 }
 
-/** Tells whether a key fits the glob; undefined: any does. */
+/** Returns a function that tests a key against the glob, or undefined if all keys match. */
 export function keyMatcher(glob: string | undefined): ((key: Buffer) => boolean) | undefined {
   if (glob === undefined) return undefined
   const pattern = Buffer.from(glob)

@@ -32,14 +32,13 @@ import {formatCount} from '../../tools/text/units.ts'
 import type {LoggedEntry} from '../../datalog/types.ts'
 import type {TailSink} from '../../datalog/reader/tail.ts'
 
-/** Bytes of a key, field or value that a person is shown. */
+/** The most bytes of a key, field or value that a line for people shows. */
 const SHOWN_BYTES = 64
-/** ... and names and values of the fields of a stream's entry. */
+/** The most field names and values of a stream's entry that such a line shows. */
 const SHOWN_STRINGS = 16
 const PLAIN = /^[ !#-[\]-~]*$/
 /**
- * What a terminal would not show, or not where it stands: controls, what is no UTF-8, and marks that turn the direction
- * of writing.
+ * Characters that must be escaped for a terminal: controls, invalid UTF-8, and marks that change the writing direction.
  */
 const UNSHOWABLE = /[\u0000-\u001f\u007f-\u009f\ufffd\u2028-\u202e\u2066-\u2069"\\]/
 

@@ -66,7 +66,7 @@ export function totalsLine(totals: ReturnType<typeof totalsOf>): string {
   ].join(', ')
 }
 
-/** What `kv log verify` found: lines for a person. */
+/** The report of `kv log verify`, as lines for a person. */
 export function reportLines({sources, missing, unfinished, stale = []}: SourcesReport, style: ChalkInstance): string {
   const isComplete = missing.length === 0
   const lines = sources.map(({path, kind, log, buckets, lastTime}) => {

@@ -9,7 +9,7 @@ import type {TailSource} from '../../datalog/reader/tail.ts'
 import type {LogPlace, LoggedEntry, ReadOptions} from '../../datalog/types.ts'
 import type {Access} from '../../client/connection/access.ts'
 
-/** How long it waits for more when there was none. */
+/** The pause before the next read, when there were no new entries. */
 const POLL_MS = 100
 
 interface Page {
@@ -37,7 +37,7 @@ export class RemoteLog implements TailSource {
     return log
   }
 
-  /** As of a LogReader, but damage is always an error. */
+  /** Like `LogReader.entries`, but damage is always an error. */
   async *entries({from, follow}: ReadOptions): AsyncGenerator<LoggedEntry, void> {
     let place = from ?? {segment: 0, offset: 0}
     for (;;) {

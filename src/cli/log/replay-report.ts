@@ -4,7 +4,7 @@ import {EXIT} from '../../errors.ts'
 import type {Named, ReplayReport} from '../../tools/replay/result.ts'
 import {counted, formatBytes, formatCount} from '../../tools/text/units.ts'
 
-/** 0: all is there. 7: something could not be brought over. 8: what is there is not what was sent. */
+/** 0: complete. 7: some data could not be replayed. 8: the target differs from what was sent. */
 export function replayExit(report: ReplayReport): 0 | 7 | 8 {
   if (report.verified.differing.count > 0) return EXIT.violation
   const {unknown, unfinished, gaps, damages} = report.summary
@@ -13,7 +13,7 @@ export function replayExit(report: ReplayReport): 0 | 7 | 8 {
   return isPartial ? EXIT.partial : EXIT.ok
 }
 
-/** Lines about what is good. */
+/** The summary of what the replay has done. */
 export function replayLines(report: ReplayReport): string[] {
   const {written, expired, verified, summary, target, isDryRun} = report
   const {strings, maps, lists, sets, sortedSets, streams, documents, filters, fields} = written
@@ -49,7 +49,7 @@ export function replayLines(report: ReplayReport): string[] {
   return lines
 }
 
-/** Lines about what is not. */
+/** The warnings about what is missing or differs. */
 export function replayRemarks({summary, refused, leftOut, verified, swapped, evicted}: ReplayReport): string[] {
   const remarks = swapped.map(
     ({db, tag}) =>

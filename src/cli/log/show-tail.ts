@@ -3,22 +3,22 @@ import {Tail, placeAfter, type TailFilter, type TailSink, type TailSource} from 
 import type {LineOutput} from '../output/line-output.ts'
 import type {LogDamage, LogPlace, ReadOptions} from '../../datalog/types.ts'
 
-/** Lines that come before those that follow. */
+/** The number of existing lines that are shown before following. */
 const FOLLOW_LINES = 10
 /**
- * The log node stamps entries, the masters their records: their clocks may differ by so much, and records wait on their
- * way.
+ * The log node timestamps entries, and the masters timestamp records. This allows for the difference between their
+ * clocks, and for the time that records are in transit.
  */
 const CLOCK_SLACK_MS = 60_000
 
 export interface TailOptions {
   readonly source: TailSource
-  /** Where to begin to look for the last lines; null: nowhere. */
+  /** The place from which to search for the last lines. Null if the log has no segment. */
   recent(): Promise<LogPlace | null>
   readonly filter: TailFilter
   readonly output: LineOutput
   readonly makeSink: (take: (line: string) => void) => TailSink
-  /** Only the last so many of what is there now; default all, or ten if it follows and nothing says since when. */
+  /** Show only this many of the existing lines. Default: all, or ten when following without `since`. */
   readonly lines: number | undefined
   readonly follows: boolean
   readonly onDamage: ((damage: LogDamage) => void) | undefined
@@ -54,11 +54,11 @@ async function showLast(options: TailOptions, lines: number, reading: ReadOption
   let last: string[] = []
   const keep = (line: string): void => {
     last.push(line)
-    // Now and then, not with each line.
+    // Trim in batches, not with each line.
     if (last.length > 2 * lines + 1_000) last = last.slice(-lines)
   }
   const tail = new Tail(filter, options.makeSink(keep))
-  // Who follows a log of many gigabytes does not want to wait for the beginning.
+  // When following, skip the old segments: reading a log of many gigabytes would take too long.
   const from = follows ? await options.recent() : null
   let end = from
   for await (const entry of source.entries({...reading, ...(from && {from})})) {

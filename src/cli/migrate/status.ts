@@ -1,4 +1,4 @@
-/** `kv migrate status`: what the nodes know of the migration, and what the source says now. */
+/** `kv migrate status`: the nodes' view of the migration, and the source's current state. */
 import {KvError} from '../../errors.ts'
 import {
   PHASE_WORDS,

@@ -1,4 +1,4 @@
-/** What a person sees when a node is ready: where it is, what it keeps, and what to type next. */
+/** The banner that is shown when a node is ready: its address, its storage, and what to type next. */
 import type {ChalkInstance} from 'chalk'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {KV_VERSION} from '../../constants.ts'
@@ -12,7 +12,7 @@ import {formatBytes, formatCount} from '../../tools/text/units.ts'
 export function nodeBanner(node: RunningNode, options: NodeOptions, style: ChalkInstance): string {
   const {address} = node
   const {tls} = options
-  // With TLS it is known by the name in its certificate.
+  // With TLS only, clients must use the name in the node's certificate.
   const named = tls?.isOnly ? announced(options.announce ?? options.host, address.port) : reachable(address)
   const local = shellAddress(named) + (tls?.isOnly ? ` --ca ${shellQuote(tls.ca)}` : '')
   const self = selfCommand()
@@ -58,7 +58,7 @@ function tlsFact({tlsPort}: RunningNode, {tls}: NodeOptions): [string, string][]
   return [['TLS', `${ports}; plain text is ${tls.isOnly ? 'refused' : 'accepted too, until --tls-only'}`]]
 }
 
-/** Where figures are read, if anywhere. */
+/** The URL of the metrics, if the node has an admin port. */
 function adminFact({admin}: RunningNode, {tls}: NodeOptions): [string, string][] {
   return admin ? [['admin', `http${tls ? 's' : ''}://${formatAddress(reachable(admin))}/metrics`]] : []
 }
@@ -84,7 +84,7 @@ function memoryText(options: NodeOptions): string {
   return `at most ${formatBytes(options.maxMemoryBytes)}, ${options.maxMemoryPolicy}`
 }
 
-/** The same of a data-log node. */
+/** The banner of a data-log node. */
 export function logBanner(node: RunningNode, options: NodeOptions, style: ChalkInstance): string {
   const {dir, ack} = options.dataLog!
   const self = selfCommand()

@@ -44,12 +44,12 @@ export interface NodeRow {
   readonly error: KvError | undefined
 }
 
-/** All nodes of the cluster, those that should answer asked at once. Errors: none, they are part of the answer. */
+/** Asks all nodes that are not down for their INFO, in parallel. Errors: none, they are part of the answer. */
 export function listNodes(state: ClusterState, access: Access, asked: Address): Promise<NodeRow[]> {
   return Promise.all(
     coresTogether(state.members).map(async (member): Promise<NodeRow> => {
       if (member.isDown) return {member, figures: undefined, error: undefined}
-      // What a node without a cluster calls itself may be an address for others.
+      // A node without a cluster may announce an address that only other hosts can reach.
       const address = isAlone(state) ? asked : {host: member.host, port: member.port}
       try {
         return {member, figures: await nodeFigures(address, access), error: undefined}
@@ -61,7 +61,7 @@ export function listNodes(state: ClusterState, access: Access, asked: Address): 
   )
 }
 
-/** The cores of a machine follow each other, where the first of them stands. */
+/** Sorts the members so that the cores of a machine follow the first of them. */
 function coresTogether(members: readonly MemberState[]): MemberState[] {
   const placeOf = (member: MemberState): number =>
     members.findIndex((other) => (member.core ? other.core?.of === member.core.of : other === member))

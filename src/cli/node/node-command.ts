@@ -34,7 +34,7 @@ export abstract class NodeCommand extends BaseCommand {
     logFirst?.(log)
     const isBoundToParent = flags['stop-with-parent']
     const isJson = this.jsonEnabled()
-    // The node brings the whole engine, which no other command should load.
+    // Imported lazily, because the node pulls in the whole engine, which no other command should load.
     const start = starter ?? (await import('../../node/node.ts')).startNode
     // Node.js would write the compiled code only at a graceful exit, and a start after a crash is the one that must be
     // fast.

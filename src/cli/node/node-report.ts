@@ -45,7 +45,7 @@ function numberOf(figures: Figures, name: string): number {
   return Number(figures.get(name) ?? 0)
 }
 
-/** Stable names for programs; what a silent node would have said is null. */
+/** A node as JSON, with stable names. The statistics of a node that did not answer are null. */
 export function nodeJson(state: ClusterState, {member, figures, error}: NodeRow): Record<string, unknown> {
   const {id, host, port, role, isVoter, isVoterOnly, isDown, isLeaving, masters, copies, syncing} = member
   const figure = (name: string): number | null => (figures ? numberOf(figures, name) : null)
@@ -79,7 +79,7 @@ function peerOf({peerHost, peerPort}: MemberState): {host: string; port: number}
   return {host: peerHost, port: peerPort}
 }
 
-/** What a person wants to know of one node. */
+/** The facts about one node that `kv node info` shows. */
 export function nodeFacts(state: ClusterState, member: MemberState, figures: Figures): [string, string][] {
   const leader = memberById(state, state.leader)
   const max = numberOf(figures, 'maxmemory')
@@ -106,7 +106,7 @@ export function nodeFacts(state: ClusterState, member: MemberState, figures: Fig
   ]
 }
 
-/** The worst of the data logs that follow this node; null: none does. */
+/** The largest lag among the data logs that follow this node, or null if none does. */
 export function logLag(figures: Figures, field: 'lag_bytes' | 'lag_seconds'): number | null {
   const logs = [...figures].filter(([name]) => /^log\d+$/.test(name))
   const lags = logs.map(([, text]) => Number(new RegExp(`${field}=([\\d.]+)`).exec(text)?.[1] ?? 0))

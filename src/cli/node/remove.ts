@@ -1,4 +1,4 @@
-/** Removes what is lost for good: a node that will not return, and the buckets whose last copy it had. */
+/** Gives up what is permanently lost: a node that will not return, and the buckets whose last copy it had. */
 import {parseBuckets} from '../../base/bucket-ranges.ts'
 import {KvError} from '../../errors.ts'
 import {BucketTable, findMember, memberById, memberName, shortId} from '../../tools/cluster/cluster-state.ts'
@@ -12,7 +12,7 @@ interface Removal {
   readonly id: string
   readonly name: string
   readonly lostBuckets: number
-  /** Tells what is lost, as a sentence to say yes to. */
+  /** A sentence that describes the loss, for the confirmation. */
   readonly text: string
 }
 
@@ -60,14 +60,14 @@ export async function removeNode(
   })
 }
 
-/** Of these buckets those that are lost. */
+/** Returns those of `buckets` that are lost. */
 export function lostAmong({lost}: ClusterState, buckets: readonly number[]): number[] {
   const all = new Set(parseBuckets(lost))
   return buckets.filter((bucket) => all.has(bucket))
 }
 
 /**
- * Who shall have buckets that begin again: of those that may, the one with the fewest. Errors: E_REPLY if there is
+ * The node that gets buckets which start empty: the eligible one with the fewest masters. Errors: E_REPLY if there is
  * none.
  */
 export function emptiestMember({members}: ClusterState): MemberState {

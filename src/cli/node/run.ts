@@ -14,7 +14,7 @@ import {EXIT} from '../../errors.ts'
 import type {NodeLog} from '../../node/log.ts'
 import type {NodeExit, NodeOptions, RunningNode} from '../../node/options.ts'
 
-/** The same signal within this time is an echo; nobody types that fast. */
+/** The same signal again within this time is a wrapper's echo, because no user types that fast. */
 const ECHO_MS = 200
 const READY_POLL_MS = 100
 
@@ -22,11 +22,11 @@ const READY_POLL_MS = 100
 export type StartNode = (options: NodeOptions, log: NodeLog) => Promise<RunningNode>
 
 export interface NodeUi {
-  /** Shows a person that it is ready. */
+  /** Prints the banner when the node is ready. */
   banner(node: RunningNode): void
   /** One object of the event stream. */
   event(event: NodeEvent): void
-  /** Handed on to the node, which says there what it does. */
+  /** The logger that is passed to the node. */
   readonly log: NodeLog
 }
 
@@ -37,7 +37,7 @@ export type NodeEvent =
       readonly port: number
       readonly nodeId: string
       readonly keysLoaded: number
-      /** Null: none was asked for. */
+      /** Null if that port was not requested. */
       readonly adminPort: number | null
       readonly standalonePort: number | null
       /** Absent without --sentinel-port. */
@@ -48,14 +48,14 @@ export type NodeEvent =
       readonly tlsPort?: number
       readonly pid: number
       readonly cores?: RunningNode['cores']
-      /** Why the node is not ready yet; absent: it is. */
+      /** Why the node is not ready yet. Absent if it is ready. */
       readonly waiting?: string
     }
   | {readonly event: 'stopping'; readonly cause: string}
   | {readonly event: 'notStopped'; readonly message: string}
   | {readonly event: 'stopped'; readonly exitCode: number; readonly reason: string}
 
-/** What tells a node to stop; the process itself, except in tests. */
+/** The source of stop signals: the process itself, except in tests. */
 export interface StopSource {
   on(event: 'SIGINT' | 'SIGTERM' | 'SIGHUP' | 'disconnect', listener: () => void): unknown
   off(event: 'SIGINT' | 'SIGTERM' | 'SIGHUP' | 'disconnect', listener: () => void): unknown
@@ -70,7 +70,7 @@ export interface RunOptions {
   readonly isBoundToParent: boolean
 }
 
-/** Resolves, when the node has stopped, to why and to the exit code. Errors: those of `startNode`. */
+/** Resolves to the reason and the exit code when the node has stopped. Errors: those of `startNode`. */
 export async function runNode(options: RunOptions): Promise<NodeExit> {
   const {ui, source} = options
   const node = await options.start(options.node, ui.log).finally(exitWhileStarting(options))
@@ -101,7 +101,7 @@ export async function runNode(options: RunOptions): Promise<NodeExit> {
   return exit
 }
 
-/** False: the node has stopped first. */
+/** Resolves to true when the node is ready, or to false if it stops first. */
 async function becomesReady(node: RunningNode): Promise<boolean> {
   const stopped = new AbortController()
   void node.stopped.then(() => stopped.abort())
@@ -111,8 +111,9 @@ async function becomesReady(node: RunningNode): Promise<boolean> {
 }
 
 /**
- * A start can wait for other nodes without a limit. Meanwhile a signal ends the process by default, but not process 1
- * of a container, and neither does the end of the parent. Returns a function that removes the listeners.
+ * Lets a signal or the parent's end stop a start, which can wait for other nodes without a limit. By default a signal
+ * does not end process 1 of a container, and the parent's end stops no process. Returns a function that removes the
+ * listeners.
  */
 function exitWhileStarting({source, isBoundToParent}: RunOptions): () => void {
   const exit = (): void => process.exit(EXIT.interrupted)
@@ -141,9 +142,9 @@ function listenForStop(node: RunningNode, {ui, source, isBoundToParent}: RunOpti
   const listeners = [
     ['SIGINT', () => stop('SIGINT')],
     ['SIGTERM', () => stop('SIGTERM')],
-    // A terminal that is closed is no reason to lose what the savefile would keep.
+    // Stop gracefully when the terminal closes, so that the savefile is written.
     ['SIGHUP', () => stop('SIGHUP')],
-    // Nobody is left to wait for a handover: the second call forces the stop.
+    // No parent is left to wait for a handover, so the stop is forced.
     ...(isBoundToParent ? [['disconnect', () => stop('the parent process ended', true)] as const] : []),
   ] as const
   for (const [event, listener] of listeners) source.on(event, listener)

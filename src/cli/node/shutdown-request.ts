@@ -55,7 +55,7 @@ export async function portClosed(address: Address, deadlineMs: number): Promise<
   throw stillThere(address)
 }
 
-/** It hands over its buckets, or waits for a leader that can order that. */
+/** The error for a node that is still handing over its buckets, or waiting for a leader to order that. */
 function stillThere(address: Address): KvError {
   const text = `${formatAddress(address)} was asked to stop, and has not yet.`
   const look = `It will still stop. To see what delays it: \`kv cluster check -n ${shellAddress(address)}\`.`

@@ -37,7 +37,7 @@ export function requireConsistent(options: NodeOptions): NodeOptions {
       hint,
     )
   }
-  // A name may stand for any number of nodes.
+  // A host name may resolve to any number of nodes.
   if (join.length + 1 >= count || join.some(({host}) => isIP(host) === 0)) return options
   const text = `--bootstrap-expect ${count} would wait forever, because --join names only ${join.length} of the nodes.`
   throw new KvError('E_USAGE', text, 'Name all of them in --join.')

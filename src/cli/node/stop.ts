@@ -22,7 +22,7 @@ const OF_CORES = ' Its cores can hold all copies of a bucket, unless each node o
 export interface StopOptions {
   readonly address: Address
   readonly access: Access
-  /** It stays a member, and will return. */
+  /** The node stays a member, and will return. */
   readonly isRestart?: boolean
   /** The node's supervisor will start it again, perhaps before this command has seen the port closed. */
   readonly wantsRespawn?: boolean
@@ -35,21 +35,23 @@ export interface StopOptions {
 
 export interface StopResult {
   readonly keys: number
-  /** Nodes that have its buckets now; 0: it was the last one with data, or never had any. */
+  /** The number of nodes that took over its buckets. 0 if it was the last node with data, or never had any. */
   readonly receivers: number
-  /** Where its keys are, if it wrote one. */
+  /** The savefile with the node's keys, if it wrote one. */
   readonly saveFile: string | undefined
   readonly elapsedMs: number
-  /** What has become of its buckets: see `Departure`. */
+  /** The outcome for the node's buckets: see `Departure`. */
   readonly outcome: Departure['path']
-  /** Why that is not what was asked for, or stops service. */
+  /** Why the outcome differs from the request, or why it stops service. */
   readonly note: string | null
-  /** It has left, and the other nodes have no memory for some of its replicas. */
+  /** The node has left, and the other nodes have no memory for some of its replicas. */
   readonly lacksRoom: boolean
 }
 
 interface Others {
-  /** Nodes that can take its buckets; none if it has none (a voter, a data log), or knows of no cluster. */
+  /**
+   * The number of nodes that can take its buckets. 0 if it holds none (a voter, a data log), or knows of no cluster.
+   */
   readonly receivers: number
   /** Cores that stop with it. */
   readonly siblings: readonly Address[]
@@ -66,7 +68,7 @@ export async function stopNode(options: StopOptions): Promise<StopResult> {
   const {address, access, timeoutMs} = options
   const connection = await Connection.connect(address, {...access, replyTimeoutMs: timeoutMs}).catch(explainAbsence)
   try {
-    // Not DBSIZE: without a majority that waits for a leader, and such nodes must stop, too.
+    // Use INFO and not DBSIZE, which waits for a leader. A node without a majority must be able to stop too.
     const figures = parseFigures(replyText(await connection.call(['INFO'])) ?? '')
     const others = othersOf(fromClusterPort(await connection.send(['CLUSTER', 'STATE']), address), address)
     const {receivers, siblings} = others
@@ -110,14 +112,14 @@ function stillLogging(address: Address): KvError {
   return new KvError('E_TIMEOUT', text, 'Run this again, or give it longer with --timeout.')
 }
 
-/** What usually is the matter: it has stopped already. */
+/** Adds a hint to a connection error, because the usual cause is that the node has already stopped. */
 function explainAbsence(error: unknown): never {
   if (!(error instanceof KvError) || error.code !== 'E_CONNECT') throw error
   throw new KvError('E_CONNECT', error.message, 'Has it stopped already? `kv node list` shows the members.')
 }
 
 /**
- * The other cores stop with the first, and each says when its own folder is free. Errors: E_REFUSED, and those of
+ * The other cores stop with the first, and each replies when its own folder is free. Errors: E_REFUSED, and those of
  * `requestShutdown`.
  */
 async function shutDown(connection: Connection, others: Others, options: StopOptions): Promise<Departure | null> {

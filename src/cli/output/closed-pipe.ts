@@ -1,8 +1,8 @@
-/** What happens when the reader of our stdout leaves, as in `kv ... | head -1`. */
+/** Handles a reader that closes our stdout, as in `kv ... | head -1`. */
 
 let onReaderLeft: () => void = () => process.exit()
 
-/** The usual way: the reader has what it wanted, so the writer ends, quietly, with the exit code it has. */
+/** The default: when the reader leaves, the process exits quietly with its current exit code. */
 export function watchReader(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     requireLeft(error)
@@ -10,13 +10,13 @@ export function watchReader(): void {
   })
 }
 
-/** For a command that does more than print: it goes on, and what it prints is lost, remarks on stderr too. */
+/** For a command that does more than print: it continues, and its further output on stdout and stderr is lost. */
 export function outliveReader(): void {
   onReaderLeft = () => undefined
   process.stderr.on('error', requireLeft)
 }
 
-/** Errors: any but that the reader left; EIO is what a terminal that was closed gives. */
+/** Errors: rethrows any except those which mean that the reader left. A closed terminal gives EIO. */
 function requireLeft(error: NodeJS.ErrnoException): void {
   if (error.code !== 'EPIPE' && error.code !== 'EIO') throw error
 }

@@ -41,8 +41,7 @@ export function isScored(reply: Reply): reply is readonly [Buffer, DoubleReply] 
 }
 
 /**
- * How many words stand before the options of commands that take WITHSCORES; of those with a count of keys the keys come
- * on top.
+ * The number of words before the options, for commands that take WITHSCORES. Commands with a key count add their keys.
  */
 const WORDS_BEFORE_OPTIONS: ReadonlyMap<string, number> = new Map([
   ...['ZRANGE', 'ZREVRANGE', 'ZRANGEBYSCORE', 'ZREVRANGEBYSCORE'].map((name) => [name, 4] as const),
@@ -50,10 +49,7 @@ const WORDS_BEFORE_OPTIONS: ReadonlyMap<string, number> = new Map([
   ['ZRANDMEMBER', 3],
 ])
 
-/**
- * The answer to this command as RESP3 gives it: where RESP2 has one flat list of texts, each member stands with its
- * score.
- */
+/** Converts a reply to its RESP3 form, which pairs each member with its score where RESP2 has one flat list. */
 export function pairedScores(words: readonly string[], reply: Reply): Reply {
   if (!isList(reply)) return reply
   const name = words[0]!.toUpperCase()
@@ -108,7 +104,7 @@ function formatEntries(
     .join('\n')
 }
 
-/** One element behind its number; all but the first begin on a line of their own, under the first. */
+/** Formats one element after its number. All but the first are indented to line up with the first. */
 function numbered(
   index: number,
   width: number,
@@ -200,7 +196,7 @@ function jsonEntries(pairs: readonly [unknown, unknown][]): unknown {
 
 function jsonBytes(bytes: Buffer): unknown {
   const text = bytes.toString()
-  // A byte that is no UTF-8 was replaced, so the way back does not give the same bytes.
+  // Decoding replaces invalid UTF-8, so the round trip then gives different bytes.
   return Buffer.from(text).equals(bytes) ? text : {base64: bytes.toString('base64')}
 }
 

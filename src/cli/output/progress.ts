@@ -1,6 +1,6 @@
 /**
- * What a long command is doing, on stderr. On a terminal one line that is written over; elsewhere a plain line every
- * few seconds, so that a log shows progress without being flooded. stdout is never touched.
+ * Shows a long command's progress on stderr. On a terminal it is one line that is overwritten; elsewhere a plain line
+ * every few seconds, so that a log shows progress without being flooded. stdout is never touched.
  */
 import {isRichTerminal} from './style.ts'
 
@@ -46,7 +46,7 @@ export class Progress {
     this.#output.write(CLEAR_LINE + text().slice(0, (this.#output.columns || 80) - 1))
   }
 
-  /** A line that says nothing new is repeated less often: it only shows that the command still runs. */
+  /** An unchanged line is repeated less often, because it only shows that the command still runs. */
   #writeLine(text: string, nowMs: number): void {
     if (text === this.#lastLine.text && nowMs - this.#lastLine.atMs < PLAIN_REPEAT_MS) return
     this.#lastLine = {text, atMs: nowMs}

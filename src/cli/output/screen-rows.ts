@@ -6,7 +6,7 @@
 const COLOUR = /(\x1b\[[\d;]*m)/
 const RESET = '\x1b[0m'
 
-/** What does not fit below is said in the last row. */
+/** If the text has too many lines, the last row reports how many are hidden. */
 export function fitRows(text: string, width: number, height: number): string[] {
   const lines = text.split('\n')
   const more = lines.length - height
@@ -15,7 +15,7 @@ export function fitRows(text: string, width: number, height: number): string[] {
   return [...shown, ...blank].map((line) => fitRow(line, width))
 }
 
-/** Colours take no room; one that is cut within is ended. */
+/** Cuts or pads a line to the width. Colour codes take no room, and a colour is reset in case its end was cut off. */
 function fitRow(line: string, width: number): string {
   let row = ''
   let used = 0

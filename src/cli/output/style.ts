@@ -4,7 +4,7 @@
  */
 import {Chalk, type ChalkInstance} from 'chalk'
 
-/** What `isTTY` of a stream may be; a pipe has no such property. */
+/** The part of a stream that is used here. A pipe has no `isTTY`. */
 interface Output {
   readonly isTTY?: boolean
 }

@@ -11,9 +11,9 @@ const GAP = 2
 export interface Column {
   readonly title: string
   readonly align?: 'left' | 'right'
-  /** With too little room those with the largest number go first; one without a number stays. */
+  /** If the table is too wide, the columns with the highest rank are dropped first. A column without a rank stays. */
   readonly rank?: number
-  /** Of the last column: its text for as many characters as are left. */
+  /** For the last column: shortens its text to the characters that are left. */
   readonly shorten?: (text: string, chars: number) => string
 }
 

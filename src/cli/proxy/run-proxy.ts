@@ -14,7 +14,7 @@ export type ProxyEvent =
   | {
       readonly event: 'started'
       readonly host: string
-      /** Null: none was asked for. */
+      /** Null if that port was not requested. */
       readonly port: number | null
       readonly socket: string | null
       readonly adminPort: number | null

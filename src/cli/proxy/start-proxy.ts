@@ -28,7 +28,7 @@ export interface ProxyStart extends ProxyOptions {
   readonly port: number | null
   readonly socket: {readonly path: string; readonly mode: number | undefined} | null
   readonly admin: {readonly host: string; readonly port: number} | null
-  /** Toward the clients. */
+  /** The TLS settings for client connections. */
   readonly tls: TlsSettings | null
   readonly drainMs: number
 }
@@ -127,7 +127,7 @@ function acceptorFor(proxy: Proxy, certificates: Certificates | null, {tls, maxC
   })
 }
 
-/** A node's flag for the socket has another name. Errors: as `listenOnPath`. */
+/** Rewrites the hint of an error, because a node's flag for the socket has another name. Errors: as `listenOnPath`. */
 async function listenOnSocket(server: Server, {path, mode}: NonNullable<ProxyStart['socket']>): Promise<void> {
   try {
     await listenOnPath(server, path, false, mode)

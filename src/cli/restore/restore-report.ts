@@ -1,4 +1,4 @@
-/** What `kv restore` says while it works and when it is done. */
+/** The progress lines and the final report of `kv restore`. */
 import {eventLine} from '../../base/monitoring/cluster-event.ts'
 import {printable} from '../../base/monitoring/printable.ts'
 import {counted, formatBytes, formatCount} from '../../tools/text/units.ts'
@@ -28,7 +28,7 @@ export function restoreLines(result: RestoreResult, into: number | undefined, is
   ]
 }
 
-/** What differs from the cluster that wrote the source. */
+/** Remarks on how the restored cluster differs from the one that wrote the source. */
 export function restoreRemarks({source, outlook, remarks}: RestoreResult): string[] {
   if (!outlook) return [...remarks]
   const {keptUsers, skippedSettings} = outlook
@@ -54,7 +54,7 @@ export function restoreJson(result: RestoreResult): object {
   }
 }
 
-/** Tells what an undo is about to do. */
+/** Describes what an undo is about to do. */
 export function undoPlanLines({events, databases, keys, expired, memoryBytes, remarks}: UndoPlan): string[] {
   const where = databases.length === 0 ? '' : ` into database${databases.length > 1 ? 's' : ''} ${databases.join(', ')}`
   return [

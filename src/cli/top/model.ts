@@ -21,19 +21,19 @@ export interface TopNode {
   readonly problem: string | null
   readonly masters: number
   readonly copies: number
-  /** What a node that does not answer would have said is null, and so is a rate that needs a second look. */
+  /** The statistics are null for a node that does not answer. Rates are also null until the second poll. */
   readonly opsPerSecond: number | null
   readonly p50Us: number | null
   readonly p99Us: number | null
   readonly memoryBytes: number | null
   readonly memoryMaxBytes: number | null
   readonly clients: number | null
-  /** Of one core. */
+  /** The share of one core. */
   readonly cpuShare: number | null
-  /** Of its log; null also if it has none. */
+  /** The size of the node's journal. Also null if it has none. */
   readonly diskBytes: number | null
   readonly keys: number | null
-  /** Sent to its copies and not acknowledged yet. */
+  /** Bytes sent to the node's replicas and not acknowledged yet. */
   readonly replicationLagBytes: number | null
   readonly logLagBytes: number | null
   readonly logLagSeconds: number | null
@@ -56,10 +56,10 @@ export interface TopEvent {
 
 export interface TopModel {
   readonly snapshot: Snapshot
-  /** The last one in which a node answered. */
+  /** The state from the last poll in which a node answered. */
   readonly state: ClusterState | null
   readonly nodes: readonly TopNode[]
-  /** What is on its way, in words. */
+  /** A description of the moves in progress. */
   readonly moves: string
   /** The newest last. */
   readonly events: readonly TopEvent[]
@@ -167,7 +167,7 @@ function commandRates(last: NodeWords, words: NodeWords, seconds: number): Comma
   return rates.sort((a, b) => b.callsPerSecond - a.callsPerSecond || a.command.localeCompare(b.command))
 }
 
-/** What happened to the cluster between two looks. */
+/** Describes the cluster's changes between two polls. */
 function eventsBetween(
   before: TopModel,
   now: {readonly error: string | null; readonly nodes: readonly TopNode[]},

@@ -14,7 +14,7 @@ import {clock, frameLines, nodeTable, type BucketRow} from './view.ts'
 import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 const BUCKETS_SHOWN = 100
-/** Lines are not cut where no terminal says how long they may be. */
+/** The width without a terminal: large enough that no line is cut. */
 const PLAIN_WIDTH = 500
 
 export interface TopOptions {
@@ -23,12 +23,14 @@ export interface TopOptions {
   readonly signal: AbortSignal
 }
 
-/** A model for each look, from the second on, which knows rates. Errors: the first look's, if no node answers. */
+/**
+ * Yields a model for each poll from the second on, when rates are known. Errors: the first poll's, if no node answers.
+ */
 export async function* models({link, intervalMs, signal}: TopOptions): AsyncGenerator<TopModel> {
   const poller = new ClusterPoller(link)
   try {
     let model = nextModel(null, await poller.look())
-    // Nothing was ever seen: it is more likely the address than the cluster.
+    // If the first poll fails, the address is probably wrong. Ask again, so that the error is thrown.
     if (model.state === null) await link.state()
     while (!signal.aborted) {
       await sleep(intervalMs, undefined, {signal}).catch(() => undefined)
@@ -67,7 +69,7 @@ export function topDocument({snapshot, state, nodes, moves, events}: TopModel): 
   }
 }
 
-/** The live screen; resolves when the person has had enough. Errors: those of the first look. */
+/** Shows the live screen, and resolves when the user quits. Errors: those of the first poll. */
 export async function showLive(options: TopOptions, style: ChalkInstance): Promise<void> {
   const over = new AbortController()
   const signal = AbortSignal.any([options.signal, over.signal])
@@ -99,14 +101,14 @@ export async function showLive(options: TopOptions, style: ChalkInstance): Promi
   }
 }
 
-/** The terminal is taken over before the first look: what is typed meanwhile is not shown. */
+/** Takes over the terminal before the first poll, so that keys typed meanwhile are not echoed. */
 function openWith(signal: AbortSignal, terminal: Terminal): AbortSignal {
   terminal.open()
   terminal.draw([{text: 'Looking at the cluster...', look: 'dim'}])
   return signal
 }
 
-/** The busiest buckets, as long as somebody looks at them. */
+/** Samples the busiest buckets, but only while their screen is shown. */
 class BucketWatch {
   readonly #link: ClusterLink
   #sampler: BucketSampler | null = null
@@ -118,7 +120,7 @@ class BucketWatch {
     this.#link = link
   }
 
-  /** Null: nobody looks. */
+  /** `model` is null if the screen of buckets is not shown. */
   async look(model: TopModel | null): Promise<void> {
     const state = model?.state
     if (!state || model.snapshot.error !== null) return this.close()

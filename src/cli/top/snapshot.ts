@@ -9,7 +9,7 @@ import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 
 const ASK_TIMEOUT_MS = 1_000
 
-/** How many requests took no longer than so many us, by that bound. */
+/** A latency histogram: the number of requests in each bin, by the bin's upper bound in microseconds. */
 export type Durations = ReadonlyMap<number, number>
 
 type CommandFilter = (command: string) => boolean
@@ -26,13 +26,13 @@ export interface Snapshot {
   /** Null: no node answers, and `error` says why. */
   readonly state: ClusterState | null
   readonly error: string | null
-  /** By node id; text: why it says nothing. */
+  /** By node id. A string is the reason why that node gave no report. */
   readonly nodes: ReadonlyMap<string, NodeWords | string>
 }
 
 /**
- * Keeps a connection to each node, so that a look costs a round trip. A node that went is tried again with the next
- * look.
+ * Keeps a connection to each node, so that a poll costs one round trip. A node that failed is tried again at the next
+ * poll.
  */
 export class ClusterPoller {
   readonly #link: ClusterLink
@@ -45,7 +45,7 @@ export class ClusterPoller {
     this.#isTimed = isTimed
   }
 
-  /** Sends a request on the connection of the last look. Null: that node does not answer. */
+  /** Sends a request on the connection of the last poll. Returns null if that node does not answer. */
   async send(id: string, args: readonly string[]): Promise<Reply> {
     return (
       (await this.#connections

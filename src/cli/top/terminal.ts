@@ -11,7 +11,7 @@ import type {Line, Look} from './view.ts'
 /** Another screen, no cursor, no wrapping of lines. */
 const ENTER = '\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[2J'
 const LEAVE = '\x1b[?7h\x1b[?25h\x1b[?1049l'
-/** Terminals that know it show what lies in between at once; the others ignore it. */
+/** Synchronized output: terminals that support it draw the whole frame at once, and the others ignore it. */
 const BEGIN_FRAME = '\x1b[?2026h\x1b[H'
 const END_FRAME = '\x1b[?2026l'
 const SIGNALS = ['SIGTERM', 'SIGHUP', 'SIGINT'] as const
@@ -19,7 +19,7 @@ const SIGNALS = ['SIGTERM', 'SIGHUP', 'SIGINT'] as const
 export interface TerminalEvents {
   readonly onKey: (key: Key) => void
   readonly onResize: () => void
-  /** A signal: it is over. */
+  /** Called on a signal, or when the input ends. */
   readonly onEnd: () => void
 }
 
@@ -38,7 +38,7 @@ export class Terminal {
     this.#looks = {plain, bold: style.bold, dim: style.dim, bad: style.red, warn: style.yellow, cursor: style.inverse}
   }
 
-  /** Columns and rows; a terminal that does not say has the usual ones. */
+  /** Columns and rows. 80 by 24 if the terminal does not report its size. */
   get size(): {readonly width: number; readonly height: number} {
     return {width: this.#output.columns || 80, height: this.#output.rows || 24}
   }
@@ -57,12 +57,12 @@ export class Terminal {
   draw(lines: readonly Line[]): void {
     if (!this.#isOpen) return
     const {width} = this.size
-    // Blanks instead of "clear the rest of the line", which would take the last column away: there the cursor waits
-    // after a full line.
+    // Pad with spaces. After a full line the cursor stays in the last column, so "clear the rest of the line" would
+    // erase that column.
     this.drawRows(lines.map(({text: line, look}) => this.#looks[look](line.padEnd(width))))
   }
 
-  /** Rows as they are, each as wide as the screen: whoever has colours within a row draws so. */
+  /** Draws rows unchanged, each as wide as the screen. This is for callers that use several colours within a row. */
   drawRows(rows: readonly string[]): void {
     if (this.#isOpen) this.#output.write(BEGIN_FRAME + rows.join('\r\n') + END_FRAME)
   }
@@ -75,7 +75,7 @@ export class Terminal {
     process.off('exit', this.#restore)
   }
 
-  /** Also the last thing before the process ends by an error: `exit` comes then, too. */
+  /** Also runs on `exit`, so the terminal is restored even after an uncaught error. */
   readonly #restore = (): void => {
     if (!this.#isOpen) return
     this.#isOpen = false

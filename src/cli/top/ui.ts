@@ -29,7 +29,7 @@ export interface Key {
   readonly ctrl: boolean
 }
 
-/** Null: it is over. */
+/** Returns the selection after a key press, or null if the user quits. */
 export function press(ui: Ui, key: Key, model: TopModel): Ui | null {
   if (key.ctrl && (key.name === 'c' || key.name === 'd')) return null
   if (ui.isTyping) return type(ui, key)

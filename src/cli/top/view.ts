@@ -17,7 +17,7 @@ export interface Line {
   readonly look: Look
 }
 
-/** What the screen of buckets shows. */
+/** One row of the screen of buckets. */
 export interface BucketRow extends BusyBucket {
   readonly master: string
 }
@@ -25,7 +25,7 @@ export interface BucketRow extends BusyBucket {
 export interface Frame {
   readonly model: TopModel
   readonly ui: Ui
-  /** Null: they are not known yet. */
+  /** Null until the buckets have been sampled twice. */
   readonly buckets: readonly BucketRow[] | null
   readonly width: number
   readonly height: number
@@ -33,14 +33,14 @@ export interface Frame {
 
 /** Events are shown if there is room for so many lines of them. */
 const EVENT_LINES = 6
-/** Addresses are cut to make room for requests a second beside them, but not to less than this. */
+/** Addresses are cut to make room for the OPS/S column, but not to fewer characters than this. */
 const NODE_CHARS_MIN = 8
 const NODE_ROOM = 7
 
 interface NodeColumn {
   readonly title: string
   readonly isLeft?: boolean
-  /** With too little room those with the largest number go first. */
+  /** If the table is too wide, the columns with the highest rank are dropped first. */
   readonly rank: number
   readonly cell: (node: TopNode) => string
 }
@@ -60,7 +60,7 @@ const COLUMNS: readonly NodeColumn[] = [
   {title: 'LOG', rank: 11, cell: ({logLagSeconds}) => (logLagSeconds === null ? '-' : `${logLagSeconds.toFixed(1)} s`)},
 ]
 
-/** `63 us`, `2.0 ms`, `1.05 s`: no longer than this. */
+/** Formats a duration: `63 us`, `2.0 ms`, `1.05 s`. */
 export function durationText(us: number | null): string {
   if (us === null) return '-'
   if (us < 1_000) return `${us} us`
@@ -120,7 +120,7 @@ function nodesBody(frame: Frame, room: number): Line[] {
   return [...rows, ...events]
 }
 
-/** The title and so many rows, those around the cursor. */
+/** The title and the rows around the cursor, in `room` lines. */
 function scrolled([title, ...rows]: readonly Line[], room: number): Line[] {
   const at = Math.max(
     0,
@@ -130,11 +130,11 @@ function scrolled([title, ...rows]: readonly Line[], room: number): Line[] {
   return [title!, ...rows.slice(first, first + room - 1)]
 }
 
-/** Also without a terminal: then nothing is selected. */
+/** Also used without a terminal, when no node is selected. */
 export function nodeTable(nodes: readonly TopNode[], width: number, selected: string | null): Line[] {
   const cells = nodes.map((node) => COLUMNS.map(({cell}) => cell(node)))
   const widths = COLUMNS.map(({title}, i) => Math.max(title.length, ...cells.map((row) => row[i]!.length)))
-  // On a very narrow terminal the end of an address, where the port is, says more than nothing about its node.
+  // On a very narrow terminal keep the end of an address, because the port best identifies the node.
   widths[0] = Math.max(NODE_CHARS_MIN, Math.min(widths[0]!, width - NODE_ROOM))
   for (const row of cells) if (row[0]!.length > widths[0]) row[0] = `~${row[0]!.slice(1 - widths[0])}`
   const kept = keptColumns(

@@ -26,7 +26,7 @@ export class BucketMap {
   readonly #canvas = byId('map') as HTMLCanvasElement
   #buckets: Buckets = {ranges: [], wantedCopies: 1, hasMajority: true}
   #nodes = new Map<number, FrameNode>()
-  /** What the pointer is over: a bucket, or the slot of a node in the table. */
+  /** The bucket under the pointer, or the slot of the node under it in the table. */
   #bucket: number | null = null
   #slot: number | null = null
 

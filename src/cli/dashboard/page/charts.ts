@@ -8,9 +8,9 @@ import type {Sample} from '../frame.ts'
 
 interface ChartKind {
   readonly title: string
-  /** Names a colour of style.css. */
+  /** The name of a colour in style.css. */
   readonly colour: string
-  /** The first is filled, and is the large number. */
+  /** The first series is drawn filled, and its value is shown as the large number. */
   readonly series: readonly ((sample: Sample) => number | null)[]
   readonly format: (value: number) => string
   readonly tick: (value: number) => string
@@ -45,7 +45,7 @@ const KINDS: readonly ChartKind[] = [
 const LOGARITHMIC = 3 as uPlot.Scale.Distr
 const SPAN_S_MIN = 60
 const FONT = '11px system-ui, sans-serif'
-/** The pointer is on a mark within so many pixels. */
+/** The pointer counts as on a mark within this many pixels. */
 const NEAR = 5
 
 class Chart {

@@ -28,7 +28,7 @@ export function byId(id: string): HTMLElement {
   return document.getElementById(id)!
 }
 
-/** A string in place of the rows says why there are none. So does `ifEmpty`. */
+/** If `rows` is a string, it is shown as the reason why there are none. `ifEmpty` is shown for an empty list. */
 export function table<Row>(
   columns: readonly Column<Row>[],
   rows: readonly Row[] | string,

@@ -19,7 +19,7 @@ const STATUS: Readonly<Record<FrameNode['status'], readonly [text: string, tone:
   down: ['down', 'bad'],
 }
 const MOVE_KINDS: Readonly<Record<FrameMove['kind'], string>> = {copy: 'copy', master: 'new master', drop: 'drop'}
-/** Of `maxmemory`. */
+/** A share of `maxmemory`. */
 const NEARLY_FULL = 0.9
 
 const badge = (text: string, tone: string): Content => element('span', `badge ${tone}`, text)
