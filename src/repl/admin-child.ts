@@ -13,15 +13,15 @@ import type {Output} from './output.ts'
 export interface AdminRun {
   readonly words: readonly string[]
   readonly out: Output
-  /** Who is asked, as KV_NODE says it; the console's own node first. */
+  /** The value of KV_NODE: the nodes to connect to, the console's own first. */
   readonly nodes: string
-  /** Who asks, as `accessEnv` says it. */
+  /** The credentials, as environment variables (`accessEnv`). */
   readonly accessEnv: Readonly<Record<string, string>>
-  /** Somebody is there who can be asked. */
+  /** True if a user at a terminal can answer prompts. */
   readonly hasPerson: boolean
 }
 
-/** Resolves to true if it ended well. It says itself what went wrong. */
+/** Resolves to true if the command exited 0. The command prints its own errors. */
 export async function runAdmin({words, out, nodes, accessEnv, hasPerson}: AdminRun): Promise<boolean> {
   const env = {
     ...process.env,

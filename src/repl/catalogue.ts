@@ -13,7 +13,7 @@ export interface AdminFlag {
   readonly name: string
   readonly char: string | undefined
   readonly summary: string
-  /** It takes a value. */
+  /** The flag takes a value. */
   readonly hasValue: boolean
   readonly isRequired: boolean
   /** The values that it can have; empty: any. */
@@ -71,7 +71,7 @@ export class Catalogue {
     this.offered = [...data.values()].filter(({name}) => !INTERNAL.test(name))
   }
 
-  /** What these words begin with, and how many of them name it. */
+  /** Finds the command that these words begin with, and how many words its name has. */
   find(words: readonly string[]): Found | undefined {
     const [first = '', second = ''] = words.map((word) => word.toLowerCase())
     const own = OWN_WORDS.find(({name}) => name === first)
@@ -89,14 +89,12 @@ export class Catalogue {
     return undefined
   }
 
-  /** WATCH is also the beginning of a transaction: seconds and a command make the difference. */
+  /** Tells the console's `watch` from Redis' WATCH: the first is followed by seconds and a command. */
   isRepetition(words: readonly string[]): boolean {
     return words.length > 2 && parseDurationMs(words[1]!) !== undefined && this.find(words.slice(2)) !== undefined
   }
 
-  /**
-   * Names that may follow these whole words: commands at the beginning, subcommands and topics' commands behind one.
-   */
+  /** The names that may follow these complete words: commands at the start of a line, then subcommands. */
   namesAfter(words: readonly string[]): readonly string[] {
     const typed = words.map((word) => word.toLowerCase())
     const names = [...OWN_WORDS.map(({name}) => name), ...this.admin.keys(), ...this.offered.map(({name}) => name)]

@@ -23,7 +23,7 @@ import {classify, isUnreachable} from '../client/routing/retry.ts'
 import type {Command} from '../client/commands/command.ts'
 import type {Argument} from '../client/protocol/encoder.ts'
 
-/** The console (kv repl): what surely did not happen is tried again for so long, e.g. while a node leaves. */
+/** A request that certainly did not run is retried for this long, for example while a node leaves. */
 const REPL_RETRY_MS = 5_000
 const RETRY_PAUSE_MS = 100
 
@@ -31,7 +31,7 @@ export interface Request {
   readonly words: readonly Buffer[]
   /** The key by which it is routed. */
   readonly key: Buffer | undefined
-  /** It changes nothing: what became of the first try does not matter. */
+  /** The request changes nothing, so it may be retried even if the first attempt ran. */
   readonly isReadOnly?: boolean
 }
 
@@ -53,7 +53,8 @@ export class ClusterSession {
   #isMultiPending = false
 
   /**
-   * `named`: the addresses by which the seeds were found. Errors: E_CONNECT and related codes if no seed answers.
+   * `named`: the addresses that the user gave, from which the seeds were found. Errors: E_CONNECT and related codes if
+   * no seed answers.
    */
   static async connect(
     seeds: readonly Address[],
@@ -95,7 +96,7 @@ export class ClusterSession {
     return this.db === undefined ? this.#client.map.masters : [this.#home]
   }
 
-  /** Undefined: it is on cluster ports. */
+  /** The selected database. Undefined if the console uses cluster ports. */
   get db(): number | undefined {
     return this.#options.db
   }
@@ -123,7 +124,9 @@ export class ClusterSession {
     this.#home = address
   }
 
-  /** Sends a request to where it belongs. Errors: as `Connection.send`, once nothing more can be tried safely. */
+  /**
+   * Sends a request to the node that has its key. Errors: as `Connection.send`, once nothing more can be tried safely.
+   */
   async send(request: Request): Promise<RoutedReply> {
     const name = request.words[0]!.toString().toUpperCase()
     if (this.#transaction || this.#isMultiPending || name === 'MULTI' || name === 'WATCH')
@@ -145,8 +148,8 @@ export class ClusterSession {
   }
 
   /**
-   * Sends a request that waits for a key to have something, wherever that goes meanwhile, and holds up no other.
-   * Errors: E_INTERRUPTED when the signal ends it; as `send`.
+   * Sends a blocking request on its own connection, and follows its key if that moves meanwhile. Errors: E_INTERRUPTED
+   * when the signal ends it; as `send`.
    */
   async wait(command: Command<unknown>, signal: AbortSignal): Promise<RoutedReply> {
     const {user, password, tls, db} = this.#options
@@ -178,8 +181,8 @@ export class ClusterSession {
   }
 
   /**
-   * As `sendTo`, for a request that waits: it has a connection of its own, and as long as it asks for. The signal cuts
-   * that connection, which ends the wait at the node. Errors: as `Connection.send`.
+   * Like `sendTo`, for a blocking request: it gets its own connection and no reply timeout. The signal closes that
+   * connection, which ends the wait at the node. Errors: as `Connection.send`.
    */
   async waitAt(address: Address, words: readonly Argument[], signal: AbortSignal): Promise<RoutedReply> {
     const connection = await Connection.connect(address, {...this.#options, replyTimeoutMs: 0})
@@ -199,7 +202,7 @@ export class ClusterSession {
     return (await this.sendTo(this.#home, words)).reply
   }
 
-  /** Asks for the map; if the home does not answer, the first master that does is the home from now on. */
+  /** Refreshes the cluster map. If the home does not answer, the first master that does becomes the home. */
   async look(): Promise<void> {
     await this.#look().catch(() => undefined)
   }
@@ -225,7 +228,7 @@ export class ClusterSession {
     }
   }
 
-  /** The master of a key as far as is known; of none: the home. */
+  /** The known master of a key. Without a key or a known master, the home. */
   ownerOf(key: Buffer | undefined): Address {
     if (this.db !== undefined) return this.#home
     return (key && this.#client.map.ownerOf(keyBucket(key, 0, key.length))) ?? this.#home
@@ -268,7 +271,7 @@ export class ClusterSession {
     if (name === 'MULTI' && !isError(reply)) transaction.hasBegun = true
     const isOver = name === 'EXEC' || name === 'DISCARD' || (name === 'UNWATCH' && !transaction.hasBegun)
     transaction.hasSelected ||= this.#isSelecting(name)
-    // Only the server knows whether a SELECT in a transaction came about.
+    // Only the server knows whether a SELECT in a transaction took effect.
     if (isOver && transaction.hasSelected) {
       const info = replyText(await connection.send(['CLIENT', 'INFO']).catch(() => null)) ?? ''
       this.#select(Number(/ db=(\d+)/.exec(info)?.[1] ?? this.db))

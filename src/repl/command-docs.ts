@@ -24,7 +24,7 @@ export interface CommandDocs {
   readonly args: readonly ArgumentDocs[]
   /** Number of the argument that is the first key, counted from the name of the whole command; 0: it has none. */
   readonly firstKey: number
-  /** It changes nothing, so it may be sent twice. */
+  /** The command changes nothing, so it may be sent twice. */
   readonly isReadOnly: boolean
 }
 
@@ -42,7 +42,7 @@ export function parseDocs(docs: Reply, table: Reply): Docs {
   return known
 }
 
-/** What only COMMAND says. */
+/** The facts that only COMMAND reports, and COMMAND DOCS does not. */
 type KeyFacts = Pick<CommandDocs, 'firstKey' | 'isReadOnly'>
 
 const NO_KEY: KeyFacts = {firstKey: 0, isReadOnly: false}

@@ -11,28 +11,28 @@ import type {CommandDocs} from './command-docs.ts'
 
 export interface Names {
   readonly names: readonly Buffer[]
-  /** There are no others. */
+  /** True if no other name matches. */
   readonly isAll: boolean
 }
 
 export interface Sources {
   /** Addresses and ids of the nodes. */
   nodes(): readonly string[]
-  /** Some keys that begin with these bytes; `type`: only those that hold this, as SCAN names it. */
+  /** Some keys that begin with these bytes. `type` limits them to one type, as SCAN names it. */
   keys(prefix: Buffer, type?: string): Promise<Names>
   /**
-   * Some fields of a map, or members of a set or sorted set, that begin with these bytes; `group`: what the command is
-   * for.
+   * Some fields of a hash, or members of a set or sorted set, that begin with these bytes. `group`: the command's
+   * group.
    */
   fields(key: Buffer, prefix: Buffer, group: string): Promise<Names>
 }
 
 /**
- * Stands behind names that are not all. It begins like none of them, so the line is not completed to what only those
- * have in common.
+ * Appended to an incomplete list of names. It shares no prefix with them, so the line is not completed to a prefix that
+ * only the listed names have in common.
  */
 const MORE = '…'
-/** What the keys of a group of commands hold. */
+/** The type of the keys of each group of commands. */
 const TYPES: Readonly<Record<string, string>> = {
   string: 'string',
   hash: 'hash',
@@ -44,7 +44,7 @@ const TYPES: Readonly<Record<string, string>> = {
   bloom: BLOOM_TYPE_NAME,
 }
 
-/** Words that could stand in place of the last one, and that one as it was typed. */
+/** The candidates for the last word, and that word as it was typed. */
 export type Completion = [candidates: string[], typed: string]
 
 const NODE_FLAGS: ReadonlySet<string> = new Set(['to', 'node', 'from', 'join'])
@@ -147,7 +147,7 @@ function starting(text: string, words: readonly string[]): string[] {
   return words.filter((word) => word.startsWith(text))
 }
 
-/** Words are known in one case and typed in any: who begins in capitals goes on in capitals. */
+/** Matches words regardless of case. If the user began in capitals, the completions are in capitals too. */
 function inCaseOf(text: string, words: readonly string[]): string[] {
   const isUpper = text !== '' && text === text.toUpperCase() && text !== text.toLowerCase()
   return words

@@ -39,10 +39,10 @@ export interface ConsoleOptions extends Pick<AdminRun, 'accessEnv'> {
   readonly style: ChalkInstance
   readonly errorStyle: ChalkInstance
   readonly access: Access
-  /** A person is there, who can be asked. */
+  /** True if a user at a terminal can answer prompts. */
   readonly isInteractive: boolean
   readonly isJson: boolean
-  /** Dangerous commands are meant. */
+  /** --yes was given, so dangerous commands run without confirmation. */
   readonly isYes: boolean
   /** Finds a node by its id or address, for `use` and `on`. */
   findNode(text: string): Promise<Address | undefined>
@@ -52,7 +52,7 @@ export interface ConsoleOptions extends Pick<AdminRun, 'accessEnv'> {
 }
 
 const LEAVING: ReadonlySet<string> = new Set(['exit', 'quit', 'goodbye'])
-/** Errors of somebody who does not know how the command goes. */
+/** Errors after which the command's usage is shown. */
 const MISUSED = /^ERR (wrong number of arguments|syntax error)/
 const COLUMNS_DEFAULT = 80
 const CLEAR_SCREEN = '\x1b[H\x1b[2J\x1b[3J'
@@ -62,9 +62,9 @@ const EXACT_NOTE = 'A newline was added after these bytes; `exact` before the co
 interface Running {
   readonly out: Output
   readonly signal: AbortSignal
-  /** Whoever reads it wants JSON. */
+  /** True under --json, and when the output is piped to jq. */
   readonly isJson: boolean
-  /** Nothing is to be put behind the bytes. */
+  /** Add no newline after the bytes. */
   readonly isExact?: boolean
 }
 
@@ -75,7 +75,7 @@ export class Console {
     this.#o = options
   }
 
-  /** Never rejects: what goes wrong is said. */
+  /** Never rejects: errors are printed. */
   async run(text: string, signal: AbortSignal): Promise<Outcome> {
     const parsed = parseLine(text)
     if (parsed.kind === 'nothing') return 'done'
@@ -90,7 +90,7 @@ export class Console {
     let out: Output | undefined
     try {
       out = openOutput(to, this.#o.isInteractive && process.stdout.isTTY)
-      // jq reads nothing else.
+      // jq reads only JSON.
       const isJson = this.#o.isJson || (to.kind === 'program' && /^jq\b/.test(to.command))
       const isGood = await this.#carryOut(words, {out, signal, isJson})
       return (await out.end()) && isGood ? 'done' : 'failed'
@@ -101,7 +101,7 @@ export class Console {
   }
 
   async #carryOut(words: readonly Word[], running: Running): Promise<boolean> {
-    // Pasted from a manual.
+    // A leading `kv` is accepted, because lines are often pasted from the manual.
     const isPasted = /^(\S*\/)?kv$/.test(words[0]!.text) && words.length > 1
     const typed = isPasted ? words.slice(1) : words
     // Without `kv` these are data commands.
@@ -161,7 +161,7 @@ export class Console {
       throw new KvError('E_USAGE', 'watch wants seconds and a command.', 'For example: watch 1 buckets list')
     const command = rest.slice(1)
     const found = this.#o.catalogue.find(command.map(({text}) => text))
-    // It draws in place, and goes on where it is, while a new process each time would leave the screen empty for a
+    // Use the command's own --watch, which redraws in place. A new process each time would leave the screen empty for a
     // moment.
     if (found?.kind === 'admin' && found.command.flags.some(({name}) => name === 'watch'))
       return this.#child([...command.map(({text}) => text), '--watch', '--interval', rest[0]!.text], running)
@@ -172,7 +172,7 @@ export class Console {
         await out.write(
           `${CLEAR_SCREEN}${this.#o.style.dim(`every ${rest[0]!.text}: ${title}   (Ctrl-C ends it)`)}\n\n`,
         )
-      // What fails once may work the next time: a node that is just away.
+      // Keep watching after an error, because a node may be away only briefly.
       await this.#carryOut(command, running).catch((error: unknown) => this.fail(error))
       await sleep(everyMs, undefined, {signal}).catch(() => undefined)
       if (signal.aborted) return true
@@ -213,7 +213,7 @@ export class Console {
     const takesYes = found?.kind === 'admin' && found.command.flags.some(({name}) => name === 'yes')
     const isHelp = words.includes('--help')
     const more = [...(isJson && !isHelp ? ['--json'] : []), ...(isYes && takesYes && !isHelp ? ['--yes'] : [])]
-    // The home may have gone since somebody asked it something.
+    // The home may have gone down since the last request.
     await session.look()
     const nodes = session.nodesFor(['exec', 'bench'].includes(words[0]!))
     return runAdmin({words: [...words, ...more], out, accessEnv, nodes, hasPerson: isInteractive})
@@ -258,7 +258,7 @@ export class Console {
     return isGood
   }
 
-  /** Of several nodes each line says whose it is. */
+  /** With several nodes, each line on a screen begins with its node's address. */
   async #stream(words: readonly Word[], nodes: readonly Address[], running: Running): Promise<boolean> {
     const {session, access, isInteractive, style} = this.#o
     const {out, signal} = running
@@ -272,7 +272,7 @@ export class Console {
       }
       await streamReplies({address, access, words: words.map(({bytes}) => bytes), signal, onReply})
     }
-    // The others go on when one has gone.
+    // If one node's stream fails, the others continue.
     const isAlone = addresses.length === 1
     const ends = addresses.map((address) =>
       follow(address).then(
@@ -309,7 +309,7 @@ export class Console {
     return !isError(reply)
   }
 
-  /** Under --json with the node; for jq the bare value, and one that is JSON itself as it is. */
+  /** Under --json the reply comes with its node. jq gets the bare value, and a value that is itself JSON unchanged. */
   #jsonText(reply: Reply, from: Address): string {
     if (!this.#o.isJson && Buffer.isBuffer(reply) && isDocument(reply)) return reply.toString()
     return JSON.stringify(this.#asJson(reply, from))
@@ -345,7 +345,7 @@ export class Console {
     return new KvError('E_UNKNOWN_COMMAND', `There is no command "${typed}".`, hint)
   }
 
-  /** Says what went wrong. */
+  /** Prints the error. */
   fail(error: unknown): 'failed' {
     const failure = toFailure(error, {commandId: undefined})
     if (this.#o.isJson) process.stdout.write(`${JSON.stringify(failureJson(failure))}\n`)

@@ -6,7 +6,7 @@ import type {CommandDocs} from './command-docs.ts'
 
 const WIDTH = 76
 const NAME_CHARS = 22
-/** Of a topic or a group of data commands. */
+/** The width of the column with the name of a topic or a group of data commands. */
 const LIST_CHARS = 14
 
 /** Without a line end; undefined if there is no such command. */
@@ -43,7 +43,7 @@ function dataHelp(docs: CommandDocs, catalogue: Catalogue, style: ChalkInstance)
   ].join('\n')
 }
 
-/** A screenful: every name is there, what it does is said by `help` of it, of its topic, or of its group. */
+/** One screen that lists every name. `help` with a command, topic or group gives the descriptions. */
 function overview(catalogue: Catalogue, style: ChalkInstance): string {
   const own = OWN_WORDS.map(({name, syntax, summary}) => line(`${name} ${syntax}`.trim(), summary, style))
   const admin = [...catalogue.admin.keys()].sort().map((name) => name.split(' '))

@@ -33,12 +33,14 @@ function textOf(
   if (found.kind === 'admin') return adminSyntax(found.command, rest)
   if (found.word.name === 'exact' && rest.length > 0) return hintFor(rest.join(' '), catalogue).trimStart()
   if (found.word.name !== 'watch' && found.word.name !== 'on') return rest.length === 0 ? found.word.syntax : ''
-  // Behind seconds, or a node, stands a command of its own.
+  // A complete command follows the seconds or the node.
   if (rest.length < 2) return found.word.syntax.split(' ').slice(rest.length).join(' ')
   return hintFor(`${rest.slice(1).join(' ')}`, catalogue).trimStart()
 }
 
-/** The arguments and flags of a command of kv that were not given yet; what must be given first. */
+/**
+ * The arguments and flags of a kv command that were not given yet, with the required flags before the optional ones.
+ */
 export function adminSyntax({args, flags}: AdminCommand, typed: readonly string[]): string {
   const used = new Set(typed.filter((word) => word.startsWith('-')).map((word) => word.split('=')[0]!))
   const given = positionals({flags}, typed).length

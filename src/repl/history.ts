@@ -8,7 +8,7 @@ import {mayHavePassword} from '../cli/input/secret-words.ts'
 import {xdgFolder} from '../disk/xdg.ts'
 import {describeErrno} from '../disk/durable-file.ts'
 
-/** `KV_HISTORY` names another one; empty: none is kept. */
+/** `KV_HISTORY` overrides the default path. If it is empty, no history is kept. */
 export function historyPath(env: NodeJS.ProcessEnv = process.env): string | undefined {
   const named = env['KV_HISTORY']
   if (named !== undefined) return named === '' ? undefined : named

@@ -1,7 +1,7 @@
 /** Ctrl-C ends the console's wait for an answer. */
 import {KvError} from '../errors.ts'
 
-/** Errors: E_INTERRUPTED when somebody does not want to wait for it any more. */
+/** Errors: E_INTERRUPTED if the signal aborts before the answer arrives. */
 export async function interruptible<T>(answer: Promise<T>, signal: AbortSignal): Promise<T> {
   const interrupted = Promise.withResolvers<never>()
   const stop = (): void =>

@@ -25,10 +25,10 @@ import type {Access} from '../client/connection/access.ts'
 export interface RunConsole {
   readonly seeds: readonly Address[]
   readonly access: Access
-  /** Those that `access` came from. */
+  /** The flags that `access` was read from. */
   readonly flags: AccessFlags
   readonly db?: number | undefined
-  /** What was typed, if `seeds` are the standalone ports that were found by it. */
+  /** The addresses that the user typed, if `seeds` are the standalone ports that were found from them. */
   readonly named?: readonly Address[]
   readonly commands: Parameters<typeof adminCommands>[0]
   readonly isJson: boolean
@@ -38,9 +38,9 @@ export interface RunConsole {
   readonly keepsGoing: boolean
   readonly style: ChalkInstance
   readonly errorStyle: ChalkInstance
-  /** Begin with a line that says where one is; the default. */
+  /** Begin with a line that shows the version and the cluster. Default true. */
   readonly isGreeting?: boolean
-  /** Called when a person can type, with what shows him a line that he did not ask for. */
+  /** Called when the prompt is ready, with a function that prints a line above it. */
   readonly onOpen?: (tell: (line: string) => void) => void
 }
 

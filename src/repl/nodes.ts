@@ -5,7 +5,7 @@ import {replyText} from '../client/protocol/reply.ts'
 import type {ClusterSession} from './cluster-session.ts'
 
 const FRESH_MS = 2_000
-/** The beginning of an id that is taken for one. */
+/** The shortest prefix that is accepted as a node id. */
 const ID_CHARS_MIN = 4
 
 export class Nodes {
@@ -51,7 +51,7 @@ export class Nodes {
       this.#members = state.members
       this.clusterName = shortId(state.clusterId)
     } catch {
-      // Redis, or gone this very moment: what was known stands.
+      // The server is not kv, or has just gone down. Keep the known members.
     }
   }
 }

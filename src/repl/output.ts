@@ -7,12 +7,12 @@ import {KvError} from '../errors.ts'
 import type {Destination} from '../cli/input/command-line.ts'
 
 export interface Output {
-  /** A person looks at it. */
+  /** True if the output is a user's terminal. */
   readonly isScreen: boolean
   /** For the standard output of a child process. */
   readonly stdio: 'inherit' | 'pipe' | number
   write(data: string | Buffer): Promise<void>
-  /** Everything is there. Resolves to false if the program at the other end failed. */
+  /** Ends the output. Resolves to false if the program at the other end failed. */
   end(): Promise<boolean>
 }
 
@@ -40,7 +40,7 @@ class ScreenOutput implements Output {
   }
 }
 
-/** It takes more, or nobody reads it any more. */
+/** Resolves when the stream can take more, or has closed. */
 function nextTurnOf(stream: NodeJS.WriteStream): Promise<void> {
   return new Promise((resolve) => {
     const over = (): void => {
@@ -96,7 +96,7 @@ class ProgramOutput implements Output {
       this.#child.once('error', () => resolve(false))
       this.#child.once('exit', (code) => resolve(code === 0))
     })
-    // It has read enough: `| head -1`.
+    // Ignore EPIPE from a program that stops reading early, such as `| head -1`.
     this.#child.stdin!.on('error', () => undefined)
   }
 

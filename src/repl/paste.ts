@@ -8,10 +8,10 @@ import type {Key} from 'node:readline'
 
 const ON = '\x1b[?2004h'
 const OFF = '\x1b[?2004l'
-/** They would move the cursor, or do what a key does. */
+/** Control characters, which would move the cursor or act as keys. */
 const CONTROLS = /[\0-\x08\x0b-\x1f\x7f]/g
 
-/** What node:repl has and its types do not name. */
+/** Members of node:repl that its type declarations leave out. */
 interface Editor {
   line: string
   _ttyWrite(text: string | undefined, key: Key | undefined): void
@@ -21,12 +21,12 @@ interface Editor {
 
 export class Paste {
   readonly #editor: Editor
-  /** What has come of it so far. */
+  /** The text of the current paste so far. */
   #pasted: string | undefined
-  /** The line has one of several lines. */
+  /** True if the line holds a paste of several lines. */
   #isBlock = false
 
-  /** `take`: gets a block when Enter was pressed; false: it is not at its end yet. */
+  /** `take` gets a block when Enter is pressed, and returns false if the block is unfinished. */
   constructor(server: REPLServer, take: (block: string) => boolean) {
     const editor = server as unknown as Editor
     this.#editor = editor
@@ -47,7 +47,7 @@ export class Paste {
     return this.#pasted !== undefined
   }
 
-  /** Asks the terminal for it; not while another program reads from it. */
+  /** Turns bracketed paste on or off. It must be off while another program reads from the terminal. */
   listen(isOn: boolean): void {
     process.stdout.write(isOn ? ON : OFF)
   }

@@ -4,9 +4,7 @@ import {movableKey} from '../client/commands/command.ts'
 import type {Word} from '../cli/input/command-line.ts'
 import type {Request} from './cluster-session.ts'
 
-/**
- * `eval @limit.lua key , argument` as the command that it stands for: no Lua begins with that sign. Errors: E_USAGE.
- */
+/** Expands `eval @limit.lua key , argument` to an EVAL of that file. No Lua script begins with `@`. Errors: E_USAGE. */
 export async function withScriptFile(words: readonly Word[]): Promise<readonly Word[]> {
   const [name, file, ...rest] = words
   if (name!.text.toLowerCase() !== 'eval' || !file?.text.startsWith('@')) return words

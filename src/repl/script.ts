@@ -10,11 +10,11 @@ const NOTHING = Buffer.alloc(0)
 
 export interface ScriptOptions {
   readonly input: AsyncIterable<Buffer | string>
-  /** A line that fails does not end it. */
+  /** Continue after a line that fails. */
   readonly keepsGoing: boolean
   /** Never rejects. */
   readonly run: (text: string) => Promise<Outcome>
-  /** Says why a line is not run. */
+  /** Reports why a line is not run. */
   readonly refuse: (error: KvError) => void
   /** The input ended within a line. */
   readonly unfinished: (text: string) => Promise<unknown>
@@ -54,8 +54,8 @@ export async function runScript(options: ScriptOptions): Promise<boolean> {
 }
 
 /**
- * Lines without their ends, as they come: who writes into the pipe may wait for the answers. An end is LF, CR LF, or CR
- * alone.
+ * Yields lines without their ends as soon as they arrive, because the writer of the pipe may wait for the answers. A
+ * line ends with LF, CR LF, or CR alone.
  */
 async function* linesOf(input: AsyncIterable<Buffer | string>): AsyncGenerator<Buffer, void, void> {
   const saved = new SavedBytes()
@@ -83,7 +83,7 @@ function* withoutReturns(line: Buffer): Generator<Buffer, void, void> {
   yield line.subarray(from, line.at(-1) === RETURN ? -1 : undefined)
 }
 
-/** What it was meant to be only its author knows. */
+/** The error for a line that is not UTF-8. Only its author knows which encoding was meant. */
 function strangeError(strange: StrangeLine): KvError {
   const code = strange.byte.toString(16).padStart(2, '0')
   return new KvError(

@@ -13,9 +13,9 @@ import {quoteBytes} from '../resp/quote.ts'
 import {isError, isList, isTagged, replyPairs, type Reply} from '../client/protocol/reply.ts'
 import {resultTable, syntaxPointer} from './show-search.ts'
 
-/** Of one value no more is shown on a screen; a file or a program gets it all. */
+/** The most bytes of one value that a screen shows. A file or a program gets all of it. */
 const REPL_SHOWN_BYTES_MAX = 64 * 1024
-/** ... and of a list or map no more items. */
+/** The most items of a list or map that a screen shows. */
 const REPL_SHOWN_ITEMS_MAX = 1_000
 
 export interface Screen {
@@ -103,7 +103,7 @@ function fieldsText(fields: readonly Reply[]): string {
     .join(' ')
 }
 
-/** Takes from a reply what is too much, and notes what that was. */
+/** Truncates a reply that is too long, and notes what was left out. */
 class Cut {
   readonly #notes = new Set<string>()
 
@@ -183,7 +183,7 @@ function showTable(
   return renderTable(titles, cells, style.bold)
 }
 
-/** All of it, in as many lines as it needs. */
+/** Wraps the text into lines of at most `chars` characters. */
 function folded(text: string, chars: number): string[] {
   const lines: string[] = []
   let line = ''
@@ -197,7 +197,7 @@ function folded(text: string, chars: number): string[] {
   return [...lines, line]
 }
 
-/** Under what is added up over nodes. */
+/** The note under a result that was summed over several nodes. */
 export function nodesNote(count: number): string {
   return `(${formatCount(count)} ${count === 1 ? 'node' : 'nodes'})`
 }

@@ -5,11 +5,11 @@ import type {ClusterSession} from './cluster-session.ts'
 import type {Names, Sources} from './completion.ts'
 import type {Nodes} from './nodes.ts'
 
-/** Keys or fields that Tab offers, and calls of SCAN that look for them on one node. */
+/** The most keys or fields that Tab offers, and the most calls of SCAN that look for them on one node. */
 const REPL_COMPLETIONS_MAX = 100
 const REPL_SCAN_CALLS_MAX = 20
 const SCAN_COUNT = 100
-/** What goes over a value, by the group of its commands, and how many items belong to one name. */
+/** By command group: the command that scans a value, and how many items of its reply belong to one name. */
 const SCANS: Readonly<Record<string, readonly [string, 1 | 2]>> = {
   hash: ['HSCAN', 2],
   set: ['SSCAN', 1],
@@ -48,7 +48,7 @@ async function ask(session: ClusterSession, address: Address, words: readonly (s
   return (await session.sendTo(address, words)).reply
 }
 
-/** A few calls: Tab must not keep anybody waiting. `step`: every so many items is a name. */
+/** Makes only a few calls, so that Tab stays quick. `step`: the number of reply items per name. */
 async function scanSome(scan: (cursor: Buffer) => Promise<Reply>, step: 1 | 2, prefix: Buffer): Promise<Names> {
   const names: Buffer[] = []
   let cursor: Buffer = Buffer.from('0')
@@ -65,7 +65,7 @@ async function scanSome(scan: (cursor: Buffer) => Promise<Reply>, step: 1 | 2, p
   return {names: names.slice(0, REPL_COMPLETIONS_MAX), isAll: false}
 }
 
-/** As MATCH wants it: what is a sign there stands for itself. */
+/** A MATCH pattern for the prefix, with its glob characters escaped. */
 function pattern(prefix: Buffer): Buffer {
   const escaped = [...prefix].flatMap((byte) => (/[*?[\]\\]/.test(String.fromCharCode(byte)) ? [92, byte] : [byte]))
   return Buffer.concat([Buffer.from(escaped), Buffer.from('*')])

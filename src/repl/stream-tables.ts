@@ -5,7 +5,7 @@
 import {isList, isTagged, replyEntries, replyText, type Reply} from '../client/protocol/reply.ts'
 
 export interface StreamTable {
-  /** What stands above it. */
+  /** The words above the table. */
   readonly heading: readonly Reply[]
   readonly titles: readonly string[]
   /** A cell that is a list has the fields and values of an entry. */
@@ -17,7 +17,7 @@ type Heading = StreamTable['heading']
 const ENTRIES = ['ID', 'FIELDS']
 const FACTS = ['FIELD', 'VALUE']
 
-/** Empty if the reply is better shown as any other is. */
+/** Returns no tables if the reply is better shown in the ordinary format. */
 export function streamTables(words: readonly string[], reply: Reply): StreamTable[] {
   const [name, verb] = words.slice(0, 2).map((word) => word.toUpperCase())
   const items = listOf(reply)
@@ -67,7 +67,7 @@ function recordTable(records: readonly Reply[]): StreamTable[] {
   )
 }
 
-/** Of a stream, a group or a consumer: its plain facts, then a table for each of its lists. */
+/** For a stream, a group or a consumer: a table of its plain fields, then one for each of its lists. */
 function factTables(heading: Heading, record: Reply): StreamTable[] {
   const pairs = replyEntries(record) ?? []
   const lists = pairs.flatMap(([name, value]) =>
@@ -91,7 +91,7 @@ function listTables(owner: Heading, name: string, items: readonly Reply[]): Stre
     )
   }
   if (name !== 'pending') return entryTable(heading, name === 'entries' ? items : [items])
-  // A consumer's own list does not name it.
+  // A consumer's own pending list has no CONSUMER column.
   return table(
     heading,
     ['ID', ...(listOf(items[0]).length > 3 ? ['CONSUMER'] : []), 'DELIVERED AT', 'DELIVERIES'],

@@ -1,4 +1,4 @@
-/** How a command is written: `key value [NX | XX] [EX seconds | PERSIST]`, all of it or what is still to come. Pure. */
+/** Formats a command's syntax, or the part still to be typed: `key value [NX | XX] [EX seconds | PERSIST]`. Pure. */
 import type {ArgumentDocs} from './command-docs.ts'
 
 /** All arguments, as manuals write them. */
@@ -6,7 +6,7 @@ export function syntaxOf(args: readonly ArgumentDocs[]): string {
   return args.map(shownArgument).join(' ')
 }
 
-/** One of several was typed: it may come again. */
+/** A repeatable argument. `isAgain`: it was typed once, and may come again. */
 interface Repeated extends ArgumentDocs {
   readonly isAgain?: true
 }
@@ -33,8 +33,8 @@ function shownOnce(arg: ArgumentDocs): string {
 }
 
 /**
- * What may still follow these words, written as above. Words that were typed take what they match: a token (`EX`) its
- * argument with what belongs to it, wherever it stands; anything else the next place that wants a value.
+ * The syntax that may still follow these words. A typed token (`EX`) consumes its argument, wherever that is in the
+ * syntax. Any other word consumes the next argument that takes a value.
  */
 export function remainingSyntax(args: readonly ArgumentDocs[], typed: readonly string[]): string {
   return syntaxOf(remainingArguments(args, typed))
@@ -47,9 +47,9 @@ export function remainingArguments(args: readonly ArgumentDocs[], typed: readonl
   return open
 }
 
-/** The one whose value the next word would be; undefined if none wants one. */
+/** The argument whose value the next word would be. Undefined if no argument takes one. */
 export function nextArgument(args: readonly ArgumentDocs[], typed: readonly string[]): ArgumentDocs | undefined {
-  // What begins with a token, and may be left out, is not meant by a value.
+  // A plain value cannot belong to an optional argument that begins with a token.
   const next = remainingArguments(args, typed).find((arg) => !arg.isOptional || tokensOf(arg).length === 0)
   return next?.type === 'block' || next?.type === 'oneof' ? firstValue(next) : next
 }
@@ -58,7 +58,7 @@ function firstValue(arg: ArgumentDocs): ArgumentDocs | undefined {
   return arg.type === 'block' ? arg.args[0] && (firstValue(arg.args[0]) ?? arg.args[0]) : arg
 }
 
-/** Words that may stand here because they are tokens: `NX`, `EX`, `MATCH`. */
+/** The tokens that may come next, such as `NX`, `EX` and `MATCH`. */
 export function openTokens(args: readonly ArgumentDocs[], typed: readonly string[]): readonly string[] {
   const open = remainingArguments(args, typed)
   // A value that must come first leaves no place for tokens yet.
@@ -78,7 +78,7 @@ function afterWord(open: readonly ArgumentDocs[], word: string): readonly Argume
   const valueAt = open.findIndex((arg) => !arg.isOptional || tokensOf(arg).length === 0)
   const isTokenMeant = tokenAt >= 0 && (valueAt < 0 || tokenAt < valueAt || tokensOf(open[valueAt]!).length > 0)
   if (isTokenMeant) {
-    // What stands before a token and was left out may not come any more, unless it is an option itself.
+    // Arguments that were skipped before this token can no longer come, unless they have tokens themselves.
     const before = open.slice(0, tokenAt).filter((arg) => tokensOf(arg).length > 0)
     return [...afterToken(open[tokenAt]!, upper), ...before, ...open.slice(tokenAt + 1)]
   }
@@ -86,7 +86,7 @@ function afterWord(open: readonly ArgumentDocs[], word: string): readonly Argume
   return [...open.slice(0, valueAt), ...afterValue(open[valueAt]!), ...open.slice(valueAt + 1)]
 }
 
-/** What is left of an argument when its token was typed: its value, if it has one. */
+/** The rest of an argument after its token was typed: its value, if it has one. */
 function afterToken(arg: ArgumentDocs, token: string): readonly ArgumentDocs[] {
   if (arg.token?.toUpperCase() === token) {
     if (arg.type === 'pure-token') return []
@@ -98,7 +98,7 @@ function afterToken(arg: ArgumentDocs, token: string): readonly ArgumentDocs[] {
   return [...afterToken(arg.args[inner]!, token), ...rest]
 }
 
-/** What is left of an argument when a value was typed for it. */
+/** The rest of an argument after a value was typed for it. */
 function afterValue(arg: ArgumentDocs): readonly ArgumentDocs[] {
   const again: Repeated[] = arg.isMultiple ? [{...arg, isOptional: true, isAgain: true}] : []
   if (arg.type !== 'block') return again

@@ -15,16 +15,16 @@ import type {Completion} from './completion.ts'
 
 export interface TerminalOptions {
   readonly style: ChalkInstance
-  /** It can move its cursor: keys are read one by one. */
+  /** True if the terminal can move its cursor, so that keys are read one by one. */
   readonly isRich: boolean
   readonly historyPath: string | undefined
   readonly prompt: () => string
   readonly hint: (line: string) => string
   readonly complete: (line: string) => Promise<Completion>
-  /** Carries out what was typed; true: go on. Never rejects. */
+  /** Executes a statement. Resolves to false if the console should exit. Never rejects. */
   readonly run: (text: string, signal: AbortSignal) => Promise<boolean>
   readonly note: (text: string) => void
-  /** Handed what shows a line at any moment without disturbing what is being typed. */
+  /** Called with a function that prints a line at any time, without disturbing what is being typed. */
   readonly onOpen?: (tell: (line: string) => void) => void
 }
 
@@ -78,10 +78,10 @@ class Terminal {
     return this.#over.promise
   }
 
-  /** node:repl is made for JavaScript: its own words and its answer to Ctrl-C go. */
+  /** node:repl is made for JavaScript, so replace its dot commands and its handling of Ctrl-C. */
   #takeOver(): void {
     const server = this.#server
-    // It takes a dot at the beginning for a word of its own; here it may be ./bin/kv.
+    // node:repl takes a leading dot for one of its own commands, but here it may be ./bin/kv.
     const take = (text: string): void => this.#take(text, () => this.#server.displayPrompt())
     const commands = new Proxy({}, {get: (_, word) => ({action: (rest: string) => take(`.${String(word)} ${rest}`)})})
     Object.defineProperty(server, 'commands', {value: commands})
@@ -90,7 +90,7 @@ class Terminal {
       this.#isSearching = false
       server.clearBufferedCommand()
       process.stdout.write('\n')
-      // What was typed is given up, as in a shell.
+      // Discard the typed line, as in a shell.
       const line = server as unknown as {line: string; cursor: number}
       line.line = ''
       line.cursor = 0
@@ -132,7 +132,7 @@ class Terminal {
     })
   }
 
-  /** Each statement of it is in the history as if it was typed alone. */
+  /** Runs a pasted block. Each of its statements enters the history as if it was typed alone. */
   #takeBlock(block: string): boolean {
     const {statements, isOpen} = statementsOf(block)
     if (isOpen) return false
@@ -170,14 +170,14 @@ class Terminal {
   #complete(line: string, done: (error: Error | null, found: Completion) => void): void {
     const offer = (found: Completion): void => {
       done(null, found)
-      // What was put in came with no key.
+      // The completion inserted text without a key press, so redraw the hint.
       if (this.#o.isRich) setImmediate(() => this.#showHint())
     }
     this.#o.complete(line).then(offer, () => offer([[], line]))
   }
 
   #keepHistory(path: string | undefined): void {
-    // The array is node:repl's own: what is taken out of it is not written either.
+    // The array is node:repl's own, so a line that is removed from it is not written to the file either.
     this.#server.on('history', (lines: string[]) => {
       if (lines.length > 0 && isSecret(lines[0]!)) lines.shift()
     })
@@ -191,7 +191,7 @@ class Terminal {
     stdin.on('keypress', () => this.#showHint())
   }
 
-  /** Before the key does what it does: what stands behind the cursor is not part of the line. */
+  /** Erases the hint before the key is handled, because the hint is not part of the line. */
   #clearHint(key: Key | undefined): void {
     const name = key?.name ?? ''
     if (key?.ctrl === true && (name === 'r' || name === 's')) this.#isSearching = true
@@ -206,7 +206,7 @@ class Terminal {
     const isSingle = line !== '' && !/[\r\n]/.test(line)
     if (this.#paste?.isOpen || this.#isSearching || this.#isLeaving || !isSingle || cursor !== line.length) return
     const hint = this.#o.hint(line)
-    // It must not reach the edge: the terminal would go to the next line, and the cursor not come back.
+    // The hint must not reach the edge, or the terminal would wrap and the cursor would not come back.
     const room = (process.stdout.columns ?? 80) - this.#server.getCursorPos().cols - 1
     if (hint === '' || room <= 1) return
     this.#isHintShown = true
