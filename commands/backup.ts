@@ -23,7 +23,7 @@ import {BUCKET_COUNT} from '../src/constants.ts'
 import {KvError} from '../src/errors.ts'
 import {HOLD_MS_MAX, WAS_WRITTEN} from '../src/protocol/backup.ts'
 
-/** So that the outcome fits the text of an event. */
+/** The path in an event is cut to this length, so that the outcome still fits the event's text. */
 const NAME_CHARS_MAX = 200
 
 export default class Backup extends BaseCommand {

@@ -10,7 +10,7 @@ import {timeOf} from '../src/cli/log/log-flags.ts'
 import {linkTo} from '../src/cli/connection/connect.ts'
 import type {HistoryEvent} from '../src/base/monitoring/cluster-event.ts'
 
-/** After this, another node is asked. */
+/** If a node does not answer within this time, another is asked. */
 const ASK_TIMEOUT_MS = 3_000
 
 export default class Events extends BaseCommand {

@@ -115,14 +115,14 @@ export default class Exec extends BaseCommand {
     const isRaw = flags.exact || (flags.raw ?? !process.stdout.isTTY)
     const text = isRaw ? rawReply(reply) : Buffer.from(await this.#show(words, reply))
     process.stdout.write(flags.exact ? text : Buffer.concat([text, Buffer.from('\n')]))
-    // Who looks at pictures sees it at once, who unpacks archives too late.
+    // Warn now: an added newline can damage a binary file, and in an archive that shows only much later.
     if (isRaw && !flags.exact && process.stderr.isTTY && Buffer.isBuffer(reply) && utf8Text(reply) === null)
       this.note('A newline was added after these bytes; --exact leaves it out.')
     return undefined
   }
 
   async #show(words: readonly string[], reply: Reply): Promise<string> {
-    // Scripts, which take bare bytes, do not load what makes tables.
+    // Imported lazily, so that scripts, which get raw bytes, do not load the code for tables.
     const {showResults, showStream} = await import('../src/repl/show.ts')
     const screen = {style: this.style, columns: process.stdout.columns || Infinity}
     return showResults(words, reply, screen) ?? showStream(words, reply, screen) ?? formatReply(reply)
@@ -143,7 +143,10 @@ async function reachableSeed(client: Router, seeds: readonly Address[]): Promise
   throw firstError
 }
 
-/** A request that waits is sent again when its key moves, and must mean the same then. Errors: those of any request. */
+/**
+ * A blocking request is sent again when its key moves, so its arguments are pinned to keep their meaning. Errors: those
+ * of any request.
+ */
 async function askOwner(client: Router, seed: Address, request: readonly Argument[]): Promise<RoutedReply> {
   const waiting = waitingCommand(request)
   if (!waiting) return client.sendTo(seed, request)
@@ -163,7 +166,7 @@ function patienceMs(request: readonly Argument[], timeoutMs: number): number {
 
 /** Errors: those of any request; E_PARTIAL. */
 async function askCluster(client: Router, seed: Address, request: readonly Argument[]): Promise<RoutedReply> {
-  // A server that does not tell its masters is asked alone.
+  // If the server does not list its masters, only it is asked.
   await client.refresh().catch(() => undefined)
   const addresses = client.map.masters
   if (addresses.length < 2) return client.sendTo(seed, request)

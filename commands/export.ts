@@ -17,7 +17,7 @@ import {writeIndexCommands} from '../src/tools/transfer/index-commands.ts'
 const NEEDS_MODULES =
   'The file has JSON documents or Bloom filters. Only a server with their modules, such as Redis Stack, can load it.'
 const READERS = {redis: 'Redis 7.4 or later', valkey: 'Valkey 9 or later', drop: 'Redis 7.0 or later, and Valkey'}
-/** Those that Redis has unless it is told otherwise. */
+/** The number of databases that Redis has by default. */
 const USUAL_DATABASES = 16
 
 export default class Export extends BaseCommand {

@@ -16,7 +16,7 @@ import {BUCKET_COUNT, DATABASES_MAX} from '../src/constants.ts'
 import {EXIT, KvError} from '../src/errors.ts'
 import {linkTo, type ConnectFlags} from '../src/cli/connection/connect.ts'
 
-/** After this, another node is asked for the state of the cluster. */
+/** If a node does not answer within this time, another is asked for the state of the cluster. */
 const ASK_TIMEOUT_MS = 3_000
 
 export default class Keys extends BaseCommand {

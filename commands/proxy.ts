@@ -118,7 +118,7 @@ export default class ProxyCommand extends BaseCommand {
   }
 
   async run(): Promise<undefined> {
-    // Before more is loaded, which would let the young generation grow for good.
+    // Tune V8 before more modules are loaded, because loading them would permanently enlarge the young generation.
     tuneRuntime()
     const {flags} = await this.parse(ProxyCommand)
     const options = proxyOptions(flags)

@@ -56,7 +56,7 @@ export default class BucketsMove extends BaseCommand {
   async run(): Promise<unknown> {
     const {args, flags} = await this.parse(BucketsMove)
     const {ranges, to: target} = await whatAndWhere(args.ranges, flags, (line) => this.note(line))
-    // A slip is told before any node is asked.
+    // Report a mistyped range before contacting any node.
     requireNamedBuckets(ranges, {})
     const timeoutMs = amountOf('milliseconds', 'timeout', flags.timeout)
     return withCluster(flags, async (link) => {

@@ -21,7 +21,7 @@ import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 import {BUCKET_COUNT, DEFAULT_PORT} from '../../src/constants.ts'
 import {demoSearchLine} from '../../src/cli/demo/demo-index.ts'
 
-/** Where clients look for a Redis unless they are told otherwise. */
+/** The port on which clients look for Redis by default. */
 const REDIS_PORT = 6379
 const SENTINEL_PORT = 26_379
 
@@ -66,7 +66,7 @@ export default class ClusterDemo extends BaseCommand {
     detach: Flags.boolean({char: 'd', description: 'Return at once and leave the cluster running.'}),
   }
 
-  /** Shows a line to whoever is there; the console puts it above its prompt. */
+  /** Prints a line for the user. The console replaces this function, to print above its prompt. */
   #tell = (line: string): void => this.note(line)
 
   async run(): Promise<unknown> {
@@ -124,12 +124,12 @@ export default class ClusterDemo extends BaseCommand {
       return {...demoJson(demo, lines, logDir), logFile: demo.logFile}
     }
     const isTalking = hasPerson() && process.stdout.isTTY && !this.jsonEnabled()
-    // Listens for signals before it says anything: whoever reads that may end it at once.
+    // Listen for signals before printing anything, because a reader may stop the demo as soon as it sees output.
     const closing = new AbortController()
     const over = this.#stay(demo, isTalking).finally(() => closing.abort())
     const node = demo.nodes.map(({address}) => formatAddress(address)).join()
     const {url} = await startDashboard({flags: {node}, port: undefined, isLazy: true, signal: closing.signal})
-    // The port behind those of the nodes, if they have the usual ones.
+    // The proxy takes the port after those of the nodes, if they have the usual ones.
     const proxyPort = demo.nodes[0]!.standalonePort === REDIS_PORT ? REDIS_PORT + demo.nodes.length : 0
     const proxy = await startDemoProxy(demo.nodes, proxyPort, closing.signal)
     if (this.jsonEnabled()) this.logJson({...demoJson(demo, lines, logDir), dashboard: url, proxyUrl: proxy})
@@ -144,7 +144,7 @@ export default class ClusterDemo extends BaseCommand {
     return undefined
   }
 
-  /** The console, on the first node; with its end the demo ends. */
+  /** Runs the console on the first node. The demo ends when the console does. */
   async #talk(demo: Demo): Promise<void> {
     const {runConsole} = await import('../../src/repl/main.ts')
     try {
@@ -154,7 +154,7 @@ export default class ClusterDemo extends BaseCommand {
         ...{isGreeting: false, onOpen: (tell) => (this.#tell = tell)},
       })
     } finally {
-      // To the one place that stops it.
+      // The SIGTERM handler in `#stay` is the one place that stops the demo.
       process.emit('SIGTERM')
     }
   }
@@ -202,7 +202,7 @@ export default class ClusterDemo extends BaseCommand {
       )
   }
 
-  /** Until the nodes have ended, because we were told to or by themselves. */
+  /** Waits until the nodes have ended, on a signal or by themselves. */
   async #stay(demo: Demo, isTalking: boolean): Promise<void> {
     outliveReader()
     let isStopping = false
@@ -211,7 +211,7 @@ export default class ClusterDemo extends BaseCommand {
       isStopping = true
       demo.stop()
     }
-    // In the console Ctrl-C is for what was typed.
+    // In the console, Ctrl-C interrupts the typed command and must not stop the demo.
     process.on('SIGTERM', stop)
     if (!isTalking) process.on('SIGINT', stop)
     const exitCode = await demo.ended
@@ -223,7 +223,7 @@ export default class ClusterDemo extends BaseCommand {
   }
 }
 
-/** Ends all that have data in one moment. */
+/** The command that kills all data nodes at once. */
 function killLine(nodes: Demo['nodes']): string {
   const pids = nodes.filter(({name}) => name !== 'log').map(({pid}) => pid)
   return `kill -9 ${pids.join(' ')}`

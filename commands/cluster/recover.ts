@@ -58,7 +58,7 @@ export default class ClusterRecover extends BaseCommand {
     for (const line of planLines(plan)) this.print(line)
     if (flags['dry-run']) return {...document, recovered: false}
     await confirm({text: 'This cannot be undone.', isGiven: flags.yes})
-    // Somebody may have come back while a person thought about it.
+    // A node may have come back while the prompt waited for an answer.
     if (!flags.yes && JSON.stringify(documentOf(await look())) !== JSON.stringify(document))
       throw new KvError('E_REFUSED', 'The cluster has changed in the meantime; nothing was done.', 'Run this again.')
     await orderRecovery(plan, access)
