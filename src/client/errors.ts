@@ -22,8 +22,9 @@ export class ClientError extends KvError {
 }
 
 /**
- * The node answered with an error reply. Redis' errors come before any effect, so the outcome is `none`, but for that
- * of a script, and of a write that a standalone port had passed on to a master that was lost.
+ * The node answered with an error reply. Redis' errors come before any effect, so the outcome is `none`. There are two
+ * exceptions, with `maybe`: the error of a script, and a write that a standalone port forwarded to a master that was
+ * then lost.
  */
 export class ReplyError extends ClientError {
   /** First word of the error: `WRONGTYPE`, `MOVED`, `ERR`... */
@@ -35,7 +36,9 @@ export class ReplyError extends ClientError {
   }
 }
 
-/** Of an error reply: a standalone port lost the master of the database while the request was under way. */
+/**
+ * True for the error reply that a standalone port sends if it lost the database's master with the request in flight.
+ */
 export function isOutcomeUnknown(text: string): boolean {
   return text.startsWith('ERR outcome unknown')
 }

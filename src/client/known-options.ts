@@ -11,7 +11,7 @@ const KNOWN = {
   connect: namesOf('connectTimeoutMs replyTimeoutMs timeoutMs user password tls db exactlyOnce backoff signal'),
   tls: namesOf('ca cert key servername'),
   set: namesOf(SET),
-  // Each method is handed the options of its call as a whole.
+  // Each method passes its whole options object, so this list has the options of all methods.
   call: namesOf(
     `${SET} buffers sharded patterns bufferMax tries match count type waitMs from to rank reverse exclusive offset limit gt lt changed weights aggregate id maxSize minId after consumer minIdleMs`,
   ),
@@ -21,14 +21,14 @@ function namesOf(list: string): ReadonlySet<string> {
   return new Set(list.split(' '))
 }
 
-/** What other Redis clients call the same option. */
+/** Other Redis clients' names for our options. */
 const ALIASES: ReadonlyMap<string, string> = new Map([
   ['ssl', 'tls'],
   ['username', 'user'],
   ['database', 'db'],
   ['ttl', 'ex'],
 ])
-/** Bounds the memory of a caller that makes up names without end. */
+/** Limits the memory used if a caller keeps generating new names. */
 const SEEN_MAX = 1_000
 const seen = new Set<string>()
 

@@ -37,7 +37,7 @@ import type {KvReply} from './protocol/plain-reply.ts'
 import type {Transaction} from './batch/transaction.ts'
 import {KvIndex} from './types/kv-index.ts'
 
-/** Options of `set` that also gives back what was there. */
+/** Options of a `set` that also returns the previous value. */
 export interface SetAndGetOptions extends SetOptions, CallOptions {
   readonly get: true
 }
@@ -48,9 +48,9 @@ export interface SendOptions extends CallOptions {
 }
 
 export interface PopOptions<End> extends WaitOptions {
-  /** Where it is taken: `first` (the default) or `last` of a list, `min` (the default) or `max` of a sorted set. */
+  /** The end to pop from: `first` (the default) or `last` of a list, `min` (the default) or `max` of a sorted set. */
   readonly from?: End
-  /** No more than so many. Default 1. */
+  /** The maximum number of elements to pop. Default 1. */
   readonly count?: number
 }
 
@@ -104,8 +104,8 @@ function databaseSeeds(named: readonly Address[], db: number, settings: Settings
 }
 
 /**
- * A client of a cluster. One connection a node carries all calls; those of one turn of the event loop leave together,
- * so many calls without `await` between them are a pipeline. Make one client and share it.
+ * A client of a cluster. One connection per node carries all calls. Calls made in the same turn of the event loop are
+ * sent together, so calls without `await` between them are pipelined. Create one client and share it.
  *
  * Every method may fail with a `ClientError`; its `outcome` says whether the operation took place. When a node fails,
  * operations are sent again within `timeoutMs`, and the cluster runs each write only once.
@@ -121,9 +121,9 @@ export class KvClient implements AsyncDisposable {
   }
 
   /**
-   * Sends any command: `client.send(['OBJECT', 'ENCODING', 'key'])`. An error reply is thrown. Its keys are found by
-   * its name; one that the client does not know is routed by its first argument and counts as a write. One without a
-   * key goes to any node and is about that node alone: DBSIZE, KEYS, FLUSHALL.
+   * Sends any command: `client.send(['OBJECT', 'ENCODING', 'key'])`. An error reply is thrown. The client knows where
+   * the keys of each command are. An unknown command is routed by its first argument and treated as a write. A command
+   * without a key, such as DBSIZE, KEYS or FLUSHALL, goes to any one node and applies only to that node.
    */
   send(args: readonly Argument[], options?: SendOptions): Promise<KvReply> {
     return this.#router.run(() => typedCommand(args, options?.buffers !== true), options)
@@ -139,14 +139,17 @@ export class KvClient implements AsyncDisposable {
     return this.#router.run(() => commands.getBuffer(key), options)
   }
 
-  /** The values of any keys, in their order; null for each that is not there. They are not read at one moment. */
+  /** The values of any keys, in order; null for each missing key. The keys are read separately, not atomically. */
   getMany(keys: readonly Key[], options?: CallOptions): Promise<(string | null)[]> {
     return Promise.all(keys.map((key) => this.get(key, options)))
   }
 
-  /** The set under this key. Nothing is sent by this. */
+  /** Returns a handle for the set at this key. Sends no request. */
   set(key: Key): KvSet
-  /** Stores a value and gives back the one before, null if there was none; with a condition, whether or not it held. */
+  /**
+   * Stores a value and resolves to the previous one, or null if there was none. With `nx` or `xx`, the previous value
+   * is returned whether or not the condition held.
+   */
   set(key: Key, value: Value, options: SetAndGetOptions): Promise<string | null>
   /** Stores a value. False if a condition (`nx`, `xx`) did not hold. */
   set(key: Key, value: Value, options?: SetOptions & CallOptions & {readonly get?: false}): Promise<boolean>
@@ -155,7 +158,7 @@ export class KvClient implements AsyncDisposable {
     value?: Value,
     options?: (SetOptions & CallOptions) | SetAndGetOptions,
   ): Promise<boolean | string | null> | KvSet {
-    // A value that is undefined by mistake is none that was left out.
+    // An explicit `undefined` value is the caller's mistake and must fail, so count the arguments.
     if (value === undefined && arguments.length === 1) return new KvSet(this.#router, key)
     if (options && 'get' in options && options.get) {
       return this.#router.run(() => commands.setAndGet(key, value as Value, options), options)
@@ -164,8 +167,8 @@ export class KvClient implements AsyncDisposable {
   }
 
   /**
-   * Deletes keys of either kind; resolves to how many were there. Keys of different buckets are deleted on their own:
-   * E_PARTIAL says that only some could be.
+   * Deletes keys of any type, and resolves to how many existed. Keys in different buckets are deleted separately. If
+   * only some of those deletes succeed, the call fails with E_PARTIAL.
    */
   delete(keys: Key | readonly Key[], options?: CallOptions): Promise<number> {
     return this.#sum(keys, commands.remove, options)
@@ -176,17 +179,17 @@ export class KvClient implements AsyncDisposable {
     return this.#sum(keys, commands.exists, options)
   }
 
-  /** The key is gone after so many milliseconds. False if it is not there. */
+  /** Sets the key's time to live in milliseconds. False if the key does not exist. */
   expire(key: Key, ttlMs: number, options?: CallOptions): Promise<boolean> {
     return this.#router.run(() => commands.expire(key, ttlMs), options)
   }
 
-  /** Milliseconds until the key is gone; Infinity if it stays, null if it is not there. */
+  /** The key's remaining time to live in milliseconds; Infinity if it has no expiry, null if it does not exist. */
   ttl(key: Key, options?: CallOptions): Promise<number | null> {
     return this.#router.run(() => commands.ttl(key), options)
   }
 
-  /** Takes the expiry of a key away; false if it had none. */
+  /** Removes the key's expiry; false if it had none. */
   persist(key: Key, options?: CallOptions): Promise<boolean> {
     return this.#router.run(() => commands.persist(key), options)
   }
@@ -201,69 +204,69 @@ export class KvClient implements AsyncDisposable {
     return this.increment(key, -by, options)
   }
 
-  /** The map under this key. Nothing is sent by this. */
+  /** Returns a handle for the hash at this key. Sends no request. */
   map(key: Key): KvMap {
     return new KvMap(this.#router, key)
   }
 
-  /** The list under this key. Nothing is sent by this. For sets see `set`. */
+  /** Returns a handle for the list at this key. Sends no request. For sets see `set`. */
   list(key: Key): KvList {
     return new KvList(this.#router, key)
   }
 
-  /** The sorted set under this key. Nothing is sent by this. */
+  /** Returns a handle for the sorted set at this key. Sends no request. */
   sortedSet(key: Key): KvSortedSet {
     return new KvSortedSet(this.#router, key)
   }
 
-  /** The JSON document under this key. Nothing is sent by this. */
+  /** Returns a handle for the JSON document at this key. Sends no request. */
   json<T = unknown>(key: Key): KvJson<T> {
     return new KvJson<T>(this.#router, key)
   }
 
-  /** The Bloom filter under this key. Nothing is sent by this. */
+  /** Returns a handle for the Bloom filter at this key. Sends no request. */
   bloom(key: Key): KvBloom {
     return new KvBloom(this.#router, key)
   }
 
-  /** The search index with this name. `T` is the type of its JSON documents. Nothing is sent by this. */
+  /** Returns a handle for the search index with this name. `T` is the type of its JSON documents. Sends no request. */
   index<T = Record<string, string>>(name: string): KvIndex<T> {
     return new KvIndex<T>((args, options) => this.send(args, options), name)
   }
 
-  /** The stream under this key. Nothing is sent by this. */
+  /** Returns a handle for the stream at this key. Sends no request. */
   stream(key: Key): KvStream {
     return new KvStream(this.#router, key, AS_TEXT)
   }
 
-  /** A Lua script, to be run many times. Nothing is sent by this. */
+  /** Returns a handle for a Lua script that can be run many times. Sends no request. */
   script(source: string | Uint8Array, options?: ScriptOptions): KvScript {
     return new KvScript(this.#router, source, options)
   }
 
   /**
-   * Takes values from the first of several lists that has some; null if none has, and none came within `waitMs`. All
-   * are in one bucket.
+   * Pops values from the first non-empty list. Null if all are empty and nothing arrives within `waitMs`. All keys must
+   * be in one bucket.
    */
   popFromLists(keys: readonly Key[], options: PopOptions<ListEnd> = {}): Promise<PoppedValues | null> {
     const {from = 'first', count = 1} = options
     return this.#router.run(() => listPopMany(keys, from, count, options), options)
   }
 
-  /** As `popFromLists`, of sorted sets. */
+  /** Like `popFromLists`, for sorted sets. */
   popFromSortedSets(keys: readonly Key[], options: PopOptions<ScoreEnd> = {}): Promise<PoppedScores | null> {
     const {from = 'min', count = 1} = options
     return this.#router.run(() => sortedSetPopMany(keys, from, count, options), options)
   }
 
-  /** A batch of commands that leaves together. */
+  /** Creates an empty pipeline: a list of commands that are sent together. */
   pipeline(): Pipeline {
     return new Pipeline(this.#router)
   }
 
   /**
-   * A transaction with check-and-set: what the body reads is as it read it when its writes are applied, all of them or
-   * none. If another client was faster, the body runs again.
+   * Runs a check-and-set transaction. The body's writes are applied atomically, and only if the watched `keys` are
+   * unchanged. If another client has changed them, the body runs again. Other keys that the body reads are not watched.
    *
    *     const {value} = await client.transaction(['stock'], async (tx) => {
    *       const left = Number(await tx.get('stock'))
@@ -271,9 +274,9 @@ export class KvClient implements AsyncDisposable {
    *       return left
    *     })
    *
-   * All keys are in one bucket (give them a common hash tag), or the client uses a database. Errors beside the usual:
-   * E_USAGE (CROSSSLOT) before anything is sent, E_CONFLICT after too many tries, and whatever the body throws, in
-   * which case nothing is written. If a node fails, the writes are still applied only once.
+   * All keys must be in one bucket (give them a common hash tag), unless the client uses a database. Errors besides the
+   * usual ones: E_USAGE (CROSSSLOT) before anything is sent, E_CONFLICT after too many tries, and whatever the body
+   * throws, in which case nothing is written. If a node fails, the writes are still applied only once.
    */
   transaction<T>(
     keys: Key | readonly Key[],
@@ -284,32 +287,31 @@ export class KvClient implements AsyncDisposable {
   }
 
   /**
-   * All keys of the cluster, one after the other. A key that is there from the beginning to the end comes exactly once,
-   * also if buckets move or nodes fail meanwhile; one that comes or goes meanwhile is reported or not. Needs `kv`
-   * nodes.
+   * Iterates over all keys of the cluster. A key that exists throughout is returned exactly once, even if buckets move
+   * or nodes fail meanwhile. A key that is created or deleted meanwhile may or may not be returned. Needs `kv` nodes.
    */
   scan(options: ScanOptions = {}): AsyncGenerator<string, void, void> {
     return scanKeys(this.#router, options)
   }
 
-  /** As `scan`, as bytes: for keys that are no text. */
+  /** Like `scan`, but returns the keys as bytes. */
   scanBuffers(options: ScanOptions = {}): AsyncGenerator<Buffer, void, void> {
     return scanKeyBuffers(this.#router, options)
   }
 
-  /** Sends a message to all who listen to the channel; resolves to how many did, on the node that was asked. */
+  /** Publishes a message to the channel. Resolves to the number of subscribers on the node that got the request. */
   publish(channel: Key, message: Value, options: CallOptions & {readonly sharded?: boolean} = {}): Promise<number> {
     return this.#router.run(() => commands.publish(channel, message, options.sharded === true), options)
   }
 
-  /** Listens to channels or patterns, on a connection of its own. Resolves when the node has confirmed. */
+  /** Subscribes to channels or patterns, on a dedicated connection. Resolves when the node has confirmed. */
   subscribe(channels: string | readonly string[], options: SubscribeOptions = {}): Promise<Subscription> {
     return Subscription.open(this.#router, typeof channels === 'string' ? [channels] : channels, options)
   }
 
   /**
-   * Ends the client: what was sent is answered, what waits fails, each node is told GOODBYE. Never throws, and takes a
-   * second at most.
+   * Closes the client gracefully. Requests in flight still get their replies, waiting calls fail, and each node is sent
+   * GOODBYE. Never throws, and takes a second at most.
    */
   async close(): Promise<void> {
     this.#release()
@@ -320,7 +322,7 @@ export class KvClient implements AsyncDisposable {
     return this.close()
   }
 
-  /** One command for each bucket; the numbers that they answer together. */
+  /** Sends one command per bucket, and adds up the replies. */
   async #sum(
     keys: Key | readonly Key[],
     command: (keys: readonly Key[]) => ReturnType<typeof commands.remove>,
@@ -339,7 +341,7 @@ export class KvClient implements AsyncDisposable {
     const ends = await Promise.allSettled(parts.map((part) => this.#router.run(() => part, options)))
     const failures = ends.filter((end) => end.status === 'rejected').map(({reason}) => reason as ClientError)
     if (failures.length === 0) return ends.reduce((sum, end) => sum + (end as PromiseFulfilledResult<number>).value, 0)
-    // Of reads nothing remains.
+    // A read has no effect, so it cannot succeed in part.
     if (failures.length === ends.length || parts[0]!.isRead)
       throw failures.find(({outcome}) => outcome !== 'none') ?? failures[0]!
     const text = `${failures.length} of ${ends.length} parts failed; the first: ${failures[0]!.message}`

@@ -11,47 +11,46 @@ import {CLIENT_CONNECT_TIMEOUT_MS} from './limits.ts'
 /** The client library gives up on an operation after this: redirects, reconnects and retries included. */
 export const CLIENT_OPERATION_TIMEOUT_MS = 15_000
 /**
- * The client library gives up on a reply after this: long enough for a failover, short enough that a read can be
- * repeated within the whole.
+ * The client library's default reply timeout. It is long enough for a failover, and short enough that a read can be
+ * retried within the operation's timeout.
  */
 export const CLIENT_LIBRARY_REPLY_TIMEOUT_MS = 5_000
 /** A server that failed is tried again after this, doubled with each failure that follows, up to the maximum. */
 const CLIENT_BACKOFF_BASE_MS = 25
 const CLIENT_BACKOFF_MAX_MS = 1_000
-/** So much of each delay is left to chance, so that clients that lost a server together do not come back together. */
+/** This fraction of each delay is random, so that clients that lost a server together do not reconnect together. */
 const CLIENT_BACKOFF_JITTER = 0.5
 
-/** When a server that failed is tried again. */
+/** The delay before a failed server is tried again. */
 export interface BackoffOptions {
-  /** Milliseconds after the first failure; doubled with each one that follows. Default 25. */
+  /** The delay after the first failure, in milliseconds. It doubles with each further failure. Default 25. */
   readonly baseMs?: number
-  /** Milliseconds that no delay exceeds. Default 1,000. */
+  /** The longest delay, in milliseconds. Default 1,000. */
   readonly maxMs?: number
-  /** The part of each delay that is left to chance, 0 to 1. Default 0.5: from half of the delay to all of it. */
+  /** The fraction of each delay that is random, 0 to 1. Default 0.5: between half of the delay and all of it. */
   readonly jitter?: number
 }
 
 export interface ConnectOptions {
-  /** Milliseconds until a TCP connection to a node must be there. Default 2,000. */
+  /** The time limit for establishing a TCP connection to a node, in milliseconds. Default 2,000. */
   readonly connectTimeoutMs?: number
   /**
-   * Milliseconds until a node must have answered a request, from when the request was written; 0 = for ever. Default
-   * 5,000.
+   * The time limit for a reply in milliseconds, counted from when the request was written; 0: no limit. Default 5,000.
    */
   readonly replyTimeoutMs?: number
   /**
-   * Milliseconds that an operation may take as a whole: connecting, redirects and retries included; 0 = for ever.
+   * The time limit for a whole operation in milliseconds, including connecting, redirects and retries; 0: no limit.
    * Default 15,000. Each call can set its own.
    */
   readonly timeoutMs?: number
-  /** Default: `default`. */
+  /** The ACL user to log in as. Default: `default`. */
   readonly user?: string | undefined
   readonly password?: string | undefined
-  /** True: TLS, to nodes whose certificates are signed by an authority that Node.js trusts. */
+  /** Enables TLS. With `true`, the nodes' certificates must be signed by a CA that Node.js trusts. */
   readonly tls?: boolean | TlsOptions | undefined
   /**
-   * A database of the standalone ports, which are found by any address of the cluster. Any of its keys can be used
-   * together.
+   * The database to use, through a standalone port. The client finds those ports from any address of the cluster. Any
+   * keys of a database can be used together in one command or transaction.
    */
   readonly db?: number | undefined
   /**
@@ -60,34 +59,37 @@ export interface ConnectOptions {
    */
   readonly exactlyOnce?: boolean
   readonly backoff?: BackoffOptions
-  /** Closes the client at once; what is under way fails with E_INTERRUPTED. */
+  /** Aborting this signal closes the client at once. Calls in progress fail with E_INTERRUPTED. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** What every call takes. */
+/** Options that every call accepts. */
 export interface CallOptions {
-  /** Gives the call up; it fails with E_INTERRUPTED, and its outcome says whether the request had left. */
+  /**
+   * Aborting this signal cancels the call. It fails with E_INTERRUPTED (E_TIMEOUT for `AbortSignal.timeout`), and the
+   * error's `outcome` shows whether the request may have run.
+   */
   readonly signal?: AbortSignal | undefined
-  /** Milliseconds for this call as a whole; instead of the client's `timeoutMs`. */
+  /** The time limit for this whole call, in milliseconds. Overrides the client's `timeoutMs`. */
   readonly timeoutMs?: number
   /**
-   * The caller says that doing it twice is as good as once, so it may be sent again when nobody can tell whether it
-   * happened. Reads are always. Take care: a SET that is repeated may overwrite what another client wrote in between.
+   * Declares that running the call twice is harmless, so the client may retry it when the outcome is unknown. Reads are
+   * always retried. Take care: a retried SET may overwrite what another client wrote in between.
    */
   readonly idempotent?: boolean
 }
 
-/** What a call takes that can wait for something to come. */
+/** Options of a call that can block until data arrives. */
 export interface WaitOptions extends CallOptions {
   /**
-   * If there is nothing, waits so many milliseconds for something to come; 0 = for ever. Without it the call does not
-   * wait. `timeoutMs` counts beside it, only while no node can be asked. If the node dies meanwhile, the call gets what
-   * was taken for it, or waits on.
+   * If there is no data, blocks for up to this many milliseconds; 0: forever. Without this option the call does not
+   * block. `timeoutMs` is separate, and runs only while no node can be reached. If the node dies meanwhile, the call
+   * gets the value that was already popped for it, or keeps waiting.
    */
   readonly waitMs?: number | undefined
 }
 
-/** Options with nothing left open. */
+/** The client's options, validated and with all defaults filled in. */
 export interface Settings {
   readonly connectTimeoutMs: number
   readonly replyTimeoutMs: number
@@ -152,7 +154,7 @@ export function waitLimitMs({waitMs}: WaitOptions): number | undefined {
 type Given = string | Address
 
 /**
- * Addresses as a caller gives them: one or several (in a text with commas, too), `host:port`, `host` (port 7379), an
+ * Parses a caller's addresses: one, an array, or a comma-separated string. Each is `host:port`, `host` (port 7379), a
  * URL (server-url.ts) or `{host, port}`. Errors: E_USAGE.
  */
 export function readServers(given: Given | readonly Given[]): Servers {

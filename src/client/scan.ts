@@ -36,11 +36,11 @@ export interface ScanOptions extends CallOptions {
   readonly match?: string
   /** About how many keys of one bucket come at a time. Default 500. */
   readonly count?: number
-  /** Only what is of this type. */
+  /** Only keys of this type. */
   readonly type?: keyof typeof TYPES
 }
 
-/** What SCAN calls them. */
+/** The library's type names, and their names in SCAN's TYPE option. */
 const TYPES = {
   string: 'string',
   map: 'hash',
@@ -103,7 +103,7 @@ class BucketWalk {
   readonly #options: ScanOptions
   #cursor: bigint
   #from: Connection | undefined
-  /** What has come, as latin1; none is needed if everything comes at once. */
+  /** The keys returned so far, as latin1. Not needed if the bucket fits in one page. */
   #seen: Set<string> | undefined
 
   constructor(router: Router, bucket: number, count: number, options: ScanOptions) {
@@ -114,7 +114,7 @@ class BucketWalk {
     this.#cursor = BigInt(bucket)
   }
 
-  /** Some more keys, perhaps none; none when it is over. */
+  /** Returns the next keys. The list may be empty even before `isOver`, and is always empty afterwards. */
   async next(): Promise<readonly Buffer[]> {
     if (this.isOver) return []
     const page = await this.#router.run(() => this.#command(), this.#options)
@@ -157,7 +157,9 @@ function sizeCommand(bucket: number): Command<number> {
   return guarded(bucket, ['CLUSTER', 'COUNTKEYSINSLOT', bucket], toInteger)
 }
 
-/** A question about a bucket that only the node answers that serves it at that moment. */
+/**
+ * Wraps a request in MULTI with a probe, so that it succeeds only on the node that serves the bucket at that moment.
+ */
 function guarded<T>(
   bucket: number,
   args: readonly Argument[],
@@ -173,7 +175,7 @@ function guarded<T>(
   }
 }
 
-/** Groups of buckets that together have about `keys` keys for each of ten pages. */
+/** Splits the buckets into groups whose first pages have about `keys * 10` keys in total. */
 function groupsOf(buckets: readonly Bucket[], keys: number): Bucket[][] {
   const groups: Bucket[][] = []
   let room = 0

@@ -27,14 +27,14 @@ import type {Key} from '../routing/key-bucket.ts'
 import type {CallOptions} from '../options.ts'
 import type {Router} from '../routing/router.ts'
 
-/** How one command of a pipeline ended. */
+/** The result of one command of a pipeline: its value or its error. */
 export type PipelineResult<T = unknown> =
   {readonly value: T; readonly error?: undefined} | {readonly value?: undefined; readonly error: ClientError}
 
 /**
- * Commands are added one by one and sent by `run`; the results are in the order of the commands. Commands of one bucket
- * are carried out in their order, also if the bucket moves or its node fails in the middle. Without `exactlyOnce`,
- * those that must be repeated come later than others.
+ * Collects commands, and sends them when you call `run`. The results are in the order of the commands. Commands for the
+ * same bucket run in order, even if the bucket moves or its node fails meanwhile. Without `exactlyOnce`, a command that
+ * must be retried may run after later ones.
  */
 export class Pipeline {
   readonly #router: Router
@@ -45,12 +45,12 @@ export class Pipeline {
     this.#router = router
   }
 
-  /** How many commands there are. */
+  /** The number of commands added since the last `run`. */
   get length(): number {
     return this.#commands.length
   }
 
-  /** Any command. Errors: E_USAGE at once. */
+  /** Adds any command. Errors: E_USAGE, thrown at once. */
   send(args: readonly Argument[]): this {
     return this.#add(typedCommand(args, true))
   }
@@ -176,8 +176,8 @@ export class Pipeline {
   }
 
   /**
-   * Sends everything; resolves when the last answer is there; rejects only for wrong options. The pipeline is empty
-   * afterwards.
+   * Sends all commands and empties the pipeline. Resolves when every command has a result. Rejects only for invalid
+   * options.
    */
   run(options?: CallOptions): Promise<PipelineResult[]> {
     const batch = this.#commands.splice(0)
@@ -200,7 +200,10 @@ export class Pipeline {
     })
   }
 
-  /** As `run`, but the first error is thrown, when all answers are there; the others are in order. */
+  /**
+   * Like `run`, but resolves to the plain values, in order. If a command failed, throws the first error once all
+   * commands have ended.
+   */
   async runAll(options?: CallOptions): Promise<unknown[]> {
     const results = await this.run(options)
     const failed = results.find(({error}) => error)

@@ -33,23 +33,26 @@ import type {Key} from '../routing/key-bucket.ts'
 import type {Router} from '../routing/router.ts'
 import type {ServerLink} from '../connection/server-link.ts'
 
-/** A transaction that meets other writers of its keys is tried so often before it is given up. */
+/** By default, a transaction fails after this many conflicts with other writers of its keys. */
 const CLIENT_TRANSACTION_TRIES_MAX = 32
 const EXEC = {args: ['EXEC'], isText: true}
 
 export interface TransactionOptions extends Omit<CallOptions, 'idempotent'> {
-  /** How often the body may run. Default 32. */
+  /**
+   * The transaction fails with E_CONFLICT after this many conflicts with other clients. Default 32. A retry after a
+   * node failure does not count.
+   */
   readonly tries?: number
 }
 
 export interface TransactionResult<T> {
-  /** What the body returned when it ran last. */
+  /** The return value of the body's last run. */
   readonly value: T
-  /** The answers to the writes, in their order. */
+  /** The replies to the queued writes, in order. */
   readonly replies: readonly KvReply[]
 }
 
-/** A try that applied nothing or is in doubt, so that there may be another one. */
+/** Thrown by a try that applied nothing or is in doubt. Another try may follow. */
 class Void extends Error {
   readonly reason: KvError | 'conflict'
   /** The next try needs no pause. */
@@ -61,11 +64,11 @@ class Void extends Error {
   }
 }
 
-/** What lasts from try to try. */
+/** The state that all tries of a transaction share. */
 interface Commit<T> {
   /** Undefined if the client sends no batches. */
   readonly attempts: Attempts | undefined
-  /** What the body made when it ran last. */
+  /** The return value and the queued writes of the body's last run. */
   made?: {readonly value: T; readonly queue: readonly Command<unknown>[]}
 }
 
@@ -84,7 +87,7 @@ export async function runTransaction<T>(
   const pauses = new Pauses(router, deadline, options.tries ?? CLIENT_TRANSACTION_TRIES_MAX)
   const commit: Commit<T> = {attempts: router.sender && new Attempts(router.sender)}
   let run: Run | undefined
-  // When the client is closed, what was sent is still answered.
+  // If the client closes while EXEC is in flight, the transaction still waits for the reply.
   const part = {close: (): void => void (run?.isExecuting || deadline.end(router.closed!))}
   try {
     router.attach(part)
@@ -106,7 +109,7 @@ export async function runTransaction<T>(
   }
 }
 
-/** What comes between two tries: a pause that grows, none at all, or the end. */
+/** Decides after a failed try whether to retry at once, retry after a backoff, or give up. */
 class Pauses {
   readonly #router: Router
   readonly #deadline: Deadline
@@ -120,7 +123,7 @@ class Pauses {
     this.#tries = tries
   }
 
-  /** Errors: E_CONFLICT after too many tries; what ends the transaction early. */
+  /** Errors: E_CONFLICT after too many conflicts; the error of a timeout, an aborted signal or a closed client. */
   async after({reason, isResolved}: Void): Promise<void> {
     if (this.#router.closed) throw this.#router.closed
     const isConflict = reason === 'conflict'
@@ -144,7 +147,7 @@ class Run {
   readonly #deadline: Deadline
   #connection: Connection | undefined
   #isWatching = false
-  /** Some request was not answered. */
+  /** True if a request got no reply, so the connection must not be reused. */
   #isLate = false
   #isExecuting = false
 
@@ -155,7 +158,7 @@ class Run {
     this.#deadline = deadline
   }
 
-  /** EXEC is on its way with writes: it may be applied, whatever happens to the call. */
+  /** True once EXEC has been sent with writes. They may be applied even if the call fails. */
   get isExecuting(): boolean {
     return this.#isExecuting
   }
@@ -192,8 +195,8 @@ class Run {
   }
 
   /**
-   * What the body throws counts only if what it had read belongs together; else it may come of that, and the body runs
-   * again.
+   * Runs the body. If it throws, an empty EXEC checks that the watched keys are unchanged. If they changed,
+   * inconsistent reads may have caused the error, so it is ignored and the body runs again.
    */
   async #runBody<T>(body: (tx: Transaction) => Promise<T> | T, tx: Transaction): Promise<T> {
     try {
@@ -229,7 +232,7 @@ class Run {
     link.giveBack(connection)
   }
 
-  /** Answers of the queued commands. */
+  /** Sends MULTI, the queued commands and EXEC, and returns the replies of the queued commands. */
   async #execute(queue: readonly Command<unknown>[], batch?: Attempts): Promise<readonly KvReply[]> {
     const isWatchLost = batch?.isInDoubt === true
     const replies = await this.#sendQueue(queue, batch, isWatchLost)
@@ -251,7 +254,7 @@ class Run {
     batch: Attempts | undefined,
     isWatchLost: boolean,
   ): Promise<Reply[]> {
-    // EXEC must not apply a part of them.
+    // Check all commands before sending any, so that EXEC never applies only some of them.
     for (const {args} of queue) checkArguments(args)
     this.#isExecuting = queue.length > 0
     const replies = [['MULTI'], ...queue.map(({args}) => args)].map((args) => this.#request({args, isText: true}))
@@ -266,8 +269,8 @@ class Run {
   }
 
   /**
-   * Ends the batch if EXEC has its own reply. A refusal of a queued command makes that EXECABORT, which says nothing of
-   * earlier attempts.
+   * Ends the batch unless EXEC had a setback. If the node refuses a queued command, EXEC replies EXECABORT. That does
+   * not show whether an earlier attempt ran, so the errors of the queued commands are checked instead.
    */
   #settle(batch: Attempts, replies: readonly Reply[]): void {
     const last = replies.at(-1)!
@@ -279,7 +282,7 @@ class Run {
     batch.end()
   }
 
-  /** A request that changes nothing that is stored. */
+  /** Sends a read or WATCH. Neither changes data, so a lost reply has the outcome `none`. */
   async #ask(request: Pick<Command<unknown>, 'args' | 'isText'>): Promise<Reply> {
     const reply = await this.#request(request).catch((error: unknown) => {
       if (!(error instanceof ClientError) || error.code === 'E_USAGE') throw error
@@ -299,7 +302,10 @@ class Run {
     })
   }
 
-  /** If nothing was applied and it can be otherwise in a moment, or elsewhere, there is another try. */
+  /**
+   * Returns the error to throw for an error reply: `Void` if nothing was applied and a retry, later or on another node,
+   * may succeed.
+   */
   #refused(text: string): Error {
     const error = new ReplyError(text)
     const failure = this.#router.topology.learnFrom(error, this.#connection!)

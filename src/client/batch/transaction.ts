@@ -21,13 +21,13 @@ import type {Argument} from '../protocol/encoder.ts'
 import type {Key} from '../routing/key-bucket.ts'
 import type {KvReply} from '../protocol/plain-reply.ts'
 
-/** Asks the node now, on the transaction's connection. */
+/** Runs a read immediately, on the transaction's connection. */
 export type ReadNow = <T>(command: Command<T>) => Promise<T>
 
 /**
- * One try of a transaction. Reads give what is stored (not what this transaction has gathered); writes are applied
- * together at the end, or not at all. Every key must be in the bucket of the keys that were named, unless the client
- * uses a database.
+ * One try of a transaction. Reads return the stored values, and do not see the writes that this transaction has queued.
+ * The writes are applied together at the end, or not at all. Every key must be in the same bucket as the watched keys,
+ * unless the client uses a database.
  */
 export class Transaction {
   readonly #bucket: number
@@ -41,7 +41,7 @@ export class Transaction {
     this.#readNow = readNow
   }
 
-  /** What is to be applied. From now on nothing more can be added. */
+  /** Returns the queued writes. After this call the transaction accepts no more commands. */
   finish(): readonly Command<unknown>[] {
     this.#isOver = true
     return this.#queue
@@ -91,7 +91,7 @@ export class Transaction {
     return this.#read(streamRange(key, options, AS_TEXT))
   }
 
-  /** Any command that only reads. */
+  /** Runs any read-only command immediately. */
   read(args: readonly Argument[]): Promise<KvReply> {
     const command = typedCommand(args, true)
     if (!command.isRead) throw usage(`${nameOf(command)} is not a read.`, 'Use tx.send() for writes.')
@@ -178,7 +178,7 @@ export class Transaction {
     this.#write(streamAck(key, group, ids))
   }
 
-  /** Gathers any command; its answer is in `replies`. */
+  /** Queues any command. Its reply is in `replies` of the transaction's result. */
   send(args: readonly Argument[]): void {
     this.#write(typedCommand(args, true))
   }

@@ -1,4 +1,4 @@
-/** A command as the client sends it: where it belongs, whether it only reads, and what its reply means. */
+/** A command as the client sends it: its bucket, whether it only reads, and how to convert its reply. */
 import {ClientError} from '../errors.ts'
 import {bucketOf, type Key} from '../routing/key-bucket.ts'
 import {keyPlaces, keysAt} from './key-positions.ts'
@@ -11,42 +11,45 @@ import type {Reply} from '../protocol/reply.ts'
 export interface Command<T> {
   readonly args: readonly Argument[]
   /**
-   * Requests that are sent right before it, as MULTI is before EXEC; the first error among their replies counts instead
-   * of its own.
+   * Requests that are sent right before this one, as MULTI is before EXEC. If this one fails, the first error among
+   * their replies is reported instead.
    */
   readonly ahead?: readonly (readonly Argument[])[]
-  /** Or ANY_BUCKET: any node will do; or MANY_BUCKETS. */
+  /** The bucket of the command's keys, ANY_BUCKET if any node will do, or MANY_BUCKETS. */
   readonly bucket: number
-  /** It changes nothing, so it may be sent again. */
+  /** True if the command changes nothing, so it is safe to send again. */
   readonly isRead: boolean
-  /** It has an effect outside its bucket, so a batch cannot make it run once. */
+  /** True if the command has an effect outside its bucket, so a batch cannot make it run exactly once. */
   readonly leavesNoReceipt?: boolean
-  /** Bulk strings of the reply are text, else buffers. */
+  /** True: bulk strings of the reply are decoded as text. False: they stay buffers. */
   readonly isText: boolean
-  /** What the caller gets. Errors: ClientError with outcome done, if the reply is not what the command promises. */
+  /**
+   * Converts the reply to the caller's result. Errors: ClientError with outcome done, if the reply has an unexpected
+   * shape.
+   */
   readonly convert: (reply: Reply, connection: Connection) => T
-  /** The node may answer later, when there is something for it: see blocking-call.ts. */
+  /** Set for a blocking command: see blocking-call.ts. */
   readonly wait?: Wait<T>
 }
 
-/** How long a command waits for a key to have something. Its answer is null if nothing came. */
+/** Describes how a blocking command waits for data. The reply is null if the wait times out. */
 export interface Wait<T> {
-  /** From the call on; Infinity: for ever. */
+  /** The time to wait, counted from the call. Infinity: forever. */
   readonly ms: number
-  /** The argument that says it to the node, in seconds unless `isInMs`. */
+  /** The index of the timeout argument, which is in seconds unless `isInMs`. */
   readonly timeAt: number
   readonly isInMs?: boolean
   /** Arguments that must mean the same in every try, each with the read that gives its value: see stream-request.ts. */
   readonly pins?: readonly {readonly at: number; readonly read: Command<string>}[]
-  /** The same for who does not wait; it is tried first, because it keeps no connection. */
+  /** The non-blocking form of the command. The client tries it first, because it needs no dedicated connection. */
   readonly now?: Command<T>
 }
 
 export const ANY_BUCKET = -1
-/** Only a standalone server takes these keys together. */
+/** The keys are in different buckets. Only a standalone server accepts them in one command. */
 export const MANY_BUCKETS = -2
 
-/** They change what a connection is, and the client's are shared; with the way to do it instead. */
+/** Commands that would change the state of a connection that all calls share, each with the alternative to suggest. */
 const REFUSED: Readonly<Record<string, string>> = {
   ...Object.fromEntries(['multi', 'exec', 'discard', 'watch', 'unwatch'].map((name) => [name, 'client.transaction()'])),
   ...Object.fromEntries(
@@ -63,8 +66,8 @@ const REFUSED: Readonly<Record<string, string>> = {
 }
 
 /**
- * A command as typed by a caller. Errors: E_USAGE, before anything is sent, if there is none, or if it would change a
- * shared connection.
+ * Builds a command from a caller's raw arguments. Errors: E_USAGE, before anything is sent, if the list is empty or the
+ * command would change a shared connection.
  */
 export function typedCommand(args: readonly Argument[], isText: boolean): Command<KvReply> {
   const isList: boolean = Array.isArray(args)
@@ -95,11 +98,14 @@ function leavesNoReceipt(name: string, args: readonly Argument[]): boolean {
   return name === 'spublish' || name === 'move' || name === 'migrate' || name === 'swapdb'
 }
 
-/** Errors of a script that has not begun, or was taken back. Those that a script raises end with its line. */
+/**
+ * Matches the errors of a script that did not start or was rolled back. An error that the script raises ends with its
+ * line number.
+ */
 const BEFORE_SCRIPT =
   /^(MOVED|ASK|CLUSTERDOWN|TRYAGAIN|LOADING|NOAUTH|NOREPLICAS|MISCONF|OOM|NOSCRIPT|BUSY Redis|ERR (Error compiling|Function not|Script killed))(?!.*, on @)/
 
-/** A script keeps what it wrote before its error. */
+/** True if the command is a script that may have written before this error. Such writes are not rolled back. */
 export function mayHaveWritten(command: Pick<Command<unknown>, 'args'>, error: string): boolean {
   return isScript(command) && !BEFORE_SCRIPT.test(error)
 }
@@ -109,7 +115,7 @@ export function isScript(command: Pick<Command<unknown>, 'args'>): boolean {
   return /^(eval|evalsha|fcall)$/i.test(nameOf(command))
 }
 
-/** A command as typed that may wait for a key to have something; undefined for any other. Errors: as `typedCommand`. */
+/** Like `typedCommand` for a blocking command; undefined for any other. Errors: as `typedCommand`. */
 export function waitingCommand(args: readonly Argument[]): Command<KvReply> | undefined {
   const {secondsAt, hasStreams} = keyPlaces(textOf(args[0] ?? '').toLowerCase())
   if (secondsAt === 0 && !hasStreams) return undefined
@@ -117,7 +123,9 @@ export function waitingCommand(args: readonly Argument[]): Command<KvReply> | un
   return command.wait && command
 }
 
-/** Undefined if the node would not understand it, and has to say so. */
+/**
+ * Parses the timeout argument. Undefined if it is invalid: the command is then sent as it is, and the node rejects it.
+ */
 function typedWait(args: readonly Argument[], place: number): Wait<KvReply> | undefined {
   const secondsAt = place < 0 ? args.length + place : place
   const text = textOf(args[secondsAt] ?? '')
@@ -125,7 +133,7 @@ function typedWait(args: readonly Argument[], place: number): Wait<KvReply> | un
   return ms >= 0 && ms < Infinity ? {ms: ms === 0 ? Infinity : ms, timeAt: secondsAt} : undefined
 }
 
-/** As `typedWait`, of XREAD (`isRead`) and XREADGROUP. */
+/** Like `typedWait`, for XREAD (`isRead`) and XREADGROUP. */
 function streamWait(args: readonly Argument[], isRead: boolean): Wait<KvReply> | undefined {
   const at = (place: number): string => textOf(args[place]!)
   const {keys, blockAt} = streamPlaces(args.length, at)
@@ -136,7 +144,7 @@ function streamWait(args: readonly Argument[], isRead: boolean): Wait<KvReply> |
   return {ms: Number(at(blockAt)) || Infinity, timeAt: blockAt, isInMs: true, pins}
 }
 
-/** The arguments of a command that waits, with the values of its pins. Errors: those of `run`. */
+/** Returns the arguments of a blocking command, with its pins replaced by their values. Errors: those of `run`. */
 export async function pinnedArgs(
   {args, wait}: Command<unknown>,
   run: (read: Command<string>) => Promise<string>,
@@ -191,7 +199,7 @@ export function usage(message: string, hint: string): ClientError {
   return new ClientError('E_USAGE', 'none', message, hint)
 }
 
-/** The id of the newest entry, `0-0` if there is none: every entry that is added later lies behind it. */
+/** Reads the id of the newest entry, or `0-0` if there is none. Every entry that is added later has a higher id. */
 export function streamLastId(key: Key): Command<string> {
   const convert = (reply: Reply): string => toText(toList(toList(reply)[0] ?? [])[0] ?? null) ?? '0-0'
   return {args: ['XREVRANGE', key, '+', '-', 'COUNT', 1], bucket: bucketOf(key), isRead: true, isText: true, convert}

@@ -32,11 +32,11 @@ export interface SetOptions {
   readonly ex?: number
   /** Milliseconds after which the key expires. */
   readonly px?: number
-  /** Keeps the expiry that the key has; without any of the three the key does not expire any more. */
+  /** Keeps the key's current expiry. Without `ex`, `px` or `keepTtl`, the expiry is removed. */
   readonly keepTtl?: boolean
-  /** Only if the key is not there. */
+  /** Sets the key only if it does not exist. */
   readonly nx?: boolean
-  /** Only if the key is there. */
+  /** Sets the key only if it exists. */
   readonly xx?: boolean
 }
 
@@ -50,13 +50,14 @@ export function read<T>(args: readonly Argument[], convert: Convert<T>, isText =
   return {args, bucket: bucketOf(args[1] as Key), isRead: true, isText, convert}
 }
 
-/** As `read`, of one that may change something. */
+/** Like `read`, for a command that may write. */
 export function write<T>(args: readonly Argument[], convert: Convert<T>, isText = true): Command<T> {
   return {args, bucket: bucketOf(args[1] as Key), isRead: false, isText, convert}
 }
 
 /**
- * As `now`, but if there is nothing it waits for so long, with `args`, of which the one at `secondsAt` says how long.
+ * Adds a blocking form to `now`, unless `ms` is undefined. If `now` finds nothing, the client sends `args` and waits up
+ * to `ms`. `secondsAt` is the index of the timeout in `args`.
  */
 export function waiting<T>(
   now: Command<T>,
@@ -99,12 +100,12 @@ function setArgs(key: Key, value: Value, options: SetOptions): Argument[] {
   return args
 }
 
-/** Of keys in one bucket. */
+/** All keys must be in one bucket. */
 export function remove(keys: readonly Key[]): Command<number> {
   return write(['DEL', ...keys], toInteger)
 }
 
-/** Of keys in one bucket. */
+/** All keys must be in one bucket. */
 export function exists(keys: readonly Key[]): Command<number> {
   return read(['EXISTS', ...keys], toInteger)
 }
@@ -181,7 +182,7 @@ export function mapValues(key: Key): Command<string[]> {
   return read(['HVALS', key], toTexts)
 }
 
-/** True if the field is there; a time that is over deletes it. */
+/** The result is true if the field existed. A time to live of 0 deletes the field. */
 export function mapExpireField(key: Key, field: Key, ttlMs: number): Command<boolean> {
   return write(['HPEXPIRE', key, ttlMs, 'FIELDS', 1, field], (reply) => toInteger(onlyOne(reply)) > 0)
 }
@@ -194,12 +195,12 @@ export function mapFieldTtl(key: Key, field: Key): Command<number | null> {
   return read(['HPTTL', key, 'FIELDS', 1, field], (reply) => toTtlMs(onlyOne(reply)))
 }
 
-/** The answer about one field; there is none if the key is not there. */
+/** Extracts the result for the only field. A null reply means that the key is missing, and becomes -2. */
 function onlyOne(reply: Reply): Reply {
   return reply === null ? -2 : (toList(reply)[0] ?? unexpected(reply, 'a list of one'))
 }
 
-/** Entries in whichever form as pairs. Errors: E_USAGE. */
+/** Converts any form of `Entries` to pairs. Errors: E_USAGE. */
 export function pairsOf(entries: Entries): Iterable<readonly [Key, Value]> {
   if (typeof entries !== 'object' || entries === null)
     throw usage(`The fields to set are ${String(entries)}.`, 'Give an object, a Map or pairs; or a name and its value.')

@@ -9,16 +9,16 @@ import {streamPlaces} from './stream-request.ts'
 import {KEY_TABLE} from './key-table.ts'
 
 export interface KeyPlaces {
-  /** Every `step`th from `first` to `last` (negative: from the end). */
+  /** The keys are every `step`th argument from `first` to `last` (negative: from the end). */
   readonly first: number
   readonly last: number
   readonly step: number
-  /** The argument that says how many more keys follow it; 0: none does. */
+  /** The index of the argument that counts the keys after it (numkeys); 0 if there is none. */
   readonly countAt: number
-  /** The keys follow the word STREAMS, and BLOCK says how long it waits. */
+  /** The keys follow the word STREAMS, and BLOCK gives the timeout. */
   readonly hasStreams?: boolean
   readonly isRead: boolean
-  /** The argument that says for how many seconds it waits (negative: from the end); 0: it never does. */
+  /** The index of the timeout in seconds (negative: from the end); 0 if the command has none. */
   readonly secondsAt: number
 }
 
@@ -41,19 +41,19 @@ const PLACES = new Map<string, KeyPlaces>(
   ),
 )
 
-/** Of a command in lower case. */
+/** `name` must be in lower case. */
 export function keyPlaces(name: string): KeyPlaces {
   return PLACES.get(name) ?? WRITE
 }
 
-/** The places of the keys among so many arguments, the name counted; `at`: what stands at a place. */
+/** Returns the indexes of the keys. `argc` includes the command's name, and `at` returns the argument at an index. */
 export function keysAt(places: KeyPlaces, argc: number, at: (place: number) => string): readonly number[] {
   if (places.hasStreams) return streamPlaces(argc, at).keys
   const {first, last, step, countAt} = places
   const found: number[] = []
   const end = last < 0 ? argc + last : Math.min(last, argc - 1)
   for (let i = first; i > 0 && i <= end; i += step) found.push(i)
-  // What is no number is for the node to refuse.
+  // A count that is not a number yields no keys. The node rejects the command.
   const count = countAt > 0 && countAt < argc ? Number(at(countAt)) : 0
   for (let i = countAt + 1; i <= countAt + count * step && i < argc; i += step) found.push(i)
   return found

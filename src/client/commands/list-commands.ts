@@ -6,26 +6,23 @@ import {toBuffer, toBuffers, toInteger, toIsDone, toList, toText, toTexts, unexp
 import type {Key} from '../routing/key-bucket.ts'
 import type {Reply} from '../protocol/reply.ts'
 
-/** Where something is taken from a list, or put. */
+/** The end of a list at which a value is popped or pushed. */
 export type ListEnd = 'first' | 'last'
 
 export interface PushOptions extends CallOptions {
-  /** Only if the list is there. */
+  /** Pushes only if the list exists. */
   readonly xx?: boolean
 }
 
 export interface FindOptions extends CallOptions {
-  /**
-   * Which of those that are equal is the first to count: 1 the first, 2 the second, -1 the last, -2 the one before.
-   * Default 1.
-   */
+  /** The match to start from: 1 is the first, 2 the second, -1 the last, -2 the one before the last. Default 1. */
   readonly rank?: number
 }
 
 export interface MoveOptions extends WaitOptions {
-  /** The end that it is taken from. Default `first`. */
+  /** The end of the source list to pop from. Default `first`. */
   readonly from?: ListEnd
-  /** The end of the other list that it is put to. Default `last`. */
+  /** The end of the destination list to push to. Default `last`. */
   readonly to?: ListEnd
 }
 
@@ -36,7 +33,7 @@ function sideOf(end: ListEnd): string {
   throw usage(`The end of a list is ${String(end)}.`, 'Write first or last.')
 }
 
-/** `values` stand in the list in this order. */
+/** `values` keep their order in the list, at either end. */
 export function listPush(key: Key, end: ListEnd, values: readonly Value[], options: PushOptions): Command<number> {
   if (values.length === 0) throw usage('There is nothing to push.', 'Give at least one value.')
   const name = `${end === 'first' ? 'L' : 'R'}PUSH${options.xx ? 'X' : ''}`
@@ -59,18 +56,18 @@ function popOne<T>(
   isText: boolean,
 ): Command<T | null> {
   const name = end === 'first' ? 'LPOP' : 'RPOP'
-  // The answer of the one that waits names the key as well.
+  // The reply of BLPOP and BRPOP is [key, value].
   const second = (reply: Reply): T | null => convert(reply === null ? null : (toList(reply)[1] ?? null))
   return waiting(write([name, key], convert, isText), waitLimitMs(options), [`B${name}`, key, 0], 2, second)
 }
 
-/** What was taken from one of several lists. */
+/** The values that were popped, and the key of the list that had them. */
 export interface PoppedValues {
   readonly key: string
   readonly values: readonly string[]
 }
 
-/** Of the first of these lists that has something; all are in one bucket. */
+/** Pops from the first non-empty list. All keys must be in one bucket. */
 export function listPopMany(
   keys: readonly Key[],
   end: ListEnd,
@@ -137,7 +134,7 @@ export function listSet(key: Key, index: number, value: Value): Command<boolean>
   return write(['LSET', key, index, value], toIsDone)
 }
 
-/** The size afterwards; null if the pivot is not there. */
+/** The result is the new size of the list, or null if the pivot was not found. */
 export function listInsert(key: Key, where: 'BEFORE' | 'AFTER', pivot: Value, value: Value): Command<number | null> {
   return write(['LINSERT', key, where, pivot, value], (reply) => (toInteger(reply) > 0 ? toInteger(reply) : null))
 }
@@ -154,7 +151,7 @@ export function listIndexOf(key: Key, value: Value, {rank = 1}: FindOptions): Co
   return read(['LPOS', key, value, 'RANK', rank], (reply) => (reply === null ? null : toInteger(reply)))
 }
 
-/** `count` 0: all. */
+/** A `count` of 0 returns all matches. */
 export function listIndexesOf(key: Key, value: Value, count: number, {rank = 1}: FindOptions): Command<number[]> {
   return read(['LPOS', key, value, 'RANK', rank, 'COUNT', count], (reply) => toList(reply).map(toInteger))
 }

@@ -70,7 +70,7 @@ export function setCombine(how: Combination, keys: readonly Key[]): Command<Set<
   return combined([`S${how}`, ...keys], keys, toTextSet)
 }
 
-/** `limit` 0: counts all. */
+/** A `limit` of 0 means no limit. */
 export function setIntersectionSize(keys: readonly Key[], limit: number): Command<number> {
   return combined(['SINTERCARD', keys.length, ...keys, 'LIMIT', limit], keys, toInteger)
 }

@@ -23,40 +23,40 @@ import type {Combination} from './set-commands.ts'
 export type Scores = Readonly<Record<string, number>> | Iterable<readonly [Key, number]>
 
 export interface ScoreOptions extends CallOptions {
-  /** Only members that are new. */
+  /** Only adds new members, and updates none. */
   readonly nx?: boolean
-  /** Only members that are there. */
+  /** Only updates existing members, and adds none. */
   readonly xx?: boolean
-  /** Those that are there only if the new score is greater. */
+  /** Updates an existing member only if the new score is greater. New members are still added. */
   readonly gt?: boolean
-  /** Those that are there only if the new score is less. */
+  /** Updates an existing member only if the new score is less. New members are still added. */
   readonly lt?: boolean
-  /** Counts those whose score has changed, too, not only the new ones. */
+  /** The result also counts members whose score changed, not only new ones. */
   readonly changed?: boolean
 }
 
 export interface RankOptions extends CallOptions {
-  /** From the highest score to the lowest, not from the lowest on. */
+  /** Orders from the highest score to the lowest. By default the lowest comes first. */
   readonly reverse?: boolean
 }
 
 export interface BoundOptions extends CallOptions {
-  /** Bounds that do not belong to it themselves. */
+  /** The bounds to exclude from the range. By default both are included. */
   readonly exclusive?: 'min' | 'max' | 'both'
 }
 
 export interface RangeOptions extends BoundOptions, RankOptions {
-  /** So many of them are left out at the beginning. */
+  /** The number of members to skip at the beginning. */
   readonly offset?: number
-  /** No more than so many. */
+  /** The maximum number of members to return. */
   readonly limit?: number
 }
 
 export interface CombineOptions extends CallOptions {
-  /** What the scores of each set are multiplied with, in the order of the sets. */
+  /** A factor for the scores of each set, in the order of the sets. */
   readonly weights?: readonly number[]
   /**
-   * What becomes of the scores of a member that is in several sets. Default `sum`. `count` adds up the weights of those
+   * How to combine the scores of a member that is in several sets. Default `sum`. `count` adds up the weights of those
    * sets.
    */
   readonly aggregate?: 'sum' | 'min' | 'max' | 'count'
@@ -65,7 +65,7 @@ export interface CombineOptions extends CallOptions {
 /** The end with the lowest scores, or that with the highest. */
 export type ScoreEnd = 'min' | 'max'
 
-/** What lies between two members, null: all from there on, or two scores. */
+/** A range between two members (null: unbounded) or between two scores. */
 export type Bounds = {readonly by: 'lex'; readonly min: Key | null; readonly max: Key | null} | ScoreBounds
 interface ScoreBounds {
   readonly by: 'score'
@@ -239,19 +239,19 @@ function popOne<T>(
 ): Command<[T, number] | null> {
   const name = `ZPOP${end.toUpperCase()}`
   const now = write([name, key], (reply) => toScored(reply, of)[0] ?? null, isText)
-  // The answer of the one that waits names the key as well.
+  // The reply of BZPOPMIN and BZPOPMAX begins with the key.
   const convert = (reply: Reply): [T, number] | null =>
     reply === null ? null : (toScored(toList(reply).slice(1), of)[0] ?? null)
   return waiting(now, waitLimitMs(options), [`B${name}`, key, 0], 2, convert)
 }
 
-/** What was taken from one of several sorted sets. */
+/** The members that were popped with their scores, and the key of the sorted set that had them. */
 export interface PoppedScores {
   readonly key: string
   readonly scores: ReadonlyMap<string, number>
 }
 
-/** Of the first of these sorted sets that has something; all are in one bucket. */
+/** Pops from the first non-empty sorted set. All keys must be in one bucket. */
 export function sortedSetPopMany(
   keys: readonly Key[],
   end: ScoreEnd,
@@ -279,7 +279,7 @@ export function sortedSetCombine(
   return {args, bucket: commonBucket(keys), isRead: true, isText: true, convert: toScores}
 }
 
-/** `limit` 0: counts all. */
+/** A `limit` of 0 means no limit. */
 export function sortedSetIntersectionSize(keys: readonly Key[], limit: number): Command<number> {
   const args = ['ZINTERCARD', keys.length, ...keys, 'LIMIT', limit]
   return {args, bucket: commonBucket(keys), isRead: true, isText: true, convert: toInteger}

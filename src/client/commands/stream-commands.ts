@@ -7,31 +7,33 @@ import {toBuffer, toInteger, toList, toMap, toText, toTexts, unexpected} from '.
 import {isList, replyEntries, type Reply} from '../protocol/reply.ts'
 import type {Argument} from '../protocol/encoder.ts'
 
-/** Entries that a call asks for unless it says how many. */
+/** The number of entries that a call asks for by default. */
 const COUNT_DEFAULT = 100
-/** No entry can have it. */
+/** An id that no entry can have. */
 const NO_ID = '0-0'
 
-/** Of one entry or of several. */
+/** One entry id or several. */
 export type Ids = string | readonly string[]
 
 export interface StreamEntry<V = string> {
-  /** Milliseconds and a number: `1700000000000-0`. */
+  /** Milliseconds and a sequence number: `1700000000000-0`. */
   readonly id: string
-  /** Empty only for an entry that is still pending in a group, and deleted from the stream. */
+  /** Empty only for an entry that was deleted from the stream but is still pending in a group. */
   readonly fields: Map<string, V>
 }
 
-/** Which entries stay; give one of the two. */
+/** Selects the entries to keep. Give either `maxSize` or `minId`. */
 export interface TrimOptions extends CallOptions {
-  /** The newest, so many. */
+  /** Keeps this many of the newest entries. */
   readonly maxSize?: number
-  /** Those with this id or a higher one. */
+  /** Keeps the entries with this id or a higher one. */
   readonly minId?: string
 }
 
 export interface StreamAddOptions extends TrimOptions {
-  /** Higher than all before it. By default the node makes it from its clock. */
+  /**
+   * The new entry's id, which must be higher than all earlier ones. By default the node generates it from its clock.
+   */
   readonly id?: string
 }
 
@@ -39,46 +41,46 @@ export interface StreamRangeOptions extends CallOptions {
   /** The lowest and the highest id, both included; `(` before an id leaves it out. Default: all. */
   readonly from?: string
   readonly to?: string
-  /** No more than so many. */
+  /** The maximum number of entries to return. */
   readonly count?: number
-  /** The newest first. */
+  /** Returns the newest entry first. */
   readonly reverse?: boolean
 }
 
 export interface PageOptions extends CallOptions {
-  /** Only entries behind this id. */
+  /** Returns only entries after this id. */
   readonly after?: string
-  /** No more than so many. Default 100. */
+  /** The maximum number of entries to return. Default 100. */
   readonly count?: number
 }
 
 export interface StreamReadOptions extends WaitOptions, Pick<PageOptions, 'count'> {}
 
 export interface PendingOptions extends PageOptions {
-  /** Only those of this consumer. */
+  /** Returns only the pending entries of this consumer. */
   readonly consumer?: string
-  /** Only those that were last delivered so many milliseconds ago, or earlier. */
+  /** Returns only entries that were last delivered at least this many milliseconds ago. */
   readonly minIdleMs?: number
 }
 
 export interface ClaimIdleOptions extends CallOptions, Pick<PageOptions, 'count'> {
-  /** The id at which to begin: `next` of the call before. */
+  /** The id to start from: `next` of the previous call. */
   readonly from?: string
 }
 
 export interface PendingEntry {
   readonly id: string
   readonly consumer: string
-  /** Since its last delivery. */
+  /** Milliseconds since the entry was last delivered. */
   readonly idleMs: number
   readonly deliveries: number
 }
 
 export interface Claimed<V = string> {
   readonly entries: StreamEntry<V>[]
-  /** Ids that were pending though their entries are deleted; they are pending no more. */
+  /** The ids of pending entries that had been deleted from the stream. They are no longer pending. */
   readonly deleted: string[]
-  /** Where to go on; null: the node has looked at all that is pending. */
+  /** The `from` of the next call; null if the node has scanned all pending entries. */
   readonly next: string | null
 }
 
@@ -86,7 +88,7 @@ export interface GroupInfo {
   readonly name: string
   readonly consumers: number
   readonly pending: number
-  /** Of the last entry that was delivered. */
+  /** The id of the last entry that was delivered. */
   readonly lastId: string
   /** Entries that are still to be delivered; null if the node cannot tell. */
   readonly lag: number | null
@@ -95,7 +97,7 @@ export interface GroupInfo {
 export interface ConsumerInfo {
   readonly name: string
   readonly pending: number
-  /** Since it last asked. */
+  /** Milliseconds since the consumer last tried to read or claim. */
   readonly idleMs: number
 }
 
@@ -140,7 +142,7 @@ export function streamRange<V>(key: Key, options: StreamRangeOptions, as: Decodi
   return read([...range, ...(count === undefined ? [] : ['COUNT', count])], (reply) => entriesOf(reply, as), as.isText)
 }
 
-/** `verb`: XREAD, or XREADGROUP with its group and consumer. Null if there is nothing. */
+/** `verb` is XREAD, or XREADGROUP with its group and consumer. The result is null if there are no entries. */
 export function streamRead<V>(
   verb: readonly string[],
   key: Key,
@@ -160,7 +162,7 @@ export function streamRead<V>(
   if (ms === undefined) return now
   const {args, wait} = typedCommand([...head, 'BLOCK', 0, ...tail], as.isText)
   const {timeAt, pins = []} = wait!
-  // Behind `$` there is nothing yet.
+  // No entry can follow `$` yet, so the non-blocking try is skipped.
   return {...now, args, wait: {ms, timeAt, isInMs: true, pins, ...(after !== '$' && {now})}}
 }
 
@@ -180,7 +182,7 @@ export function streamPending(key: Key, group: string, options: PendingOptions):
   return read(['XPENDING', key, group, 'IDLE', minIdleMs, ...range], (reply) => toList(reply).map(toList).map(rowOf))
 }
 
-/** What both kinds of claims begin with. */
+/** The leading arguments of XCLAIM and XAUTOCLAIM. */
 type Claim = readonly [key: Key, group: string, consumer: string, minIdleMs: number]
 
 export function streamClaim<V>(claim: Claim, ids: Ids, as: Decoding<V>): Command<StreamEntry<V>[]> {
@@ -226,7 +228,7 @@ function info<T>(key: Key, words: readonly Argument[], rowOf: (field: (name: str
   return {args: ['XINFO', ...words], bucket: bucketOf(key), isRead: true, isText: true, convert}
 }
 
-/** The commands want an id at least; an empty batch of a worker is no mistake. */
+/** The commands need at least one id, but a worker may well pass an empty list. NO_ID then matches nothing. */
 function idWords(ids: Ids): readonly Argument[] {
   const words = asValues(ids)
   return words.length > 0 ? words : [NO_ID]

@@ -6,16 +6,18 @@
  */
 
 export interface StreamPlaces {
-  /** As many ids follow the keys. */
+  /** The indexes of the keys. The same number of ids follows them. */
   readonly keys: readonly number[]
-  /** Of the milliseconds behind BLOCK; 0: it does not wait. */
+  /** The index of BLOCK's milliseconds; 0 if the request does not block. */
   readonly blockAt: number
 }
 
 /** How many arguments follow each option. */
 const OPTION_ARGUMENTS: Readonly<Record<string, number>> = {GROUP: 2, COUNT: 1, BLOCK: 1, CLAIM: 1}
 
-/** `at`: what stands at a place. A request that the node will refuse has neither keys nor a time. */
+/**
+ * `at` returns the argument at an index. A malformed request, which the node will reject, has no keys and no timeout.
+ */
 export function streamPlaces(argc: number, at: (place: number) => string): StreamPlaces {
   let blockAt = 0
   for (let i = 1; i < argc; i++) {

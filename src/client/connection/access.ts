@@ -1,10 +1,10 @@
-/** What a client needs to connect to a node, besides its address. */
+/** The credentials and TLS options that a client needs to connect to a node. */
 
-/** Each is text in PEM, or the bytes of such a file. */
+/** Certificates and keys are in PEM format, as text or as bytes. */
 export interface TlsOptions {
-  /** Who has signed the nodes' certificates; default: the authorities that Node.js trusts. */
+  /** The CA that signed the nodes' certificates. Default: the CAs that Node.js trusts. */
   readonly ca?: string | Uint8Array | undefined
-  /** The client's own certificate and its key, for nodes that want one. */
+  /** The client's certificate and private key, for nodes that require one. */
   readonly cert?: string | Uint8Array | undefined
   readonly key?: string | Uint8Array | undefined
   /** The name that a node's certificate must have; default: the host of its address. */
@@ -12,7 +12,7 @@ export interface TlsOptions {
 }
 
 export interface Access {
-  /** Default: `default`. */
+  /** The ACL user. Default: `default`. */
   readonly user?: string | undefined
   readonly password?: string | undefined
   /** Undefined: nothing is encrypted. */

@@ -1,5 +1,5 @@
 /**
- * What one connection knows of its node's KVBATCH (protocol/kvbatch.ts).
+ * Tracks whether the node of one connection supports KVBATCH (protocol/kvbatch.ts).
  *
  *   never     the server does not know the command, or was not asked. An upgrade ends the connection, so it is not
  *             asked again
@@ -16,10 +16,10 @@ const ASK_INTERVAL_MS = 1_000
 
 export class BatchSupport {
   state: 'never' | 'unknown' | 'off' | 'on' = 'never'
-  /** For the batches that begin on this connection. */
+  /** The stamp for batches that begin on this connection. */
   stamp = 0
   readonly #send: (args: readonly Argument[]) => Promise<Reply>
-  /** Monotonic ms; Infinity while a question is under way. */
+  /** When KVBATCH HELLO was last answered, in monotonic ms. Infinity while one is in flight. */
   #askedMs = 0
 
   constructor(send: (args: readonly Argument[]) => Promise<Reply>) {
@@ -39,13 +39,13 @@ export class BatchSupport {
     }
   }
 
-  /** Asks in the background, unless it has done so a moment ago. */
+  /** Sends KVBATCH HELLO again in the background, unless that was done a moment ago. */
   askAgain(): void {
     const pauseMs = this.state === 'unknown' ? 0 : ASK_INTERVAL_MS
     if (this.state !== 'never' && performance.now() - this.#askedMs >= pauseMs) this.ask().catch(() => undefined)
   }
 
-  /** The node has refused a batch as such. */
+  /** Called when the node has refused a batch because it takes no batches now. */
   turnOff(): void {
     this.state = 'off'
     if (this.#askedMs !== Infinity) this.#askedMs = performance.now()

@@ -27,7 +27,7 @@ export class ConnectionSet {
     this.#settings = settings
   }
 
-  /** True from the first time that it is asked while some node takes batches. */
+  /** True if some node takes batches. Once this getter has returned true, it stays true. */
   get hasSeenBatches(): boolean {
     return (this.#hasSeenBatches ||= [...this.#all.keys()].some(({connection}) => connection?.batches.state === 'on'))
   }
@@ -60,7 +60,7 @@ export class ConnectionSet {
     return dialed.connection
   }
 
-  /** Those whose node has owed a handshake or a reply for so long without sending a byte. */
+  /** Returns the connections whose node has owed a handshake or a reply for at least `ms` without sending a byte. */
   silentFor(ms: number): Dialed[] {
     const nowMs = performance.now()
     return [...this.#all.keys()].filter(
@@ -77,15 +77,15 @@ export class ConnectionSet {
   }
 
   /**
-   * Says goodbye on each, once what is in flight is answered, and cuts what is left. Never throws, and takes a bounded
-   * time.
+   * Closes all connections gracefully, after their requests in flight are answered, and then destroys any that remain.
+   * Never throws, and takes a bounded time.
    */
   async close(): Promise<void> {
     await Promise.all([...this.#all.keys()].map(async ({connection}) => connection?.goodbye()))
     this.cut()
   }
 
-  /** Ends all of them at once. */
+  /** Destroys all connections at once. */
   cut(): void {
     this.#isCut = true
     for (const cutter of [...this.#all.values()]) cutter.abort()

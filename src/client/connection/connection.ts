@@ -32,11 +32,11 @@ import {openSocket} from './socket.ts'
 import {CLIENT_GOODBYE_TIMEOUT_MS, CLIENT_READ_BYTES} from '../limits.ts'
 
 export interface ConnectionOptions extends HandshakeOptions {
-  /** Milliseconds until the TCP connection must be there. */
+  /** The time limit for establishing the TCP connection, in milliseconds. */
   readonly connectTimeoutMs?: number
-  /** Milliseconds until a reply must be there, counted from its request; 0 = wait for ever. */
+  /** The time limit for a reply in milliseconds, counted from when the request is written; 0: no limit. */
   readonly replyTimeoutMs?: number
-  /** Ends everything that is under way on this connection, and the connection. */
+  /** Aborting this signal closes the connection and fails its pending requests. */
   readonly signal?: AbortSignal | undefined
   /** The handshake also asks whether the node takes batches. */
   readonly asksForBatches?: boolean
@@ -45,17 +45,14 @@ export interface ConnectionOptions extends HandshakeOptions {
   readonly onClose?: (error: KvError | undefined) => void
 }
 
-/** Who waits for a reply; hears of it once, one way or the other. */
+/** Receives the result of a request: one call of either `onReply` or `onLoss`. */
 export interface ReplySink {
-  /** The reply; an error reply is one. */
+  /** Called for every reply, including an error reply. */
   onReply(reply: Reply, connection: Connection): void
   onLoss(error: ClientError, connection: Connection): void
-  /**
-   * Milliseconds that it is willing to wait if that is less than the connection's own limit; asked when the request
-   * leaves.
-   */
+  /** The request's own time limit in ms, used if it is below the connection's. Called when the request is written. */
   patienceMs?(nowMs: number): number
-  /** The node need not answer at once: the connection's own limit does not count. */
+  /** True for a blocking request: the connection's reply timeout does not apply. */
   readonly isWaiting?: boolean
 }
 
@@ -65,15 +62,15 @@ export interface Pending {
   readonly isText: boolean
   /** The number of pushes that answer SUBSCRIBE or a related command; 0 for any other request. */
   pushes: number
-  /** Monotonic ms; both 0 until it is handed to the socket. */
+  /** Monotonic ms; both are 0 until the request is handed to the socket. */
   sentMs: number
   deadlineMs: number
-  /** Nobody waits any more; its place in line stays until the reply comes. */
+  /** The caller no longer waits. The request stays in the queue until its reply comes. */
   isAbandoned: boolean
   next: Pending | undefined
 }
 
-/** All connections read into it: what is to stay is copied before the next read. */
+/** All connections read into this buffer, so bytes that must be kept are copied before the next read. */
 const READ_BUFFER = Buffer.allocUnsafeSlow(CLIENT_READ_BYTES)
 /** Pushes that answer requests. */
 const CONFIRMATIONS: ReadonlySet<string> = new Set(
@@ -90,7 +87,7 @@ export class Connection {
   readonly #writer = new RequestWriter()
   #head: Pending | undefined
   #tail: Pending | undefined
-  /** The first of those that wait for the end of this turn. */
+  /** The first request that is not written yet. Such requests are flushed at the end of this turn. */
   #firstUnsent: Pending | undefined
   #timer: NodeJS.Timeout | undefined
   /** When the timer is due, monotonic ms. */
@@ -104,8 +101,8 @@ export class Connection {
   #resp: 2 | 3 = 2
 
   /**
-   * Connects and shakes hands. Errors: E_CONNECT (nothing there, or nothing that answers), E_AUTH, E_PROTOCOL, E_REPLY
-   * (the node turned us away and said why), E_INTERRUPTED.
+   * Connects and performs the handshake. Errors: E_CONNECT (nothing listens, or nothing answers), E_AUTH, E_TLS,
+   * E_PROTOCOL, E_REPLY (the node refused with an error reply), E_INTERRUPTED.
    */
   static async connect(address: Address, options: ConnectionOptions = {}): Promise<Connection> {
     let take = (_length: number): void => undefined
@@ -155,8 +152,7 @@ export class Connection {
   }
 
   /**
-   * How long the node has owed a reply without sending any byte, ms; also one that nobody waits for any more. 0 if it
-   * owes none.
+   * How long the node has owed a reply without sending any byte, in ms; 0 if it owes none. Abandoned requests count.
    */
   silentMs(nowMs: number): number {
     const oldest = this.#head
@@ -172,8 +168,9 @@ export class Connection {
   }
 
   /**
-   * As `send`, for many: whoever waits is called, without a promise between. Returns what `abandon` takes, unless the
-   * connection is over, of which the sink has heard then. Throws E_USAGE for an argument that cannot be sent.
+   * Like `send`, but calls `sink` directly, which saves a promise per request. Returns a handle for `abandon`. If the
+   * connection is closed, calls `sink.onLoss` and returns undefined. Throws E_USAGE for an argument that cannot be
+   * sent.
    */
   request(args: readonly Argument[], sink: ReplySink, isText = false, pushes = 0): Pending | undefined {
     if (this.#end) {
@@ -210,7 +207,7 @@ export class Connection {
     if (isError(reply)) throw new ReplyError(reply.text)
   }
 
-  /** Nobody waits for this reply any more; the sink hears nothing of it. */
+  /** Discards the reply to this request. Its sink is not called. */
   abandon(pending: Pending): void {
     pending.isAbandoned = true
     this.#closeIfRetired()
@@ -224,9 +221,8 @@ export class Connection {
   }
 
   /**
-   * Orderly end: what is in flight is answered first, then GOODBYE (QUIT for a server that does not know it), then the
-   * server closes. Never throws, and takes no longer than CLIENT_GOODBYE_TIMEOUT_MS: a connection that is lost or too
-   * slow is cut.
+   * Closes gracefully: waits for the replies in flight, and sends GOODBYE (QUIT if the server does not know it). Never
+   * throws. A connection that is lost, or takes longer than CLIENT_GOODBYE_TIMEOUT_MS, is destroyed.
    */
   goodbye(): Promise<void> {
     return (this.#farewell ??= this.#sayGoodbye())
@@ -238,13 +234,13 @@ export class Connection {
       const reply = await this.send(['GOODBYE'])
       if (isError(reply)) await this.send(['QUIT'])
     } catch {
-      // It is over either way, and whoever waits for a reply has been told by that reply's own promise.
+      // The connection closes either way, and each pending request fails through its own promise.
     }
     clearTimeout(timer)
     this.close()
   }
 
-  /** Closes when nobody waits for a reply any more; the caller sends nothing from now on. */
+  /** Closes the connection once no caller waits for a reply. The caller must send no more requests. */
   retire(): void {
     this.#isRetired = true
     this.#closeIfRetired()
@@ -300,7 +296,7 @@ export class Connection {
   #takeReply(reply: Reply): void {
     const pending = this.#head
     if (this.#end) return
-    // Nor was it asked for by a request that has not left yet.
+    // A request that has not been written yet cannot have a reply.
     if (!pending || pending.sentMs === 0) {
       const said = isError(reply) ? `: ${reply.text}` : ''
       this.#finish(`${formatAddress(this.address)} sent an unexpected reply${said}`, 'E_PROTOCOL')
@@ -348,14 +344,14 @@ export class Connection {
 
   #onTimer(): void {
     const nowMs = performance.now()
-    // If it comes late, this process was held up: what has piled up in the socket is taken first, for as long as that
-    // was.
+    // A late timer means that this process was stalled. Read the data that has piled up in the socket first, for at
+    // most as long as the stall lasted.
     this.#judgeSoon(nowMs, 2 * nowMs - this.#dueMs)
   }
 
   /**
-   * Calls who is late at `lateMs`, when the loop has been at the sockets; again after that while there is more to read,
-   * until `untilMs`.
+   * Fails the requests that were overdue at `lateMs`, after the event loop has polled the sockets. While more data
+   * keeps arriving, that is postponed, until `untilMs` at the latest.
    */
   #judgeSoon(lateMs: number, untilMs: number): void {
     const chunks = this.#chunks

@@ -14,9 +14,11 @@ import {connectError} from './socket.ts'
 import {isError, replyEntries, replyText, type ErrorReply, type Reply} from '../protocol/reply.ts'
 
 export interface HandshakeOptions extends Access {
-  /** Protocol to ask for; with 3 (the default) a server that knows only 2 is spoken to in 2. */
+  /**
+   * The protocol version to ask for. With 3 (the default), the client falls back to 2 if the server knows only that.
+   */
   readonly resp?: 2 | 3
-  /** The server must be a standalone one, and this database is selected. */
+  /** The database to select. The server must be a standalone one. */
   readonly db?: number | undefined
 }
 
@@ -33,7 +35,7 @@ export async function shakeHands(send: Send, options: HandshakeOptions): Promise
   return hello === null ? 2 : 3
 }
 
-/** A peer that accepts but does not get through the handshake is, to its caller, a node that cannot be connected to. */
+/** Turns a timeout or a close during the handshake into E_CONNECT: to the caller, the node is simply unreachable. */
 export function handshakeError(error: unknown, address: Address): unknown {
   if (!(error instanceof ClientError)) return error
   if (error.code === 'E_TIMEOUT') return connectError(address, 'it accepts connections but does not answer', true)
@@ -41,14 +43,17 @@ export function handshakeError(error: unknown, address: Address): unknown {
   return error
 }
 
-/** From 0.8 on. An older kv would log the question as a denial for a limited user. */
+/**
+ * True if the server is kv 0.8 or later, and so knows CLIENT CAPA for GOODBYE. An older kv would log that request as a
+ * denial for a restricted user.
+ */
 function saysGoodbye(hello: Reply): boolean {
   const version = replyText(replyEntries(hello)?.find(([name]) => replyText(name) === 'kv_version')?.[1])
   return version !== undefined && !/^0\.[1-7]\./.test(version)
 }
 
 async function select(send: Send, db: number): Promise<void> {
-  // A cluster port takes SELECT 0, too, and has other keys.
+  // A cluster port accepts SELECT 0 too, but its keys are not those of database 0.
   if (db === 0 && !isError(await send(['CLUSTER', 'MYID'])))
     throw new KvError('E_USAGE', 'Database 0 cannot be selected on a cluster port.', 'Name standalone ports only.')
   const reply = await send(['SELECT', db])
@@ -73,7 +78,7 @@ async function greet(send: Send, options: HandshakeOptions): Promise<Reply> {
   return null
 }
 
-/** The arguments of AUTH; null: it is not needed. A user may have `nopass`. */
+/** The arguments of AUTH; null if no login is needed. A user without a password may have `nopass`. */
 export function loginOf({user, password}: Access): readonly string[] | null {
   if (user !== undefined) return [user, password ?? '']
   return password === undefined ? null : [password]

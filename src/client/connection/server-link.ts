@@ -1,9 +1,9 @@
 /**
  * The client's state for one server: its one connection, and whether it may be tried.
  *
- *   idle --connect--> opening --> open --lost, closed by the server, silent--> failed (until `#retryAtMs`) --connect-->
- *   opening
+ *   idle --connect--> opening --> open --lost, closed by the server, silent--> failed
  *                        '---no answer---------------------------------------> failed
+ *   failed --connect, after `#retryAtMs`--> opening
  *
  * A failed server is not tried until its retry time. Callers are refused at once, and try another server or wait. Each
  * consecutive failure doubles the delay, and a connection that lasts resets it. If a server is silent for a whole reply
@@ -18,7 +18,7 @@ import type {ConnectionEvents, ConnectionSet} from './connection-set.ts'
 import type {Settings} from '../options.ts'
 import type {Push} from '../protocol/reply.ts'
 
-/** A dedicated connection that a transaction gave back is kept for the next one; so many a node. */
+/** The most idle dedicated connections that are kept per node, for reuse by later transactions. */
 const CLIENT_IDLE_CONNECTIONS_MAX = 16
 
 export interface ServerLinkEvents {
@@ -61,7 +61,7 @@ export class ServerLink {
   }
 
   /**
-   * A connection is being made, or it is too early for one: a new link in place of this one would not know, and try at
+   * True while the link is connecting or in its backoff. A new link in its place would lose that state, and dial at
    * once.
    */
   get isUnsettled(): boolean {
@@ -69,8 +69,8 @@ export class ServerLink {
   }
 
   /**
-   * The connection, which all who ask for it at a time share. Errors: ClientError with outcome none, at once if it is
-   * too early to try again.
+   * Resolves to the shared connection, and opens it if needed. Errors: ClientError with outcome none, at once during
+   * the backoff.
    */
   connect(): Promise<Connection> {
     if (this.#connection) return Promise.resolve(this.#connection)
@@ -80,7 +80,7 @@ export class ServerLink {
   }
 
   /**
-   * A request was not answered in time: if nothing at all has come for that long, the connection is given up for new
+   * Called when a request has timed out. If the connection has been silent for a whole reply timeout, it gets no new
    * requests.
    */
   suspect(connection: Connection): void {
@@ -93,7 +93,7 @@ export class ServerLink {
     this.#events.onLost(this)
   }
 
-  /** A connection for one user at a time. Errors: as `connect`. */
+  /** Borrows a dedicated connection: an idle one, or else a new one. Errors: as `connect`. */
   async lease(): Promise<Connection> {
     for (let idle = this.#idle.pop(); idle; idle = this.#idle.pop()) if (idle.isOpen) return idle
     return this.openOwn({})
@@ -105,7 +105,7 @@ export class ServerLink {
     return this.#dial(events)
   }
 
-  /** Ends a lease; the connection is as it was when it was leased. */
+  /** Returns a leased connection, which must be in the same state as when it was leased. */
   giveBack(connection: Connection): void {
     const isKept = connection.isOpen && !this.#isRetired && this.#idle.length < CLIENT_IDLE_CONNECTIONS_MAX
     if (isKept) this.#idle.push(connection)
@@ -113,15 +113,15 @@ export class ServerLink {
   }
 
   /**
-   * As `giveBack`, of one that did not answer: those that lie idle are no better, and each would cost its next user a
-   * timeout.
+   * Closes a leased connection that did not answer. The idle ones are closed too: they are probably dead as well, and
+   * each would cost its next user a timeout.
    */
   discard(connection: Connection): void {
     connection.close()
     this.#closeIdle()
   }
 
-  /** Nobody needs the server any more: what is under way is still answered. */
+  /** Called when the client no longer needs this server. Requests in flight are still answered. */
   retire(): void {
     this.#isRetired = true
     this.#connection?.retire()
@@ -145,7 +145,7 @@ export class ServerLink {
     else if (connection.isOpen) {
       this.#connection = connection
       this.#openedMs = performance.now()
-      // A server that does not know it says so; then MOVED has to tell.
+      // If the server does not know this subcommand, the client learns of moves only from MOVED.
       if (!this.#settings.isTool) void connection.send(['CLIENT', 'MAINT_NOTIFICATIONS', 'ON']).catch(() => undefined)
     }
     return connection
@@ -183,7 +183,7 @@ export class ServerLink {
   }
 }
 
-/** Words for a program's author instead of those for someone at a shell. */
+/** Converts a connection error to a ClientError, with hints for a library user instead of a command-line user. */
 export function connectFailure(error: unknown, name: string): ClientError {
   if (error instanceof ReplyError) return error
   if (!(error instanceof KvError)) throw error

@@ -12,11 +12,11 @@ export interface ServerUrl {
   readonly user?: string | undefined
   readonly password: string | undefined
   readonly db?: number | undefined
-  /** Undefined: it is not asked for. */
+  /** Undefined if the URL does not ask for TLS. */
   readonly isTls?: true | undefined
 }
 
-/** Where to connect, and what the URLs among the addresses say. */
+/** The addresses to connect to, and the login, database and TLS setting from the URLs among them. */
 export interface Servers extends Omit<ServerUrl, 'address'> {
   readonly addresses: readonly Address[]
 }
@@ -28,7 +28,10 @@ export function isUrl(text: string): boolean {
   return /^[a-z][a-z0-9+.-]*:\/\//i.test(text)
 }
 
-/** Without a port it is kv's own. Errors: E_USAGE for whatever it asks for and kv does not have. */
+/**
+ * The port defaults to kv's default port. Errors: E_USAGE if the URL is malformed or asks for something that kv does
+ * not support.
+ */
 export function parseServerUrl(text: string): ServerUrl {
   const [, scheme = '', login = '', host = '', rest = ''] = URL_PARTS.exec(text) ?? []
   const kind = scheme.toLowerCase()
@@ -57,7 +60,7 @@ function loginOf(login: string): Pick<ServerUrl, 'user' | 'password'> {
   return {user: user === '' || user === DEFAULT_USER ? undefined : user, password: password || undefined}
 }
 
-/** Errors: E_USAGE if they contradict each other. */
+/** Merges the settings of several URLs. Errors: E_USAGE if they contradict each other. */
 export function serversOf(servers: readonly ServerUrl[]): Servers {
   const only = <T>(what: string, values: readonly (T | undefined)[]): T | undefined => {
     const [first, ...others] = new Set(values.filter((value) => value !== undefined))
@@ -83,8 +86,8 @@ export function serversOf(servers: readonly ServerUrl[]): Servers {
 }
 
 /**
- * An option goes before an URL. `/0` chooses nothing: it is what a port has without SELECT, and on a cluster port that
- * is the whole cluster.
+ * The option takes precedence over a URL. `/0` selects nothing: the client then uses the port without SELECT, which on
+ * a cluster port means the whole cluster.
  */
 export function chosenDatabase(option: number | undefined, {db}: Servers): number | undefined {
   return option ?? (db === 0 ? undefined : db)

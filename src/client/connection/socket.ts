@@ -9,7 +9,7 @@ import type {Access} from './access.ts'
 export interface SocketOptions extends Pick<Access, 'tls'> {
   readonly connectTimeoutMs?: number
   readonly signal?: AbortSignal | undefined
-  /** Reads into one buffer and skips the stream; for who counts bytes by the million. */
+  /** Reads into one buffer and bypasses the stream API, for callers that need high throughput. */
   readonly onread?: OnReadOpts
 }
 
@@ -22,8 +22,8 @@ export function openSocket(address: Address, options: SocketOptions = {}): Promi
   return new Promise((resolve, reject) => {
     const socket = begin(address, options)
     let isSettled = false
-    // If this process was held up, the answer may be there already: the loop looks at its sockets before it is called
-    // late.
+    // If this process was stalled, the connection may already be established. So the event loop polls its sockets once
+    // more before the timeout counts.
     const late = (): void =>
       void (isSettled || fail(connectError(address, `no answer within ${timeoutMs} ms`, !socket.connecting)))
     const timer = setTimeout(() => setImmediate(late), timeoutMs)
@@ -35,7 +35,7 @@ export function openSocket(address: Address, options: SocketOptions = {}): Promi
     }
     const fail = (error: ClientError): void => {
       settle()
-      // A late error of a socket that we gave up on has no one to go to.
+      // Ignore later errors of the abandoned socket. Without a listener they would be uncaught.
       socket.on('error', () => {}).destroy()
       reject(error)
     }
@@ -44,7 +44,7 @@ export function openSocket(address: Address, options: SocketOptions = {}): Promi
     const ready = 'encrypted' in socket ? 'secureConnect' : 'connect'
     const onReady = (): void => {
       settle()
-      // A host that is gone without a word is missed also by who waits for a key, and asks nothing meanwhile.
+      // TCP keepalive detects a vanished host even for a blocked client, which sends nothing while it waits.
       resolve(socket.setNoDelay(true).setKeepAlive(true, CLIENT_PING_INTERVAL_MS))
     }
     options.signal?.addEventListener('abort', abort, {once: true})

@@ -4,7 +4,7 @@ import {checkServerIdentity, connect, createSecureContext, type PeerCertificate,
 import {ClientError} from '../errors.ts'
 import type {TlsOptions} from './access.ts'
 
-/** To make one takes longer than a handshake. */
+/** A cache, because creating a context takes longer than a handshake. */
 const contexts = new WeakMap<TlsOptions, SecureContext>()
 
 /** Errors: E_TLS. */
@@ -27,13 +27,13 @@ export function secureContextOf(options: TlsOptions): SecureContext {
   }
 }
 
-/** It says `secureConnect` when the other side is known to be `name`. Errors: E_TLS. */
+/** The socket emits `secureConnect` once the peer's certificate is verified for `name`. Errors: E_TLS. */
 export function connectSecurely(to: TcpNetConnectOpts, name: string, options: TlsOptions): Socket {
   const wanted = options.servername ?? name
   return connect({
     ...to,
     secureContext: secureContextOf(options),
-    // Whatever NODE_TLS_REJECT_UNAUTHORIZED says.
+    // Always verify, even if NODE_TLS_REJECT_UNAUTHORIZED is 0.
     rejectUnauthorized: true,
     ...(isIP(wanted) === 0 && {servername: wanted}),
     checkServerIdentity: (_host, certificate) => checkServerIdentity(wanted, certificate),
@@ -41,10 +41,10 @@ export function connectSecurely(to: TcpNetConnectOpts, name: string, options: Tl
 }
 
 export interface TlsProblem {
-  /** A clause about the other side. */
+  /** The cause, as a clause about the peer: "it does not speak TLS". */
   readonly why: string
   readonly hint: string
-  /** It has answered in plain text. */
+  /** True if the peer answered in plain text. */
   readonly isPlain: boolean
 }
 
@@ -54,7 +54,7 @@ type TlsError = NodeJS.ErrnoException & {
   readonly cert?: PeerCertificate
 }
 
-/** Null: it is a failure of the network, as without TLS. */
+/** Explains a TLS error. Null for a network error that has nothing to do with TLS. */
 export function tlsProblem({code = '', reason, host, cert, message}: TlsError): TlsProblem | null {
   const problem = (why: string, hint: string, isPlain = false): TlsProblem => ({why, hint, isPlain})
   if (/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(code) || /wrong version number/.test(message))
@@ -73,7 +73,7 @@ export function tlsProblem({code = '', reason, host, cert, message}: TlsError): 
   return /^ERR_(SSL|TLS)_/.test(code) ? problem(`the handshake failed (${reason ?? code})`, 'See its log.') : null
 }
 
-/** For a code of OpenSSL that refuses a certificate; null for any other. */
+/** Explains an OpenSSL code that rejects a certificate. Null for any other code. */
 export function untrustedBecause(code: string): string | null {
   if (code === 'CERT_HAS_EXPIRED') return 'has expired'
   if (code === 'CERT_NOT_YET_VALID') return 'is not valid yet'

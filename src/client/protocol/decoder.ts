@@ -22,7 +22,7 @@ import {replyPairs, type Push, type Reply} from './reply.ts'
 import {REPLY_ITEMS_MAX} from '../limits.ts'
 
 /**
- * Aggregates inside aggregates that a client accepts in one reply. No command of ours nests deeper than 5; hiredis
+ * The deepest nesting of aggregates that a client accepts in one reply. No command of ours nests deeper than 5; hiredis
  * stops at 9.
  */
 export const REPLY_DEPTH_MAX = 32
@@ -61,10 +61,10 @@ const DOLLAR = 0x24
 const PLUS = 0x2b
 const COLON = 0x3a
 const ASTERISK = 0x2a
-/** `OK` as it stands in a reply, the one simple string that is common. */
+/** The bytes of `OK`, the only common simple string. */
 const LETTER_O = 0x4f
 const LETTER_K = 0x4b
-/** Of a number that is read in place: they always fit into a double exactly. */
+/** The most digits of a number that is parsed in place. Such a number always fits a double exactly. */
 const QUICK_DIGITS_MAX = 15
 const AGGREGATES: Readonly<Record<string, FrameKind>> = {
   '*': 'array',
@@ -97,8 +97,8 @@ export class ReplyDecoder {
   }
 
   /**
-   * Decodes what is complete and copies the rest; the chunk is the caller's again afterwards. Throws KvError E_PROTOCOL
-   * at the first byte that cannot be.
+   * Decodes the complete values and copies the rest, so the caller may reuse the chunk. Throws KvError E_PROTOCOL at
+   * the first invalid byte.
    */
   write(chunk: Buffer): void {
     if (this.#failure) throw this.#failure
@@ -118,8 +118,8 @@ export class ReplyDecoder {
   }
 
   /**
-   * Reads one whole value, or the header of an array, in place; returns where to go on, or 0 if it is for the careful
-   * path.
+   * Reads one complete value, or the header of an array, in place. Returns the next offset, or 0 if the slow path must
+   * handle it.
    */
   #readQuick(chunk: Buffer, start: number): number {
     const type = chunk[start]!
@@ -166,7 +166,7 @@ export class ReplyDecoder {
     return to + 2
   }
 
-  /** Reads up to and with the next CR LF, or keeps what there is of the line; returns where to go on. */
+  /** Reads through the next CR LF, or buffers the incomplete line. Returns the next offset. */
   #readLine(chunk: Buffer, start: number): number {
     const lf = chunk.indexOf(LF, start)
     const end = lf < 0 ? chunk.length : lf + 1
@@ -174,7 +174,7 @@ export class ReplyDecoder {
     if (this.#lineBytes > INLINE_BYTES_MAX) throw protocolError(`a line is longer than ${INLINE_BYTES_MAX} bytes`)
     this.#count(end - start)
     if (lf < 0) {
-      // A wrong first byte is refused at once: what speaks another protocol may never send a line end.
+      // Reject a wrong first byte at once: a server that speaks another protocol may never send a line end.
       if (this.#lineParts.length === 0) checkType(String.fromCharCode(chunk[start]!))
       this.#lineParts.push(Buffer.from(chunk.subarray(start)))
       return end
@@ -212,7 +212,7 @@ export class ReplyDecoder {
     if (missing === 0) this.#closeFull()
   }
 
-  /** Takes what the chunk has of a blob and its CR LF; returns where to go on. */
+  /** Consumes as much of a blob and its CR LF as the chunk has. Returns the next offset. */
   #readBlob(blob: Blob, chunk: Buffer, start: number): number {
     const end = Math.min(chunk.length, start + blob.missing)
     // Copied, so that a value that is kept does not keep the whole network buffer with it.
@@ -229,7 +229,7 @@ export class ReplyDecoder {
     return end
   }
 
-  /** Hands a value to the innermost open aggregate, or out if there is none. */
+  /** Adds a value to the innermost open aggregate, or delivers it as a reply if none is open. */
   #emit(value: Reply): void {
     const frame = this.#stack.at(-1)
     if (frame === undefined) {
@@ -322,7 +322,7 @@ function parseDouble(text: string): number {
   throw protocolError(`"${excerpt(text)}" is not a double`)
 }
 
-/** A length or count; -1 where the old nulls are allowed. */
+/** Parses a length or count. Returns -1 for RESP2's null, if that is allowed. */
 function parseLength(rest: Buffer, max: number, isNullAllowed: boolean): number {
   const text = rest.toString('latin1')
   if (isNullAllowed && text === '-1') return -1

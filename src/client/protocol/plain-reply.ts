@@ -1,4 +1,4 @@
-/** Replies as plain JavaScript, and the few shapes that methods promise. */
+/** Converts replies to plain JavaScript values, and to the result types of the library's methods. */
 import {ClientError, ReplyError} from '../errors.ts'
 import {isError, isList, isTagged, replyEntries, replyPairs, replyText, type Reply} from './reply.ts'
 
@@ -81,7 +81,7 @@ export function toScoreOrNull(reply: Reply): number | null {
   return reply === null ? null : toScore(reply)
 }
 
-/** Members with their scores, in their order, whether they came in pairs or one after the other. */
+/** Converts members with their scores, in order, from either nested pairs or a flat list. */
 export function toScored<T>(reply: Reply, of: (reply: Reply) => T | null): [T, number][] {
   const items = toList(reply)
   const pairs = items.length > 0 && isList(items[0]!) ? items.map(toList) : replyPairs(items)
@@ -96,7 +96,7 @@ export function toBuffers(reply: Reply): Buffer[] {
   return toList(reply).map((item) => toBuffer(item) ?? unexpected(item, 'a string'))
 }
 
-/** A map whose values `of` reads. */
+/** Converts a map reply, using `of` for the values. */
 export function toMap<T>(reply: Reply, of: (reply: Reply) => T | null): Map<string, T> {
   const entries = replyEntries(reply)
   if (!entries) return unexpected(reply, 'a map')
@@ -108,7 +108,7 @@ export function toMap<T>(reply: Reply, of: (reply: Reply) => T | null): Map<stri
   )
 }
 
-/** The node carried something out, and its answer is none that this method knows. */
+/** Throws E_PROTOCOL with the outcome `done`: the command ran, but its reply has an unexpected shape. */
 export function unexpected(reply: Reply, wanted: string): never {
   const said = isError(reply) ? reply.text : JSON.stringify(plainReply(reply), bigintText)
   throw new ClientError('E_PROTOCOL', 'done', `The answer is ${said?.slice(0, 100)}, not ${wanted}.`)

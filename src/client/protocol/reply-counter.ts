@@ -15,13 +15,14 @@ const NULL = 0x5f // _
 const PUSH = 0x3e // >
 const ERROR_TEXT_MAX = 200
 
-/** By the first byte of a line: the largest size that it may announce; -1: no reply begins with it. */
+/** The largest size that a line may announce, indexed by its first byte. -1: no reply begins with that byte. */
 const SIZE_MAX = new Float64Array(256).fill(-1)
 for (const [types, size] of Object.entries({'+-:_#,(': 0, '$=!': BULK_BYTES_MAX, '*~>%|': REPLY_ITEMS_MAX}))
   for (const type of Buffer.from(types)) SIZE_MAX[type] = size
 
 /**
- * Is shown an error reply and its place among those of one `count`, from 0; true if it need not be counted as an error.
+ * Receives an error reply and its index among the replies of one `count` call. Returns true if it should not be counted
+ * as an error.
  */
 type TakeError = (text: string, place: number) => boolean
 

@@ -1,7 +1,7 @@
 /**
- * What a reply looks like once it is decoded. RESP's plain kinds become plain values; the kinds that JavaScript would
- * confuse with them (a double with an integer, a verbatim string with a bulk one) carry a tag, so that a printer can
- * tell `(integer) 3` from `(double) 3` and nothing is lost on the way.
+ * The types of decoded replies. RESP's plain kinds become plain values; the kinds that JavaScript would confuse with
+ * them (a double with an integer, a verbatim string with a bulk one) carry a tag, so that a printer can tell
+ * `(integer) 3` from `(double) 3` and nothing is lost on the way.
  */
 
 export interface ErrorReply {
@@ -64,7 +64,7 @@ export function replyText(reply: Reply | undefined): string | undefined {
   return undefined
 }
 
-/** Neighbours made into pairs; the length is even. */
+/** Groups a flat list of even length into pairs. */
 export function replyPairs(flat: readonly Reply[]): [Reply, Reply][] {
   const pairs: [Reply, Reply][] = []
   for (let at = 0; at < flat.length; at += 2) pairs.push([flat[at]!, flat[at + 1]!])

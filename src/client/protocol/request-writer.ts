@@ -10,23 +10,26 @@
 import type {Argument} from './encoder.ts'
 import {ClientError} from '../errors.ts'
 
-/** Encoded requests of a connection lie in slabs of this size until they are sent. */
+/** A connection's encoded requests are buffered in slabs of this size until they are sent. */
 const CLIENT_WRITE_SLAB_BYTES = 64 * 1024
 const ASTERISK = 0x2a
 const DOLLAR = 0x24
 const CR = 0x0d
 const LF = 0x0a
 const ZERO = 0x30
-/** Longer ones are written by Node. */
+/** Longer strings are encoded by `Buffer.write`. */
 const SHORT_CHARS = 48
-/** Above this the exact size is worth a look before room is made: three bytes for each character would be a lot. */
+/**
+ * Above this length a string's exact byte size is measured, because reserving three bytes per character wastes too
+ * much.
+ */
 const LONG_CHARS = 4096
 /** `$` and a length, and the line ends around the argument. */
 const FRAME_BYTES = 24
 
 export class RequestWriter {
   #slab = Buffer.allocUnsafeSlow(0)
-  /** What was not taken yet: [start, at) of the slab, behind `#full`. */
+  /** The bytes that `take` has not returned yet are those in `#full`, followed by [start, at) of the slab. */
   #start = 0
   #at = 0
   #full: Buffer[] = []
@@ -128,14 +131,17 @@ export class RequestWriter {
 }
 
 /**
- * Throws E_USAGE for an argument of a type that cannot be sent. Of requests that belong together all are checked before
- * the first one is written.
+ * Throws E_USAGE for an argument of a type that cannot be sent. Callers check all requests of a group before they write
+ * the first.
  */
 export function checkArguments(args: readonly Argument[]): void {
   for (const arg of args) if (typeof arg !== 'string' && !isSendable(arg)) throw wrongArgument(args, arg)
 }
 
-/** For a request that is sent later or again: its caller may reuse its buffers at once. Errors: as `checkArguments`. */
+/**
+ * Copies the byte arguments of a request that is sent later or again, so that the caller may reuse its buffers at once.
+ * Errors: as `checkArguments`.
+ */
 export function keptArguments(args: readonly Argument[]): readonly Argument[] {
   let hasBytes = false
   for (const arg of args) {

@@ -1,4 +1,4 @@
-/** What the reader of a subscription receives. */
+/** The events that a subscription delivers. */
 
 export interface MessageEvent {
   readonly type: 'message'

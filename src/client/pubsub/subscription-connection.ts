@@ -1,4 +1,6 @@
-/** One connection that listens to some channels of a subscription, for as long as the subscription lives. */
+/**
+ * One connection that subscribes to some of a subscription's channels, and reconnects until the subscription is closed.
+ */
 import {KvError} from '../../errors.ts'
 import {Deadline} from '../routing/deadline.ts'
 import {ClientError, ReplyError} from '../errors.ts'
@@ -10,7 +12,9 @@ import type {Connection} from '../connection/connection.ts'
 import type {Router} from '../routing/router.ts'
 import type {SubscriptionEvent} from './events.ts'
 
-/** Before SUBSCRIBE and the names of pushes: plain channels, patterns, sharded ones. */
+/**
+ * The prefix of SUBSCRIBE and of the push names: none for plain channels, `p` for patterns, `s` for sharded channels.
+ */
 export type ChannelKind = '' | 'p' | 's'
 
 export class SubscriptionLine {
@@ -20,13 +24,13 @@ export class SubscriptionLine {
   readonly #bucket: number
   readonly #deliver: (event: SubscriptionEvent) => void
   #connection: Connection | undefined
-  /** The pause before the next try, and what ends it early. */
+  /** The timer of the pause before the next try, and a function that ends the pause early. */
   #timer: NodeJS.Timeout | undefined
   #endPause: (() => void) | undefined
   #ping: NodeJS.Timeout | undefined
   #isClosed = false
 
-  /** `bucket`: of sharded channels, which must have one in common; else -1. */
+  /** `bucket` is the common bucket of sharded channels, or -1 for other kinds. */
   constructor(
     router: Router,
     kind: ChannelKind,
@@ -41,7 +45,10 @@ export class SubscriptionLine {
     this.#deliver = deliver
   }
 
-  /** Resolves when it listens. Errors: E_TIMEOUT, E_INTERRUPTED, E_REPLY, E_AUTH, E_CLOSED_UNSENT. */
+  /**
+   * Resolves when the node has confirmed the subscription. Errors: E_TIMEOUT, E_INTERRUPTED, E_REPLY, E_AUTH,
+   * E_CLOSED_UNSENT.
+   */
   async open(options: CallOptions): Promise<void> {
     const limitMs = callLimitMs(options, this.#router.settings)
     const deadline = new Deadline('The subscription', limitMs, options.signal)
@@ -59,7 +66,7 @@ export class SubscriptionLine {
     void this.#connection?.goodbye()
   }
 
-  /** Tries until it listens. Errors: those that another try does not fix. */
+  /** Retries until the node confirms the subscription. Errors: those that a retry cannot fix. */
   async #connect(onFailure: (error: KvError) => void): Promise<void> {
     for (let delays = 0; !this.#isClosed;) {
       try {
@@ -79,7 +86,7 @@ export class SubscriptionLine {
     const link = this.#router.linkFor(this.#bucket)
     if (!link) throw noNodeServes(this.#bucket)
     const own: {connection?: Connection; isEnded?: boolean} = {}
-    // The node can end it in the same breath in which it confirms it.
+    // The node may end the subscription in the same chunk in which it confirms it.
     const ended = (why?: string): void => {
       own.isEnded = true
       this.#lost(own.connection, why)
@@ -103,7 +110,7 @@ export class SubscriptionLine {
     this.#ping = setInterval(() => this.#lookAfter(connection), CLIENT_PING_INTERVAL_MS)
   }
 
-  /** A node that is gone without a word would be missed by nobody. */
+  /** Pings the node. A subscriber sends nothing else, so it would not notice a node that has silently vanished. */
   #lookAfter(connection: Connection): void {
     connection.send(['PING']).catch(() => connection.close())
   }
@@ -115,7 +122,7 @@ export class SubscriptionLine {
     if (this.#isClosed) return
     this.#router.refreshSoon()
     const listens = (): void => void this.#deliver({type: 'gap', reason: 'lost', detail: why})
-    // It tries until it is closed; it also retries final errors, such as a changed password.
+    // Retry until the subscription is closed, even after final errors such as a changed password.
     const again = (): void => {
       this.#connect(() => undefined).then(listens, () => void (this.#isClosed || this.#pause(1_000).then(again)))
     }

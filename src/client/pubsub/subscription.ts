@@ -16,7 +16,10 @@ import type {CallOptions} from '../options.ts'
 import type {Router} from '../routing/router.ts'
 import type {SubscriptionEvent} from './events.ts'
 
-/** Messages of a subscription that wait for its reader; of more the oldest are dropped, and it is said. */
+/**
+ * The default number of unread messages that a subscription buffers. Beyond it the oldest are dropped, with a gap
+ * event.
+ */
 const CLIENT_MESSAGES_MAX = 10_000
 
 export interface SubscribeOptions extends Omit<CallOptions, 'idempotent'> {
@@ -24,20 +27,22 @@ export interface SubscribeOptions extends Omit<CallOptions, 'idempotent'> {
   readonly patterns?: boolean
   /** Sharded channels, which only the nodes of one bucket know (`SSUBSCRIBE`). */
   readonly sharded?: boolean
-  /** Messages that may wait for the reader. Default 10,000. */
+  /**
+   * The most unread messages to buffer. Beyond that the oldest are dropped, and a `gap` is reported. Default 10,000.
+   */
   readonly bufferMax?: number
 }
 
 /**
- * Iterate over it (`for await`) or give it a listener; either way until `close`, or until the client is closed, which
- * ends the iteration.
+ * A stream of messages and gaps. Iterate over it with `for await`, or call `listen`. Either continues until the
+ * subscription or the client is closed.
  */
 export class Subscription implements AsyncIterableIterator<SubscriptionEvent>, AsyncDisposable {
   readonly #router: Router
   readonly #bufferMax: number
   #lines: readonly SubscriptionLine[] = []
   #events: SubscriptionEvent[] = []
-  /** Where the oldest one is: taking from the front of an array would move all others. */
+  /** The index of the oldest unread event. Removing from the front of the array would move all the others. */
   #first = 0
   #dropped = 0
   #signal: AbortSignal | undefined
@@ -75,8 +80,8 @@ export class Subscription implements AsyncIterableIterator<SubscriptionEvent>, A
   }
 
   /**
-   * From now on, and for what waits, the listener is called; iterate no more then. What it throws is an uncaught
-   * exception, as of any event.
+   * Calls the listener for every buffered and future event. Do not iterate after this. An error that the listener
+   * throws becomes an uncaught exception, as with any event listener.
    */
   listen(listener: (event: SubscriptionEvent) => void): this {
     this.#listener = listener
@@ -91,7 +96,7 @@ export class Subscription implements AsyncIterableIterator<SubscriptionEvent>, A
     return new Promise((resolve) => this.#readers.push(resolve))
   }
 
-  /** Called by a `for await` that is left. */
+  /** Closes the subscription. `for await` calls this when the loop is left early. */
   return(): Promise<IteratorResult<SubscriptionEvent, undefined>> {
     this.close()
     return Promise.resolve({value: undefined, done: true})
@@ -101,7 +106,7 @@ export class Subscription implements AsyncIterableIterator<SubscriptionEvent>, A
     return this
   }
 
-  /** Ends it; what waits can still be read. */
+  /** Ends the subscription. Buffered events can still be read. */
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
@@ -149,8 +154,8 @@ export class Subscription implements AsyncIterableIterator<SubscriptionEvent>, A
   }
 
   /**
-   * What it throws is nobody's but the program's; here it would end the reading of a connection in the middle of an
-   * answer.
+   * Rethrows the listener's error in the next tick. Thrown here, it would interrupt the connection's decoder in the
+   * middle of a reply.
    */
   #call(listener: (event: SubscriptionEvent) => void, event: SubscriptionEvent): void {
     try {

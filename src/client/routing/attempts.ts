@@ -19,18 +19,18 @@ import type {Topology} from './topology.ts'
 /** A node searches the receipts of a session one by one. */
 const SESSION_BUCKETS_MAX = 64
 
-/** Why an attempt has brought no reply. There will be another one. */
+/** The reason why an attempt got no reply. Another attempt will follow. */
 export interface Setback {
   readonly error: ClientError
   /** The client has learnt what was wrong, so the next attempt needs no pause. */
   readonly isResolved: boolean
 }
 
-/** What all batches of one client share. */
+/** The state that all batches of one client share. */
 export class Sender {
   readonly sessions = new RetrySessions(randomBytes(8).toString('hex'), 'outside')
   readonly topology: Topology
-  /** Of the client's database. */
+  /** The tag of the client's database. */
   tag: number
   /** The batch whose session the next one may share, and how many have it; undefined outside `together`. */
   #company: {first: SentBatch | undefined; count: number} | undefined
@@ -59,7 +59,7 @@ export class Sender {
   }
 }
 
-/** Whether writes go to this connection without a header, as they do to a node before 0.8. */
+/** True if writes go to this connection without a batch header, as they do to a node before 0.8. */
 export function lacksBatches({batches}: Connection): boolean {
   if (batches.state === 'on') return false
   batches.askAgain()
@@ -94,8 +94,8 @@ export class Attempts {
   }
 
   /**
-   * How the next attempt goes on this connection; an error if it cannot go there now. Errors: E_TIMEOUT if its receipt
-   * may be gone.
+   * Decides how the next attempt is sent on this connection. Returns an error if it cannot be sent there now. Errors:
+   * E_TIMEOUT if the batch's receipt may have expired.
    */
   wayOn(connection: Connection, nowMs: number): 'batch' | 'plain' | ClientError {
     if (this.#batch.isTooOld(nowMs)) throw new ClientError('E_TIMEOUT', 'maybe', 'A write has had no reply for hours.')
@@ -106,7 +106,10 @@ export class Attempts {
     return new ClientError('E_CONNECT', 'none', `${formatAddress(connection.address)} ${why}.`)
   }
 
-  /** The owner sends `count` requests right behind it, of which the first `writeCount` end with the last write. */
+  /**
+   * Sends the batch header. The caller must send `count` requests right after it. `writeCount` counts the requests up
+   * to and including the last write.
+   */
   sendHeader(connection: Connection, count: number, writeCount: number, nowMs: number): void {
     const content = {count, writeCount, stamp: connection.batches.stamp, tag: this.#sender.tag}
     this.#sendHeader(connection, content, nowMs)
@@ -124,7 +127,7 @@ export class Attempts {
     connection.announce(this.#batch.header(flags))
   }
 
-  /** Reads an error reply to a request of the batch. Undefined: it is the request's own reply. */
+  /** Interprets an error reply to a request of the batch. Undefined if the error is the command's real result. */
   setbackIn(text: string, command: Pick<Command<unknown>, 'args'>, connection: Connection): Setback | undefined {
     const setback = this.#read(text, command, connection)
     this.#isSetBack ||= setback !== undefined
@@ -155,13 +158,13 @@ export class Attempts {
     return {error, isResolved: reason !== 'back' && reason !== 'lost'}
   }
 
-  /** The first so many requests have their replies. */
+  /** Records that the first `count` unanswered requests have their replies. */
   answered(count: number): void {
     this.#hasProgressed = true
     this.#batch.answered(count)
   }
 
-  /** The connection has failed the attempt. */
+  /** Records that the attempt failed because the connection was lost or timed out. */
   lost(error: ClientError, connection: Connection): Setback {
     if (error.outcome === 'maybe') this.#batch.lost()
     if (error.code === 'E_TIMEOUT') this.#sender.topology.suspect(connection)

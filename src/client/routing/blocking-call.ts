@@ -34,12 +34,12 @@ import type {KvError} from '../../errors.ts'
 import type {ServerLink} from '../connection/server-link.ts'
 import type {Routes} from './routes.ts'
 
-/** Longer than this is for ever: timers do not count further. */
+/** A longer time limit is treated as none, to stay within the range of timers. */
 const FOR_EVER_MS = 2 ** 30
 const LOST_HINT = 'Something may have been taken for it on the way. With `idempotent: true` the call keeps waiting.'
 const nothing = (): void => undefined
 
-/** Nothing was taken, or it does no harm: there may be another try. */
+/** Thrown by a try that may be repeated: it popped nothing, or repeating it is harmless. */
 class Again extends Error {
   readonly reason: KvError
   /** The next try needs no pause. */
@@ -58,16 +58,16 @@ export class WaitingCall<T> {
   readonly #options: CallOptions
   readonly #limitMs: number
   readonly #untilMs: number
-  /** Undefined if it takes nothing, or the client sends no batches. */
+  /** Undefined if the command only reads, or the client sends no batches. */
   readonly #attempts: Attempts | undefined
-  /** Since when no node could be asked; Infinity: one can. */
+  /** The time since which no node could be reached, in monotonic ms. Infinity while one can. */
   #troubleMs = Infinity
   #failures = 0
-  /** Something may have been taken by an earlier try, and no receipt tells. */
+  /** True if an earlier try without a receipt may have popped something. */
   #isDoubtful = false
-  /** Why it is given up. */
+  /** The reason why the call was cancelled, once it is. */
   #end: ClientError | undefined
-  /** What is to be done at once when it is given up, and when the map changes. */
+  /** The current step's handlers for a cancellation and for a change of the map. */
   #onEnd: () => void = nothing
   #onChange: () => void = nothing
   readonly #over = Promise.withResolvers<void>()
@@ -108,12 +108,12 @@ export class WaitingCall<T> {
     this.#onChange()
   }
 
-  /** The client closes, of which `close` tells as well. */
+  /** Called when the client closes. `close` is called then too. */
   giveUp(error: ClientError): void {
     this.#giveUp(error)
   }
 
-  /** The client closes. Resolves when the node has said what the wait came to. */
+  /** Called when the client closes. Resolves when the call has ended, with the node's last reply or without it. */
   close(): Promise<void> {
     this.#giveUp(this.#router.closed!)
     return this.#over.promise
@@ -152,7 +152,8 @@ export class WaitingCall<T> {
   }
 
   /**
-   * What a batch in doubt has taken, if the call was given up. Errors: `error` if that is nothing, or no node tells.
+   * After a cancellation, fetches the value that a batch in doubt has popped. Errors: `error` if it popped nothing, or
+   * no node answers.
    */
   async #recall(error: unknown): Promise<T> {
     const attempts = this.#attempts
@@ -166,7 +167,10 @@ export class WaitingCall<T> {
     return value
   }
 
-  /** If the call is given up while the operation may be taking something, that has a moment to end. */
+  /**
+   * Runs the non-blocking form. If the call is cancelled while that may be popping something, it gets a moment to
+   * finish.
+   */
   #askNow(command: Command<T>): Promise<T> {
     const {promise, resolve, reject} = Promise.withResolvers<T>()
     const operation = new Operation(this.#router, command, {...this.#options, signal: undefined}, resolve, reject)
@@ -183,7 +187,7 @@ export class WaitingCall<T> {
     })
   }
 
-  /** On a connection of its own: whoever comes behind a request that waits would wait, too. */
+  /** Runs the blocking form on a dedicated connection, because it would hold up later requests on a shared one. */
   async #askWaiting(pinned: readonly Argument[]): Promise<T> {
     const link = this.#router.linkFor(this.#command.bucket)
     if (!link) throw new Again(noNodeServes(this.#command.bucket))
@@ -210,7 +214,7 @@ export class WaitingCall<T> {
     }
   }
 
-  /** A node that let the call wait could be asked: the next move or failover has the whole of `timeoutMs` again. */
+  /** A node that kept the call blocked was reachable. So the next move or failover gets the full `timeoutMs` again. */
   #waitedSince(sentMs: number): void {
     if (Math.min(performance.now(), this.#untilMs) - sentMs < CLIENT_RETRY_MAX_MS) return
     this.#failures = 0
@@ -227,7 +231,7 @@ export class WaitingCall<T> {
     }
   }
 
-  /** What is left of the time; 0 is for ever. */
+  /** The remaining wait as a timeout argument; 0 means forever. */
   #timeLeft(): string {
     const leftMs = Math.max(1, this.#untilMs - performance.now())
     if (leftMs === Infinity) return '0'
@@ -235,7 +239,8 @@ export class WaitingCall<T> {
   }
 
   /**
-   * Settles as the promise does, or ends with the call. Errors: those of which another try may know better are `Again`.
+   * Settles like the promise, or rejects when the call is cancelled. Errors that a retry may fix are wrapped in
+   * `Again`.
    */
   #race<U>(promise: Promise<U>): Promise<U> {
     return new Promise((resolve, reject) => {
@@ -253,8 +258,8 @@ export class WaitingCall<T> {
   }
 
   /**
-   * One request to its end. If the call is given up meanwhile, `end` may make the node answer, which has a moment for
-   * it.
+   * Sends one request and waits for its reply. If the call is cancelled meanwhile, `end` is called to end the wait, and
+   * the node gets a moment to answer.
    */
   #request(connection: Connection, args: readonly Argument[], end: () => void, batch?: Attempts): Promise<Reply> {
     return new Promise((resolve, reject) => {
@@ -287,7 +292,7 @@ export class WaitingCall<T> {
     })
   }
 
-  /** Of a request that waits the node has the usual time to say that its time is over. */
+  /** The time limit of a blocking request: the remaining wait plus the usual reply timeout. */
   #patienceMs(): number {
     const {replyTimeoutMs} = this.#router.settings
     const ms = Math.max(0, this.#untilMs - performance.now()) + (replyTimeoutMs || Infinity)
@@ -295,8 +300,9 @@ export class WaitingCall<T> {
   }
 
   /**
-   * A node that has given the bucket away sends on who waits there. One that is cut off or hangs does not, and is given
-   * up.
+   * Closes the connection if the map has named another master for a whole reply timeout. A healthy node redirects its
+   * blocked clients when it gives a bucket away, but one that is cut off or hangs does not. Returns a function that
+   * stops watching.
    */
   #watch(link: ServerLink, connection: Connection): () => void {
     let timer: NodeJS.Timeout | undefined
@@ -313,7 +319,7 @@ export class WaitingCall<T> {
     }
   }
 
-  /** What the loss of a request means. */
+  /** Returns `Again` if a lost request may be retried, or else the error for the caller. */
   #lost(error: ClientError): Error {
     if (this.#end) return new ClientError(this.#end.code, error.outcome, this.#end.message, this.#end.hint)
     if (error.outcome !== 'maybe' || this.#command.isRead) return new Again(error)
@@ -322,7 +328,7 @@ export class WaitingCall<T> {
     return new Again(error)
   }
 
-  /** The reply, if it is none that says that nothing was taken. */
+  /** Returns the reply. Throws `Again` for a redirect or a temporary refusal. */
   #judge(reply: Reply, connection: Connection, batch: Attempts | undefined): Reply {
     if (batch) {
       const setback = isError(reply) && batch.setbackIn(reply.text, this.#command, connection)
@@ -335,7 +341,7 @@ export class WaitingCall<T> {
     return this.#judgeOwn(reply)
   }
 
-  /** Of a reply that ends the batch, if there is one. */
+  /** Handles the command's real reply, which ends the batch if there is one. */
   #judgeOwn(reply: Reply): Reply {
     this.#attempts?.end()
     if (!isError(reply)) return reply

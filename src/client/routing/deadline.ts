@@ -7,14 +7,14 @@ import {ClientError, type Outcome} from '../errors.ts'
 import type {KvError} from '../../errors.ts'
 
 export class Deadline {
-  /** What went wrong last; a timeout names it. */
+  /** The most recent failure. A timeout's message includes it. */
   lastError: KvError | undefined
   readonly #controller = new AbortController()
   readonly #caller: AbortSignal | undefined
   readonly #timer: NodeJS.Timeout | undefined
   readonly #abort: () => void
 
-  /** `what` begins the sentences of the errors. */
+  /** `what` is the subject of the error messages, such as "The transaction". */
   constructor(what: string, limitMs: number, caller: AbortSignal | undefined) {
     this.#caller = caller
     this.#abort = () => this.end(givenUp(what, caller, 'none'))
@@ -23,7 +23,7 @@ export class Deadline {
       const text = `${what} was not done within ${Math.round(limitMs)} ms.${cause}`
       this.end(new ClientError('E_TIMEOUT', 'none', text, this.lastError?.hint))
     }
-    // If this process was held up, the answer may be there already: the sockets come first.
+    // If this process was stalled, the reply may have arrived already, so poll the sockets first.
     if (limitMs !== Infinity) this.#timer = setTimeout(() => setImmediate(late), limitMs)
     caller?.addEventListener('abort', this.#abort, {once: true})
     if (caller?.aborted) this.#abort()
@@ -38,7 +38,7 @@ export class Deadline {
     this.#controller.abort(error)
   }
 
-  /** Settles as the promise does, or rejects when it is over; then the promise is left to itself. */
+  /** Settles like the promise, or rejects when the call ends early. The promise itself is not cancelled. */
   race<T>(promise: Promise<T>): Promise<T> {
     const {signal} = this
     return new Promise((resolve, reject) => {
@@ -56,7 +56,7 @@ export class Deadline {
   }
 }
 
-/** The error of a call whose signal was aborted; one of `AbortSignal.timeout` is a timeout. */
+/** The error of a call whose signal was aborted. An `AbortSignal.timeout` gives E_TIMEOUT. */
 export function givenUp(what: string, signal: AbortSignal | undefined, outcome: Outcome): ClientError {
   const reason: unknown = signal?.reason
   const isTimeout = reason instanceof Error && reason.name === 'TimeoutError'

@@ -1,12 +1,12 @@
 /**
- * Leaves a node that hangs as soon as its cluster has declared it down. Its sockets stay open, so the requests on them
- * would wait for `replyTimeoutMs`, and blocked calls for ever.
+ * Disconnects from a hung node as soon as its cluster has declared it down. Its sockets stay open, so the requests on
+ * them would wait for `replyTimeoutMs`, and blocked calls for ever.
  *
  * Silence alone proves nothing, because a command may be slow or blocked. So a silent dedicated connection only makes
  * the client probe the shared one. When that is silent too, the client asks other nodes. On the cluster port a master
  * that has lost all its buckets is down. On a standalone port KVBATCH NODES tells.
  *
- * It does nothing in a cluster without batches, where leaving a node fails the writes in flight.
+ * This class does nothing in a cluster without batches, where disconnecting fails the writes in flight.
  */
 import {formatAddress, type Address} from '../../base/address.ts'
 import {isList, replyText, type Reply} from '../protocol/reply.ts'
@@ -29,7 +29,7 @@ export class HungNodes implements Part {
 
   constructor(topology: Topology) {
     this.#topology = topology
-    // If this process was held up, the sockets come first.
+    // If this process was stalled, replies may have arrived already, so poll the sockets first.
     this.#timer = setInterval(() => setImmediate(() => this.#look()), LOOK_INTERVAL_MS).unref()
   }
 
@@ -83,8 +83,8 @@ export class HungNodes implements Part {
 }
 
 /**
- * Of the reply to KVBATCH NODES. The cluster may know a node by another host than the client does; then its port must
- * be unique.
+ * True if the reply to KVBATCH NODES lists this node as down. The cluster may know the node by another host name than
+ * the client does; then its port must be unique.
  */
 function saysDown(nodes: Reply, {port}: Address, hosts: readonly (string | undefined)[]): boolean {
   const atPort = isList(nodes) ? nodes.filter(isList).filter((node) => replyText(node[2]) === String(port)) : []

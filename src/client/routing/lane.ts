@@ -4,12 +4,11 @@
  *
  *   queue -> front -> header and requests -> replies, in order
  *              ^  |                           '-> a setback or a loss: the unanswered calls stay in front
- *              |  '-> no write among them, no batch material, or the node takes no batches: each goes alone
- *                 (operation.ts)
+ *              |  '-> no write among them, not batchable, or the node takes no batches: each goes alone (operation.ts)
  *              '---- at once, or after a backoff or a change of the map
  *
- * A call that is given up keeps its place while the batch is in doubt, and has been told `maybe`. Otherwise it is left
- * out of the next batch.
+ * A cancelled call keeps its place while the batch is in doubt, and fails with the outcome `maybe`. Otherwise it is
+ * left out of the next batch.
  */
 import {ANY_BUCKET, isScript, type Command} from '../commands/command.ts'
 import {CLIENT_REDIRECTS_MAX} from '../limits.ts'
@@ -21,14 +20,17 @@ import type {ServerLink} from '../connection/server-link.ts'
 import type {ClientError} from '../errors.ts'
 import type {Call, Routes, Waiter} from './routes.ts'
 
-/** A batch takes no more requests once it has about this size. What the node hands back is sent again. */
+/** A batch takes no more requests once it has about this size. Requests that the node hands back are sent again. */
 const BATCH_BYTES_MAX = 256 * 1024
 
-/** What a lane needs from the set of all lanes. */
+/** The interface that a lane needs from the set of all lanes. */
 export interface LaneOwner {
   readonly routes: Routes
   readonly sender: Sender
-  /** Calls for this bucket have gone alone and are not over. The lane is advanced when the last one ends. */
+  /**
+   * True if calls for this bucket were sent outside a batch and have not ended. The lane is advanced when the last one
+   * ends.
+   */
   hasLoneCalls(bucket: number): boolean
   /** Calls `advance` when the callers that have just got replies have made their next calls. */
   advanceSoon(lane: Lane): void
@@ -36,7 +38,8 @@ export interface LaneOwner {
 }
 
 /**
- * A group with `ahead` only reads, and a command without keys is about a node. A script of a database needs no keys.
+ * True if the command can be sent in a batch. A group with `ahead` only reads, and a command without keys applies to
+ * one node, so neither can. A script in a database can, even without keys.
  */
 export function isBatchMaterial(command: Command<unknown>): boolean {
   return !command.ahead && !command.leavesNoReceipt && (command.bucket !== ANY_BUCKET || isScript(command))
@@ -44,7 +47,7 @@ export function isBatchMaterial(command: Command<unknown>): boolean {
 
 export class Lane implements ReplySink, Waiter {
   readonly bucket: number
-  /** The owner has it on its list for `advance`. */
+  /** True while the lane is on its owner's list for `advance`. */
   isDue = false
   readonly #owner: LaneOwner
   readonly #attempts: Attempts
@@ -56,11 +59,11 @@ export class Lane implements ReplySink, Waiter {
   /** Requests of the attempt in flight that the connection has not reported yet, and those that had a setback. */
   #owedCount = 0
   #heldCount = 0
-  /** The first of the last attempt. */
+  /** The first setback of the last attempt. */
   #setback: Setback | undefined
   /** Setbacks since the last reply. */
   #failures = 0
-  /** It waits for a connection or for the end of a pause. A new object for each wait. */
+  /** Set while the lane waits for a connection or for the end of a pause. Each wait has a new object. */
   #wait: {timer?: NodeJS.Timeout} | undefined
 
   constructor(owner: LaneOwner, bucket: number) {
@@ -87,7 +90,7 @@ export class Lane implements ReplySink, Waiter {
     }
   }
 
-  /** True: the calls in front go alone. */
+  /** Sends the front calls as a batch if that is possible now. Returns true if they must be sent without one. */
   #trySend(link: ServerLink | undefined, writeCount: number, nowMs: number): boolean {
     const connection = link?.connection
     if (!connection) {
@@ -118,7 +121,7 @@ export class Lane implements ReplySink, Waiter {
     }
   }
 
-  /** Makes the front the next batch, or one call that is no batch material. */
+  /** Fills the front with the next batch, or with one call that cannot be batched. */
   #fillFront(): void {
     if (this.#front.length > 0) this.#front = this.#front.filter(isAwaited)
     const front = this.#front
@@ -166,8 +169,8 @@ export class Lane implements ReplySink, Waiter {
   }
 
   /**
-   * The node went on behind what looked like a refusal, such as a script's own TRYAGAIN. Those calls have lost their
-   * place, and retry as lone calls do.
+   * The node answered a later request after what looked like a refusal, such as a script's own TRYAGAIN. The held calls
+   * have lost their place in the order, and retry as lone calls do.
    */
   #passOverHeld(connection: Connection): void {
     const error = withDoubt(this.#setback!.error, this.#attempts.isInDoubt)
@@ -237,7 +240,7 @@ export class Lane implements ReplySink, Waiter {
     this.wake()
   }
 
-  /** Fails the calls whose time is over. Returns the milliseconds until the next one's is. */
+  /** Fails the calls that have timed out. Returns the milliseconds until the next one times out. */
   expire(nowMs: number): number {
     let nextMs = Infinity
     for (const call of this.#calls()) {
@@ -248,7 +251,10 @@ export class Lane implements ReplySink, Waiter {
     return nextMs
   }
 
-  /** Those that are not over. The queue forgets the others, which would pile up during an outage. */
+  /**
+   * Returns the calls that have not ended. Also drops the others from the queue, where they would pile up during an
+   * outage.
+   */
   #calls(): Call[] {
     this.#queue = this.#queue.slice(this.#queueAt).filter(isAwaited)
     this.#queueAt = 0

@@ -12,7 +12,7 @@ import type {Call, CallOrder, Part, Routes} from './routes.ts'
 
 /** For the commands without a key on the cluster port. It never has a lane. */
 const NO_BUCKET = BUCKET_COUNT
-/** Each look for calls whose time is over goes through all that are in lanes. */
+/** The shortest time between two checks for timeouts, because each check visits every call in every lane. */
 const EXPIRY_PAUSE_MS = 5
 
 export class Lanes implements CallOrder, LaneOwner, Part {
@@ -36,7 +36,7 @@ export class Lanes implements CallOrder, LaneOwner, Part {
 
   add(call: Call): void {
     if (this.#bucketOf(call) === NO_BUCKET) {
-      // DBSIZE or FLUSHALL comes behind the calls that were made before it, as far as those can leave now.
+      // Send earlier calls first, as far as possible now, so that DBSIZE or FLUSHALL runs after them.
       this.flush()
       return call.goAlone(this.routes.topology.anyone())
     }
@@ -75,7 +75,7 @@ export class Lanes implements CallOrder, LaneOwner, Part {
     if (this.#lanes.size === 0) this.#onEmpty?.()
   }
 
-  /** The client closes. Resolves when the calls that waited for their turn have been sent too. */
+  /** Called when the client closes. Resolves when the lanes are empty, so queued calls have been sent too. */
   close(): Promise<void> | undefined {
     clearTimeout(this.#timer)
     return this.#lanes.size === 0 ? undefined : new Promise((resolve) => (this.#onEmpty = resolve))
@@ -135,7 +135,7 @@ export class Lanes implements CallOrder, LaneOwner, Part {
     clearTimeout(this.#timer)
     this.#expiryMs = atMs
     const waitMs = Math.max(EXPIRY_PAUSE_MS, Math.ceil(atMs - performance.now()))
-    // If this process was held up, the replies may be there already: the sockets come first.
+    // If this process was stalled, replies may have arrived already, so poll the sockets first.
     this.#timer = setTimeout(() => setImmediate(() => this.#expire()), waitMs).unref()
   }
 

@@ -8,11 +8,9 @@
  *     ^                                       |-> MOVED: at once, there
  *     |                                       |-> CLUSTERDOWN, LOADING ...: nothing was done, so later
  *     |                                       |-> any other error ----------------------------------> fail (none)
- *     |                                       '-> lost or late: outcome unknown; retry only if harmless, else ------>
- *                                             fail (maybe)
+ *     |                                       '-> lost or late: outcome unknown; retry if harmless, else fail (maybe)
  *     '---- wait: backoff, or a change of the map, whichever is first <--- no connection to be had: nothing was done
- *                 '-> the time of the operation is over ---------------------------------------------> fail (none or
- *                 maybe)
+ *                 '-> the time of the operation is over --------------------------------------> fail (none or maybe)
  *
  * The timeout starts at the write, not at the call. They differ by less than a turn, and this saves a clock read per
  * operation. While a request is in flight, its connection's timer is enough (`patienceMs`). Only a waiting operation
@@ -43,13 +41,13 @@ export class Operation<T> implements Call {
   readonly #resolve: (value: T) => void
   readonly #reject: (error: KvError) => void
   readonly #limitMs: number
-  /** Monotonic ms; 0 until it is needed. */
+  /** When the timeout started, in monotonic ms; 0 until it is needed. */
   #beginMs = 0
-  /** Rises with every step, so that what was awaited in an earlier one is recognised. */
+  /** Rises with every step, so that a callback from an earlier step can be ignored. */
   #step = 0
   #delays = 0
   #redirects = 0
-  /** Some try of it may have been carried out. */
+  /** True if an earlier try may have run. */
   #isDoubtful = false
   #lastError: KvError | undefined
   /** The last error other than a timeout. The deadline may leave the last try no time, and then this is the cause. */
@@ -88,13 +86,13 @@ export class Operation<T> implements Call {
     return this.#isDoubtful
   }
 
-  /** What is known of the outcome now. */
+  /** The outcome to report if the operation failed now. */
   get doubt(): 'none' | 'maybe' {
     const isUnderWay = (this.#pending !== undefined || this.mayHaveRun) && !this.command.isRead
     return this.#isDoubtful || isUnderWay ? 'maybe' : 'none'
   }
 
-  /** Throws nothing: whatever goes wrong is told to `reject`. */
+  /** Never throws: every error goes to `reject`. */
   start(): void {
     const signal = this.#options?.signal
     if (signal) {
@@ -139,7 +137,7 @@ export class Operation<T> implements Call {
     if (error.code === 'E_TIMEOUT') this.#router.suspect(connection)
     if (error.outcome === 'maybe') {
       if (!this.command.isRead && this.#options?.idempotent !== true) return this.#fail(error)
-      // A read leaves nothing behind about which one could be in doubt.
+      // A read has no effect, so its outcome is never in doubt.
       this.#isDoubtful ||= !this.command.isRead
     }
     this.#again(error)
@@ -150,7 +148,7 @@ export class Operation<T> implements Call {
     return Math.max(0, this.#beginMs + this.#limitMs - nowMs)
   }
 
-  /** The map has changed, or a server is back: whoever waits looks again. */
+  /** Retries a waiting operation, because the map has changed or the backoff is over. */
   wake(): void {
     this.#stopWaiting()
     this.#try()
@@ -171,7 +169,7 @@ export class Operation<T> implements Call {
 
   #try(link = this.#router.linkFor(this.command.bucket)): void {
     if (link?.connection) return this.#sendOn(link.connection)
-    // Only now a clock is needed.
+    // Start the timeout here. The fast path above avoids reading the clock.
     this.patienceMs(performance.now())
     if (!link) return this.#again(noNodeServes(this.command.bucket))
     this.#wait(Infinity)
@@ -222,7 +220,7 @@ export class Operation<T> implements Call {
     else this.#again(error)
   }
 
-  /** Nothing was done, or doing it twice does no harm: later again, if there is time. */
+  /** Retries after a backoff, if time remains. The last try did not run, or repeating it is harmless. */
   #again(error: KvError): void {
     if (this.#isOver) return
     this.#becomeAlone()
@@ -235,7 +233,7 @@ export class Operation<T> implements Call {
     this.#wait(backoffMs(this.#router.settings.backoff, this.#delays++))
   }
 
-  /** Looks again after the delay (Infinity: when woken), or gives up when the time of the operation is over. */
+  /** Retries after the delay (Infinity: when woken), or fails when the operation times out. */
   #wait(delayMs: number): void {
     const step = ++this.#step
     this.#isWaiting = true
@@ -243,7 +241,7 @@ export class Operation<T> implements Call {
     const leftMs = this.patienceMs(performance.now())
     const waitMs = Math.min(leftMs, delayMs)
     if (waitMs === Infinity) return
-    // Of several things that are due, because this process was held up, the end comes last.
+    // If this process was stalled, several events may be due at once. `setImmediate` lets the timeout come last.
     const giveUp = (): void => void (!this.#isOver && step === this.#step && this.timeOut(this.#lastError))
     const next = leftMs <= delayMs ? (): void => void setImmediate(giveUp) : (): void => this.wake()
     this.#timer = setTimeout(next, Math.max(1, Math.ceil(waitMs)))
@@ -268,8 +266,8 @@ export class Operation<T> implements Call {
     this.#end()
     if (pending && connection) {
       connection.abandon(pending)
-      // Who gives up by a signal sooner than the connection would must not keep one that hangs for ever. What the
-      // socket has is read first.
+      // If callers always abort before the reply timeout, a hung connection would never be noticed. So check it here,
+      // after the socket has been polled.
       setImmediate(() => this.#router.suspect(connection))
     }
     this.#reject(withDoubt(error, this.#isDoubtful))

@@ -16,8 +16,8 @@ import type {Topology} from './topology.ts'
 const PAUSE_MS = 10
 
 /**
- * The reply from the receipt. Undefined: nothing was taken, or `attempts` is still in doubt because no node has told in
- * time.
+ * Resolves to the reply from the receipt. Undefined if nothing was popped, or if no node answered in time, in which
+ * case `attempts` is still in doubt.
  */
 export async function recall(
   topology: Topology,

@@ -46,7 +46,7 @@ export function isTemporary(error: unknown, words: readonly string[]): error is 
   return classify(error) !== 'final' || words.includes(error.word)
 }
 
-/** The error that ends a call. `isDoubtful`: an earlier try may have run, whatever the last one says. */
+/** The error that ends a call. `isDoubtful`: an earlier try may have run, whatever the outcome of the last one. */
 export function withDoubt(error: KvError, isDoubtful: boolean): ClientError {
   if (error instanceof ClientError && !(isDoubtful && error.outcome === 'none')) return error
   const code = isDoubtful && error.code === 'E_CLOSED_UNSENT' ? 'E_CLOSED_MAYBE' : error.code

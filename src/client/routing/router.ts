@@ -40,14 +40,14 @@ export class Router implements Routes {
   readonly lanes: Lanes | undefined
   readonly sender: Sender | undefined
   readonly #waiting = new Set<Waiter>()
-  /** What ends with the client: subscriptions, calls that wait for a key, and the wait for its beginning. */
+  /** The parts that close with the client, such as subscriptions, blocking calls and a pending `ready`. */
   readonly #attached = new Set<Part>()
   #closed: ClientError | undefined
   #closing: Promise<void> | undefined
 
   /**
-   * Knows no map yet: the first requests go to a seed, and `MOVED` teaches the rest. A failed node may be tried again
-   * at once.
+   * Creates a router without a map: the first requests go to a seed, and `MOVED` replies fill in the map. A failed node
+   * may be tried again at once.
    */
   static forTool(seeds: readonly Address[], options: ToolOptions = {}): Router {
     const {
@@ -81,14 +81,14 @@ export class Router implements Routes {
     this.attach(new HungNodes(this.topology))
   }
 
-  /** What everybody is told once the client is closed. */
+  /** The error that every call gets once the client is closed. */
   get closed(): ClientError | undefined {
     return this.#closed
   }
 
   /**
    * Resolves when the map is known. Errors: those of the last node that was asked; E_TIMEOUT after `timeoutMs`;
-   * E_INTERRUPTED as soon as it is cut.
+   * E_INTERRUPTED as soon as `cut` is called.
    */
   async ready(): Promise<void> {
     const {timeoutMs} = this.settings
@@ -105,8 +105,8 @@ export class Router implements Routes {
   }
 
   /**
-   * Makes a command and carries it out. Errors: ClientError, never thrown but always in the promise, those of `make`,
-   * too.
+   * Builds a command and runs it. Errors: ClientError. All errors, including those of `make`, reject the promise and
+   * are never thrown.
    */
   run<T>(make: () => Command<T>, options?: CallOptions): Promise<T> {
     return new Promise((resolve, reject) => this.begin(this.checked(make()), options, resolve, reject))
@@ -118,7 +118,7 @@ export class Router implements Routes {
     throw crossSlot(nameOf(command).toUpperCase())
   }
 
-  /** As `run`, without a promise, of a command that is `checked`. */
+  /** Like `run`, with callbacks instead of a promise. The command must have passed `checked`. */
   begin<T>(
     command: Command<T>,
     options: CallOptions | undefined,
@@ -130,7 +130,7 @@ export class Router implements Routes {
     new Operation(this, command, options, resolve, reject).start()
   }
 
-  /** Where a command for this bucket (-1: any node will do) goes now; nowhere, if the client is closed. */
+  /** The link for a command in this bucket (-1: any node). Undefined if no master is known or the client is closed. */
   linkFor(bucket: number): ServerLink | undefined {
     return this.#closed ? undefined : this.topology.linkFor(bucket)
   }
@@ -140,7 +140,7 @@ export class Router implements Routes {
    * value.
    */
   async send(args: readonly Argument[], key: Key): Promise<Reply> {
-    // Without an owner any node will do: it knows better, or says CLUSTERDOWN.
+    // If no master is known, any node will do: it redirects, or replies CLUSTERDOWN.
     const {address} = this.topology.ownerOf(bucketOf(key)) ?? this.topology.anyone()
     return (await this.sendTo(address, args)).reply
   }
@@ -187,7 +187,7 @@ export class Router implements Routes {
     this.#waiting.delete(waiter)
   }
 
-  /** It is closed when the client is. Errors: E_CLOSED_UNSENT. */
+  /** Registers a part to be closed with the client. Errors: E_CLOSED_UNSENT. */
   attach(part: Part): void {
     if (this.#closed) throw this.#closed
     this.#attached.add(part)
@@ -197,14 +197,14 @@ export class Router implements Routes {
     this.#attached.delete(part)
   }
 
-  /** Ends those that wait, and lets those that were sent be answered. Never throws. */
+  /** Closes gracefully: waiting calls fail, and requests in flight still get their replies. Never throws. */
   close(): Promise<void> {
     return (this.#closing ??= this.#end())
   }
 
   async #end(): Promise<void> {
     const ends = this.#close(new ClientError('E_CLOSED_UNSENT', 'none', 'The client is closed.'))
-    // Both together take no longer than each of them.
+    // One time limit covers both steps: closing the parts and closing the connections.
     const timer = ends.length > 0 ? setTimeout(() => this.topology.cut(), CLIENT_GOODBYE_TIMEOUT_MS) : undefined
     if (ends.length > 0) await Promise.all(ends)
     await this.topology.close()
@@ -217,7 +217,7 @@ export class Router implements Routes {
     this.topology.cut()
   }
 
-  /** Those whose end is to be waited for. */
+  /** Fails the waiting calls and closes the parts. Returns the promises of the parts that are still closing. */
   #close(error: ClientError): Promise<void>[] {
     if (this.#closed) return []
     this.lanes?.flush()

@@ -1,4 +1,4 @@
-/** What an operation needs from its client. `Router` implements it. */
+/** The interface that an operation needs from its client. `Router` implements it. */
 import type {ClientError} from '../errors.ts'
 import type {Command} from '../commands/command.ts'
 import type {Connection, ReplySink} from '../connection/connection.ts'
@@ -8,12 +8,12 @@ import type {Argument} from '../protocol/encoder.ts'
 import type {Sender} from './attempts.ts'
 import type {Topology} from './topology.ts'
 
-/** What ends with the client; one that needs its connections for that says when it has ended. */
+/** An object that closes with the client. If it needs the connections to finish, it returns a promise. */
 export interface Part {
   close(): void | Promise<void>
 }
 
-/** One that is woken when the map changes, and told when the client closes. */
+/** An operation or lane that is woken when the map changes, and failed when the client closes. */
 export interface Waiter {
   wake(): void
   giveUp(error: ClientError): void
@@ -22,13 +22,13 @@ export interface Waiter {
 /** An operation, as its lane sees it. */
 export interface Call extends ReplySink {
   readonly command: Command<unknown>
-  /** The command's, as they were when the call was made. */
+  /** The command's arguments, as they were when the call was made. */
   readonly args: readonly Argument[]
-  /** Its caller has the result or an error. */
+  /** True once the caller has the result or an error. */
   readonly isOver: boolean
-  /** Its batch is in flight or in doubt. */
+  /** True while the call's batch is in flight or in doubt. */
   mayHaveRun: boolean
-  /** From now on it is sent without a header, first to this link, and retries by itself. */
+  /** From now on the call is sent without a batch header, first to this link, and retries by itself. */
   goAlone(link: ServerLink | undefined): void
   patienceMs(nowMs: number): number
   timeOut(lastError: ClientError | undefined): void

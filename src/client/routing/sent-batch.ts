@@ -1,7 +1,7 @@
 /**
- * What a sender outside the cluster knows of its batch in flight (protocol/kvbatch.ts). The client library and `kv
- * proxy` share it. It does no I/O: its owner keeps the requests, sends them behind `header`, and reports what came of
- * them.
+ * The state of one batch in flight, for a sender outside the cluster (protocol/kvbatch.ts). The client library and
+ * `kv proxy` share it. It does no I/O: its owner keeps the requests, sends them behind `header`, and reports what came
+ * of them.
  *
  * The owner must keep one rule: until the batch is answered, it sends no later request for that database or bucket. Nor
  * does it begin a batch while reads without a header are unanswered. Otherwise a read that is sent again could see a
@@ -20,28 +20,28 @@ import type {BorrowedSession, RetrySessions} from '../../protocol/retry-sessions
 export const BATCH_REQUESTS_MAX = 1024
 /** A process that was frozen for longer cannot count on the receipt any more. */
 const DOUBT_MS_MAX = RECEIPT_MS / 2
-/** All senders fill it in turn. */
+/** One header object that all senders reuse. */
 const HEADER = new BatchHeader()
 
 /** The requests of a new batch. */
 export interface BatchContent {
   readonly count: number
-  /** The first so many end with the last one that may write. */
+  /** The number of requests up to and including the last one that may write. */
   readonly writeCount: number
-  /** The last that this connection was told. */
+  /** The last stamp that this connection received. */
   readonly stamp: number
-  /** The last that was told for their database. Until then: its index. */
+  /** The last tag that was received for the requests' database, or its index if none was. */
   readonly tag: number
-  /** It is one command that may wait for a key. That outlives any number of masters, and is never too old. */
+  /** True for a single blocking command. Such a batch is never spent, however many masters fail, and never too old. */
   readonly isBlocking?: boolean
 }
 
-/** What only an attempt of a blocking command or a transaction says. */
+/** Header fields that only an attempt of a blocking command or a transaction has. */
 export interface AttemptFlags {
   readonly waitedMs?: number
-  /** It watched keys, and this attempt is not the one on whose connection it did. */
+  /** The transaction watched keys, but on the connection of an earlier attempt. */
   readonly isWatchLost?: boolean
-  /** Its client waits no longer. The node answers from the receipt, or with `unserved`. */
+  /** The client has stopped waiting. The node answers from the receipt, or with `unserved`. */
   readonly isRecalled?: boolean
 }
 
@@ -53,12 +53,12 @@ export class SentBatch {
   countMax = BATCH_REQUESTS_MAX
   readonly #sessions: RetrySessions
   #session: BorrowedSession | null = null
-  /** Of the last batch, whose hand-backs may still come. */
+  /** The session id of the last batch, whose hand-backs may still arrive. */
   #id = ''
   #attempt = 0
   #stamp = 0
   #tag = 0
-  /** Positions: of the first unanswered request, behind the last, and behind the last write. */
+  /** Positions in the batch: the first unanswered request, one past the last request, and one past the last write. */
   #first = 0
   #end = 0
   #writeEnd = 0
@@ -78,20 +78,20 @@ export class SentBatch {
     this.#sessions = sessions
   }
 
-  /** Its unanswered requests; 0: there is no batch. */
+  /** The number of unanswered requests; 0 if there is no batch. */
   get count(): number {
     return this.#session === null ? 0 : this.#end - this.#first
   }
 
   /**
-   * The first so many unanswered requests may have run. If there are any, the batch can only be sent again as it is, or
-   * be given up.
+   * The number of unanswered requests, from the front, that may have run. Unless it is 0, the batch can only be sent
+   * again unchanged, or be given up.
    */
   get doubtCount(): number {
     return this.#isInDoubt ? Math.max(0, this.#writeEnd - this.#first) : 0
   }
 
-  /** True if its receipt may be gone, so that it must be given up. */
+  /** True if the batch's receipt may have expired, so that the batch must be given up. */
   isTooOld(nowMs: number): boolean {
     return this.doubtCount > 0 && !this.#isBlocking && nowMs - this.#beganAt > DOUBT_MS_MAX
   }
@@ -139,12 +139,12 @@ export class SentBatch {
     return HEADER
   }
 
-  /** Null: this error is the request's own reply. */
+  /** Parses a hand-back. Null if the error is the request's own reply. */
   handBackIn(errorText: string): HandBack | null {
     return parseHandBack(this.#id, errorText)
   }
 
-  /** The first so many requests have their replies, or were given up. */
+  /** Records that the first `count` unanswered requests have their replies, or were given up. */
   answered(count: number): void {
     this.#first += count
     this.#lossCount = Math.max(0, this.#lossCount - count)
@@ -162,8 +162,8 @@ export class SentBatch {
   }
 
   /**
-   * For the first request of an attempt that was handed back. Each new master finds the stamp stale once, which tells a
-   * lost master from a lost connection.
+   * Called for the first request of an attempt that was handed back. Each new master rejects the stamp as stale once,
+   * which distinguishes a lost master from a lost connection.
    */
   handedBack({reason, stamp, isPartial}: HandBack): void {
     this.#wasCut = reason === 'back' && this.#first > 0

@@ -10,7 +10,7 @@ const NO_OWNER = -1
 export class SlotMap {
   /** Masters, in the order in which they were first named. */
   readonly masters: readonly Address[]
-  /** The one master knows no buckets: it takes any keys together. */
+  /** True if the only master is a standalone server, which accepts any keys together. */
   readonly isStandalone: boolean
   /** For each bucket an index into `masters`, or -1. */
   readonly #owners: Int16Array
@@ -26,7 +26,7 @@ export class SlotMap {
     return index === NO_OWNER ? undefined : this.masters[index]
   }
 
-  /** Index into `masters`, or -1 if nobody serves the bucket. */
+  /** Index into `masters`, or -1 if no node serves the bucket. */
   ownerIndexOf(bucket: number): number {
     return this.#owners[bucket] ?? NO_OWNER
   }
@@ -38,12 +38,12 @@ export class SlotMap {
     return indexes
   }
 
-  /** The same map with one bucket at another node: what a `MOVED` tells. */
+  /** Returns a copy of the map with one bucket at another node, as after `MOVED`. */
   withOwner(bucket: number, owner: Address): SlotMap {
     return this.withOwnerOf([bucket], owner)
   }
 
-  /** The same map with these buckets at another node: what an `SMIGRATED` tells. */
+  /** Returns a copy of the map with these buckets at another node, as after `SMIGRATED`. */
   withOwnerOf(buckets: readonly number[], owner: Address): SlotMap {
     const known = this.masters.findIndex((master) => formatAddress(master) === formatAddress(owner))
     const masters = known < 0 ? [...this.masters, owner] : this.masters
@@ -53,7 +53,7 @@ export class SlotMap {
   }
 }
 
-/** Nobody serves anything, as far as is known. */
+/** A map in which no bucket has a known master. */
 export function emptyMap(): SlotMap {
   return new SlotMap([], new Int16Array(BUCKET_COUNT).fill(NO_OWNER))
 }
@@ -63,7 +63,7 @@ export function singleNodeMap(address: Address): SlotMap {
   return new SlotMap([address], new Int16Array(BUCKET_COUNT), true)
 }
 
-/** Of the reply to a CLUSTER command. */
+/** True if this reply to a CLUSTER command shows that the server is standalone. */
 export function saysStandalone(reply: Reply): boolean {
   return isError(reply) && reply.text.includes('cluster support disabled')
 }
@@ -106,7 +106,7 @@ export function parseMoved(text: string, asked: Address): {readonly bucket: numb
   return isBucket(Number(bucket)) && isPort(to.port) ? {bucket: Number(bucket), to} : undefined
 }
 
-/** What one entry of an `SMIGRATED` push says. */
+/** One entry of an `SMIGRATED` push. */
 export interface MigratedBuckets {
   readonly to: Address
   readonly buckets: readonly number[]
@@ -114,7 +114,7 @@ export interface MigratedBuckets {
 
 /**
  * Reads `["SMIGRATED", seq, [[source, target, "123,456,789-1000"], ...]]`; undefined if the push is another one. An
- * entry that cannot be read is left out: `MOVED` will tell.
+ * entry that cannot be read is left out: a `MOVED` will correct the map later.
  */
 export function parseMigrated(push: Push): readonly MigratedBuckets[] | undefined {
   const [name, , moves] = push

@@ -11,7 +11,7 @@ import {ClientError, ReplyError} from '../errors.ts'
 import {isError, replyText, type Reply} from '../protocol/reply.ts'
 import {saysStandalone} from './slot-map.ts'
 
-/** What is needed of CLUSTER STATE. */
+/** The fields of CLUSTER STATE that are needed here. */
 interface State extends DatabaseLayout {
   readonly self: string
   readonly members: readonly {
@@ -38,7 +38,7 @@ export async function findStandalonePorts(
     let connection: Connection | undefined
     try {
       connection = await Connection.connect(seed, {...options, db: undefined})
-      // Redis refuses a subcommand that it does not know before it says that it is no cluster.
+      // Ask MYID, not STATE: Redis rejects an unknown subcommand before it reports that cluster support is disabled.
       if (saysStandalone(await connection.send(['CLUSTER', 'MYID'])))
         return [seed, ...seeds.filter((other) => other !== seed)]
       return portsIn(await connection.send(['CLUSTER', 'STATE']), seed, db)
@@ -71,14 +71,14 @@ function parse(reply: Reply, asked: Address): State {
     const state = JSON.parse(replyText(reply) ?? '') as State
     if (Array.isArray(state.members) && Array.isArray(state.ranges)) return state
   } catch {
-    // The same as any other shape.
+    // Invalid JSON gets the same error as an unknown shape, below.
   }
   throw new ClientError('E_PROTOCOL', 'none', `${formatAddress(asked)} describes its cluster in an unknown way.`)
 }
 
 /**
- * That of the database's master first, which saves a hop; those of nodes that are down last. `asked`: where the state
- * is from.
+ * Lists the standalone ports. That of the database's master comes first, which saves a hop, and those of nodes that are
+ * down come last. `asked` is the node that sent the state.
  */
 export function standalonePorts(state: State, asked: Address, db: number): Address[] {
   // The clients of the spread database share the work of forwarding among the nodes.

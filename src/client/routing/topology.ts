@@ -36,7 +36,7 @@ export class Topology {
   #map: SlotMap = emptyMap()
   /** The links of the map's masters, by their index there. */
   #masters: readonly ServerLink[] = []
-  /** Those of them that have a bucket; undefined until somebody asks. */
+  /** The masters that have a bucket; undefined until `serving` computes it. */
   #serving: ReadonlySet<ServerLink> | undefined
   #refreshing: Promise<void> | undefined
   #refreshedMs = -Infinity
@@ -78,12 +78,12 @@ export class Topology {
     return bucket < 0 ? this.anyone() : this.ownerOf(bucket)
   }
 
-  /** The link to the master of the bucket; undefined if nobody is known to serve it. */
+  /** The link to the master of the bucket; undefined if no node is known to serve it. */
   ownerOf(bucket: number): ServerLink | undefined {
     return this.#masters[this.#map.ownerIndexOf(bucket)]
   }
 
-  /** A link to any node, the next one each time; one that is connected and has buckets if there is any. */
+  /** A link to any node, round robin. Prefers nodes that are connected and have buckets. */
   anyone(): ServerLink {
     if (this.isStandalone) return this.#masters[0]!
     const links = this.#known()
@@ -135,7 +135,7 @@ export class Topology {
     const moved = parseMoved(text, from)
     if (!moved) return undefined
     const {bucket, to} = moved
-    // Of many requests that are turned away at once the first one has told.
+    // When many requests are redirected at once, the first one has already corrected the map.
     if (this.ownerOf(bucket) !== this.linkTo(to)) this.#use(this.#map.withOwner(bucket, to))
     this.refreshSoon()
     return to
@@ -150,8 +150,8 @@ export class Topology {
   }
 
   /**
-   * Asks for the map in the background, now or as soon as it was not asked for too recently. A failure leaves the map
-   * as it is.
+   * Refreshes the map in the background, at most once per CLIENT_REFRESH_INTERVAL_MS. A failure leaves the map as it
+   * is.
    */
   refreshSoon(): void {
     if (this.#isClosed || this.#timer) return
@@ -181,9 +181,9 @@ export class Topology {
     clearTimeout(this.#timer)
   }
 
-  /** The first answer of the nodes, who are asked one after the other. */
+  /** Asks the nodes for the map one after the other, and resolves at the first answer. */
   #ask(): Promise<void> {
-    // Those that are connected first; those that failed last.
+    // Connected nodes come first. Failed and shunned ones come last.
     const rank = (link: ServerLink): number =>
       this.#shunned.has(link) ? 3 : link.connection ? 0 : link.isFailed ? 2 : 1
     const candidates = this.#known().sort((a, b) => rank(a) - rank(b))
@@ -227,7 +227,7 @@ export class Topology {
     }
     if (map.masters.length === 0 && this.#map.masters.length > 0) return
     const [current] = this.#masters
-    // The two ports of a node have different keys under one name.
+    // Never mix cluster ports and standalone ports: the same name means a different key on each.
     if (current && map.isStandalone !== this.isStandalone)
       throw new ClientError('E_USAGE', 'none', `${link.name} and ${current.name} are ports of different kinds.`)
     if (map.isStandalone && current?.connection && !this.#shunned.has(current)) return
@@ -251,7 +251,10 @@ export class Topology {
     this.onChange()
   }
 
-  /** Lets go of those that have no bucket any more; of some only the next time. */
+  /**
+   * Drops the links that are neither seeds nor masters. One that is connecting or in its backoff stays until a later
+   * call.
+   */
   #prune(): void {
     for (const [name, link] of this.#links) {
       if (this.#masters.includes(link) || this.seeds.includes(link) || link.isUnsettled) continue

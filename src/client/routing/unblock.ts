@@ -7,12 +7,12 @@ import type {Reply} from '../protocol/reply.ts'
 
 const UNBLOCK_PAUSE_MS = 10
 
-/** What a connection is called by its node. */
+/** The CLIENT ID of each connection. */
 const ids = new WeakMap<Connection, Promise<Reply>>()
 
 /**
- * Must be asked before the connection blocks. Of a server that does not say it, the wait cannot be ended without a
- * doubt.
+ * Must be called before the connection blocks. Resolves to 0 if the server gives no id; cancelling the wait then leaves
+ * the outcome unknown.
  */
 export async function idOf(connection: Connection): Promise<Argument> {
   const known = ids.get(connection) ?? connection.send(['CLIENT', 'ID'])
@@ -26,7 +26,7 @@ export function unblock(link: ServerLink, connection: Connection, isAnswered: ()
   const repeat = async (): Promise<void> => {
     while (!isAnswered() && connection.isOpen) {
       const shared = await link.connect()
-      // It finds nobody as long as the request is on its way there.
+      // CLIENT UNBLOCK finds no blocked client while the blocking request is still in transit, so it is repeated.
       await shared.send(['CLIENT', 'UNBLOCK', await idOf(connection)])
       await sleep(UNBLOCK_PAUSE_MS)
     }

@@ -22,9 +22,9 @@ export interface JsonReadOptions extends CallOptions {
 }
 
 export interface JsonSetOptions extends CallOptions {
-  /** Sets it only if it is missing. */
+  /** Sets the value only if it does not exist. */
   readonly nx?: boolean
-  /** Sets it only if it is there. */
+  /** Sets the value only if it exists. */
   readonly xx?: boolean
 }
 

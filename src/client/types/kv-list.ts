@@ -7,17 +7,17 @@ import type {FindOptions, MoveOptions, PushOptions} from '../commands/list-comma
 import type {CallOptions, WaitOptions} from '../options.ts'
 
 /**
- * A list, with the words of a JavaScript array: `push` and `pop` at its end, `unshift` and `shift` at its beginning. An
- * index counts from 0, or from the end: -1 is the last. It is made by the first value and gone with the last one. The
- * object holds nothing but the name. Errors of every method: `ClientError`, see there.
+ * A list, with the method names of a JavaScript array: `push` and `pop` at its end, `unshift` and `shift` at its
+ * beginning. An index counts from 0, or from the end: -1 is the last. The first value creates the key, and removing the
+ * last one deletes it. This object holds only the key's name. Errors of every method: `ClientError`.
  */
 export class KvList extends KvValue {
-  /** Puts one value or several at the end, in their order, all or none. Resolves to the size of the list. */
+  /** Appends one value or several, in order and atomically. Resolves to the size of the list. */
   push(values: Value | readonly Value[], options: PushOptions = {}): Promise<number> {
     return this.router.run(() => commands.listPush(this.key, 'last', asValues(values), options), options)
   }
 
-  /** Puts one value or several at the beginning, where they stand in their order. Resolves to the size of the list. */
+  /** Prepends one value or several, which keep their order. Resolves to the size of the list. */
   unshift(values: Value | readonly Value[], options: PushOptions = {}): Promise<number> {
     return this.router.run(() => commands.listPush(this.key, 'first', asValues(values), options), options)
   }
@@ -42,21 +42,21 @@ export class KvList extends KvValue {
     return this.router.run(() => commands.listPopBuffer(this.key, 'first', options), options)
   }
 
-  /** Takes up to so many values from the end, the last one first. */
+  /** Pops up to `count` values from the end, the last one first. */
   async popMany(count: number, options: WaitOptions = {}): Promise<readonly string[]> {
     const popped = await this.router.run(() => commands.listPopMany([this.key], 'last', count, options), options)
     return popped?.values ?? []
   }
 
-  /** Takes up to so many values from the beginning. */
+  /** Pops up to `count` values from the beginning. */
   async shiftMany(count: number, options: WaitOptions = {}): Promise<readonly string[]> {
     const popped = await this.router.run(() => commands.listPopMany([this.key], 'first', count, options), options)
     return popped?.values ?? []
   }
 
   /**
-   * Takes a value, the first one unless told otherwise, and puts it into another list of the same bucket, at its end;
-   * both or neither. Resolves to the value, null if there was none.
+   * Atomically moves a value to another list in the same bucket: by default, from the beginning of this list to the end
+   * of the other. Resolves to the value, or null if there was none.
    */
   moveTo(list: Key, options: MoveOptions = {}): Promise<string | null> {
     return this.router.run(() => commands.listMove(this.key, list, options), options)
@@ -82,7 +82,7 @@ export class KvList extends KvValue {
     return this.router.run(() => commands.listGetBuffer(this.key, index), options)
   }
 
-  /** The values from one index to another, this one included, as text. */
+  /** The values from index `first` to `last` inclusive, as text. */
   range(first: number, last: number, options?: CallOptions): Promise<string[]> {
     return this.router.run(() => commands.listRange(this.key, first, last), options)
   }
@@ -102,36 +102,36 @@ export class KvList extends KvValue {
     return this.rangeBuffers(0, -1, options)
   }
 
-  /** Puts another value in the place of one. Fails with E_REPLY if there is none at this index. */
+  /** Replaces the value at an index. Fails with E_REPLY if the index is out of range. */
   async set(index: number, value: Value, options?: CallOptions): Promise<void> {
     await this.router.run(() => commands.listSet(this.key, index, value), options)
   }
 
   /**
-   * Puts a value before the first that equals `pivot`. Resolves to the size of the list; null if there is no such
-   * value.
+   * Inserts a value before the first one that equals `pivot`. Resolves to the size of the list; null if `pivot` is not
+   * found.
    */
   insertBefore(pivot: Value, value: Value, options?: CallOptions): Promise<number | null> {
     return this.router.run(() => commands.listInsert(this.key, 'BEFORE', pivot, value), options)
   }
 
   /**
-   * Puts a value behind the first that equals `pivot`. Resolves to the size of the list; null if there is no such
-   * value.
+   * Inserts a value after the first one that equals `pivot`. Resolves to the size of the list; null if `pivot` is not
+   * found.
    */
   insertAfter(pivot: Value, value: Value, options?: CallOptions): Promise<number | null> {
     return this.router.run(() => commands.listInsert(this.key, 'AFTER', pivot, value), options)
   }
 
   /**
-   * Deletes what equals this value: all, or the first `count`, or with -2 the last two. Resolves to how many were
-   * there.
+   * Deletes the elements that equal this value: all by default, or the first `count`. A negative `count` starts from
+   * the end: -2 deletes the last two. Resolves to the number deleted.
    */
   delete(value: Value, options: CallOptions & {readonly count?: number} = {}): Promise<number> {
     return this.router.run(() => commands.listDelete(this.key, value, options.count ?? 0), options)
   }
 
-  /** Deletes all but the values from one index to another, this one included. */
+  /** Keeps only the values from index `first` to `last` inclusive. */
   async trim(first: number, last: number, options?: CallOptions): Promise<void> {
     await this.router.run(() => commands.listTrim(this.key, first, last), options)
   }
@@ -141,7 +141,7 @@ export class KvList extends KvValue {
     return this.router.run(() => commands.listIndexOf(this.key, value, options), options)
   }
 
-  /** The indexes of all values that equal this one, or of `count`. */
+  /** The indexes of the values that equal this one: all by default, or at most `count`. */
   indexesOf(value: Value, options: FindOptions & {readonly count?: number} = {}): Promise<number[]> {
     return this.router.run(() => commands.listIndexesOf(this.key, value, options.count ?? 0, options), options)
   }

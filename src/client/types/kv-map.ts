@@ -7,12 +7,12 @@ import type {CallOptions} from '../options.ts'
 import type {Router} from '../routing/router.ts'
 
 /**
- * A map: fields and their values under one key (a hash, in Redis' words). It is made by the first field that is set and
- * gone with the last one. The object holds nothing but the name; make as many as you like. Errors of every method:
- * `ClientError`, see there.
+ * A Redis hash: fields and their values under one key. The first field creates the key, and deleting the last one
+ * deletes it. This object holds only the key's name, so create as many as you like. Errors of every method:
+ * `ClientError`.
  */
 export class KvMap {
-  /** The key of the map. */
+  /** The key of the hash. */
   readonly key: Key
   readonly #router: Router
 
@@ -40,9 +40,7 @@ export class KvMap {
 
   /** Sets one field. Resolves to the number of fields that are new: 0 or 1. */
   set(field: Key, value: Value, options?: CallOptions): Promise<number>
-  /**
-   * Sets several fields at once, all or none: an object, a Map or pairs. Resolves to the number of those that are new.
-   */
+  /** Sets several fields atomically, from an object, a Map or pairs. Resolves to the number of new fields. */
   set(entries: Entries, options?: CallOptions): Promise<number>
   set(first: Key | Entries, second?: Value | CallOptions, third?: CallOptions): Promise<number> {
     if (typeof first === 'string' || first instanceof Uint8Array) {
@@ -51,7 +49,10 @@ export class KvMap {
     return this.#router.run(() => commands.mapSet(this.key, commands.pairsOf(first)), second as CallOptions | undefined)
   }
 
-  /** All fields with their values as text, in one answer; for a large map see `iterate`. Empty if there is no map. */
+  /**
+   * All fields with their values as text, in one reply. Empty if the hash does not exist. For a large hash see
+   * `iterate`.
+   */
   getAll(options?: CallOptions): Promise<Map<string, string>> {
     return this.#router.run(() => commands.mapGetAll(this.key), options)
   }
@@ -88,32 +89,32 @@ export class KvMap {
     return this.increment(field, -by, options)
   }
 
-  /** The whole map is gone after so many milliseconds. False if there is no map. */
+  /** Sets the time to live of the whole hash, in milliseconds. False if the hash does not exist. */
   expire(ttlMs: number, options?: CallOptions): Promise<boolean> {
     return this.#router.run(() => commands.expire(this.key, ttlMs), options)
   }
 
-  /** One field is gone after so many milliseconds. False if there is no such field. */
+  /** Sets the time to live of one field, in milliseconds. False if the field does not exist. */
   expireField(field: Key, ttlMs: number, options?: CallOptions): Promise<boolean> {
     return this.#router.run(() => commands.mapExpireField(this.key, field, ttlMs), options)
   }
 
-  /** Milliseconds until the map is gone; Infinity if it stays, null if there is none. */
+  /** The hash's remaining time to live in milliseconds; Infinity if it has no expiry, null if it does not exist. */
   ttl(options?: CallOptions): Promise<number | null> {
     return this.#router.run(() => commands.ttl(this.key), options)
   }
 
-  /** Milliseconds until the field is gone; Infinity if it stays, null if there is none. */
+  /** The field's remaining time to live in milliseconds; Infinity if it has no expiry, null if it does not exist. */
   fieldTtl(field: Key, options?: CallOptions): Promise<number | null> {
     return this.#router.run(() => commands.mapFieldTtl(this.key, field), options)
   }
 
-  /** Takes the expiry of the whole map away; false if it had none. */
+  /** Removes the expiry of the whole hash; false if it had none. */
   persist(options?: CallOptions): Promise<boolean> {
     return this.#router.run(() => commands.persist(this.key), options)
   }
 
-  /** Takes the expiry of one field away; false if it had none. */
+  /** Removes the expiry of one field; false if it had none. */
   persistField(field: Key, options?: CallOptions): Promise<boolean> {
     return this.#router.run(() => commands.mapPersistField(this.key, field), options)
   }
@@ -129,8 +130,8 @@ export class KvMap {
   }
 
   /**
-   * All fields with their values, some at a time. A field that is there from the beginning to the end comes once,
-   * whatever happens to the cluster meanwhile; one that is set or deleted meanwhile comes or not.
+   * Iterates over all fields with their values, a page at a time. A field that exists throughout is returned exactly
+   * once, even across moves and failovers. A field that is added or deleted meanwhile may or may not be returned.
    */
   iterate(options: IterateOptions = {}): AsyncGenerator<[string, string], void, void> {
     return iterateMap(this.#router, this.key, options)
@@ -145,7 +146,7 @@ export class KvMap {
     return this.iterate()
   }
 
-  /** Deletes the map; false if there was none. */
+  /** Deletes the hash; false if it did not exist. */
   async clear(options?: CallOptions): Promise<boolean> {
     return (await this.#router.run(() => commands.remove([this.key]), options)) > 0
   }

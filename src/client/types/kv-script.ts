@@ -9,7 +9,7 @@ import type {KvReply} from '../protocol/plain-reply.ts'
 import type {Router} from '../routing/router.ts'
 
 export interface ScriptOptions {
-  /** The node refuses its writes, so the client may repeat it as it does any read. */
+  /** The node rejects any write by the script, so the client may retry it like a read. */
   readonly readOnly?: boolean
 }
 
@@ -37,8 +37,8 @@ export class KvScript {
   }
 
   /**
-   * Runs it with these KEYS, all of one bucket, and ARGV; resolves to what it returns. Its errors are thrown, with the
-   * outcome `maybe` if it may have written before.
+   * Runs the script with these KEYS, which must be in one bucket, and ARGV. Resolves to the script's result. An error
+   * in the script is thrown, with the outcome `maybe` if the script may have written before it.
    */
   async run(
     keys: Key | readonly Key[] = [],
@@ -59,7 +59,7 @@ export class KvScript {
     }
   }
 
-  /** Makes it known to the cluster, and so finds a syntax error, before it is first run. */
+  /** Loads the script into the cluster without running it, which finds syntax errors early. */
   async load(options?: CallOptions): Promise<void> {
     await this.#router.run(() => typedCommand(['SCRIPT', 'LOAD', this.#source], true), {...options, idempotent: true})
   }

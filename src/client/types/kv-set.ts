@@ -8,9 +8,9 @@ import type {Key} from '../routing/key-bucket.ts'
 import type {CallOptions} from '../options.ts'
 
 /**
- * A set, with the words of a JavaScript one where it has them. It is made by the first member and gone with the last
- * one. The object holds nothing but the name. Where several sets come together their keys are in one bucket: give them
- * a common hash tag. Errors of every method: `ClientError`, see there.
+ * A set, with the method names of a JavaScript Set where possible. The first member creates the key, and removing the
+ * last one deletes it. This object holds only the key's name. Sets that are used in one call must be in one bucket:
+ * give their keys a common hash tag. Errors of every method: `ClientError`.
  */
 export class KvSet extends KvValue {
   /** Adds one member or several, all or none. Resolves to how many are new. */
@@ -51,32 +51,32 @@ export class KvSet extends KvValue {
     return this.router.run(() => commands.setGetAllBuffers(this.key), options)
   }
 
-  /** Any member as text, which stays there; null if there is none. */
+  /** A random member as text, without removing it; null if the set is empty. */
   random(options?: CallOptions): Promise<string | null> {
     return this.router.run(() => commands.setRandom(this.key), options)
   }
 
-  /** Any member as bytes. */
+  /** Like `random`, as bytes. */
   randomBuffer(options?: CallOptions): Promise<Buffer | null> {
     return this.router.run(() => commands.setRandomBuffer(this.key), options)
   }
 
-  /** Up to so many members, each once; of a negative count as many as that, and some of them perhaps again. */
+  /** Up to `count` distinct random members. A negative `count` returns exactly `-count` members, which may repeat. */
   randomMany(count: number, options?: CallOptions): Promise<string[]> {
     return this.router.run(() => commands.setRandomMany(this.key, count), options)
   }
 
-  /** Takes any member, as text; null if there is none. */
+  /** Removes a random member and returns it as text; null if the set is empty. */
   pop(options?: CallOptions): Promise<string | null> {
     return this.router.run(() => commands.setPop(this.key), options)
   }
 
-  /** Takes any member, as bytes. */
+  /** Like `pop`, as bytes. */
   popBuffer(options?: CallOptions): Promise<Buffer | null> {
     return this.router.run(() => commands.setPopBuffer(this.key), options)
   }
 
-  /** Takes up to so many members. */
+  /** Removes and returns up to `count` random members. */
   popMany(count: number, options?: CallOptions): Promise<string[]> {
     return this.router.run(() => commands.setPopMany(this.key, count), options)
   }
@@ -86,17 +86,17 @@ export class KvSet extends KvValue {
     return this.router.run(() => commands.setMove(this.key, set, member), options)
   }
 
-  /** What is in this set or in one of the others. */
+  /** The members that are in this set or in any of the others. */
   union(others: Key | readonly Key[], options?: CallOptions): Promise<Set<string>> {
     return this.router.run(() => commands.setCombine('UNION', [this.key, ...asKeys(others)]), options)
   }
 
-  /** What is in this set and in all of the others. */
+  /** The members that are in this set and in all of the others. */
   intersection(others: Key | readonly Key[], options?: CallOptions): Promise<Set<string>> {
     return this.router.run(() => commands.setCombine('INTER', [this.key, ...asKeys(others)]), options)
   }
 
-  /** What is in this set and in none of the others. */
+  /** The members that are in this set and in none of the others. */
   difference(others: Key | readonly Key[], options?: CallOptions): Promise<Set<string>> {
     return this.router.run(() => commands.setCombine('DIFF', [this.key, ...asKeys(others)]), options)
   }
@@ -111,24 +111,24 @@ export class KvSet extends KvValue {
     return this.router.run(size, options)
   }
 
-  /** This set becomes the union of these, whatever it was. Resolves to its size. */
+  /** Overwrites this set with the union of `sets`. Resolves to its size. */
   storeUnion(sets: Key | readonly Key[], options?: CallOptions): Promise<number> {
     return this.router.run(() => commands.setStore('UNION', this.key, asKeys(sets)), options)
   }
 
-  /** This set becomes what all of these have in common, whatever it was. Resolves to its size. */
+  /** Overwrites this set with the intersection of `sets`. Resolves to its size. */
   storeIntersection(sets: Key | readonly Key[], options?: CallOptions): Promise<number> {
     return this.router.run(() => commands.setStore('INTER', this.key, asKeys(sets)), options)
   }
 
-  /** This set becomes what is in the first of these and in no other, whatever it was. Resolves to its size. */
+  /** Overwrites this set with the members of the first of `sets` that are in none of the rest. Resolves to its size. */
   storeDifference(sets: Key | readonly Key[], options?: CallOptions): Promise<number> {
     return this.router.run(() => commands.setStore('DIFF', this.key, asKeys(sets)), options)
   }
 
   /**
-   * All members, some at a time. One that is there from the beginning to the end comes once, whatever happens to the
-   * cluster meanwhile; one that comes or goes meanwhile comes or not.
+   * Iterates over all members, a page at a time. A member that exists throughout is returned exactly once, even across
+   * moves and failovers. A member that is added or deleted meanwhile may or may not be returned.
    */
   iterate(options: IterateOptions = {}): AsyncGenerator<string, void, void> {
     return iterateSet(this.router, this.key, options)

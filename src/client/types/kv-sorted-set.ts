@@ -14,16 +14,16 @@ import type {
 } from '../commands/sorted-set-commands.ts'
 
 /**
- * A sorted set: members in the order of their scores, those of one score in that of their bytes. Ranks count from 0, or
- * from the end: -1 is the last. Answers with scores are Maps in that order. It is made by the first member and gone
- * with the last one. The object holds nothing but the name. Errors of every method: `ClientError`, see there.
+ * A sorted set: members ordered by score, and by their bytes if scores are equal. Ranks count from 0, or from the end:
+ * -1 is the last. Results with scores are Maps in that order. The first member creates the key, and removing the last
+ * one deletes it. This object holds only the key's name. Errors of every method: `ClientError`.
  */
 export class KvSortedSet extends KvValue {
   /** Gives a member its score. Resolves to the number of members that are new: 0 or 1. */
   set(member: Key, score: number, options?: ScoreOptions): Promise<number>
   /**
-   * Gives several members their scores, all or none: an object, a Map or pairs. Resolves to the number of those that
-   * are new.
+   * Sets the scores of several members atomically, from an object, a Map or pairs. Resolves to the number of new
+   * members.
    */
   set(scores: Scores, options?: ScoreOptions): Promise<number>
   set(first: Key | Scores, second?: number | ScoreOptions, third?: ScoreOptions): Promise<number> {
@@ -65,7 +65,7 @@ export class KvSortedSet extends KvValue {
     return this.router.run(() => commands.sortedSetSize(this.key), options)
   }
 
-  /** How many members stand before this one; null if it is not there. */
+  /** The member's rank, counted from 0; null if it is not in the set. */
   rank(member: Key, options: RankOptions = {}): Promise<number | null> {
     return this.router.run(() => commands.sortedSetRank(this.key, member, options), options)
   }
@@ -75,7 +75,7 @@ export class KvSortedSet extends KvValue {
     return this.range(0, -1, options)
   }
 
-  /** The members from one rank to another, this one included, with their scores. */
+  /** The members from rank `first` to `last` inclusive, with their scores. */
   range(first: number, last: number, options: RankOptions = {}): Promise<Map<string, number>> {
     return this.router.run(() => commands.sortedSetRange(this.key, first, last, options), options)
   }
@@ -86,8 +86,8 @@ export class KvSortedSet extends KvValue {
   }
 
   /**
-   * The members whose scores lie between these, which may be infinite, with their scores. `min` comes first, also in
-   * reverse.
+   * The members with a score from `min` to `max`, with their scores. The bounds may be infinite. Pass `min` first even
+   * with `reverse`.
    */
   rangeByScore(min: number, max: number, options: RangeOptions = {}): Promise<Map<string, number>> {
     return this.router.run(() => commands.sortedSetRangeByScore(this.key, min, max, options), options)
@@ -99,8 +99,8 @@ export class KvSortedSet extends KvValue {
   }
 
   /**
-   * The members between these two, in the order of their bytes; null: from the first, or to the last. Means something
-   * only if all have one score.
+   * The members from `min` to `max` in byte order; null means unbounded. Meaningful only if all members have the same
+   * score.
    */
   rangeByLex(min: Key | null, max: Key | null, options: RangeOptions = {}): Promise<string[]> {
     return this.router.run(() => commands.sortedSetRangeByLex(this.key, min, max, options), options)
@@ -111,12 +111,12 @@ export class KvSortedSet extends KvValue {
     return this.router.run(() => commands.sortedSetRangeByLexBuffers(this.key, min, max, options), options)
   }
 
-  /** How many members have a score between these. */
+  /** The number of members with a score from `min` to `max`. */
   count(min: number, max: number, options: BoundOptions = {}): Promise<number> {
     return this.router.run(() => commands.sortedSetCount(this.key, {by: 'score', min, max}, options), options)
   }
 
-  /** How many members lie between these two; see `rangeByLex`. */
+  /** The number of members from `min` to `max`; see `rangeByLex`. */
   countByLex(min: Key | null, max: Key | null, options: BoundOptions = {}): Promise<number> {
     return this.router.run(() => commands.sortedSetCount(this.key, {by: 'lex', min, max}, options), options)
   }
@@ -128,17 +128,17 @@ export class KvSortedSet extends KvValue {
     return this.router.run(() => commands.sortedSetDelete(this.key, list), options)
   }
 
-  /** Deletes the members from one rank to another, this one included; resolves to how many there were. */
+  /** Deletes the members from rank `first` to `last` inclusive. Resolves to the number deleted. */
   deleteRange(first: number, last: number, options?: CallOptions): Promise<number> {
     return this.router.run(() => commands.sortedSetDeleteRange(this.key, first, last), options)
   }
 
-  /** Deletes the members whose scores lie between these; resolves to how many there were. */
+  /** Deletes the members with a score from `min` to `max`. Resolves to the number deleted. */
   deleteByScore(min: number, max: number, options: BoundOptions = {}): Promise<number> {
     return this.router.run(() => commands.sortedSetDeleteBetween(this.key, {by: 'score', min, max}, options), options)
   }
 
-  /** Deletes the members between these two, see `rangeByLex`; resolves to how many there were. */
+  /** Deletes the members from `min` to `max`; see `rangeByLex`. Resolves to the number deleted. */
   deleteByLex(min: Key | null, max: Key | null, options: BoundOptions = {}): Promise<number> {
     return this.router.run(() => commands.sortedSetDeleteBetween(this.key, {by: 'lex', min, max}, options), options)
   }
@@ -167,37 +167,37 @@ export class KvSortedSet extends KvValue {
     return this.router.run(() => commands.sortedSetPopBuffer(this.key, 'max', options), options)
   }
 
-  /** Takes up to so many members with the lowest scores. */
+  /** Pops up to `count` members with the lowest scores. */
   async popMinMany(count: number, options: WaitOptions = {}): Promise<ReadonlyMap<string, number>> {
     const popped = await this.router.run(() => commands.sortedSetPopMany([this.key], 'min', count, options), options)
     return popped?.scores ?? new Map<string, number>()
   }
 
-  /** Takes up to so many members with the highest scores, the highest first. */
+  /** Pops up to `count` members with the highest scores, the highest first. */
   async popMaxMany(count: number, options: WaitOptions = {}): Promise<ReadonlyMap<string, number>> {
     const popped = await this.router.run(() => commands.sortedSetPopMany([this.key], 'max', count, options), options)
     return popped?.scores ?? new Map<string, number>()
   }
 
-  /** Any member, which stays there; null if there is none. */
+  /** A random member, without removing it; null if the sorted set is empty. */
   random(options?: CallOptions): Promise<string | null> {
     return this.router.run(() => commands.sortedSetRandom(this.key), options)
   }
 
   /**
-   * What is in this sorted set or in one of the others, with the sums of the scores unless told otherwise. Plain sets
-   * count, too: each score is 1.
+   * The members that are in this sorted set or in any of the others. By default their scores are summed. The others may
+   * be plain sets, whose members have the score 1.
    */
   union(others: Key | readonly Key[], options: CombineOptions = {}): Promise<Map<string, number>> {
     return this.router.run(() => commands.sortedSetCombine('UNION', [this.key, ...asKeys(others)], options), options)
   }
 
-  /** What is in this sorted set and in all of the others; as `union`. */
+  /** The members that are in this sorted set and in all of the others. Scores are combined as in `union`. */
   intersection(others: Key | readonly Key[], options: CombineOptions = {}): Promise<Map<string, number>> {
     return this.router.run(() => commands.sortedSetCombine('INTER', [this.key, ...asKeys(others)], options), options)
   }
 
-  /** What is in this sorted set and in none of the others, with its scores. */
+  /** The members that are in this sorted set and in none of the others, with their scores. */
   difference(others: Key | readonly Key[], options?: CallOptions): Promise<Map<string, number>> {
     return this.router.run(() => commands.sortedSetCombine('DIFF', [this.key, ...asKeys(others)], {}), options)
   }
@@ -212,24 +212,28 @@ export class KvSortedSet extends KvValue {
     return this.router.run(size, options)
   }
 
-  /** This sorted set becomes the union of these, whatever it was; as `union`. Resolves to its size. */
+  /** Overwrites this sorted set with the union of `sets`; see `union`. Resolves to its size. */
   storeUnion(sets: Key | readonly Key[], options: CombineOptions = {}): Promise<number> {
     return this.router.run(() => commands.sortedSetStore('UNION', this.key, asKeys(sets), options), options)
   }
 
-  /** This sorted set becomes what all of these have in common, whatever it was; as `union`. Resolves to its size. */
+  /** Overwrites this sorted set with the intersection of `sets`; see `intersection`. Resolves to its size. */
   storeIntersection(sets: Key | readonly Key[], options: CombineOptions = {}): Promise<number> {
     return this.router.run(() => commands.sortedSetStore('INTER', this.key, asKeys(sets), options), options)
   }
 
-  /** This sorted set becomes what is in the first of these and in no other, whatever it was. Resolves to its size. */
+  /**
+   * Overwrites this sorted set with the members of the first of `sets` that are in none of the rest. Resolves to its
+   * size.
+   */
   storeDifference(sets: Key | readonly Key[], options?: CallOptions): Promise<number> {
     return this.router.run(() => commands.sortedSetStore('DIFF', this.key, asKeys(sets), {}), options)
   }
 
   /**
-   * All members with their scores, some at a time and in no order. One that is there from the beginning to the end
-   * comes once, whatever happens to the cluster meanwhile; one that comes or goes meanwhile comes or not.
+   * Iterates over all members with their scores, a page at a time and in no particular order. A member that exists
+   * throughout is returned exactly once, even across moves and failovers. A member that is added or deleted meanwhile
+   * may or may not be returned.
    */
   iterate(options: IterateOptions = {}): AsyncGenerator<[string, number], void, void> {
     return iterateSortedSet(this.router, this.key, options)

@@ -21,10 +21,10 @@ import type {
 
 /**
  * A group gives each entry of its stream to one of its consumers, and keeps it pending until it is acknowledged. A
- * consumer is a name; its first read makes it. Errors of every method: `ClientError`, see there.
+ * consumer is just a name, and is created by its first read. Errors of every method: `ClientError`.
  */
 export class KvStreamGroup<V = string> {
-  /** Of its stream. */
+  /** The key of the stream. */
   readonly key: Key
   readonly name: string
   readonly #router: Router
@@ -39,8 +39,8 @@ export class KvStreamGroup<V = string> {
   }
 
   /**
-   * Makes the group, and the stream if it is not there. The group gets all entries, or those behind the id `after`
-   * (`$`: new ones). False if it was there already.
+   * Creates the group, and the stream if it does not exist. The group delivers all entries, or only those after the id
+   * `after` (`$`: only new ones). False if the group already exists.
    */
   async create(options: CallOptions & {readonly after?: string} = {}): Promise<boolean> {
     try {
@@ -51,40 +51,40 @@ export class KvStreamGroup<V = string> {
     }
   }
 
-  /** Deletes the group with all that is pending in it; false if the stream has no such group. */
+  /** Deletes the group and its list of pending entries; false if the stream has no such group. */
   destroy(options?: CallOptions): Promise<boolean> {
     return this.#change('DESTROY', [], toBoolean, options)
   }
 
-  /** The group goes on behind this id. */
+  /** Sets the group's position: it next delivers the entries after this id. */
   async seek(after: string, options?: CallOptions): Promise<void> {
     await this.#change('SETID', [after], toIsDone, options)
   }
 
   /**
-   * Gives the consumer entries that the group has not delivered yet; empty if there are none, and none came within
-   * `waitMs`. If the answer is lost they are pending all the same.
+   * Delivers entries to the consumer that the group has not delivered yet. Empty if there are none, and none arrive
+   * within `waitMs`. If the reply is lost, the entries are still pending.
    */
   read(consumer: string, options: StreamReadOptions = {}): Promise<StreamEntry<V>[]> {
     return this.#read(consumer, '>', options)
   }
 
-  /** Gives the consumer once more what it has not acknowledged: for when it starts again. */
+  /** Delivers the consumer's unacknowledged entries again. Call it when the consumer restarts. */
   readPending(consumer: string, options: PageOptions = {}): Promise<StreamEntry<V>[]> {
     return this.#read(consumer, options.after ?? '0', options)
   }
 
-  /** These entries are done. Resolves to how many were pending. */
+  /** Acknowledges these entries. Resolves to how many were pending. */
   ack(ids: Ids, options?: CallOptions): Promise<number> {
     return this.#router.run(() => commands.streamAck(this.key, this.name, ids), options)
   }
 
-  /** What is delivered and not acknowledged, in the order of ids. */
+  /** The entries that are delivered but not acknowledged, ordered by id. */
   pending(options: PendingOptions = {}): Promise<PendingEntry[]> {
     return this.#router.run(() => commands.streamPending(this.key, this.name, options), options)
   }
 
-  /** Gives the consumer those of these entries that are pending, and were last delivered at least `minIdleMs` ago. */
+  /** Transfers these entries to the consumer, if they are pending and were last delivered at least `minIdleMs` ago. */
   claim(consumer: string, minIdleMs: number, ids: Ids, options?: CallOptions): Promise<StreamEntry<V>[]> {
     return this.#router.run(
       () => commands.streamClaim([this.key, this.name, consumer, minIdleMs], ids, this.#as),
@@ -92,7 +92,7 @@ export class KvStreamGroup<V = string> {
     )
   }
 
-  /** As `claim`, of the oldest entries that are pending: for the work of consumers that have died. */
+  /** Like `claim`, for the oldest pending entries. Use it to take over the work of consumers that have died. */
   claimIdle(consumer: string, minIdleMs: number, options: ClaimIdleOptions = {}): Promise<Claimed<V>> {
     return this.#router.run(
       () => commands.streamClaimIdle([this.key, this.name, consumer, minIdleMs], options, this.#as),
@@ -100,14 +100,12 @@ export class KvStreamGroup<V = string> {
     )
   }
 
-  /** All its consumers. */
+  /** Lists the group's consumers. */
   consumers(options?: CallOptions): Promise<ConsumerInfo[]> {
     return this.#router.run(() => commands.streamConsumers(this.key, this.name), options)
   }
 
-  /**
-   * Deletes a consumer. Resolves to how many entries were pending with it: no other consumer can claim them any more.
-   */
+  /** Deletes a consumer. Resolves to the number of its pending entries, which no other consumer can claim any more. */
   deleteConsumer(consumer: string, options?: CallOptions): Promise<number> {
     return this.#change('DELCONSUMER', [consumer], toInteger, options)
   }

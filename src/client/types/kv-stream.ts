@@ -19,9 +19,9 @@ import type {
 } from '../commands/stream-commands.ts'
 
 /**
- * A stream: entries with fields, under ids that rise. Reading takes nothing away. The first entry or group makes it,
- * and it stays when it is empty. `V` is the type of the values of fields. The object holds nothing but the name. Errors
- * of every method: `ClientError`, see there.
+ * A stream: entries with fields, under increasing ids. Reading removes nothing. The first entry or group creates the
+ * key, which remains when the stream is empty. `V` is the type of the field values. This object holds only the key's
+ * name. Errors of every method: `ClientError`.
  */
 export class KvStream<V = string> extends KvValue {
   readonly #as: Decoding<V>
@@ -32,7 +32,7 @@ export class KvStream<V = string> extends KvValue {
     this.#as = as
   }
 
-  /** The same stream; it and its groups give the values of fields as bytes. */
+  /** Returns a handle for the same stream. That handle and its groups return field values as bytes. */
   asBuffers(): KvStream<Buffer> {
     return new KvStream(this.router, this.key, commands.AS_BUFFERS)
   }
@@ -58,8 +58,8 @@ export class KvStream<V = string> extends KvValue {
   }
 
   /**
-   * The next entries behind an id; empty if there are none, and none came within `waitMs`. `0` is the beginning, `$`
-   * the end at the time of the call. The call waits on through moves and failovers, and skips nothing.
+   * The next entries after an id. Empty if there are none, and none arrive within `waitMs`. `0` is the beginning, and
+   * `$` the end at the time of the call. The call keeps waiting through moves and failovers, and skips nothing.
    */
   async read(after: string, options: StreamReadOptions = {}): Promise<StreamEntry<V>[]> {
     return (
@@ -68,8 +68,8 @@ export class KvStream<V = string> extends KvValue {
   }
 
   /**
-   * Each entry behind an id once, in order, as they come. `$` is the end when the loop begins. With `waitMs` the loop
-   * ends when nothing came for so long.
+   * Yields each entry after an id once, in order, and waits for new ones. `$` is the end when the loop begins. With
+   * `waitMs`, the loop ends when no entry has arrived for that long.
    */
   async *follow(after = '$', options: StreamReadOptions = {}): AsyncGenerator<StreamEntry<V>, void, void> {
     for (let last = after; ;) {
@@ -90,12 +90,12 @@ export class KvStream<V = string> extends KvValue {
     return this.router.run(() => commands.streamTrim(this.key, options), options)
   }
 
-  /** The consumer group of this name. Nothing is sent by this. */
+  /** Returns a handle for the consumer group with this name. Sends no request. */
   group(name: string): KvStreamGroup<V> {
     return new KvStreamGroup(this.router, this.key, name, this.#as)
   }
 
-  /** All its groups. Fails with E_REPLY if the stream is not there. */
+  /** Lists the stream's groups. Fails with E_REPLY if the stream does not exist. */
   groups(options?: CallOptions): Promise<GroupInfo[]> {
     return this.router.run(() => commands.streamGroups(this.key), options)
   }

@@ -5,7 +5,7 @@ import type {CallOptions} from '../options.ts'
 import type {Router} from '../routing/router.ts'
 
 export abstract class KvValue {
-  /** Where it lives. */
+  /** The key of the value. */
   readonly key: Key
   protected readonly router: Router
 
@@ -15,22 +15,22 @@ export abstract class KvValue {
     this.key = key
   }
 
-  /** All of it is gone after so many milliseconds. False if it is not there. */
+  /** Sets the key's time to live in milliseconds. False if the key does not exist. */
   expire(ttlMs: number, options?: CallOptions): Promise<boolean> {
     return this.router.run(() => commands.expire(this.key, ttlMs), options)
   }
 
-  /** Milliseconds until it is gone; Infinity if it stays, null if it is not there. */
+  /** The key's remaining time to live in milliseconds; Infinity if it has no expiry, null if it does not exist. */
   ttl(options?: CallOptions): Promise<number | null> {
     return this.router.run(() => commands.ttl(this.key), options)
   }
 
-  /** Takes its expiry away; false if it had none. */
+  /** Removes the key's expiry; false if it had none. */
   persist(options?: CallOptions): Promise<boolean> {
     return this.router.run(() => commands.persist(this.key), options)
   }
 
-  /** Deletes all of it; false if it was not there. */
+  /** Deletes the key; false if it did not exist. */
   async clear(options?: CallOptions): Promise<boolean> {
     return (await this.router.run(() => commands.remove([this.key]), options)) > 0
   }

@@ -12,13 +12,13 @@ import type {CallOptions} from '../options.ts'
 import type {Router} from '../routing/router.ts'
 
 export interface IterateOptions extends CallOptions {
-  /** Only what matches: `*`, `?`, `[a-z]`, as in Redis. */
+  /** Only fields or members that match: `*`, `?`, `[a-z]`, as in Redis. */
   readonly match?: string
-  /** About how many come from the node at a time. Default 500. */
+  /** About how many fields or members to fetch per request. Default 500. */
   readonly count?: number
 }
 
-/** One step of a scan: what was found, where to go on, and who said so. */
+/** One page of a scan: the next cursor, the items, and the connection that returned them. */
 export interface ScanPage {
   readonly cursor: string
   readonly items: readonly Buffer[]
@@ -92,7 +92,9 @@ interface Walk {
   readonly size: number
 }
 
-/** Everything once, in groups of `size`, of which the first item is the name. */
+/**
+ * Yields each element once, as a group of `size` items. The first item is the name, by which duplicates are detected.
+ */
 export async function* followCursor(
   router: Router,
   {head, tail, bucket, size}: Walk,
@@ -100,7 +102,7 @@ export async function* followCursor(
 ): AsyncGenerator<readonly Buffer[], void, void> {
   const {match, count = CLIENT_SCAN_COUNT} = options
   const filter = match === undefined ? [] : ['MATCH', match]
-  // As latin1. A small value comes whole, in one page, and needs none.
+  // The names returned so far, as latin1. Not needed for a small value, which comes in one page.
   let seen: Set<string> | undefined
   let cursor = '0'
   let from: Connection | undefined
