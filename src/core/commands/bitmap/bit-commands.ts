@@ -15,7 +15,9 @@ import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 import type {BitRange} from './jobs-bits.ts'
 
-/** Argument `i` as the place of a bit; NaN (and the error is written) if a string has none there. */
+/**
+ * Parses argument `i` as a bit offset. Writes the error and returns NaN if it is invalid or beyond the longest string.
+ */
 function bitOffset(c: Context, i: number): number {
   const offset = c.integer(i)
   if (offset >= 0 && offset < c.stringBytesMax * 8) return offset
@@ -55,7 +57,9 @@ function getbit(c: Context): void {
   c.out.integer((value >> (7 - (offset & 7))) & 1)
 }
 
-/** An index of any int64; NaN (and the error is written) if argument `i` is none. */
+/**
+ * Parses argument `i` as an index, which may be any int64. Writes the error and returns NaN if it is not an integer.
+ */
 function rangeIndex(c: Context, i: number): number {
   const value = c.int64(i)
   if (value !== null) return Number(value)
@@ -63,7 +67,7 @@ function rangeIndex(c: Context, i: number): number {
   return Number.NaN
 }
 
-/** BIT or BYTE: bits of one step; 0 if argument `i` is neither, and the error is written. */
+/** Parses BIT or BYTE, and returns the bits per unit. Writes the error and returns 0 if argument `i` is neither. */
 function unitOf(c: Context, i: number): number {
   if (c.is(i, 'BIT')) return 1
   if (c.is(i, 'BYTE')) return 8
@@ -71,7 +75,7 @@ function unitOf(c: Context, i: number): number {
   return 0
 }
 
-/** The range of a string of so many bytes; null: there is nothing in it. */
+/** Resolves `start` and `end` for a string of this many bytes. Null if the range is empty. */
 function rangeOf(bytes: number, start: number, end: number, unit: number): BitRange | null {
   const total = (bytes * 8) / unit
   const first = Math.max(start < 0 ? total + start : start, 0)
@@ -117,13 +121,13 @@ function bitpos(c: Context): void {
   const end = argc > 4 ? rangeIndex(c, 4) : -1
   if (Number.isNaN(end)) return
   const node = c.lookupRead(1)
-  // What is not there is a row of zeros without end.
+  // A missing key counts as an endless run of zero bits.
   if (node === 0) return c.out.integer(bit === 1 ? -1 : 0)
   if (!isString(c, node)) return c.fail(ERR_WRONG_TYPE)
   const bytes = valueLength(c.keyspace.memory, node)
   const range = rangeOf(bytes, start, end, unit)
   if (range === null) return c.out.integer(-1)
-  // So is what follows a string, unless an end was named.
+  // Without an explicit end, the string counts as padded with zero bits.
   const otherwise = bit === 0 && argc < 5 ? bytes * 8 : -1
   const key = new LockedKey(c, 1)
   startSteps(c, {isReadOnly: true}, (job) => findBit(job, key, range, bit, otherwise))

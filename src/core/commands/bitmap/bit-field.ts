@@ -76,7 +76,7 @@ function parse(c: Context): Operation[] | null {
   return operations
 }
 
-/** Argument `i` as the place of a bit, `#n`: of the n-th number; -1 if it is none. */
+/** Parses argument `i` as a bit offset, where `#n` means the n-th field of this width. -1 if it is invalid. */
 function offsetOf(c: Context, i: number, bits: number): number {
   const {buf, off, len} = c.request
   const isCounted = len[i]! > 0 && buf[off[i]!] === HASH
@@ -125,7 +125,7 @@ function reply(out: ReplyWriter, results: readonly (bigint | null)[]): void {
   }
 }
 
-/** What SET or INCRBY makes of the old number; null: it has no room, and that is a failure. */
+/** The new value after SET or INCRBY. Null if it overflows and the mode is FAIL. */
 function resultOf({kind, isSigned, bits, value, overflow}: Operation, old: bigint): bigint | null {
   const wanted = kind === 'set' ? (isSigned ? value : BigInt.asUintN(64, value)) : old + value
   const most = (1n << BigInt(isSigned ? bits - 1 : bits)) - 1n

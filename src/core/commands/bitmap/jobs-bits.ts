@@ -18,29 +18,32 @@ import type {JobContext, ReplyHead, Steps} from '../../execution/running/generat
 import type {LockedKey} from '../../execution/running/locked-key.ts'
 import type {Memory} from '../../storage/keyspace/memory.ts'
 
-/** So many bytes cost as much to look at as a node to find. */
+/** Scanning this many bytes costs as much as one key lookup. */
 const BYTES_PER_COST = 1024
-/** To join bytes costs more: they are written to memory that nobody has used yet. */
+/** Combining bytes costs more than scanning them, because the result is written to untouched memory. */
 const JOINED_PER_COST = 256
-/** Joined in one go: what is read and written again and again stays in the processor's cache. */
+/** BITOP combines this many bytes at a time, so that the window stays in the CPU cache across all sources. */
 const WINDOW_BYTES = 32 * 1024
-/** Of BITOP ONE: the bits of a window that several sources have. No window outlasts a step, so all jobs share it. */
+/**
+ * For BITOP ONE: the bits of a window that are set in several sources. No window outlasts a step, so all jobs share
+ * this buffer.
+ */
 const SHARED = new Uint8Array(WINDOW_BYTES)
 const SHARED_VIEW = new DataView(SHARED.buffer)
-/** What is done with the first source. */
+/** The operation for the first source. */
 const COPY = -1
 
-/** Bytes of a string that are looked at, the first and the last one maybe in part. */
+/** A range of a string's bytes. The first and the last byte may count only in part. */
 export interface BitRange {
   from: number
-  /** The last one. */
+  /** The last byte, inclusive. */
   to: number
-  /** Bits of the first byte that lie before the range, and of the last one behind it. */
+  /** Masks of the bits outside the range: `before` in the first byte, and `after` in the last. */
   before: number
   after: number
 }
 
-/** Where a slice of the range that begins at `from` ends. It spends the cost of that slice. */
+/** Returns the end of the next slice of the range, which begins at `from`, and charges the job for that slice. */
 function sliceEnd(job: JobContext, from: number, range: BitRange): number {
   // The budget may be a fraction. With an int32, V8 also keeps floats out of the loops over the bytes.
   const end = Math.min(from + Math.max(job.left, 1) * BYTES_PER_COST, range.to + 1) | 0
@@ -82,7 +85,7 @@ export function* findBit(
     const start = valueOffset(memory, node)
     const end = sliceEnd(job, at, range)
     for (; (at = findByte(view, start + at, start + end, bit) - start) < end; at++) {
-      // Bits outside the range are made such as are not looked for.
+      // Set the bits outside the range to the value that is not searched for.
       const outside = (at === range.from ? range.before : 0) | (at === range.to ? range.after : 0)
       const byte = view.getUint8(start + at)
       const place = firstBit(bit === 1 ? byte & ~outside : byte | outside, bit)
@@ -104,7 +107,7 @@ interface Window {
   length: number
 }
 
-/** BITOP. The result is built outside the index. `bytes`: of the longest source. */
+/** BITOP. The result is built outside the index. `bytes` is the length of the longest source. */
 export function* joinStrings(
   job: JobContext,
   target: LockedKey,
@@ -149,7 +152,7 @@ function joinSlice(job: JobContext, window: Window, sources: readonly LockedKey[
   return window.at < bytes
 }
 
-/** `nodes`: in the order in which they are joined. One that is set apart comes last. */
+/** `nodes` are in the order in which they are combined. For DIFF, DIFF1 and ANDOR the first source comes last. */
 function joinWindow(window: Window, nodes: readonly number[]): void {
   const {memory, how, value, length} = window
   const [view, to] = [pageView(memory, value), valueOffset(memory, value) + window.at]
@@ -163,7 +166,7 @@ function joinWindow(window: Window, nodes: readonly number[]): void {
   if (how === DIFF1) invertBits(view, to, length)
 }
 
-/** Joins the window with one source, which has zeros behind its end. `how`: COPY, AND, OR or XOR. */
+/** Combines the window with one source, which counts as padded with zeros. `how`: COPY, AND, OR or XOR. */
 function joinSource(window: Window, node: number, how: number): void {
   const {memory, value, at, length} = window
   const to = valueOffset(memory, value) + at

@@ -28,7 +28,7 @@ export function openFilter(c: Context, node: number): boolean {
   return false
 }
 
-/** The error if the filter cannot get this head; else null. */
+/** Returns the error if this head is invalid or needs too much memory; otherwise null. */
 export function headRefusal(c: Context, head: BloomHead): string | null {
   const failure = c.node === 0 ? 'could not create filter' : 'could not expand filter'
   const problem = headProblem(head)
@@ -46,7 +46,10 @@ export function storeHead(c: Context, head: BloomHead): string | null {
   return null
 }
 
-/** The bytes that the filter may have. A few thousand items can give all of its pages their memory. */
+/**
+ * The most bytes that the filter may have. All its pages count, because a few thousand items can make it allocate them
+ * all.
+ */
 function roomFor({engine: {eviction}, session, types, node}: Context): number {
   if (eviction.maxBytes === 0 || session.isOfOtherServer) return Infinity
   if (eviction.policy !== 'noeviction') return eviction.maxBytes

@@ -1,4 +1,4 @@
-/** How the commands of Bloom filters are called. `since` is the version of RedisBloom. */
+/** The specs of the Bloom filter commands. `since` is the version of RedisBloom. */
 import {LEVEL_MODULE_TYPES} from '../../../base/feature-level.ts'
 import {
   GROW,

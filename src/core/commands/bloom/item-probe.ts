@@ -123,7 +123,7 @@ export class ItemProbe {
     return readCount(this.#view, this.#layersAt + LAYER_BYTES * this.#lastLayer + field)
   }
 
-  /** Makes the change the record that adds the item which `has` did not find. */
+  /** Fills in `change` to add the item that the last `has` did not find. */
   aimAtItem(change: Change): Change {
     partView.setUint16(0, this.#lastLayer, true)
     writeCount(valueView, 0, this.#ofLastLayer(ITEMS_AT) + 1)

@@ -32,7 +32,7 @@ export interface ItemWork {
   readonly each: (c: Context, i: number) => ItemResult
 }
 
-/** The command has opened its filter. */
+/** The caller must have opened the filter. */
 export function runItems(c: Context, work: ItemWork): void {
   if ((c.argc - work.first) * work.bitsPerItem > BITS_AT_ONCE_MAX) return startItems(c, work)
   const results: ItemResult[] = []
@@ -46,7 +46,7 @@ function isDone({argc}: Context, {first}: ItemWork, results: readonly ItemResult
   return first + results.length === argc || typeof results.at(-1) === 'string'
 }
 
-/** Takes the next items, until they have cost this many bits. Returns what they have cost. */
+/** Processes items until they have cost `bitsMax` bits. Returns the bits spent. */
 function runSlice(c: Context, work: ItemWork, results: ItemResult[], bitsMax: number): number {
   let bits = 0
   for (; bits < bitsMax && !isDone(c, work, results); bits += c.node === 0 ? 1 : probe.bitsPerItem)

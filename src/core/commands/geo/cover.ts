@@ -62,7 +62,7 @@ function depthFor(shape: Shape): number {
   return depth === 1 || axesOf(shape, depth).every((axis) => axis.isWideEnough) ? depth : depth - 1
 }
 
-/** Ranges of scores, each without its end. */
+/** The score ranges of the cells. Each excludes its end. */
 export function cover(shape: Shape): (readonly [from: number, end: number])[] {
   const depth = depthFor(shape)
   const [columns, rows] = axesOf(shape, depth)

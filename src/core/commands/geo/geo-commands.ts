@@ -44,7 +44,7 @@ function geoadd(c: Context): void {
   c.out.integer(countsMoved ? added + moved : added)
 }
 
-/** Of the member that is argument `i`; null if it is missing. */
+/** The position of the member in argument `i`; null if it is missing. */
 function findPosition(c: Context, i: number): Position | null {
   return findMember(c, i) ? positionOf(c.types.sortedSets.score) : null
 }

@@ -29,7 +29,7 @@ function sixDecimals(value: number): string {
   return Number.isInteger(value) ? `${BigInt(value)}.000000` : value.toFixed(6)
 }
 
-/** Metres of the unit that is argument `i`. */
+/** The length in metres of the unit in argument `i`. */
 export function readUnit(c: Context, i: number): number | null {
   return (
     UNITS.find(([word]) => c.is(i, word))?.[1] ?? refuse(c, 'ERR unsupported unit provided. please use M, KM, FT, MI')

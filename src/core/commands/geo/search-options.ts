@@ -13,18 +13,21 @@ import type {Context} from '../../execution/context.ts'
 import type {Shape} from './shapes.ts'
 import type {Position} from '../../../base/geo/distance.ts'
 
-/** How a command is called. */
+/** The syntax of one search command. */
 export interface SearchForm {
-  /** What follows the key: a centre with a radius, or at once the options, which then name the area. */
+  /**
+   * The arguments after the key: a centre (position or member) with a radius, or only options, which then define the
+   * area.
+   */
   readonly lead: 'position' | 'member' | 'options'
-  /** Where a destination stands. */
+  /** Where the destination key is among the arguments. */
   readonly destination: 'first' | 'option' | 'none'
 }
 
 export class SearchOptions {
   /** Null only if the key is missing. */
   shape: Shape | null = null
-  /** Metres. */
+  /** The length of the search's unit, in metres. */
   unit = 1
   /** 1: the nearest first, -1: the farthest, 0: as they are met. */
   order = 0
@@ -34,7 +37,7 @@ export class SearchOptions {
   hasDistances = false
   hasScores = false
   hasPositions = false
-  /** The argument with the key; 0: the members are the reply. */
+  /** The index of the destination key's argument; 0 if the members are returned instead. */
   destination = 0
   storesDistances = false
 }
@@ -43,7 +46,7 @@ export function readSearch(c: Context, form: SearchForm): SearchOptions | null {
   return new SearchReader(c, form).read()
 }
 
-/** Its methods take the index of an argument, and return that of the next one. */
+/** Each parsing method takes the index of an argument, and returns the index of the next one. */
 class SearchReader {
   readonly #c: Context
   readonly #form: SearchForm
@@ -100,7 +103,7 @@ class SearchReader {
     return i + 1
   }
 
-  /** An option may come again, but not beside its rival. */
+  /** An option may be repeated, but not combined with one that excludes it. */
   #area(i: number): number | null {
     const from = this.#from
     const by = this.#by

@@ -21,13 +21,13 @@ import type {SearchForm, SearchOptions} from './search-options.ts'
 import type {Shape} from './shapes.ts'
 import {distance} from '../../../base/geo/distance.ts'
 
-/** Of the members that are tested between two looks at the budget. */
+/** The cost of the members that are tested between two checks of the budget. */
 const PORTION_COST = 64
-/** Of giving or storing one. */
+/** The cost of returning or storing one member. */
 const MEMBER_COST = 3
 const BYTES_PER_COST = 256
 
-/** `length`: its distance, in the unit of the search. */
+/** `length` is the member's distance, in the unit of the search. */
 type MatchVisitor = (bytes: Buffer, off: number, len: number, score: number, length: number) => void
 
 export function search(c: Context, form: SearchForm): void {
@@ -39,7 +39,7 @@ export function search(c: Context, form: SearchForm): void {
   const key = options.destination
   if (key === 0) return startSteps(c, {isReadOnly: true}, ({out}) => give(out, matches, options))
   if (isKeyTooLong(c, key)) return
-  // A destination whose time has come expires first.
+  // If the destination has expired, this deletes it first.
   c.lookup(key)
   const event = form.lead === 'options' ? 'geosearchstore' : 'georadiusstore'
   const {sortedSets} = c.types

@@ -2,7 +2,7 @@
 import {EARTH_RADIUS_M, RADIANS, distance, northSouthDistance} from '../../../base/geo/distance.ts'
 import type {Position} from '../../../base/geo/distance.ts'
 
-/** So many edges of a polygon cost as much to test as a node to find. */
+/** Testing this many edges of a polygon costs as much as one key lookup. */
 const EDGES_PER_COST = 50
 
 /** Degrees. */
@@ -14,12 +14,12 @@ export interface Bounds {
 }
 
 export interface Shape {
-  /** Distances are told from here. */
+  /** Distances are measured from here. */
   readonly centre: Position
   /** From the centre to the farthest point. */
   readonly reach: number
   readonly bounds: Bounds
-  /** Of one call of `contains`, for the budget of a job. */
+  /** The cost of one call of `contains`, for a job's budget. */
   readonly cost: number
   contains(position: Position): boolean
 }
@@ -45,12 +45,12 @@ function boundsAround({longitude, latitude}: Position, halfWidth: number, halfHe
   const rise = halfHeight / EARTH_RADIUS_M / RADIANS
   const south = latitude - rise
   const north = latitude + rise
-  // A metre has the most degrees on the side of the pole.
+  // A metre spans the most degrees of longitude on the side nearer to the pole.
   const span = halfWidth / EARTH_RADIUS_M / Math.cos((latitude < 0 ? south : north) * RADIANS) / RADIANS
   return {west: longitude - span, east: longitude + span, south, north}
 }
 
-/** Its edges are straight in degrees, and none crosses the 180th meridian. */
+/** The edges are straight lines in longitude and latitude, and none crosses the 180th meridian. */
 export function polygon(vertices: readonly Position[]): Shape {
   const centre = centroid(vertices)
   const bounds = {west: Infinity, east: -Infinity, south: Infinity, north: -Infinity}
@@ -67,7 +67,7 @@ export function polygon(vertices: readonly Position[]): Shape {
   return {centre, reach: Math.max(...toCorners), bounds, cost, contains: (position) => encloses(vertices, position)}
 }
 
-/** Where the sum of the vertices, as vectors from the middle of the earth, points to. */
+/** The direction of the sum of the vertices, taken as vectors from the centre of the earth. */
 function centroid(vertices: readonly Position[]): Position {
   let [x, y, z] = [0, 0, 0]
   for (const {longitude, latitude} of vertices) {

@@ -17,7 +17,7 @@ export class FieldPicker {
   readonly #now: number
   readonly #field = new Change()
 
-  /** Of the hash that is key argument 1. */
+  /** Picks from the hash in argument 1. */
   constructor(c: Context) {
     this.#engine = c.engine
     this.#bucket = c.bucket
@@ -28,7 +28,7 @@ export class FieldPicker {
 
   readonly #chance = (): number => this.#engine.chance()
 
-  /** Visits a field; false if there is none, or after so many expired ones. */
+  /** Visits a random field. False if there is none, or after `expiredMax` expired ones. */
   pick(visit: PartVisitor, expiredMax = EXPIRED_MAX): boolean {
     const {keyspace, effects} = this.#engine
     let hash = keyspace.find(this.#bucket, this.#hashCode, this.#key, 0, this.#key.length)

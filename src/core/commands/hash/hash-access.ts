@@ -56,7 +56,7 @@ export function replyField(c: Context, i: number): boolean {
   return true
 }
 
-/** The field that is argument `i` becomes argument `i + 1`, until `at`; true if it was not there. */
+/** Sets the field in argument `i` to argument `i + 1`, with the expiry `at`. True if the field is new. */
 export function setField(c: Context, i: number, at: number): boolean {
   const {buf, off, len} = c.request
   const change = c.changeOf(1, c.node, OP_MAP_SET)
@@ -67,7 +67,7 @@ export function setField(c: Context, i: number, at: number): boolean {
   return c.types.hashes.replacedUntil <= c.expiredAt
 }
 
-/** Makes the missing hash of all pairs from argument 2 on, in one allocation. False: they must be set one by one. */
+/** Creates the hash from all pairs from argument 2 on, in one allocation. False if they must be set one by one. */
 export function makeHash(c: Context): boolean {
   const {buf, off, len, argc} = c.request
   let used = 0
@@ -95,15 +95,15 @@ export function deleteField(c: Context, i: number): void {
   c.node = removeField(c.effects, c.types.hashes, c.bucket, c.node, buf, off[i]!, len[i]!)
 }
 
-/** Fields of the hash were deleted, and the hash if none is left. */
+/** Sends the `hdel` notification, and `del` if the hash is now gone. */
 export function notifyDeleted(c: Context): void {
   c.notify(EVENT_HASH, 'hdel')
   if (c.node === 0) c.notify(EVENT_GENERIC, 'del')
 }
 
 /**
- * True (and the error is written) if the key or one of the fields from argument `first` on, each `step`-th, is too
- * long.
+ * True (and the error is written) if the key or a field is too long. The fields are every `step`-th argument from
+ * `first`.
  */
 export function areNamesTooLong(c: Context, first: number, step: number): boolean {
   const {len, argc} = c.request

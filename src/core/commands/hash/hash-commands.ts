@@ -98,7 +98,7 @@ function hdel(c: Context): void {
   c.out.integer(deleted)
 }
 
-/** Counts fields whose time has come until they are deleted, as Redis does. */
+/** Expired fields count until they are deleted, as in Redis. */
 function hlen(c: Context): void {
   if (openHashToRead(c)) c.out.integer(c.node === 0 ? 0 : c.types.hashes.count(c.node))
 }

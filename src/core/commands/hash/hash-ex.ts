@@ -57,7 +57,7 @@ export function hgetdel(c: Context): void {
 interface SetOptions {
   /** Argument of the first field. */
   first: number
-  /** With a condition on the key, whether it must exist, or must not. */
+  /** True for XX, false for NX, null if there is no condition on the key. */
   mustKeyExist: boolean | null
   mustExist: boolean
   mustBeNew: boolean

@@ -24,8 +24,8 @@ const CHANGED = 1
 const DELETED = 2
 
 /**
- * Argument `i` as the time at which fields expire, Unix ms; NaN if it is none, and the error is written. `base`: what
- * it counts from, 0 or now.
+ * Parses argument `i` as a field expiry in Unix ms. Writes the error and returns NaN if it is invalid. `base` is 0 for
+ * an absolute time, and now for a relative one.
  */
 export function fieldExpireTime(c: Context, i: number, unitMs: number, base: number): number {
   const value = c.int64(i)
@@ -88,10 +88,7 @@ function isConditionMet(c: Context, was: number, at: number): boolean {
   return c.is(3, 'GT') ? at > was : at < was
 }
 
-/**
- * Makes the field that is argument `i`, which must be there, expire at `at` (NO_EXPIRY: never); what is past is
- * deleted.
- */
+/** Sets the expiry of the existing field in argument `i` (NO_EXPIRY: never). A time in the past deletes the field. */
 export function setFieldExpiry(c: Context, i: number, at: number): number {
   if (at <= c.expiredAt) {
     deleteField(c, i)
@@ -105,13 +102,13 @@ export function setFieldExpiry(c: Context, i: number, at: number): number {
   return CHANGED
 }
 
-/** `changed`: what became of the fields, all of them alike; 0: nothing. */
+/** `changed` is CHANGED or DELETED, which is the same for all affected fields, or 0 if none was affected. */
 export function notifyExpiry(c: Context, changed: number, event: 'hexpire' | 'hpersist'): void {
   if (changed === DELETED) notifyDeleted(c)
   else if (changed === CHANGED) c.notify(EVENT_HASH, event)
 }
 
-/** Gives for each field what `show` makes of its expiry. */
+/** Replies with each field's expiry, converted by `show`. */
 function showExpiries(c: Context, show: (at: number) => number): void {
   if (!openHashToRead(c)) return
   const first = countedFields(c, 2, ERR_FIELD_COUNT)

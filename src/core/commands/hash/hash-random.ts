@@ -18,11 +18,11 @@ import type {PartVisitor} from '../../storage/types/type.ts'
 import type {Context} from '../../execution/context.ts'
 
 const ERR_RANGE = 'ERR value is out of range'
-/** Fields that may repeat, in one reply; Redis goes on until memory is gone. */
+/** The largest negative count that is accepted. Redis has no limit, and goes on until it runs out of memory. */
 const REPEATED_MAX = REQUEST_ARGS_MAX
-/** If more than one field in so many is wanted, the whole hash is walked. */
+/** If more than 1 / WALK_SHARE of the fields are wanted, the whole hash is walked. */
 const WALK_SHARE = 3
-/** So many fields are picked at random at once; for more it is better to walk the hash. */
+/** The most fields that are picked at random in one step. For more it is better to walk the hash. */
 const PICKED_MAX = 500
 /** Picks for each wanted field, where fields may have expired. If they are not enough, the hash is walked. */
 const PICKS_PER_FIELD = 4

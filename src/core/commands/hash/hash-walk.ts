@@ -9,7 +9,7 @@ import type {FieldWriter} from './jobs-hash.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context} from '../../execution/context.ts'
 
-/** Larger hashes are given by a job. */
+/** Larger hashes are returned by a job. */
 const DIRECT_MAX = 1000
 const FIELD_NAMES = 1
 const FIELD_VALUES = 2
@@ -50,13 +50,13 @@ function fieldWriter(what: number): FieldWriter {
   }
 }
 
-/** Deletes a hash that has only fields whose time has come. */
+/** Deletes a hash whose fields have all expired. */
 export function dropExpired(c: Context): void {
   expireHash(c.effects, c.types.hashes, c.bucket, c.node)
   c.node = 0
 }
 
-/** Fields whose time has not come. */
+/** Counts the fields that have not expired. */
 function liveCount(c: Context): number {
   const count = c.types.hashes.count(c.node)
   if (c.types.hashes.expiring(c.node) === 0) return count

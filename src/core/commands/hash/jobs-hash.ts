@@ -18,9 +18,9 @@ export type FieldWriter = (out: ReplyWriter, field: Change) => void
 
 export interface FieldsOptions {
   readonly write: FieldWriter
-  /** Writes what comes before so many fields. */
+  /** Writes the reply's header for `count` fields. */
   readonly head: (out: ReplyWriter, count: number) => void
-  /** Different fields to choose at random; Infinity for all. */
+  /** The number of distinct fields to choose at random; Infinity for all. */
   readonly wanted: number
 }
 
@@ -32,7 +32,7 @@ interface LargeHash {
   readonly now: number
 }
 
-/** Of the large hash `c.node`. */
+/** Starts a job that returns fields of the large hash `c.node`. */
 export function startFields(c: Context, options: FieldsOptions): void {
   const hash = {engine: c.engine, bucket: c.bucket, table: tableOf(c.keyspace.memory, c.node), now: c.expiredAt}
   startSteps(c, {isReadOnly: true}, (job) => giveFields(job, hash, options))

@@ -30,10 +30,10 @@ const LONG_ZEROS = 0x40
 const VALUES = 0x80
 const SHORT_ZEROS_MAX = 64
 export const RUN_VALUE_MAX = 32
-/** Of a run that is not of zeros. */
+/** The longest run of nonzero registers. */
 export const RUN_LENGTH_MAX = 4
 
-/** A HyperLogLog that has seen nothing. */
+/** An empty HyperLogLog. */
 export const EMPTY = Buffer.concat([Buffer.alloc(HEADER_BYTES), Buffer.from(encodeRun(0, REGISTERS))])
 EMPTY.write(MAGIC, 'latin1')
 EMPTY[ENCODING_AT] = SPARSE
@@ -89,7 +89,9 @@ export function encodeRun(rank: number, length: number): number[] {
   return length <= SHORT_ZEROS_MAX ? [length - 1] : [LONG_ZEROS | ((length - 1) >> 8), (length - 1) & 0xff]
 }
 
-/** Raises each of the registers, a byte each, to that of the value. False: the value is corrupt. */
+/**
+ * Raises each of `registers` (one byte each) to the value's register, if that is higher. False if the value is corrupt.
+ */
 export function mergeInto(registers: Uint8Array, value: Buffer): boolean {
   if (isDense(value)) {
     for (let i = 0; i < REGISTERS; i++) registers[i] = Math.max(registers[i]!, readDense(value, i))

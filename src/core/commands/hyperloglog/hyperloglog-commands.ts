@@ -18,11 +18,11 @@ import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Steps} from '../../execution/running/generator-job.ts'
 
-/** Of going over all registers of a value, and of finding one among runs. */
+/** Costs in a job's budget: merging all registers of a value, and finding one register in the sparse encoding. */
 const MERGE_COST = 100
 const SPARSE_COST = 8
 
-/** Serves each PFADD in turn. */
+/** One sketch that every PFADD reuses. */
 const added = new Sketch()
 
 function pfadd(c: Context): void {
@@ -62,7 +62,7 @@ function countOne(c: Context): void {
   if (registers === null) return c.fail(ERR_CORRUPT)
   const count = estimate(registers)
   c.out.bigint(count)
-  // GET shows the estimate, so keeping it is a change with a record. Only a master that may write now makes it.
+  // GET shows the cached estimate, so storing it is a change with a record. Only a master that may write now stores it.
   const mayWrite = c.effects.mayExpire(c.bucket, node) && writeRefusal(c.engine, c.bucket) === null
   if (!mayWrite && !c.session.isOfOtherServer) return
   c.scratch.writeBigInt64LE(count)
@@ -96,7 +96,7 @@ function pfmerge(c: Context): void {
   })
 }
 
-/** Those of the command's keys that exist; null if an error was written. */
+/** The command's keys that exist; null if an error was written. */
 function sourcesOf(c: Context): LockedKey[] | null {
   const sources: LockedKey[] = []
   for (let i = 1; i < c.argc; i++) {
@@ -108,7 +108,7 @@ function sourcesOf(c: Context): LockedKey[] | null {
   return sources
 }
 
-/** Null: one of them is corrupt. */
+/** Null if a source is corrupt. */
 function* unionOf(sources: readonly LockedKey[]): Steps<{registers: Uint8Array; hasDense: boolean} | null> {
   const registers = new Uint8Array(REGISTERS)
   let hasDense = false

@@ -19,7 +19,7 @@ const ALPHA = 0.5 / Math.LN2
 
 const state = new DataView(new ArrayBuffer(8))
 
-/** The register that an element belongs to, and the least that it holds once the element is added. */
+/** The register of an element, and the minimum value of that register once the element is added. */
 export function observe(bytes: Buffer, from: number, length: number): {index: number; rank: number} {
   state.setBigUint64(0, SEED, true)
   murmur64(bytes, from, length, state)
@@ -30,8 +30,8 @@ export function observe(bytes: Buffer, from: number, length: number): {index: nu
 }
 
 /**
- * How many different elements these registers, a byte each, have seen. Beyond 63 bits it is the least int64, as in
- * Redis.
+ * Estimates the cardinality from the registers (one byte each). An estimate beyond 63 bits becomes the smallest int64,
+ * as in Redis.
  */
 export function estimate(registers: Uint8Array): bigint {
   const histogram = new Uint16Array(REGISTER_MAX + 1)
@@ -54,7 +54,7 @@ function sigma(share: number): number {
   }
 }
 
-/** Corrects for registers that are saturated; `share`: of the others. */
+/** Corrects for saturated registers. `share` is the fraction of registers that are not saturated. */
 function tau(share: number): number {
   if (share === 0 || share === 1) return 0
   let sum = 1 - share

@@ -30,7 +30,7 @@ import type {StringEdit} from '../string/string-patch.ts'
 
 /** Runs that are looked at for equal neighbours after a change. */
 const JOIN_LOOKS = 5
-/** More records of single registers would be larger than one of all. */
+/** With more changed registers, one record of the whole value is smaller than a record for each. */
 const PATCHES_MAX = 200
 
 export class Sketch {
@@ -43,12 +43,12 @@ export class Sketch {
   #changedAt: number[] = []
 
   /**
-   * Begins with this value, which has a header and at most SPARSE_BYTES_MAX; null: with a new one. A sparse one does
-   * not grow beyond `sparseBytesMax`.
+   * Loads this value, which must have a header and at most SPARSE_BYTES_MAX bytes. Null starts an empty one. A sparse
+   * value does not grow beyond `sparseBytesMax`.
    */
   open(value: Buffer | null, sparseBytesMax: number): this {
     this.#length = (value ?? EMPTY).copy(this.#bytes)
-    // The last run may be cut.
+    // A corrupt value may end in the middle of a run.
     this.#bytes[this.#length] = 0
     this.#sparseBytesMax = Math.min(sparseBytesMax, SPARSE_BYTES_MAX)
     this.#changedFrom = value === null ? 0 : Infinity
@@ -96,7 +96,7 @@ export class Sketch {
     this.#changedAt.push(STALE_AT - 1)
   }
 
-  /** What has changed; valid until the next `open`. */
+  /** The changes since `open`. Valid until the next `open`. */
   toEdit(): StringEdit {
     const from = this.#changedFrom
     const patches = this.#changedAt.filter((at) => at < from).map((at) => patchOf(at, this.#bytes, at, 2))

@@ -1,5 +1,5 @@
 /**
- * The frame of the commands that answer for each match of a path. A `$` path gives an array, with null for each value
+ * Shared code of the commands that reply for each match of a path. A `$` path gives an array, with null for each value
  * of another kind. A legacy path gives one answer or an error.
  */
 import {Edits} from '../../../json/edit/edits.ts'

@@ -55,7 +55,7 @@ function nearestPlace(index: number, length: number): number {
   return Math.max(0, Math.min(placeOf(index, length), length - 1))
 }
 
-/** The element at a place that the array has. */
+/** The element at an index, which must be in range. */
 function elementAt(text: JsonText, array: JsonNode, place: number): JsonNode {
   const element = text.child(array, place)
   if (element === null) throw new JsonError(ERR_BOUNDS)

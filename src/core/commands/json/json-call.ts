@@ -55,9 +55,9 @@ export class JsonCall {
   readonly #keys: readonly (LockedKey | null)[]
   readonly #event: string
   readonly #finder = new PathFinder()
-  /** By their keys' names, because JSON.MSET may name a key twice. */
+  /** Keyed by the name of the Redis key, because JSON.MSET may name a key twice. */
   readonly #documents = new Map<string, OpenDocument>()
-  /** The document that the body has opened last. It reads no other. */
+  /** The document that the body opened last, and the only one that it may read. */
   #current: OpenDocument | null = null
 
   constructor(c: Context, job: JobContext, keys: readonly (LockedKey | null)[]) {
@@ -120,7 +120,7 @@ export class JsonCall {
     return this.#keys[n] !== null && this.open(n).draft.exists
   }
 
-  /** Without that argument it is the root, as a legacy path. */
+  /** Parses argument `i` as a path. If it is absent, returns the root as a legacy path. */
   path(i = 2): Path {
     if (i >= this.args.length) return ROOT
     this.meter.spend(1 + this.args[i]!.length / 4)

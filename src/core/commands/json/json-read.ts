@@ -80,7 +80,7 @@ export function strlen(call: JsonCall): Steps {
   )
 }
 
-/** Replies with the bytes of a string, and `more`. */
+/** Replies with the string's length in bytes, plus `more`. */
 export function* sendLength({out}: JsonCall, text: JsonText, node: JsonNode, more = 0): Steps {
   out.integer((yield* stringAt(text, node)).length + more)
 }

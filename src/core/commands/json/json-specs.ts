@@ -1,4 +1,4 @@
-/** How the JSON commands are called. `since` is the version of RedisJSON. */
+/** The specs of the JSON commands. `since` is the version of RedisJSON. */
 import {LEVEL_MODULE_TYPES} from '../../../base/feature-level.ts'
 import {
   GROW,

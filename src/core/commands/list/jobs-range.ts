@@ -9,18 +9,18 @@ import type {Context} from '../../execution/context.ts'
 import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
 import type {ListCursor} from '../../storage/types/list/list-cursor.ts'
 
-/** Of an element that is written to the reply. */
+/** The cost of writing one element to the reply. */
 const COPY_COST = 0.5
 
 export interface RangeOptions {
-  /** The list has at least so many from `position` on. */
+  /** The number of elements. The list must have at least this many from `position` on. */
   readonly count: number
-  /** From the first of them on; else from the last, backwards. */
+  /** True: from the left end. False: from the right end, backwards. */
   readonly isLeft: boolean
-  /** Of the first of them, counted from that end. */
+  /** The index of the first element, counted from that end. */
   readonly position: number
   readonly takes: boolean
-  /** Argument that is the key, if the reply is to name it; absent: it is the first. */
+  /** The index of the key's argument, if the reply must name the key. Without it, the key is argument 1. */
   readonly key?: number
 }
 
@@ -48,7 +48,7 @@ function* giveRange(job: JobContext, key: LockedKey, name: Buffer | null, option
   if (takes) take(key, last.label, options)
 }
 
-/** `last`: the label of the last element that was given. */
+/** Deletes the returned elements. `last` is the label of the last one. */
 function take(key: LockedKey, last: number, {count, isLeft}: RangeOptions): void {
   const {effects, change} = key
   const node = key.find()

@@ -12,9 +12,9 @@ import type {JobContext, ReplyHead, Steps} from '../../execution/running/generat
 import type {LockedKey} from '../../execution/running/locked-key.ts'
 import type {ListCursor} from '../../storage/types/list/list-cursor.ts'
 
-/** More elements are not deleted one by one. */
+/** With more matches than this, the list is rebuilt instead. */
 const ONE_BY_ONE_MAX = 1000
-/** Of an element that goes to the new list. */
+/** The cost of copying one element to the new list. */
 const BUILD_COST = 2
 
 /** Removes at most `wanted` elements with this value, from the first or the last on. */

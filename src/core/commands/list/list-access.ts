@@ -36,8 +36,8 @@ function isList(c: Context, node: number): boolean {
 }
 
 /**
- * The value goes to an end of the list that is argument `i`, which it makes if there is none. It must not be a view of
- * the list.
+ * Pushes the value to one end of the list in argument `i`, and creates the list if needed. The value must not be a view
+ * of the list.
  */
 export function push(c: Context, i: number, isLeft: boolean, value: Buffer, from: number, length: number): void {
   setElement(c, i, labelBeside(c, i, isLeft), value, from, length)
@@ -50,7 +50,7 @@ function labelBeside(c: Context, i: number, isLeft: boolean): number {
   return isLabel(label) ? label : labelOfFull(c, i, isLeft)
 }
 
-/** There is no room at this end. */
+/** Makes room for a label when the labels at this end are used up. */
 function labelOfFull(c: Context, i: number, isLeft: boolean): number {
   const change = new Change()
   const key = c.copy(i)
@@ -63,7 +63,7 @@ function labelOfFull(c: Context, i: number, isLeft: boolean): number {
   return label
 }
 
-/** The element of the list that is argument `i`, looked up last, becomes the value, or comes into being. */
+/** Sets or creates the element with this label. The list in argument `i` must be the key that was looked up last. */
 export function setElement(c: Context, i: number, label: number, value: Buffer, from: number, length: number): void {
   const change = c.changeOf(i, c.node, OP_PART_SET)
   writeLabel(name, label)
@@ -75,8 +75,8 @@ export function setElement(c: Context, i: number, label: number, value: Buffer, 
 }
 
 /**
- * Deletes `count` elements, the first of which is at this place and has this label, if that is known; the list goes
- * with its last one. Argument `i` was looked up last.
+ * Deletes `count` elements from `position` on, and the list if none remain. `first` is the label of the first of them,
+ * if known. Argument `i` must be the key that was looked up last.
  */
 export function removeElements(c: Context, i: number, position: number, count: number, first = Number.NaN): void {
   const {lists} = c.types
@@ -102,7 +102,10 @@ export function removeElements(c: Context, i: number, position: number, count: n
   c.node = c.effects.apply(change)
 }
 
-/** Writes so many elements from an end of the list that is argument `i`, which has them, and deletes them. */
+/**
+ * Writes `count` elements from one end of the list in argument `i` to the reply, and deletes them. The list must have
+ * that many.
+ */
 export function takeElements(c: Context, i: number, isLeft: boolean, count: number): void {
   if (count === 0) return
   const {lists} = c.types
@@ -116,13 +119,13 @@ export function takeElements(c: Context, i: number, isLeft: boolean, count: numb
     if (isLeft) cursor.forward()
     else cursor.back()
   }
-  // The cursor stands at the last that was taken: the first of them in the list, or the only one; else all before some
-  // place go, and no label is needed.
+  // The cursor is at the last element taken. From the right, or with a count of 1, that is the first one to delete.
+  // Otherwise the deletion starts at the head of the list, and the label is not used.
   removeElements(c, i, isLeft ? 0 : total - count, count, cursor.label)
   notifyPopped(c, i, isLeft)
 }
 
-/** Elements were taken from an end of the list that is argument `i`, and the list if none is left. */
+/** Sends the `lpop` or `rpop` notification for argument `i`, and `del` if the list is now gone. */
 export function notifyPopped(c: Context, i: number, isLeft: boolean): void {
   c.notify(EVENT_LIST, isLeft ? 'lpop' : 'rpop', i)
   if (c.node === 0) c.notify(EVENT_GENERIC, 'del', i)

@@ -16,7 +16,7 @@ import {LIST_SPECS} from './list-specs.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
-/** More elements are given by a job. */
+/** More elements are returned by a job. */
 const DIRECT_MAX = 1000
 
 function pushAll(c: Context, isLeft: boolean, isOnlyOld: boolean): void {
@@ -48,9 +48,7 @@ function llen(c: Context): void {
   if (openListToRead(c)) c.out.integer(c.node === 0 ? 0 : c.types.lists.count(c.node))
 }
 
-/**
- * The place that argument `i` names, from the end if it is negative; -1 if there is none, NaN if the error is written.
- */
+/** Parses argument `i` as an index, from the end if negative. -1 if it is out of range; NaN if an error was written. */
 function placeOf(c: Context, i: number): number {
   const index = c.int64(i)
   if (index === null) {
@@ -96,9 +94,7 @@ function boundsOf(c: Context): readonly [first: number, last: number] | null {
   return null
 }
 
-/**
- * The places from `first` to `last`, negative ones from the end, of so many: where they begin, and how many they are.
- */
+/** Resolves `first` and `last` (negative: from the end) to a start and a count, in a list of `total` elements. */
 function rangeOf([first, last]: readonly [number, number], total: number): readonly [from: number, count: number] {
   const from = Math.max(0, first < 0 ? first + total : first)
   const to = Math.min(total - 1, last < 0 ? last + total : last)

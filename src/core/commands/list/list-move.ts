@@ -11,7 +11,7 @@ import {notifyPopped, openList, push, removeElements, takeElements} from './list
 import {startRange} from './jobs-range.ts'
 import type {Context} from '../../execution/context.ts'
 
-/** More elements are given by a job. */
+/** More elements are returned by a job. */
 const DIRECT_MAX = 1000
 
 /** True if argument `i` says LEFT, false for RIGHT; null if the error is written. */
@@ -47,7 +47,10 @@ function moveOrWait(c: Context, fromLeft: boolean, toLeft: boolean, timeout: num
   if (!Number.isNaN(until) && openList(c)) move(c, fromLeft, toLeft, until)
 }
 
-/** Moves an element of the list `c.node`, key 1, to key 2. `until`: how long it waits for one; NaN: not at all. */
+/**
+ * Moves an element from the list `c.node`, key 1, to key 2. If it is missing, blocks until `until` (NaN: does not
+ * block).
+ */
 function move(c: Context, fromLeft: boolean, toLeft: boolean, until: number): void {
   if (c.node === 0) {
     if (Number.isNaN(until) || c.session.inTransaction) return c.out.null()
@@ -63,7 +66,7 @@ function move(c: Context, fromLeft: boolean, toLeft: boolean, until: number): vo
   c.effects.beginGroup()
   push(c, 2, toLeft, value, 0, value.length)
   c.notify(EVENT_LIST, toLeft ? 'lpush' : 'rpush', 2)
-  // Of a list that is both, the element that was pushed may be the one that is taken: it is the same.
+  // If both keys are the same list, this may remove the element that was just pushed. The result is the same.
   openList(c)
   removeElements(c, 1, fromLeft ? 0 : lists.count(c.node) - 1, 1)
   notifyPopped(c, 1, fromLeft)
@@ -111,7 +114,10 @@ export function blmpop(c: Context): void {
   popSome(c, 2, 1)
 }
 
-/** `countAt`: argument that says how many keys there are; `timeout`: how long it waits, 0: not at all. */
+/**
+ * `countAt` is the index of numkeys. `timeout` is the index of the timeout argument, or 0 if the command does not
+ * block.
+ */
 function popSome(c: Context, countAt: number, timeout: number): void {
   const keys = c.integer(countAt)
   if (!(keys > 0)) return c.fail('ERR numkeys should be greater than 0')

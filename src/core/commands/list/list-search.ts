@@ -23,7 +23,7 @@ const ERR_RANK_RANGE = 'ERR value is out of range, value must between -922337203
 
 interface Places {
   rank: number
-  /** NaN: it was not given, and the first match is the answer. */
+  /** NaN if COUNT was not given: the reply is then the first match. */
   count: number
   /** 0, here and in `count`: no limit. */
   maxLength: number

@@ -18,9 +18,9 @@ const labelBytes = Buffer.alloc(LABEL_BYTES)
 
 export interface Walk {
   readonly isForward: boolean
-  /** Elements that are passed over at the end where it begins. */
+  /** The number of elements to skip at the start of the walk. */
   readonly skip: number
-  /** Of an element, beside its bytes. */
+  /** The cost of visiting one element, not counting its bytes. */
   readonly cost: number
   /** False: the walk ends here. */
   readonly visit: (cursor: ListCursor) => boolean
@@ -49,7 +49,7 @@ function walkSlice(job: JobContext, cursor: ListCursor, {isForward, cost, visit}
   return true
 }
 
-/** Makes the change one of the element with this label, until the next call. */
+/** Points `change` at the element with this label. Valid until the next call. */
 export function aimAtLabel(change: Change, op: number, label: number): Change {
   writeLabel(labelBytes, label)
   change.op = op

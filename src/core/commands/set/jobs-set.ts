@@ -13,15 +13,15 @@ import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
 const PICK_COST = 5
 
 interface MembersOptions {
-  /** Different members to choose at random, fewer than there are; Infinity for all. */
+  /** The number of distinct members to choose at random, which must be below the set's size; Infinity for all. */
   readonly wanted: number
   /** The reply is a set, not an array. */
   readonly isSet: boolean
-  /** All are given, and the key goes. */
+  /** All members are returned, and the key is deleted. */
   readonly isTaken: boolean
 }
 
-/** Of the set that is key argument 1, as are the others. */
+/** This job, like the others in this file, works on the set in argument 1. */
 export function startMembers(c: Context, options: MembersOptions): void {
   const [key, engine] = [new LockedKey(c, 1), c.engine]
   startSteps(c, {isReadOnly: !options.isTaken}, (job) => giveMembers(job, engine, key, options))
@@ -33,7 +33,7 @@ export function startPicks(c: Context, count: number): void {
   startSteps(c, {isReadOnly: true}, (job) => pickMembers(job, engine, key, count))
 }
 
-/** Gives random members and removes them; fewer than there are. */
+/** Returns random members and removes them. `count` must be below the set's size. */
 export function startPops(c: Context, count: number): void {
   const [key, engine] = [new LockedKey(c, 1), c.engine]
   startSteps(c, {isReadOnly: false}, (job) => popMembers(job, engine, key, count))

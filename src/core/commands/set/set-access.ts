@@ -39,8 +39,8 @@ export function hasMember(c: Context, i: number): boolean {
 }
 
 /**
- * Argument `i`, of which `hasMember` has just said no, becomes a member of the set that is key argument `key`, looked
- * up last.
+ * Adds argument `i` to the set in argument `key`, which must be the key that was looked up last. `hasMember` must just
+ * have returned false for it.
  */
 export function addMember(c: Context, key: number, i: number): void {
   const {buf, off, len} = c.request
@@ -53,7 +53,7 @@ export function addMember(c: Context, key: number, i: number): void {
   c.node = c.effects.apply(change)
 }
 
-/** The member of the open set is gone, and the set with its last one. */
+/** Removes a member of the open set, and deletes the set if that was the last one. */
 export function removeMember(c: Context, member: Buffer, from: number, length: number): void {
   const {effects, keyspace, bucket, node} = c
   if (c.types.sets.count(node) === 1) {
@@ -70,7 +70,7 @@ export function removeMember(c: Context, member: Buffer, from: number, length: n
   change.letGo()
 }
 
-/** The set went with its last member. */
+/** Sends the `del` notification if the set is now gone. */
 export function notifyGone(c: Context): void {
   if (c.node === 0) c.notify(EVENT_GENERIC, 'del')
 }

@@ -17,10 +17,11 @@ import type {Context} from '../../execution/context.ts'
 import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 import type {PartVisitor} from '../../storage/types/type.ts'
 
-/** What takes less is done at once. */
+/** Up to this cost, the command runs at once instead of as a job. */
 const DIRECT_COST_MAX = 1000
 /**
- * So many members are stored one by one, which packs them. With more, the large set that was built becomes the value.
+ * Up to this many members are stored one by one, which packs them. With more, the large set that was built becomes the
+ * value.
  */
 const PACKED_MAX = 512
 const RECORD_COST = 0.5
@@ -68,7 +69,7 @@ function give(c: Context, how: number): void {
   if (sets.cost > DIRECT_COST_MAX) return startSteps(c, {isReadOnly: !sets.isKeeping}, (job) => giveMany(job, sets))
   const found: Buffer[] = []
   sets.step(Infinity, ({part, partOff, partLen}) => found.push(part.subarray(partOff, partOff + partLen)))
-  // As in Redis, integers alone come in their order.
+  // As in Redis, a union of intsets is returned in numeric order.
   if (how === UNION && sources.length > 1 && sources.every((source) => hasIntegers(c, source))) found.sort(byInteger)
   c.out.set(found.length)
   for (const member of found) c.out.bulkBuffer(member)
@@ -154,7 +155,7 @@ export function sintercard(c: Context): void {
   startSteps(c, {isReadOnly: true}, (job) => countMembers(job, sets, limit))
 }
 
-/** `limit` 0: none. */
+/** A `limit` of 0 means no limit. */
 function* countMembers(job: JobContext, sets: CombinedSets, limit: number): Steps<ReplyHead> {
   let count = 0
   const countOne = (): void => {

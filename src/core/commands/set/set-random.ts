@@ -16,18 +16,18 @@ import {notifyGone, openSet, openSetToRead, removeMember} from './set-access.ts'
 import type {Context} from '../../execution/context.ts'
 
 const ERR_RANGE = 'ERR value is out of range'
-/** Larger sets are given by a job. */
+/** Larger sets are returned by a job. */
 const DIRECT_MAX = 1000
-/** Members that may repeat, in one reply; Redis goes on until memory is gone. */
+/** The largest negative count that is accepted. Redis has no limit, and goes on until it runs out of memory. */
 const REPEATED_MAX = REQUEST_ARGS_MAX
-/** If more than one member in so many is wanted, the whole set is walked. */
+/** If more than 1 / WALK_SHARE of the members are wanted, the whole set is walked. */
 const WALK_SHARE = 3
-/** So many members are picked at random at once; for more it is better to walk the set. */
+/** The most members that are picked at random in one step. For more it is better to walk the set. */
 const PICKED_MAX = 500
-/** More are taken away by a job. */
+/** More members are popped by a job. */
 const TAKEN_MAX = 1000
 
-/** Gives all members of the open set, as a set or as an array; if they are taken, the key is gone. */
+/** Replies with all members of the open set, as a set or as an array. With `isTaken`, also deletes the key. */
 export function giveAll(c: Context, isSet: boolean, isTaken: boolean): void {
   const {out, node} = c
   const count = c.types.sets.count(node)
@@ -68,7 +68,7 @@ function takeRandom(c: Context, member: Change): void {
   removeMember(c, part, partOff, partLen)
 }
 
-/** Fewer than there are. */
+/** `wanted` must be below the set's size. */
 function takeSome(c: Context, wanted: number): void {
   if (wanted > TAKEN_MAX) return startPops(c, wanted)
   c.out.set(wanted)
@@ -112,7 +112,7 @@ function giveRepeated(c: Context, wanted: number): void {
   }
 }
 
-/** Fewer than there are. */
+/** `wanted` must be below the set's size. */
 function giveDifferent(c: Context, wanted: number): void {
   const {out, node} = c
   const {sets} = c.types

@@ -12,7 +12,7 @@ export function isKeyTooLong(c: Context, i: number): boolean {
   return true
 }
 
-/** Writes the error, for a reader of arguments that says so by null. */
+/** Writes the error and returns null, for parsers that signal failure with null. */
 export function refuse(c: Context, error: string): null {
   c.fail(error)
   return null

@@ -9,7 +9,7 @@ import type {EventFacts} from '../../../base/monitoring/cluster-event.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
 import type {Database} from '../../execution/database/databases.ts'
 
-/** One request of a client. */
+/** One FLUSHDB or FLUSHALL request. */
 export interface Flush {
   readonly by: string
   /** Absent without a cluster, and below the feature level. */

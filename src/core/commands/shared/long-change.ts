@@ -8,10 +8,10 @@ import type {Steps} from '../../execution/running/generator-job.ts'
 import type {LockedKey} from '../../execution/running/locked-key.ts'
 
 export interface Outcome {
-  /** Makes the records come true, unless the steps have done that. */
+  /** Applies the recorded changes to the keyspace, unless the steps have already done that. */
   readonly commit?: () => void
   /**
-   * Takes back what the steps did to the keyspace, when the job is cancelled or a step throws. It is never called once
+   * Undoes the steps' changes to the keyspace, when the job is cancelled or a step throws. It is never called once
    * `commit` has begun.
    */
   readonly undo?: () => void

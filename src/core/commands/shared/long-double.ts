@@ -41,12 +41,12 @@ function parse(text: string): Extended | 'bad' | 'infinite' {
   if (text.length > TEXT_MAX) return 'bad'
   if (/^[-+]?inf(inity)?$/i.test(text)) return 'infinite'
   const value = parseDecimal(text) ?? parseHex(text)
-  // strtold says ERANGE for what overflows or vanishes, and Redis then says that it is no float.
+  // strtold reports ERANGE on overflow and underflow, and Redis then rejects the text as not a float.
   if (value === null || value === 'infinite') return 'bad'
   return text.startsWith('-') ? {mantissa: -value.mantissa, exponent: value.exponent} : value
 }
 
-/** The size of a decimal number; null if it is none, or if it vanishes. */
+/** The absolute value of a decimal number. Null if the text is not one, or if it underflows to 0. */
 function parseDecimal(text: string): Extended | 'infinite' | null {
   const match = NUMBER.exec(text)
   if (!match) return null
@@ -119,6 +119,6 @@ function print(value: Extended): string {
   const whole = digits.slice(0, -DIGITS)
   const fraction = digits.slice(-DIGITS).replace(/0+$/, '')
   const text = fraction === '' ? whole : `${whole}.${fraction}`
-  // As printf: a negative number that rounds to nothing keeps its sign, but Redis says "-0" is "0".
+  // printf keeps the sign of a negative number that rounds to zero, but Redis turns "-0" into "0".
   return isNegative && /[1-9]/.test(text) ? `-${text}` : text
 }

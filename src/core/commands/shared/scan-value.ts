@@ -1,4 +1,4 @@
-/** What HSCAN, SSCAN and ZSCAN share. */
+/** The code that HSCAN, SSCAN and ZSCAN share. */
 import {signedCursor} from '../database/cursor.ts'
 import {isMatch, scanCursor, scanOptions} from '../generic/scan-options.ts'
 import type {Change} from '../../../record/codec.ts'

@@ -12,7 +12,7 @@ import type {LockedKey} from '../../execution/running/locked-key.ts'
 const PART_COST = 3
 const BYTES_PER_COST = 1024
 
-/** Makes `part` the record of the next part to remove, after `taken` others, and adds it to the reply. */
+/** Fills in `part` with the next part to remove, after `taken` others, and adds it to the reply. */
 type NextPart = (node: number, taken: number, part: Change) => void
 
 export function takeParts(job: JobContext, key: LockedKey, count: number, next: NextPart): Steps {

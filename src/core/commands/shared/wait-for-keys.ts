@@ -8,7 +8,10 @@ const HEX = /^0x[\da-f]+$/i
 const INFINITE = /^\+?inf(inity)?$/i
 const MS_MAX = 2 ** 63
 
-/** Argument `i`, seconds, as the Unix ms at which the wait is over: Infinity for 0. NaN if the error is written. */
+/**
+ * Parses argument `i`, in seconds, and returns the Unix ms at which the wait ends: Infinity for 0. NaN if an error was
+ * written.
+ */
 export function waitUntil(c: Context, i: number): number {
   const text = c.text(i)
   const ms = INFINITE.test(text)
@@ -29,7 +32,7 @@ export function waitUntil(c: Context, i: number): number {
 }
 
 /**
- * The command, which found nothing, waits for one of its keys to have a value of this type (TYPE_*). Not in a
+ * Blocks the client until one of the command's keys has a value of this type (TYPE_*). Must not be called in a
  * transaction. `group`: see BlockedRequest.
  */
 export function waitForKeys(c: Context, type: number, until: number, group?: string): void {

@@ -6,7 +6,7 @@ import type {PartVisitor, PartsOfType} from '../../storage/types/type.ts'
 
 /** Looking at an empty slot costs less than a part. */
 const SLOT_COST = 0.25
-/** So many bytes cost as much to copy as a part to find. */
+/** Copying this many bytes costs as much as finding one part. */
 const BYTES_PER_COST = 1024
 
 export function costOfPart({partLen, valueLen}: Change): number {

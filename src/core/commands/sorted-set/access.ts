@@ -32,7 +32,7 @@ function isSortedSet(c: Context, node: number): boolean {
   return false
 }
 
-/** Members of the set that was opened. */
+/** The number of members of the open set. */
 export function countOf(c: Context): number {
   return c.node === 0 ? 0 : c.types.sortedSets.count(c.node)
 }
@@ -55,7 +55,10 @@ export function setMemberScore(c: Context, i: number, score: number): void {
   c.node = c.effects.apply(change)
 }
 
-/** Deletes a member of the set that is key argument `i` and was looked up last; the key goes with its last one. */
+/**
+ * Deletes a member of the set in argument `i`, which must be the key that was looked up last. Deletes the key with its
+ * last member.
+ */
 export function deleteMember(c: Context, i: number, bytes: Buffer, off: number, len: number): void {
   if (c.types.sortedSets.count(c.node) === 1) {
     c.effects.delete(c.bucket, c.node)
@@ -68,15 +71,15 @@ export function deleteMember(c: Context, i: number, bytes: Buffer, off: number, 
   c.node = c.effects.apply(change)
 }
 
-/** Members of the set that is key argument `i` were deleted, and the set if none is left. */
+/** Sends `event` for the set in argument `i`, and `del` if the set is now gone. */
 export function notifyDeleted(c: Context, event: string, i = 1): void {
   c.notify(EVENT_SORTED_SET, event, i)
   if (c.node === 0) c.notify(EVENT_GENERIC, 'del', i)
 }
 
 /**
- * True (and the error is written) if the key or one of the members from argument `first` on, each `step`-th, is too
- * long.
+ * True (and the error is written) if the key or a member is too long. The members are every `step`-th argument from
+ * `first`.
  */
 export function areNamesTooLong(c: Context, first: number, step: number): boolean {
   const {len, argc} = c.request
@@ -86,7 +89,7 @@ export function areNamesTooLong(c: Context, first: number, step: number): boolea
   return isTooLong
 }
 
-/** How members are given: with their scores they are pairs in RESP3, one after the other in RESP2. */
+/** Writes the header for `count` members. With scores, they are pairs in RESP3 and a flat list in RESP2. */
 export function beginMembers(out: ReplyWriter, count: number, hasScores: boolean): void {
   out.array(hasScores && out.proto === 2 ? count * 2 : count)
 }

@@ -25,33 +25,33 @@ export const MAX = 'MAX'
 export const TALLY = 'COUNT'
 export type Aggregate = typeof SUM | typeof MIN | typeof MAX | typeof TALLY
 
-/** Members that are looked at between two looks at the budget. */
+/** The number of members that are read between two checks of the budget. */
 const PORTION = 100
 const NAMES_BYTES = 2048
 
 export interface Combination {
   readonly operation: Operation
-  /** Arguments with the keys. */
+  /** The index of the first key argument, and the number of keys. */
   readonly first: number
   readonly count: number
   readonly weights: readonly number[] | null
   readonly aggregate: Aggregate
-  /** Members after which it ends. */
+  /** The operation stops after this many members. */
   readonly limit: number
 }
 
 interface Input {
   readonly key: LockedKey
   readonly weight: number
-  /** Members; 0: there is no such key. */
+  /** The number of members; 0 if the key is missing. */
   readonly count: number
-  /** Its node during the step `foundIn`. */
+  /** The key's node, valid only during the step `foundIn`. */
   node: number
   foundIn: number
 }
 
 interface Waiting {
-  /** Where its name lies in `#names`. */
+  /** The position of the member's name in `#names`. */
   readonly from: number
   readonly length: number
   readonly value: number
@@ -61,7 +61,7 @@ export class CombinedMembers {
   #isDone = false
   readonly #keyspace: Keyspace
   readonly #combination: Combination
-  /** The smallest ones first, but for a difference. */
+  /** Sorted by size, the smallest first, except for a difference. */
   readonly #inputs: readonly Input[]
   /** A difference that copies the first key, then deletes the members of the others. */
   readonly #excludes: boolean
@@ -84,7 +84,7 @@ export class CombinedMembers {
     const inputs: Input[] = []
     for (let i = 0; i < keys; i++) {
       const key = new LockedKey(c, first + i)
-      // On a copy a key whose time has come is still there, and hidden.
+      // On a replica an expired key still exists, and `peek` hides it.
       const node = c.peek(first + i)
       const count = node === 0 ? 0 : c.types.of(node).parts!.count(node)
       inputs.push({key, count, node, foundIn: 0, weight: weights === null ? 1 : weights[i]!})
@@ -114,7 +114,7 @@ export class CombinedMembers {
     return input.node
   }
 
-  /** Goes on over one key after the other. */
+  /** One step of a union, or of a difference by exclusion: reads the keys one after the other. Returns the cost. */
   #walk(target: number): number {
     const {sortedSets} = this.#keyspace.types
     const input = this.#inputs[this.#at]!
@@ -151,7 +151,8 @@ export class CombinedMembers {
   }
 
   /**
-   * Goes on over the first key, and looks for its members in the others: few at a time, since those may be thousands.
+   * One step of an intersection or difference: looks up members of the first key in the other keys. It takes few
+   * members at a time, because there may be thousands of keys.
    */
   #choose(target: number): number {
     if (this.#waiting.length === 0) this.#readOn()
@@ -180,7 +181,7 @@ export class CombinedMembers {
     this.#isRead = this.#cursor === 0
   }
 
-  /** The score in the result of a member of the first key; NaN: it is not in it. */
+  /** The resulting score of a member of the first key; NaN if the member is not in the result. */
   #scoreOf({from, length, value}: Waiting): number {
     const isDifference = this.#combination.operation === DIFFERENCE
     let score = this.#weighted(value, this.#inputs[0]!.weight)
@@ -200,7 +201,7 @@ export class CombinedMembers {
     return aggregate === MIN ? Math.min(a, b) : Math.max(a, b)
   }
 
-  /** What the key has for this member; NaN if it is not there. */
+  /** The member's score in this key, or 1 in a plain set. NaN if it is not a member. */
   #valueOf(node: number, from: number, length: number): number {
     const member = this.#member
     member.setPart(this.#names, from, length)

@@ -9,17 +9,17 @@ import type {MemberVisitor} from '../../storage/types/sorted-set/member-record.t
 import type {SortedSetStore} from '../../storage/types/sorted-set/sorted-set-store.ts'
 import type {Ranks} from './range.ts'
 
-/** Members that are visited between two looks at the budget. */
+/** The number of members that are visited between two checks of the budget. */
 const PORTION = 100
 const BYTES_PER_COST = 1024
 
 export interface RangeFormat {
-  /** Writes what comes before so many members. */
+  /** Writes the reply's header for `count` members. */
   readonly head: (out: ReplyWriter, count: number) => void
   readonly give: (out: ReplyWriter, bytes: Buffer, off: number, len: number, score: number) => void
 }
 
-/** As ranges are given. */
+/** The reply format of ZRANGE. */
 export function rangeFormat(hasScores: boolean): RangeFormat {
   return {
     head: (out, count) => beginMembers(out, count, hasScores),
@@ -27,7 +27,7 @@ export function rangeFormat(hasScores: boolean): RangeFormat {
   }
 }
 
-/** Of the set that is key argument 1. The key is parked, so its ranks stay as they are. */
+/** Starts a job that returns a range of the set in argument 1. The key is parked, so its ranks do not change. */
 export function startRange(c: Context, ranks: Ranks, format: RangeFormat): void {
   const key = new LockedKey(c, 1)
   const {sortedSets} = c.types

@@ -16,7 +16,7 @@ import type {MemberVisitor} from '../../storage/types/sorted-set/member-record.t
 import type {Ranks} from './range.ts'
 
 const COPY_COST = 2
-/** Members that are recorded between two looks at the budget. */
+/** The number of members that are recorded between two checks of the budget. */
 const PORTION = 16
 
 const scoreBytes = Buffer.alloc(SCORE_BYTES)
@@ -79,7 +79,7 @@ export function* storeSet(
   }
 }
 
-/** In the set's order, in which replicas and a restart build it fastest. */
+/** Records the members in the set's order, in which replicas and a restart rebuild it fastest. */
 function recordMembers(job: JobContext, {effects, change}: LockedKey, set: number, count: number): Steps {
   const record: MemberVisitor = (bytes, off, len, score) => {
     aimAtMember(change, bytes, off, len)

@@ -19,25 +19,25 @@ export interface Range {
   readonly by: number
   readonly isReversed: boolean
   readonly hasScores: boolean
-  /** Members to leave out, and how many to take then; below 0: none at all, and all. */
+  /** LIMIT's offset and count. A negative offset selects nothing, and a negative limit selects all the rest. */
   readonly offset: number
   readonly limit: number
   /** BY_RANK: the first and the last, from the end if below 0. */
   readonly first: number
   readonly last: number
-  /** Else: the places before and behind which there is nothing. */
+  /** BY_SCORE and BY_LEX: the lower and the upper bound. */
   readonly from: Bound | null
   readonly to: Bound | null
 }
 
-/** So many members from a rank on, backwards if `step` is -1. */
+/** `count` members from a rank on, backwards if `step` is -1. */
 export interface Ranks {
   readonly rank: number
   readonly count: number
   readonly step: number
 }
 
-/** What a command fixes by its name; null: its options say it. */
+/** The properties of a range that the command's name fixes. Null: its options decide. */
 export interface RangeKind {
   readonly by: number | null
   readonly isReversed: boolean | null
@@ -126,7 +126,7 @@ function nameBound(c: Context, i: number, isEnd: boolean): Bound | null {
   const sign = length === 0 ? 0 : buf[at]!
   if (length === 1 && (sign === MINUS || sign === PLUS)) return new Bound().atEnd(sign === PLUS)
   if (sign !== OPEN && sign !== CLOSED) return null
-  // A job may need it when the request is gone.
+  // Copy the name, because a job may need it after the request's buffer is reused.
   const name = c.copy(i)
   return new Bound().atName(name, 1, length - 1, isEnd !== (sign === OPEN))
 }

@@ -7,13 +7,13 @@ import type {Context} from '../../execution/context.ts'
 const DECIMAL = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i
 const HEX = /^[-+]?0x([0-9a-f]*)\.?([0-9a-f]*)(?:p([-+]?\d+))?$/i
 const INFINITE = /^[-+]?inf(?:inity)?$/i
-/** Nobody writes a number in more characters. */
+/** A longer text is not accepted as a number. */
 const TEXT_MAX = 5119
 const EXACT_DIGITS = 15
 const ZERO = 48
 const POINT = 46
 
-/** The number that all of the text stands for; NaN if it is none. Too large is infinite, too small is 0. */
+/** Parses the whole text as a number; NaN if it is not one. Overflow gives an infinity, and underflow gives 0. */
 function numberOf(text: string): number {
   if (text.length > TEXT_MAX) return Number.NaN
   if (DECIMAL.test(text)) return Number(text)
@@ -43,7 +43,7 @@ function plainNumber(bytes: Buffer, from: number, length: number): number {
   return scale === 0 ? value : value / scale
 }
 
-/** Argument `i` as a score; NaN if it is none, and the error is written. */
+/** Parses argument `i` as a score. Writes the error and returns NaN if it is invalid. */
 export function scoreArgument(c: Context, i: number, error = ERR_NOT_FLOAT): number {
   const plain = plainNumber(c.request.buf, c.request.off[i]!, c.request.len[i]!)
   if (!Number.isNaN(plain)) return plain
@@ -57,8 +57,8 @@ export function scoreArgument(c: Context, i: number, error = ERR_NOT_FLOAT): num
 }
 
 /**
- * A limit of a range, where more is let pass: blanks in front, nothing at all, what is out of range, and whatever
- * follows a zero byte.
+ * Parses a bound of a range. Unlike a score, it may be empty, have leading blanks or be out of range, and anything
+ * after a zero byte is ignored.
  */
 export function limitOf(text: string): number {
   const whole = text.split('\0', 1)[0]!

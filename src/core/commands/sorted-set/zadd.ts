@@ -26,7 +26,7 @@ const OPTIONS: readonly (readonly [word: string, bit: number])[] = [
 const EXCLUSIVE = [GT | NX, LT | NX, GT | LT]
 const NINE = 57
 
-/** What became of a member. */
+/** The results of `put`. */
 const UNCHANGED = 0
 const SKIPPED = 1
 const ADDED = 2
@@ -81,7 +81,7 @@ function add(c: Context, first: number, options: number): void {
   c.out.integer((options & CH) !== 0 ? added + updated : added)
 }
 
-/** All scores, before anything is changed; null if one is none. */
+/** Parses all scores before anything is changed. Null if one is invalid. */
 function scoresFrom(c: Context, first: number): number[] | null {
   const scores: number[] = []
   for (let i = first; i < c.argc; i += 2) {

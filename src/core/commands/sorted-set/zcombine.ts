@@ -24,7 +24,7 @@ interface Options {
   limit: number
 }
 
-/** What the reply is. */
+/** The purposes of a command: to return, store or count the members. */
 const GIVE = 0
 const STORE = 1
 const COUNT = 2
@@ -65,7 +65,7 @@ function* countMembers(members: CombinedMembers): Steps<ReplyHead> {
   return (out) => out.integer(members.taken)
 }
 
-/** It sorts them in a temporary set, which needs a name but is in no index. */
+/** Sorts the members in a temporary set, which needs a name but is in no index. */
 function* giveMembers(job: JobContext, name: LockedKey, members: CombinedMembers, hasScores: boolean): Steps {
   const {keyspace} = name.effects
   const {sortedSets} = keyspace.types
@@ -80,8 +80,8 @@ function* giveMembers(job: JobContext, name: LockedKey, members: CombinedMembers
 }
 
 /**
- * False (and the error is written) if a key is neither a sorted set nor a set. Those whose time has come are gone after
- * this.
+ * False (and the error is written) if a key is neither a sorted set nor a set. The lookups also expire the keys that
+ * are due.
  */
 function areSets(c: Context, first: number, count: number): boolean {
   for (let i = first; i < first + count; i++) {

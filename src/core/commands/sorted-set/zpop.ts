@@ -51,8 +51,8 @@ function countArgument(c: Context, i: number, least: bigint, error: string): num
 }
 
 /**
- * Takes up to so many of the lowest or highest members of the set that is key argument `i` and was opened last, and
- * gives them.
+ * Pops up to `wanted` of the lowest or highest members, and replies with them. The set is in argument `i`, and must be
+ * the one opened last.
  */
 function pop(c: Context, i: number, isMax: boolean, wanted: number, format: RangeFormat): void {
   const all = countOf(c)
@@ -67,7 +67,7 @@ function pop(c: Context, i: number, isMax: boolean, wanted: number, format: Rang
   notifyDeleted(c, event, i)
 }
 
-/** Gives the member of this rank from where it lies, and deletes it there. */
+/** Writes the member of this rank to the reply without copying it first, and deletes it. */
 function giveOne(c: Context, i: number, rank: number, format: RangeFormat): void {
   let name = c.request.buf
   let at = 0
@@ -81,7 +81,7 @@ function giveOne(c: Context, i: number, rank: number, format: RangeFormat): void
   deleteMember(c, i, name, at, length)
 }
 
-/** The same of a large set. */
+/** Like `giveOne`, for a large set. */
 function givePicked(c: Context, i: number, rank: number, format: RangeFormat): void {
   const {memory} = c.keyspace
   const {large} = c.types.sortedSets
@@ -134,8 +134,8 @@ export function bzmpop(c: Context): void {
 }
 
 /**
- * [timeout] numkeys key ... MIN|MAX [COUNT count]: members of the first key that has some. `countAt`: argument that
- * says how many keys there are; `timeout`: how long it waits, 0: not at all.
+ * [timeout] numkeys key ... MIN|MAX [COUNT count]: pops from the first non-empty key. `countAt` is the index of
+ * numkeys. `timeout` is the index of the timeout argument, or 0 if the command does not block.
  */
 function popSome(c: Context, countAt: number, timeout: number): void {
   const keys = countArgument(c, countAt, 1n, 'ERR numkeys should be greater than 0')

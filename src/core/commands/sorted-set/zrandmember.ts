@@ -14,12 +14,15 @@ import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
 import type {MemberVisitor} from '../../storage/types/sorted-set/member-record.ts'
 
 const ERR_RANGE = 'ERR value is out of range'
-/** Members that may repeat, in one reply; Redis goes on until memory is gone. */
+/** The largest negative count that is accepted. Redis has no limit, and goes on until it runs out of memory. */
 const REPEATED_MAX = REQUEST_ARGS_MAX
-/** So many different members are drawn at most, and only if the set has so many times more; else it is walked. */
+/**
+ * Distinct members are drawn at random only up to DRAWN_MAX, and only if the set has DRAWN_SHARE times as many.
+ * Otherwise the set is walked.
+ */
 const DRAWN_MAX = 1000
 const DRAWN_SHARE = 3
-/** To find a member by its rank, and to pass one over. */
+/** The costs of finding a member by its rank, and of skipping one. */
 const PICK_COST = 5
 const PASS_COST = 0.1
 

@@ -9,7 +9,7 @@ import {BY_LEX, BY_RANK, BY_SCORE, ranksOf, readRange} from './range.ts'
 import type {Context} from '../../execution/context.ts'
 import type {RangeKind} from './range.ts'
 
-/** More members are given by a job. */
+/** More members are returned by a job. */
 const DIRECT_MAX = 1000
 
 function giver(by: number | null, isReversed: boolean | null): (c: Context) => void {

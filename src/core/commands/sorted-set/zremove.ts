@@ -5,7 +5,7 @@ import {BY_LEX, BY_RANK, BY_SCORE, ranksOf, readLimits} from './range.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Ranks} from './range.ts'
 
-/** More are deleted by a job; no packed set has so many. */
+/** More members are deleted by a job. No packed set has this many. */
 export const DIRECT_MAX = 512
 
 interface Taken {

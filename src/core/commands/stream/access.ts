@@ -68,7 +68,7 @@ export function endArgument(c: Context, i: number, isFirst: boolean): Id | null 
   return null
 }
 
-/** The subcommand is there, but not with these arguments. */
+/** Fails a known subcommand that has the wrong arguments. */
 export function wrongSubcommand(c: Context): void {
   const [container] = c.command.fullName.split('|')
   const help = `Try ${container!.toUpperCase()} HELP.`
@@ -96,7 +96,7 @@ function set(c: Context, key: number, value: Buffer): void {
   setPart(c, key, name)
 }
 
-/** The command's change has its value already. */
+/** The caller must have set the value of the command's change. */
 function setPart(c: Context, key: number, {bytes, length}: PartName): void {
   const change = c.changeOf(key, c.node, OP_PART_SET)
   change.type = PART_OF_STREAM
@@ -120,13 +120,13 @@ function cut(c: Context, key: number): void {
   c.node = c.effects.apply(change)
 }
 
-/** Makes the stream, if it is not there, or sets what is known of it. */
+/** Sets the stream's metadata, and creates the stream if it is missing. */
 export function setHead(c: Context, key: number, lastId: Id, deletedId: Id, added: bigint): void {
   name.head()
   set(c, key, recordedHead(lastId, deletedId, added))
 }
 
-/** Adds an entry of the arguments from the `first` on. */
+/** Adds an entry whose fields are the arguments from `first` on. */
 export function addEntry(c: Context, entry: PartName, first: number): void {
   setFields(c.effects.change, c.request, first)
   setPart(c, 1, entry)
@@ -151,7 +151,7 @@ export function setGroup(c: Context, key: number, group: Group): void {
   set(c, key, groupValue(group))
 }
 
-/** With its consumers and all that is pending. */
+/** Deletes the group with its consumers and pending entries. */
 export function deleteGroup(c: Context, key: number, group: number): void {
   name.allOfGroup(group)
   end.allOfGroup(group + 1)
@@ -191,8 +191,8 @@ export function consumerArgument(c: Context, key: number, group: number, i: numb
 }
 
 /**
- * What this changes is applied whole or not at all, wherever it goes; a reply that becomes too large throws in the
- * middle.
+ * Runs `change` as one atomic group of records. The group is closed even if `change` throws, as it does when the reply
+ * becomes too large.
  */
 export function asGroup(c: Context, change: () => void): void {
   c.effects.beginGroup()
@@ -203,7 +203,7 @@ export function asGroup(c: Context, change: () => void): void {
   }
 }
 
-/** Argument `i` as errors name it: byte for byte, up to the first that is 0. */
+/** Argument `i` as it appears in error messages: its bytes up to the first zero byte. */
 export function shown(c: Context, i: number): string {
   return c.latin1(i).split('\0', 1)[0]!
 }

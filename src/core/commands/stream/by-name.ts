@@ -5,7 +5,7 @@
 import {mergeSort} from '../generic/sort/merge-sort.ts'
 import type {Steps} from '../../execution/running/generator-job.ts'
 
-/** Of reading one group or consumer, or of writing its part of a reply. */
+/** The cost of reading one group or consumer, or of writing its part of a reply. */
 export const ITEM_COST = 4
 const COMPARISON_COST = 0.25
 

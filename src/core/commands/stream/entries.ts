@@ -7,7 +7,7 @@ import type {Id} from '../../storage/types/stream/id.ts'
 import type {PartCursor} from '../../storage/types/stream/part-cursor.ts'
 import type {StreamStore} from '../../storage/types/stream/stream-store.ts'
 
-/** An entry costs as much as a key that is looked up, and once more for each so many bytes of it. */
+/** An entry costs as much as one key lookup, plus one more for every BYTES_PER_COST bytes. */
 const BYTES_PER_COST = 2048
 
 export interface Range {
@@ -18,17 +18,14 @@ export interface Range {
   readonly isReverse: boolean
 }
 
-/** Replies with the entry at which the cursor stands, whose name this is. */
+/** Replies with the entry at the cursor. `name` is that entry's name. */
 export function replyEntryAt(out: ReplyWriter, {at}: PartCursor, name: PartName): void {
   out.array(2)
   replyIdAt(out, name.bytes, ENTRY_ID_AT)
   replyFields(out, at.bytes, at.valueOff, at.view)
 }
 
-/**
- * As `replyEntryAt`, with what XREADGROUP CLAIM adds: for how long it has been idle, and how often it was delivered
- * before.
- */
+/** Like `replyEntryAt`, plus the fields of XREADGROUP CLAIM: the idle time and the number of earlier deliveries. */
 export function replyClaimedAt(out: ReplyWriter, {at}: PartCursor, name: PartName, idleMs = 0, deliveries = 0n): void {
   out.array(4)
   replyIdAt(out, name.bytes, ENTRY_ID_AT)
@@ -42,12 +39,12 @@ export class EntryWalk {
   replyEntry = replyEntryAt
   readonly #store: StreamStore
   readonly #range: Range
-  /** Where it goes on, and where it ends. */
+  /** The next entry of the walk, and its last. */
   readonly #next = new PartName()
   readonly #end = new PartName()
   readonly #ids: Id[] | null
 
-  /** `ids`: gets those of the entries that are given. */
+  /** The ids of the returned entries are appended to `ids`. */
   constructor(store: StreamStore, range: Range, ids: Id[] | null = null) {
     this.#ids = ids
     this.#store = store
@@ -57,7 +54,10 @@ export class EntryWalk {
     this.#end.entry(isReverse ? first : last)
   }
 
-  /** Writes entries for about `budget`; returns what is left of it, 0 or less if there may be more. */
+  /**
+   * Writes entries until about `budget` is spent. Returns the rest of the budget: 0 or less if there may be more
+   * entries.
+   */
   step(node: number, out: ReplyWriter, budget: number): number {
     const {count, isReverse} = this.#range
     const {cursor} = this.#store
@@ -78,14 +78,14 @@ export class EntryWalk {
     return Math.max(left, 1)
   }
 
-  /** To the last entry that is not behind the next one. */
+  /** Moves the cursor to the last entry at or before `#next`. */
   #seekBack(node: number): boolean {
     const {cursor} = this.#store
     return (cursor.seek(node, this.#next) && cursor.at.isAt(this.#next)) || cursor.back()
   }
 }
 
-/** Where a command writes entries before it is known how many they are. */
+/** A buffer for entries whose number is not known yet. */
 export const scratch = new ReplyWriter()
 
 export function beginScratch({proto}: ReplyWriter): void {
@@ -100,8 +100,8 @@ export function giveScratch(out: ReplyWriter): void {
 }
 
 /**
- * Replies with the entries of a range, after `head` has said how many they are; false: they are too many for one go,
- * and nothing is written.
+ * Calls `head` with the number of entries in the range, and replies with them. Returns false, and writes nothing, if
+ * they exceed the budget.
  */
 export function replyRange(
   out: ReplyWriter,

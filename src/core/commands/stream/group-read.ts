@@ -18,8 +18,8 @@ import type {Consumer, Group, Pending} from '../../storage/types/stream/part-val
 import type {ReadOptions, StreamPosition} from './read-options.ts'
 
 /**
- * Null if the error is written; false: there is nothing for the consumer now. `begin` is told how many entries follow.
- * `idle`: what is claimed (idle-entries.ts).
+ * Delivers one stream's entries to the consumer. Returns null if an error was written, and false if there is nothing to
+ * deliver now. `begin` is called with the number of entries. `idle` finds the entries to claim (idle-entries.ts).
  */
 export function giveToConsumer(
   c: Context,
@@ -35,7 +35,7 @@ export function giveToConsumer(
   const hasNew = isNew && streams.topId(c.node) > group.lastId
   const claimed = isNew && idle !== null ? idle.find(group.number, options.count) : []
   const hasSome = !isNew || hasNew || claimed.length > 0
-  // Who waits is looked at again after each change: that must not be one.
+  // A blocked client is retried after each change of the stream, so a retry that finds nothing must change nothing.
   if (!hasSome && c.engine.blocking.isRetrying) return false
   const consumer = consumerArgument(c, key, group.number, options.group + 1)
   if (consumer === null) return null
@@ -88,7 +88,7 @@ function giveNew(
   return ids.length
 }
 
-/** The group is given these entries: that moves its position and its count. */
+/** Advances the group's last id and its count of read entries past these entries. */
 function countRead(c: Context, group: Group, ids: readonly Id[]): void {
   const {streams} = c.types
   const firstId = streams.firstId(c.node)
@@ -121,7 +121,7 @@ function giveAgain(c: Context, key: number, group: Group, consumer: Consumer, af
   return pending.length
 }
 
-/** What is pending of a consumer behind an id. */
+/** Up to `count` pending entries of a consumer, after an id. */
 function pendingBehind(c: Context, group: number, consumer: number, after: Id, count: number): Pending[] {
   const {cursor} = c.types.streams
   const name = new PartName()

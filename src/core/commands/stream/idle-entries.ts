@@ -1,7 +1,7 @@
 /**
- * Finds what one XREADGROUP with CLAIM takes over. Pending entries are ordered by id, so this reads all of a group's. A
- * client that waits does so again only when an entry can have been idle for long enough, not after each change of the
- * stream.
+ * Finds the pending entries that one XREADGROUP with CLAIM takes over. They are ordered by id, so this reads all of a
+ * group's. A blocked client searches again only when an entry may have become idle for long enough, not after each
+ * change of the stream.
  */
 import {ID_MAX} from '../../storage/types/stream/id.ts'
 import {PendingWalk} from '../../storage/types/stream/pending-walk.ts'
@@ -25,7 +25,7 @@ export class IdleEntries {
   }
 
   /**
-   * Up to `count` of the open stream's, those first that have been idle longest. Deleted entries stay with their
+   * Up to `count` claimable entries of the open stream, the longest idle first. Deleted entries stay with their
    * consumers.
    */
   find(group: number, count: number): Pending[] {

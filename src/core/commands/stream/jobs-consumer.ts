@@ -9,7 +9,7 @@ import type {Change} from '../../../record/codec.ts'
 import type {JobContext, ReplyHead, Steps} from '../../execution/running/generator-job.ts'
 import type {LockedKey} from '../../execution/running/locked-key.ts'
 
-/** So many pending entries are deleted in one step. */
+/** Up to this many pending entries are deleted in a single step. */
 const AT_ONCE_MAX = 100
 
 /** Replies with the number of pending entries that the consumer had. */

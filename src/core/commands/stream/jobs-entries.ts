@@ -13,7 +13,7 @@ import type {Range} from './entries.ts'
 /** A slice is small, so that no piece of the reply becomes large. */
 const SLICE_COST = 100
 
-/** `key`: which argument it is. */
+/** `key` is the index of the key's argument, or its LockedKey. */
 export interface StreamRange<Key = number> {
   readonly key: Key
   readonly range: Range

@@ -11,7 +11,7 @@ import type {JobContext, Steps} from '../../execution/running/generator-job.ts'
 import type {LockedKey} from '../../execution/running/locked-key.ts'
 import type {Consumer, Group, Pending} from '../../storage/types/stream/part-value.ts'
 
-/** `count`: so many entries are shown of the stream, and so many pending ones of each group and consumer. */
+/** `count` limits the entries shown for the stream, and the pending entries shown for each group and consumer. */
 export function* giveFullInfo(job: JobContext, key: LockedKey, count: number): Steps {
   const {out} = job
   const store = key.effects.keyspace.types.streams

@@ -10,7 +10,7 @@ import type {PendingRange} from '../../storage/types/stream/pending-walk.ts'
 
 const SLICE_COST = 500
 
-/** Of the stream that is argument 1. */
+/** Starts XPENDING's job for the stream in argument 1. */
 export function startPending(c: Context, range: PendingRange): void {
   const [key, now] = [new LockedKey(c, 1), c.now]
   startSteps(c, {isReadOnly: true}, (job) => givePending(job, key, range, now))

@@ -14,12 +14,12 @@ const LONG_MAX = 2n ** 63n
 export interface ReadOptions {
   /** Infinity: all. */
   count: number
-  /** Unix ms until which it waits, Infinity: for ever; NaN: it does not wait. */
+  /** The Unix ms until which the command blocks. Infinity: forever. NaN: it does not block. */
   until: number
-  /** Argument that names the group, the consumer follows; 0: it is XREAD. */
+  /** The index of the group's name, which the consumer's follows; 0 for XREAD. */
   group: number
   isWithoutAck: boolean
-  /** Pending entries that have been idle for so many ms are claimed first; null: none is. */
+  /** Pending entries that have been idle for this many ms are claimed first. Null without CLAIM. */
   claimAfterMs: number | null
   /** The first key, and how many there are. */
   first: number
@@ -97,11 +97,11 @@ function blockUntil(c: Context, i: number): number {
   return Number.NaN
 }
 
-/** What is wanted of one stream. */
+/** The position from which one stream is read. */
 export interface StreamPosition {
-  /** Argument that is its key. */
+  /** The index of the stream's key argument. */
   readonly key: number
-  /** Entries behind this one; null: those that the group was not given yet. */
+  /** Read the entries after this id. Null (`>`): those that were not delivered to the group yet. */
   readonly after: Id | null
   readonly group: Group | null
 }
@@ -130,7 +130,7 @@ export function positionsOf(c: Context, {first, streams, group}: ReadOptions): S
   return positions
 }
 
-/** What argument `i` says of the stream that is open; undefined if the error is written. */
+/** Parses argument `i` as a position in the open stream. Undefined if an error was written. */
 function positionOf(c: Context, i: number, isGroup: boolean): Id | null | undefined {
   const text = c.text(i)
   if (text === '$' || text === '+') {
@@ -148,8 +148,8 @@ function positionOf(c: Context, i: number, isGroup: boolean): Id | null | undefi
 }
 
 /**
- * The request with ids in the place of each `$`: it is executed again when something has come, and means what was the
- * last entry before that.
+ * Copies the request with each `$` replaced by its id. A blocked request runs again when the stream changes, and `$`
+ * must still mean the last id at the time of the call.
  */
 export function withLastIds(c: Context, {first, streams}: ReadOptions, positions: readonly StreamPosition[]): Request {
   const request = new Request()

@@ -11,7 +11,7 @@ export function replyCount(out: ReplyWriter, count: bigint): void {
   else out.bigint(count)
 }
 
-/** The seven pairs that all forms of XINFO STREAM begin with. Redis' tree is here the index of blocks. */
+/** The seven pairs that all forms of XINFO STREAM begin with. The radix tree fields describe kv's index of blocks. */
 export function replyStream(out: ReplyWriter, store: StreamStore, node: number): void {
   const {head} = store.parts
   const entries = head.entries(node)
@@ -32,7 +32,9 @@ export function replyStream(out: ReplyWriter, store: StreamStore, node: number):
   replyId(out, store.firstId(node))
 }
 
-/** Entries that the group was not given yet; null where deleted ones make that uncertain. */
+/**
+ * Replies with the number of entries that were not delivered to the group yet; null if deletions make that uncertain.
+ */
 export function replyLag(out: ReplyWriter, store: StreamStore, node: number, {lastId, entriesRead}: Group): void {
   const {head} = store.parts
   const added = head.added(node)
@@ -45,8 +47,8 @@ export function replyLag(out: ReplyWriter, store: StreamStore, node: number, {la
 }
 
 /**
- * How many of all entries that were ever added were there when the one with this id was: NOT_KNOWN where deleted ones
- * make that uncertain. As Redis estimates it.
+ * The number of entries that were ever added up to this id, estimated as Redis does. NOT_KNOWN if deletions make that
+ * uncertain.
  */
 export function readUpTo(store: StreamStore, node: number, id: bigint): bigint {
   const {head} = store.parts

@@ -30,7 +30,7 @@ import {
 } from '../shared/spec-builders.ts'
 import type {ArgumentSpec, CommandFlag, CommandSpec, KeyFlag} from '../../execution/command/command.ts'
 
-/** Below it other nodes know no records of streams. */
+/** Below this feature level, other nodes cannot read the records of streams. */
 const LEVEL = 5
 const GROUP = text('group')
 const CONSUMER = text('consumer')
@@ -63,7 +63,7 @@ const RANGE = 'O(log(N)+M) where M is the number of entries given.'
 
 const {spec, keyed} = specsOf('stream', {complexity: EACH, level: LEVEL})
 
-/** Of a container: its key stands behind the subcommand. */
+/** The spec of a subcommand, whose key follows its name. */
 function sub(
   name: string,
   arity: number,

@@ -8,13 +8,13 @@ import type {Id} from '../../storage/types/stream/id.ts'
 import type {Group} from '../../storage/types/stream/part-value.ts'
 
 /**
- * An entry that is pending: is deleted and stays pending; is deleted and no longer pending; stays until all groups have
- * acknowledged it.
+ * How trimming treats a pending entry. KEEPREF deletes it and leaves it pending. DELREF also removes it from the
+ * pending lists. ACKED keeps it until all groups have acknowledged it.
  */
 export const REFERENCE_MODES = ['KEEPREF', 'DELREF', 'ACKED'] as const
 export type ReferenceMode = (typeof REFERENCE_MODES)[number]
 
-/** With `~` at most so many of Redis' nodes go at once, unless LIMIT says otherwise. */
+/** With `~`, one command trims at most this many of Redis' stream nodes, unless LIMIT is given. */
 export const NODES_AT_ONCE = 100
 
 export interface Trim {
@@ -27,7 +27,7 @@ export interface Trim {
   mode: ReferenceMode | null
 }
 
-/** Trims the stream that is open; returns how many entries went. The caller makes it one group. */
+/** Trims the open stream, and returns the number of deleted entries. The caller must wrap it in a group of records. */
 export function trimStream(c: Context, trim: Trim): number {
   if (trim.by === 'none') return 0
   const {streams} = c.types
@@ -44,13 +44,16 @@ export function trimStream(c: Context, trim: Trim): number {
   return cutEntries(c, firstKept)
 }
 
-/** How many entries are to go. With `~` they are whole nodes, which are full at a number of entries or of bytes. */
+/**
+ * The number of entries to trim. With `~` only whole stream nodes are trimmed. A node is full at a number of entries or
+ * of bytes.
+ */
 function excessOf(c: Context, {by, isAbout, length, id, limit}: Trim, entries: number): number {
   const {streams} = c.types
   const excess = by === 'length' ? entries - length : streams.countBelow(c.node, id)
   if (!isAbout || excess <= 0) return excess
   const most = limit === 0 ? excess : Math.min(excess, limit)
-  // The last node goes whole, too, with few entries in it.
+  // The last node counts as whole even if it is not full.
   if (most === entries) return most
   const step = streams.nodeEntries > 0 ? streams.nodeEntries : NODES_AT_ONCE
   // An exact trim may have taken a part of the first node.
@@ -63,7 +66,7 @@ export function isStillWanted(c: Context, id: Id, groups: readonly Group[]): boo
   return groups.some(({lastId, number}) => id > lastId || c.types.streams.pending(c.node, number, id) !== null)
 }
 
-/** The entries up to `last` are no longer pending in any group. */
+/** Removes the entries up to `last` from the pending lists of all groups. */
 function deleteReferences(c: Context, last: Id): void {
   const {streams} = c.types
   for (const {number: group} of streams.groups.groups(c.node)) {
@@ -81,7 +84,7 @@ function deleteAcknowledged(c: Context, count: number, last: Id): number {
   const groups = streams.groups.groups(c.node)
   const end = groups.reduce((min, {lastId}) => (lastId < min ? lastId : min), last)
   const name = new PartName()
-  // Those before the first entry that stays go in one cut; the others leave gaps, as with XDEL.
+  // Entries before the first one that stays are deleted in one cut. The others leave gaps, as with XDEL.
   const behindGap: Id[] = []
   let lastInRow: Id | null = null
   let hasGap = false

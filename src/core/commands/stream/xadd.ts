@@ -17,16 +17,16 @@ const AT_ONCE_DEFAULT = 10_000
 interface Options {
   readonly trim: Trim
   isOnlyOld: boolean
-  /** Argument that is the new entry's id; of XTRIM behind the last. */
+  /** The index of the new entry's id argument. For XTRIM it is `argc`. */
   idAt: number
 }
 
 const noTrim = (): Trim => ({by: 'none', isAbout: false, length: 0, id: 0n, limit: 0, mode: null})
 const PLAIN: Options = {trim: noTrim(), isOnlyOld: false, idAt: 2}
-/** Of the entry that is being added. */
+/** The name of the entry that is being added. */
 const entry = new PartName()
 
-/** What stands before the id of XADD, and all that XTRIM has; null if the error is written. */
+/** Parses the options of XTRIM, or those before the id of XADD. Null if an error was written. */
 function optionsOf(c: Context, isAdd: boolean): Options | null {
   const trim = noTrim()
   const options: Options = {trim, isOnlyOld: false, idAt: c.argc}
@@ -80,7 +80,10 @@ function readThreshold(c: Context, i: number, trim: Trim): boolean {
   return trim.length >= 0
 }
 
-/** LIMIT is for `~` only, which has one anyway. Another server replicates `~` as `=`, and leaves the LIMIT in. */
+/**
+ * LIMIT is valid only with `~`, which has a default limit. The exception is a migration: the old server replicates `~`
+ * as `=`, and leaves LIMIT in.
+ */
 function isLimitRight(c: Context, trim: Trim, isAdd: boolean, hasLimit: boolean): boolean {
   const error =
     trim.limit > 0 && trim.by === 'none'
@@ -196,7 +199,7 @@ export function xsetid(c: Context): void {
   if (c.node === 0) return c.fail(ERR_NO_SUCH_KEY)
   const {streams} = c.types
   const {head} = streams.parts
-  // Redis 7.0 allows it.
+  // Redis 7.0 allows such an id, so a migration must accept it.
   if (id < head.deletedId(c.node) && !c.session.isOfOtherServer) {
     return c.fail('ERR The ID specified in XSETID is smaller than current max_deleted_entry_id')
   }

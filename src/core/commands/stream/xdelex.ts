@@ -17,7 +17,7 @@ interface Wanted {
   readonly count: number
 }
 
-/** What stands behind argument `from - 1`; null if the error is written. */
+/** Parses the mode and IDS from argument `from` on. Null if an error was written. */
 function wantedOf(c: Context, from: number): Wanted | null {
   let mode: ReferenceMode = 'KEEPREF'
   let [first, count] = [0, 0]
@@ -64,7 +64,7 @@ function deleteAs(c: Context, id: Id, mode: ReferenceMode, groups: readonly Grou
   return DELETED
 }
 
-/** Replies with what became of each id, as `remove` says. */
+/** Calls `remove` for each id, and replies with the results. */
 function deleteEach(c: Context, wanted: Wanted, remove: (id: Id, groups: readonly Group[]) => number): void {
   const ids = idsOf(c, wanted)
   if (ids === null) return
@@ -101,7 +101,7 @@ export function xackdel(c: Context): void {
   deleteEach(c, wanted, (id, groups) => {
     if (streams.pending(c.node, group.number, id) === null) return NOT_THERE
     deletePending(c, 1, group.number, id)
-    // That the entry itself was gone already is no difference.
+    // The result is DELETED even if the entry itself was already gone.
     return deleteAs(c, id, wanted.mode, groups) === STILL_WANTED ? STILL_WANTED : DELETED
   })
 }

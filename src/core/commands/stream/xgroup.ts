@@ -52,7 +52,7 @@ function optionsOf(c: Context, isCreate: boolean): Options | null {
   return options
 }
 
-/** The id that argument 4 says, `$` is the last one; null if the error is written. */
+/** Parses argument 4 as an id, where `$` is the stream's last id. Null if an error was written. */
 function positionOf(c: Context, isOpen: boolean): Id | null {
   if (c.text(4) !== '$') return idArgument(c, 4, 0n, isOpen)
   return c.node === 0 ? 0n : c.types.streams.parts.head.lastId(c.node)

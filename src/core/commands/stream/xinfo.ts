@@ -14,7 +14,7 @@ import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Consumer, Group} from '../../storage/types/stream/part-value.ts'
 
 const KEY = 2
-/** Entries of each kind that FULL shows, if nothing is said. */
+/** The number of entries of each kind that FULL shows without COUNT. */
 const COUNT_DEFAULT = 10
 /** A longer list of groups or consumers is a job. */
 const LISTED_AT_ONCE_MAX = 100

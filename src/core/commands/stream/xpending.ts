@@ -25,7 +25,7 @@ import type {Consumer, Group, Pending} from '../../storage/types/stream/part-val
 
 const ERR_NO_GROUP = "No such key '$key' or consumer group '$group'"
 const CLAIMED_DEFAULT = 100
-/** Entries that are looked at for each that may be claimed. */
+/** XAUTOCLAIM examines at most COUNT times this many pending entries. */
 const TRIES = 10
 const CLAIM_COUNT_MAX = (2n ** 63n - 1n) / 16n
 
@@ -83,7 +83,7 @@ export function xpending(c: Context): void {
   startPending(c, wanted)
 }
 
-/** How many are pending, from which to which, and of whom. */
+/** The summary form of XPENDING: the count, the lowest and the highest id, and the count of each consumer. */
 function summary(c: Context): void {
   const group = findGroup(c)
   if (group === undefined) return
@@ -113,16 +113,16 @@ function summary(c: Context): void {
 }
 
 interface ClaimOptions {
-  /** Unix ms; NaN: now. */
+  /** The delivery time to record, in Unix ms. Default: now. */
   time: number
-  /** Below 0: one more than there were. */
+  /** RETRYCOUNT. If negative, the delivery count is incremented instead. */
   deliveries: bigint
   isForced: boolean
   isJustId: boolean
   lastId: Id
   /**
-   * KVNACK, for another server's XNACK (redis-files/newer-commands.ts): so many deliveries are taken back, and a forced
-   * entry has had none.
+   * KVNACK, for another server's XNACK (redis-files/newer-commands.ts): the number to subtract from the delivery count.
+   * A forced entry then starts with a count of 0.
    */
   takenBack?: bigint
 }
@@ -144,7 +144,7 @@ function claimOptions(c: Context, first: number): ClaimOptions | null {
       const ms = c.int64(++i)
       if (ms === null) return refuse(`ERR Invalid ${name} option argument for XCLAIM`)
       const time = name === 'IDLE' ? c.now - Number(ms) : Number(ms)
-      // Clients may reckon with a clock that is ahead of ours.
+      // The client's clock may be ahead of ours.
       options.time = time < 0 || time > c.now ? c.now : time
     } else if (hasMore && c.is(i, 'RETRYCOUNT')) {
       const count = c.int64(++i)

@@ -5,7 +5,7 @@ import {replyRange} from './entries.ts'
 import {startEntries} from './jobs-entries.ts'
 import type {Context} from '../../execution/context.ts'
 
-/** What is given at once, in the units of jobs. */
+/** The budget of a reply that is written without a job, in a job's cost units. */
 export const DIRECT_BUDGET = 300
 
 export function xlen(c: Context): void {

@@ -15,7 +15,7 @@ import type {Range} from './entries.ts'
 import type {StreamRange} from './jobs-entries.ts'
 import type {ReadOptions, StreamPosition} from './read-options.ts'
 
-/** Puts the number of streams in front of what was written of them. */
+/** Inserts the reply's header, with the number of streams, before the bytes written since `start`. */
 function beginStreams(c: Context, start: number, streams: number): void {
   const {out} = c
   const written = Buffer.from(out.buf.subarray(start, out.pos))
@@ -25,7 +25,7 @@ function beginStreams(c: Context, start: number, streams: number): void {
   out.raw(written)
 }
 
-/** Begins the part of the reply that one stream has, with so many entries. */
+/** Writes one stream's key, and the header for its entries. */
 function beginStream(c: Context, key: number, entries: number): void {
   if (c.out.proto === 2) c.out.array(2)
   c.replyKey(key)
@@ -56,11 +56,11 @@ export function xread(c: Context): void {
 
 function waitOrNothing(c: Context, options: ReadOptions, positions: readonly StreamPosition[]): void {
   if (Number.isNaN(options.until) || c.session.inTransaction) return c.out.nullArray()
-  // A copy is read with READONLY, but who waits for what is new waits at the master.
+  // A READONLY client may read a replica, but must block at the master.
   if (!c.engine.roles.isServing(c.bucket)) return c.fail(movedError(c.engine, c.bucket, c.session))
   const {request} = c
   if (!c.engine.blocking.isRetrying) c.request = withLastIds(c, options, positions)
-  // Consumers of a group wait for the same thing only if they claim alike.
+  // Consumers of a group wait for the same event only if they have the same CLAIM time.
   const group = options.group === 0 ? undefined : `${options.claimAfterMs} ${c.latin1(options.group)}`
   waitForKeys(c, TYPE_STREAM, options.until, group)
   c.request = request

@@ -39,7 +39,7 @@ function deleteKey(c: Context, node: number): void {
 }
 
 interface MsetexOptions {
-  /** With a condition, whether the keys must exist, or must not. */
+  /** True for XX, false for NX, null if there is no condition. */
   mustExist: boolean | null
   /** Unix ms, NO_EXPIRY, or null: each keeps its own. */
   at: number | null

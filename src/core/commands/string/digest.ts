@@ -14,7 +14,7 @@ import {stringBytes} from '../../storage/types/string/string-store.ts'
 import type {Context} from '../../execution/context.ts'
 
 const DIGEST_CHARS = 16
-/** Hashed in one step, and what that costs. */
+/** The bytes that are hashed in one step, and the cost of that. */
 const STEP_BYTES = 32 * 1024
 const STEP_COST = 128
 
@@ -82,7 +82,7 @@ function* meets(key: LockedKey, condition: DigestCondition): Steps<boolean> {
   return ((yield* digestOf(key)) === condition.digest) === condition.isEqual
 }
 
-/** Null if the key is gone: a command without keys, such as SCAN, has met it after its expiry. */
+/** Null if the key is gone: a command without keys, such as SCAN, has found it expired and deleted it. */
 function* digestOf(key: LockedKey): Steps<string | null> {
   const {memory} = key.effects.keyspace
   let hash: Xxh3 | undefined

@@ -10,7 +10,7 @@ export class Draft {
     this.#base = base
   }
 
-  /** Behind the end there are zeros. */
+  /** Bytes past the end read as 0. */
   get(offset: number): number {
     return this.#written.get(offset) ?? this.#base[offset] ?? 0
   }

@@ -12,7 +12,7 @@ import type {ExpiryUnit} from '../generic/expire-time.ts'
 
 const ERR_BOUNDS = "ERR LBOUND can't be greater than UBOUND"
 
-/** Where the options stand among the arguments; 0: they are not there. */
+/** The numeric fields are the indexes of the options' arguments; 0 if an option is absent. */
 interface Options {
   by: number
   isFloat: boolean
@@ -22,15 +22,15 @@ interface Options {
   unit: ExpiryUnit | null
   time: number
   isPersist: boolean
-  /** The expiry is for a key that has none. */
+  /** ENX: set the expiry only if the key has none. */
   isOnlyFirst: boolean
 }
 
 interface Sum {
   readonly text: string
-  /** What was added. */
+  /** The increment that was applied. */
   readonly by: string
-  /** It would lie beyond the bounds: nothing is done. */
+  /** The sum would be out of bounds, so nothing is changed. */
   readonly isRefused: boolean
 }
 
@@ -87,7 +87,10 @@ function readOptions(c: Context): Options | string {
   return options
 }
 
-/** Why argument `i` is no such number; null if it is one, or is not there. An infinite float is a bound, too. */
+/**
+ * The error if argument `i` is not a valid number. Null if it is valid or absent (`i` is 0). An infinite float is a
+ * valid bound.
+ */
 function numberProblem(c: Context, i: number, name: string, isFloat: boolean): string | null {
   if (i === 0) return null
   if (isFloat) return addLongDoubles('0', c.latin1(i)) === 'not-a-float' ? `ERR ${name} is not a valid float` : null
@@ -148,7 +151,7 @@ function isInfinite(text: string): boolean {
 function isAbove(a: string, b: string): boolean {
   const difference = addLongDoubles(a, negated(b))
   if (typeof difference !== 'string' && difference.text !== '0') return !difference.text.startsWith('-')
-  // Infinite ones, and those that differ by less than is printed.
+  // The fallback for infinities, and for numbers that differ by less than the printed precision.
   return Number(a.replace(/inf.*/i, 'Infinity')) > Number(b.replace(/inf.*/i, 'Infinity'))
 }
 

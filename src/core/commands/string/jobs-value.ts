@@ -22,7 +22,7 @@ export function takesSteps(c: Context, valueBytes: number): boolean {
 }
 
 export interface LongSet {
-  /** Which argument is the value. The key is argument 1. */
+  /** The index of the value's argument. The key is argument 1. */
   readonly valueAt: number
   /** The key's new expiry. */
   readonly at: number
@@ -41,7 +41,7 @@ export function setInSteps(c: Context, how: LongSet): void {
   })
 }
 
-/** The key, whose change is the SET. */
+/** Returns the key, with its change prepared as the SET. */
 export function keyWithValue(c: Context, {valueAt, at}: LongSet): LockedKey {
   const {buf, off, len} = c.request
   const key = new LockedKey(c, 1)

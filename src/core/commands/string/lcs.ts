@@ -4,7 +4,7 @@
  */
 import type {Steps} from '../../execution/running/generator-job.ts'
 
-/** So many cells of the table are one node of work. */
+/** This many cells of the table cost one unit of a job's budget. */
 const CELLS_PER_NODE = 128
 
 export interface CommonRange {

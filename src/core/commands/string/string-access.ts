@@ -13,7 +13,7 @@ export function replyString(c: Context, node: number): void {
   c.out.bulk(pageBytes(memory, node), valueOffset(memory, node), valueLength(memory, node), pageView(memory, node))
 }
 
-/** Key argument `key` becomes the string that is argument `value`; `node` is what it has now. */
+/** Sets the key in argument `key` to the string in argument `value`. `node` is the key's current node, or 0. */
 export function setFromArgs(c: Context, key: number, value: number, node: number, at: number): number {
   const {buf, off, len} = c.request
   const change = c.changeOf(key, node, OP_SET)
@@ -30,7 +30,7 @@ export function setBytes(c: Context, node: number, value: Buffer, length: number
   c.effects.apply(change)
 }
 
-/** The string of `node` is argument `i`. */
+/** True if the string of `node` equals argument `i`. */
 export function stringEquals(c: Context, node: number, i: number): boolean {
   const memory = c.keyspace.memory
   const {buf, off, len} = c.request

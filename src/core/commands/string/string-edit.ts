@@ -71,7 +71,10 @@ export function getrange(c: Context): void {
   c.out.bulk(pageBytes(memory, node), valueOffset(memory, node) + from, to - from + 1)
 }
 
-/** An index of any int64; only its order against lengths matters, so a rounded number does. NaN = no integer. */
+/**
+ * Parses an index, which may be any int64. It is only compared with lengths, so rounding is harmless. NaN if it is not
+ * an integer.
+ */
 function rangeIndex(c: Context, i: number): number {
   const small = c.integer(i)
   if (!Number.isNaN(small)) return small

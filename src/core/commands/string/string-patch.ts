@@ -14,17 +14,21 @@ import type {ReplyWriter} from '../../../resp/reply-writer.ts'
 import type {Context, CommandPort} from '../../execution/context.ts'
 import type {Steps} from '../../execution/running/generator-job.ts'
 
-/** When some bytes of a string change, the record holds all of a string up to this length, else only those bytes. */
+/**
+ * Up to this length, the record of an edit holds the whole string. For a longer string it holds only the changed bytes.
+ */
 const STRING_WHOLE_RECORD_BYTES_MAX = 256
 /** A longer string that outgrows its block is copied in steps. */
 const STRING_COPY_BYTES_MAX = 512 * 1024
-/** Below it other nodes know no SET_RANGE. */
+/** Below this feature level, other nodes do not know SET_RANGE. */
 const LEVEL = 5
-/** Copied between two looks at the budget, to memory that the system has yet to provide; and what that costs. */
+/**
+ * The bytes that are copied between two checks of the budget, and their cost. The target memory is not yet paged in.
+ */
 const PIECE_BYTES = 64 * 1024
 const PIECE_COST = 256
 
-/** `bytes[from, from + length)` go to this offset of the string. They are no view of the keyspace. */
+/** Writes `bytes[from, from + length)` at this offset of the string. `bytes` must not be a view of the keyspace. */
 export interface Patch {
   readonly offset: number
   readonly bytes: Buffer
@@ -33,7 +37,7 @@ export interface Patch {
 }
 
 export interface StringEdit {
-  /** Of the string afterwards. If it grows, a patch ends there. */
+  /** The string's length after the edit. If the string grows, some patch ends there. */
   readonly length: number
   readonly patches: readonly Patch[]
 }
@@ -45,8 +49,8 @@ export function patchOf(offset: number, bytes: Buffer, from = 0, length = bytes.
 }
 
 /**
- * Edits the string that is argument 1, looked up last as `node` (0 makes it); then names the event, if there is one,
- * and answers.
+ * Edits the string in argument 1, which was looked up last as `node` (0 creates it). Then sends the event, if there is
+ * one, and replies.
  */
 export function editString(
   c: Context,
