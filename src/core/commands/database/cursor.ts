@@ -11,12 +11,12 @@ function signature({keyspace, bucket}: Context): number {
   return (keyspace.seed ^ bucket) & (SIGNATURES - 1)
 }
 
-/** What the client is given for a table's cursor. */
+/** Converts a table's cursor to the one that the client gets. */
 export function signedCursor(c: Context, cursor: number): number {
   return c.database === null || cursor === 0 ? cursor : cursor * SIGNATURES + signature(c)
 }
 
-/** The reverse. */
+/** Converts a client's cursor back. One that another process issued becomes 0. */
 export function ownCursor(c: Context, given: number): number {
   if (c.database === null) return given
   return given % SIGNATURES === signature(c) ? Math.floor(given / SIGNATURES) : 0

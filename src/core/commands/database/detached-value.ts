@@ -5,9 +5,9 @@ import {STEPS_PER_KEY} from './flush.ts'
 import type {Context} from '../../execution/context.ts'
 
 export class DetachedValue {
-  /** The changes that build it. */
+  /** The changes that rebuild the value. */
   readonly #parts: Change[] = []
-  /** The key's expiry, unless its only change has it. */
+  /** The key's expiry. NO_EXPIRY for a value without parts, whose single change carries the expiry. */
   readonly #until: number
 
   constructor(c: Context, node: number) {

@@ -16,9 +16,9 @@ import {ERR_SYNTAX, type Context} from '../../execution/context.ts'
 import type {Database} from '../../execution/database/databases.ts'
 import {indexDropper} from '../search/index-catalog.ts'
 
-/** So many bytes of a value cost about as much to record as a key to delete. */
+/** Recording this many bytes of a value costs about as much as deleting a key. */
 const BYTES_PER_KEY = 64
-/** Of a script's budget. */
+/** The cost of one key in a script's budget. */
 export const STEPS_PER_KEY = 50
 
 export function flushOne(c: Context, database: Database, flush = newFlush(c)): void {
@@ -53,7 +53,8 @@ export function dbflush(c: Context): void {
 }
 
 /**
- * At once if all databases are here; else each master empties its own, and the client is told the first error, if any.
+ * FLUSHALL. It is atomic if this node serves all databases. Otherwise each master empties its own, and the client gets
+ * the first error, if any.
  */
 export function flushAll(c: Context): void {
   const {databases, roles, parking} = c.engine
@@ -84,7 +85,7 @@ function replyOfAll(out: ReplyWriter, replies: readonly Buffer[]): void {
   else out.error(`ERR outcome unknown: only some databases may have been emptied, so send FLUSHALL again (${first})`)
 }
 
-/** Their buckets are served here, and free. */
+/** This node must serve the databases' buckets, and no job or hold may be using them. */
 export function flushDatabases(c: Context, databases: readonly Database[]): void {
   const {effects, keyspace} = c
   const tags = new Set(databases.map(({tag}) => tag))
@@ -98,13 +99,16 @@ function empty(c: Context, database: Database): void {
   const {effects, keyspace} = c
   const {bucket, tag} = database
   c.spend?.(keyspace.tags.keys[tag]! * STEPS_PER_KEY)
-  // What a script does must be fit to be taken back.
+  // A script's changes must be undoable, so it deletes key by key.
   const kept = effects.isTentative ? null : fewStrangers(c, database)
   if (kept !== null) return effects.clearExcept(bucket, kept)
   for (const node of keyspace.tags.nodes(bucket, tag)) effects.delete(bucket, node)
 }
 
-/** Null: they outweigh the database. */
+/**
+ * The bucket's keys that are not in this database. Null if rewriting them would cost more than deleting the database's
+ * keys.
+ */
 function fewStrangers({keyspace, types}: Context, {bucket, tag}: Database): number[] | null {
   const count = keyspace.tags.keys[tag]!
   if (keyspace.bucketCount(bucket) > 2 * count) return null

@@ -33,7 +33,7 @@ const TOO_LARGE = Buffer.from(
 
 export interface Destination {
   readonly index: number
-  /** Without a tag. */
+  /** The key's name without a database tag. */
   readonly name: Buffer
   /** REPLACE: a copy that replaces. */
   readonly mode: 'MOVE' | 'COPY' | 'REPLACE'
@@ -49,7 +49,7 @@ export class TransferJob implements Job {
   readonly #to: Destination
   readonly #key: LockedKey
   readonly #dump: Job
-  /** Of the key's last change. */
+  /** The ticket of the key's last change. */
   readonly #ticket: number
   #isSent = false
   /** DBTAKE's reply, or why it is not sent. */
@@ -91,7 +91,7 @@ export class TransferJob implements Job {
     const node = this.#key.find()
     const pieces = this.#dump.pieces()
     this.#isSent = true
-    // All of its fields had expired.
+    // All fields of the hash had expired.
     if (node === 0) this.#result = NO_KEY
     else if (pieces === null || pieces.reduce((sum, {length}) => sum + length, 0) > VALUE_BYTES_MAX)
       this.#result = TOO_LARGE

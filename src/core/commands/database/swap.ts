@@ -47,7 +47,7 @@ function swapKeys(c: Context, both: readonly [Database, Database]): void {
   })
   if (moved.some(({key}) => key.length > KEY_BYTES_MAX)) return c.fail(ERR_TOO_LONG)
   flushDatabases(c, both)
-  // To clients none of these keys is new.
+  // Suppress keyspace notifications: to clients none of these keys is new.
   const {events} = c.effects
   const {mask} = events
   events.mask = 0

@@ -35,7 +35,7 @@ export function move(c: Context): void {
   else if (index >= 0) transfer(c, {index, name: c.copy(1).subarray(c.tagBytes), mode: 'MOVE'})
 }
 
-/** Of the key that is argument 1. */
+/** Moves or copies the key in argument 1. */
 export function transfer(c: Context, to: Destination): void {
   const {engine} = c
   const destination = engine.databases.of(to.index)
@@ -52,7 +52,7 @@ export function transfer(c: Context, to: Destination): void {
   else engine.startJob(c, new TransferJob(c, forwarding, to))
 }
 
-/** False: the destination has such a key. */
+/** False if the key already exists in the destination. */
 function transferHere(c: Context, source: number, {index, name, mode}: Destination): boolean {
   const {engine, effects, keyspace} = c
   const {bucket, prefix} = engine.databases.of(index)
@@ -80,8 +80,8 @@ function eventOf(mode: string): string {
 }
 
 /**
- * DBTAKE key expiry payload mode: OK, or 0 if the key is in the way. LOOK takes nothing, and only says which it would
- * be.
+ * DBTAKE key expiry payload mode: replies OK, or 0 if the key already exists. The mode LOOK stores nothing, and only
+ * gives that reply.
  */
 export function dbtake(c: Context): void {
   const mode = c.text(4).toUpperCase()

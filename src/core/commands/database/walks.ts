@@ -6,7 +6,7 @@ import type {Context} from '../../execution/context.ts'
 import type {Keyspace} from '../../storage/keyspace/keyspace.ts'
 import type {Database} from '../../execution/database/databases.ts'
 
-/** A view of the keyspace. */
+/** The key's name without its database tag, as a view of the keyspace's memory. */
 export function nameOf({memory}: Keyspace, {prefix}: Database, node: number): Buffer {
   const from = keyOffset(memory, node)
   return pageBytes(memory, node).subarray(from + prefix.length, from + keyLength(memory, node))

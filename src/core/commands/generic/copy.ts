@@ -8,7 +8,7 @@ import {isKeyTooLong} from '../shared/arguments.ts'
 import {ERR_SAME_OBJECT, databaseArgument, transfer} from '../database/transfer.ts'
 import type {Context} from '../../execution/context.ts'
 
-/** Redis has as many, though a cluster uses only the first. */
+/** Redis' default number of databases. COPY checks the index against it, although a cluster uses only database 0. */
 const DATABASES = 16n
 
 export function copy(c: Context): void {
@@ -63,6 +63,6 @@ function copyValue(c: Context, source: number, target: number): void {
     change.node = c.effects.apply(change)
   })
   if (type.parts !== null && until !== NO_EXPIRY) c.effects.setExpiry(c.bucket, change.node, until)
-  // Redis deletes the old one first.
+  // Redis deletes the old key first, and so sends `new`.
   if (type.parts === null && target !== 0) c.notify(EVENT_NEW, 'new', 2)
 }

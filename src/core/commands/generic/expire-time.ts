@@ -3,12 +3,12 @@ import {ERR_NOT_INTEGER} from '../../execution/context.ts'
 import {INT64_MAX, INT64_MIN} from '../../../base/numbers.ts'
 import type {Context} from '../../execution/context.ts'
 
-/** Later than this an expiry is cut to it: the largest integer that a float64 holds exactly (year 287,396). */
+/** Later expiries are clamped to this: the largest integer that a float64 holds exactly (year 287,396). */
 export const EXPIRE_AT_MAX_MS = Number.MAX_SAFE_INTEGER
 
 /**
- * Argument `i` as a time to expire at, Unix ms. `unitMs` is 1000 for seconds; a relative time counts from now.
- * NaN if it is none: the error is written then. With `mustBePositive` 0 and less are refused, as SET does.
+ * Parses argument `i` as an expiry in Unix ms. `unitMs` is 1000 for seconds; a relative time counts from now. Writes
+ * the error and returns NaN if it is invalid. With `mustBePositive`, 0 and less are refused, as SET does.
  */
 export function expireTime(
   c: Context,
@@ -58,8 +58,8 @@ export function expiryUnit(c: Context, i: number): ExpiryUnit | null {
 }
 
 /**
- * The same where a time must follow, and `earlier` was named before: it may be said again, and the last time counts.
- * Null: a syntax error.
+ * Like `expiryUnit`, but a time must follow. `earlier` is the option that was already given, if any: only that one may
+ * be repeated, and its last time counts. Null: a syntax error.
  */
 export function nextExpiryUnit(c: Context, i: number, earlier: ExpiryUnit | null): ExpiryUnit | null {
   const unit = expiryUnit(c, i)

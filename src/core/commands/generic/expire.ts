@@ -56,7 +56,7 @@ function isMet(options: number, was: number, at: number): boolean {
   return (options & LT) === 0 || at < was
 }
 
-/** Gives what `show` makes of the key's expiry; -2 without a key, -1 if it does not expire. */
+/** Replies with the key's expiry, converted by `show`; -2 if the key is missing, -1 if it does not expire. */
 function showExpiry(c: Context, show: (at: number) => number): void {
   const node = c.peekRead(1)
   if (node === 0) return c.out.integer(-2)

@@ -15,7 +15,7 @@ import type {Holder} from '../../execution/waiting/parking.ts'
 
 const WHOLE_BUCKET_MAX = 1000
 const SLOT_COST = 0.25
-/** So many bytes of names cost as much to match as a key to find. */
+/** Matching this many bytes of key names costs as much as one key lookup. */
 const BYTES_PER_COST = 64
 
 interface Listing {
@@ -23,9 +23,9 @@ interface Listing {
   readonly database: Database | null
   /** Null for all keys. */
   readonly pattern: Buffer | null
-  /** The hold that it is part of, if any. */
+  /** The hold that this KEYS is part of, if any. */
   readonly holder: Holder | null
-  /** It began in a transaction that is no hold yet. If that becomes one, it takes all buckets. */
+  /** KEYS began in a transaction that is not a hold yet. If the transaction becomes one, it takes all buckets. */
   readonly isInNewTransaction: boolean
 }
 

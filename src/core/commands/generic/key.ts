@@ -62,7 +62,7 @@ function renamenx(c: Context): void {
   moveName(c, true)
 }
 
-/** Gives key 1 the name that is key 2; `isNew`: only if nobody has it, and the reply is a number. */
+/** Renames key 1 to key 2. `isNew` is for RENAMENX: key 2 must not exist, and the reply is a number. */
 function moveName(c: Context, isNew: boolean): void {
   if (isKeyTooLong(c, 2)) return
   const source = c.lookup(1)

@@ -6,7 +6,7 @@ import {parseInt64} from '../../../base/numbers.ts'
 import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
-/** Redis shares the objects of small integers and says so with this count. */
+/** Redis shares the objects of small integers, and reports SHARED_REFERENCES as their reference count. */
 const SHARED_INTEGER_MAX = 9999n
 const SHARED_REFERENCES = 2_147_483_647
 
@@ -31,7 +31,10 @@ const HELP = [
   '    Prints this help.',
 ]
 
-/** Calls `show` with the key's node; null without a key. A hit or a miss as any, but nobody is told of it. */
+/**
+ * Calls `show` with the key's node, or replies null if the key is missing. Counts a hit or a miss, but sends no
+ * `keymiss` notification.
+ */
 function look(c: Context, show: (node: number) => void): void {
   const {stats} = c.engine
   const node = c.peek(2)

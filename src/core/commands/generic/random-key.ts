@@ -18,7 +18,7 @@ import type {Steps} from '../../execution/running/generator-job.ts'
 const SAMPLES_MAX = 100
 const SAMPLE_COST = 4
 
-/** What a sample gives instead of a live key's node. */
+/** The results of a sample that found no live key. */
 const NO_KEYS = 0
 const DELETED = -1
 /** A key that is not the client's, or an expired one that this node may not delete now. */

@@ -8,7 +8,7 @@ import type {Context} from '../../execution/context.ts'
 const STAR = 42
 const CURSOR_MAX = 2n ** 64n - 1n
 const COUNT_DEFAULT = 10
-/** COUNT is a hint; above this a call would hold up all others. */
+/** COUNT is only a hint, and is capped so that one call does not delay other clients. */
 const COUNT_MAX = 4096
 
 export interface ScanOptions {
@@ -22,8 +22,8 @@ export interface ScanOptions {
 }
 
 /**
- * Argument `i` as a cursor; NaN if it is none, and the error is written. As strtoul reads it: a sign and nothing at all
- * are allowed. A cursor that we never gave may become any other.
+ * Parses argument `i` as a cursor. Writes the error and returns NaN if it is invalid. As with strtoul, a sign and an
+ * empty string are allowed. A cursor that kv never issued may be mapped to any other.
  */
 export function givenCursor(c: Context, i: number): number {
   const small = c.integer(i)
@@ -60,7 +60,7 @@ export function scanOptions(c: Context, first: number): ScanOptions | null {
       const type = c.text(++i).toLowerCase()
       options.type = [JSON_TYPE_NAME, BLOOM_TYPE_NAME].find((known) => known.toLowerCase() === type) ?? type
     } else if (c.is(i, 'SLOT') && hasNext && name === 'clusterscan') {
-      // That command reads it itself.
+      // CLUSTERSCAN parses this option itself.
       i++
     } else if (c.is(i, 'NOVALUES')) {
       if (name !== 'hscan') return refuse(c, 'ERR NOVALUES option can only be used in HSCAN')
@@ -73,10 +73,7 @@ export function scanOptions(c: Context, first: number): ScanOptions | null {
   return options
 }
 
-/**
- * True if these bytes match. Redis: the empty string matches only the pattern that asks for nothing (null) and the
- * empty one.
- */
+/** True if these bytes match. As in Redis, the empty string matches only `*` (null here) and the empty pattern. */
 export function isMatch(pattern: Buffer | null, bytes: Buffer, from: number, length: number): boolean {
   if (pattern === null) return true
   if (length === 0) return pattern.length === 0

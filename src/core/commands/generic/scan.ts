@@ -48,7 +48,7 @@ export function scanBuckets(
   dropExpired(c, expired)
 }
 
-/** Whoever comes across a key whose time has come deletes it. */
+/** Deletes the expired keys that the scan has found. */
 function dropExpired({keyspace, engine, effects}: Context, nodes: readonly number[]): void {
   for (const node of nodes) {
     const bucket = keyspace.bucketOf(node)

@@ -49,7 +49,7 @@ export function dbscan(c: Context): void {
   engine.gate?.touchAll(false, c.bucket, Math.min(bucket, BUCKET_COUNT - 1))
 }
 
-/** A node without a cluster has no epochs, but another seed after each start. */
+/** The bucket's epoch. A node without a cluster has none, and uses its hash seed, which changes at each start. */
 export function epochOf({engine, keyspace}: Context, bucket: number): number {
   return engine.cluster?.map.epoch[bucket] ?? keyspace.seed >>> 0
 }

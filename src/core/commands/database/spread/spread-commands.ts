@@ -56,7 +56,9 @@ function kvspread(c: Context): void {
   }
 }
 
-/** The catalog's own if nothing is to change. Throws a Refusal. */
+/**
+ * Returns the next state of the spread database, or the catalog's current object if nothing changes. Throws a Refusal.
+ */
 function nextSpread(catalog: Catalog, index: number, phase: SpreadPhase | 'none', count: number): Spread | null {
   const {spread, databaseTags, migration, restore} = catalog
   if (spread === null) {
@@ -77,7 +79,10 @@ function nextSpread(catalog: Catalog, index: number, phase: SpreadPhase | 'none'
   return SPREAD_PHASES.indexOf(phase) <= reached ? spread : {...spread, phase}
 }
 
-/** False: the error is written. A node that has not reached the first phase yet will. */
+/**
+ * True if the phase is between `first` and `last`; otherwise writes the error. A node that has not reached `first` yet
+ * will do so, and replies TRYAGAIN.
+ */
 function isInPhase(c: Context, first: SpreadPhase, last: SpreadPhase): boolean {
   const reached = SPREAD_PHASES.indexOf(c.engine.databases.spread?.phase as SpreadPhase)
   if (c.database !== null) c.fail(`ERR ${c.command.fullName.toUpperCase()} is for the cluster port`)
@@ -102,7 +107,7 @@ function kvspreadkeys(c: Context): void {
   gate?.touch(c.bucket, true)
 }
 
-/** To clients the key stays, so they get no notification. */
+/** Sends no keyspace notification, because to clients the key still exists. */
 function drop(c: Context): void {
   if (!isInPhase(c, 'copying', 'moving')) return
   for (const key of [c.copy(1), ...namesOf(c)]) {

@@ -16,7 +16,7 @@ import type {LateReply} from '../../../execution/waiting/waits.ts'
 const KEYS_COUNT = 4096
 const RANDOM_COUNT = 16
 
-/** Null: this engine can ask no master, and the error is written. */
+/** Defers the reply. Writes the error and returns null if this engine cannot forward requests to masters. */
 export function deferToMasters(c: Context): LateReply | null {
   if (c.engine.databases.forwarding !== null) return c.defer()
   c.fail(ERR_NO_MASTER)
@@ -68,7 +68,7 @@ export function spreadKeys(c: Context): void {
   })
 }
 
-/** It scans from a random place to the end, and then from the start, until it meets keys. */
+/** Scans from a random position to the end, and then from the start, until it finds keys. */
 export function spreadRandomKey(c: Context): void {
   const answer = deferToMasters(c)
   if (answer === null) return
@@ -115,8 +115,8 @@ function walk(
 }
 
 /**
- * For WAIT and WAITAOF: each master waits for its own buckets, and the lowest counts are the answer. False: this node
- * is to do that for its buckets.
+ * For WAIT and WAITAOF: asks each master to wait for its own buckets, and replies with the lowest counts. False if the
+ * caller must instead wait for this node's buckets.
  */
 export function waitsOnMasters(c: Context): boolean {
   const {engine, session} = c

@@ -21,7 +21,7 @@ interface Restoring {
   readonly examined: StoredLibrary[]
 }
 
-/** Of requests that are parked between two libraries. */
+/** The progress of FUNCTION RESTORE requests that are parked between two libraries. */
 const UNDER_WAY = new WeakMap<Session, Restoring>()
 
 export function dumpLibraries({engine}: Context): Buffer {
@@ -35,8 +35,8 @@ export function dumpLibraries({engine}: Context): Buffer {
 }
 
 /**
- * The libraries of the payload that is argument 2. Each source must run, to tell its functions, and all together may
- * take longer than a node may be silent. So this may park the request and return null. Throws a Refusal.
+ * The libraries of the payload in argument 2. Each source must be run to find its functions, and all together may take
+ * longer than a node may be silent. So this may park the request and return null. Throws a Refusal.
  */
 export function librariesToRestore(c: Context): readonly StoredLibrary[] | null {
   const {session, engine} = c

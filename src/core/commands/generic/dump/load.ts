@@ -65,11 +65,11 @@ export function recordsProblem({engine, bucket}: Context, records: Buffer, chang
   return fault ?? problem ?? (changes > changesMax ? `there are more than ${changesMax} changes` : null)
 }
 
-/** Returns how many keys it has kept. */
+/** Returns the number of existing keys that were kept. */
 export function loadRecords({keyspace, effects, bucket, expiredAt}: Context, records: Buffer, keeps: boolean): number {
   const change = new Change()
   let [kept, isSkipping] = [0, false]
-  // One group, so that a failover leaves no half of a key.
+  // One group, so that a failover never leaves half a key.
   effects.beginGroup()
   walkSealed(records, new RecordCursor(), (record) => {
     change.read(record)

@@ -19,7 +19,7 @@ import type {JobContext, ReplyHead, Steps} from '../../../execution/running/gene
 const ERR_KEY_AND_KEYS = 'ERR When using MIGRATE KEYS option, the key argument must be set to the empty string'
 const ERR_LOST_BUCKET =
   'IOERR this node lost the bucket while MIGRATE ran: the keys are kept, and may be on the target too'
-/** What Redis takes a timeout of 0 or less for. */
+/** Redis uses this timeout if the given one is 0 or less. */
 const TIMEOUT_MS_DEFAULT = 1000
 const PORT_MAX = 65_535
 const CRLF = Buffer.from('\r\n')
@@ -56,7 +56,7 @@ export function migrate(c: Context): void {
   startMigration(c, {...target, identity, db, isCopy, isReplace, login, keys: [...keys.values()]})
 }
 
-/** An argument is its pieces. */
+/** Encodes a request. Each argument is a string or a list of buffers. */
 function encode(...args: (string | readonly Buffer[])[]): Buffer[] {
   const encoded = args.flatMap((arg) => {
     const pieces = typeof arg === 'string' ? [Buffer.from(arg)] : arg
@@ -107,7 +107,9 @@ function* callServer(job: JobContext, {host}: CommandPort, call: ServerCall): St
   return answers[0]!
 }
 
-/** Deletes those of the keys that the target has taken. `skipped`: replies before that to the first RESTORE. */
+/**
+ * Deletes the keys that the target has accepted. `skipped` is the number of replies before that of the first RESTORE.
+ */
 function finish({lines, failure}: ServerReplies, skipped: number, moved: readonly LockedKey[]): ReplyHead {
   const refused = lines.findIndex((line) => !line.startsWith('+'))
   if (moved.length > 0 && (refused < 0 || refused >= skipped)) {

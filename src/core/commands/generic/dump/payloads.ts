@@ -13,19 +13,19 @@ import type {Steps} from '../../../execution/running/generator-job.ts'
 
 export const ERR_PAYLOAD = 'ERR DUMP payload version or checksum are wrong'
 const ERR_FORMAT = 'ERR Bad data format'
-/** So many bytes cost as much to check as a part to build. */
+/** Checking this many bytes costs as much as building one part. */
 const CRC32_BYTES_PER_COST = 16 * 1024
 export const CRC64_BYTES_PER_COST = 512
 const RECORDS_PER_STEP = 64
 
 export interface Payload {
-  /** The reply to one that is intact, but makes no value. */
+  /** The error for a payload whose checksums are correct, but whose content is not a valid value. */
   readonly errorIfMalformed: string
   /** Returns the error if the version or a checksum is wrong, else null. */
   verify(): Steps<string | null>
   /**
-   * After `verify`: gives `change` to `visit` with each part, and keeps its key. A step yields the number of its parts.
-   * Returns an error, or null.
+   * Call after `verify`. Fills in `change` with each part, leaving its key as it is, and passes it to `visit`. Each
+   * step yields its number of parts. Returns an error, or null.
    */
   read(change: Change, visit: PartVisitor): Steps<string | null>
 }

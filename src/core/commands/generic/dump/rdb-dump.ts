@@ -9,8 +9,8 @@ import type {Steps} from '../../../execution/running/generator-job.ts'
 import type {LockedKey} from '../../../execution/running/locked-key.ts'
 
 /**
- * Returns the payload of the key, which is there, in pieces of at most 64 KB. Null: all of its fields have expired, and
- * it is deleted.
+ * Returns the payload of an existing key, in pieces of at most 64 KB. Null if all its fields have expired; the key is
+ * then deleted.
  */
 export function* dumpRdb(key: LockedKey, expiredAt: number): Steps<Buffer[] | null> {
   const {effects, change} = key

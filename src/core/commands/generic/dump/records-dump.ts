@@ -15,12 +15,12 @@ import type {PartVisitor} from '../../../storage/types/type.ts'
 
 const CRLF = Buffer.from('\r\n')
 /**
- * Frames are taken from the writer when they have so many bytes: always at the same records, however the job is
- * stepped.
+ * Frames are taken from the writer when they reach this size. So they end at the same records, however the job is
+ * divided into steps.
  */
 const FRAMES_BYTES = 64 * 1024
 
-/** Of the key that is argument 1. */
+/** A job that dumps the key in argument 1. */
 export function recordsDumpJob(c: Context): Job {
   const [key, now] = [new LockedKey(c, 1), c.expiredAt]
   return new GeneratorJob(c, {isReadOnly: true}, (job) => dumpRecords(job, key, now))
@@ -31,7 +31,7 @@ function* dumpRecords(job: JobContext, key: LockedKey, now: number): Steps<Reply
   const node = key.find()
   const type = effects.keyspace.types.of(node)
   const writer = new RecordWriter()
-  // It names no key and no time, so the payload is the same wherever it comes from.
+  // The records have no key and no time, so equal values give equal payloads on any node.
   const change = new Change()
   change.epoch = change.seq = change.time = 0
   let [crc, bytes] = [0, 0]

@@ -17,21 +17,21 @@ import type {ReplyWriter} from '../../../../resp/reply-writer.ts'
 import type {KeyType} from '../../../storage/types/type.ts'
 import type {CommandPort, Context} from '../../../execution/context.ts'
 
-/** In the units of a job's budget: to check a part, to build one, and so many of its bytes. */
+/** Costs in a job's budget: checking a part, building a part, and the bytes that cost one unit. */
 const CHECK_COST = 0.5
 const BUILD_COST = 2
 const BYTES_PER_COST = 1024
-/** Below it other nodes know only strings and hashes. */
+/** Below this feature level, other nodes know only strings and hashes. */
 const LEVEL_ALL_TYPES = 5
 
 export interface RestoreOptions {
-  /** When the key expires; NO_EXPIRY, or a time that is past: then it is not made at all. */
+  /** When the key expires, or NO_EXPIRY. If the time is past, the key is not created. */
   readonly until: number
-  /** Seconds since it was used; -1 = not given. */
+  /** The key's idle time in seconds; -1 = not given. */
   readonly idle: number
-  /** Its LFU counter; absent or -1 = not given. */
+  /** The key's LFU counter; absent or -1 = not given. */
   readonly frequency?: number
-  /** What subscribers are told; absent: `restore`. */
+  /** The name of the keyspace event. Default: `restore`. */
   readonly event?: string
 }
 
@@ -47,7 +47,7 @@ class Restoration {
   readonly #options: RestoreOptions
   readonly #key: LockedKey
   readonly #payload: Payload
-  /** What the check has found: the type that the parts make, their number, and whether one of them has not expired. */
+  /** The results of the check: the value's type, its number of parts, and whether any part has not expired. */
   #type: KeyType | null = null
   #parts = 0
   #hasLive = false
@@ -60,7 +60,7 @@ class Restoration {
     this.#key = new LockedKey(c, 1)
     const {buf, off, len} = c.request
     const bytes = buf.subarray(off[3], off[3]! + len[3]!)
-    // A large argument has its buffer for itself, and may be kept.
+    // A large argument has its own buffer, which can be kept without a copy.
     this.#payload = payloadOf(bytes.length <= SHARED_READ_BYTES ? Buffer.from(bytes) : bytes)
   }
 
@@ -73,7 +73,7 @@ class Restoration {
     out.ok()
   }
 
-  /** Passes the steps of a reading on, each with what it has cost. */
+  /** Forwards the steps of a payload's `read`, and converts what each yields to a cost. */
   *#charge(reading: Steps<string | null>, costOfPart: number): Steps<string | null> {
     let step = reading.next()
     for (; !step.done; step = reading.next()) {

@@ -1,12 +1,12 @@
 /** A stable bottom-up merge sort that can pause after any comparison. */
 import type {Steps} from '../../../execution/running/generator-job.ts'
 
-/** Of the comparisons between two looks at the budget. */
+/** The cost of the comparisons between two checks of the budget. */
 const PORTION_COST = 100
-/** Of comparing two numbers that lie anywhere in memory. */
+/** The cost of comparing two numbers at random places in memory. */
 const NUMBERS_COST = 0.1
 
-/** The numbers from 0 to `count - 1` in the order that `compare` gives; `cost`: of one call of it. */
+/** Returns the numbers from 0 to `count - 1`, sorted by `compare`. `cost` is the cost of one comparison. */
 export function* mergeSort(
   count: number,
   compare: (a: number, b: number) => number,

@@ -17,7 +17,7 @@ export class Pattern {
   readonly isElement: boolean
   readonly #engine: CommandPort
   readonly #bucket: number
-  /** What has expired is judged by the time at which the command began. */
+  /** Expiry is checked against the time at which the command began. */
   readonly #now: number
   /** Null unless the command is for the spread database. */
   readonly #spread: Spread | null
@@ -27,7 +27,7 @@ export class Pattern {
   /** Where the key's name ends. */
   readonly #end: number
 
-  /** Argument `i`. */
+  /** The pattern is argument `i`. */
   constructor(c: Context, i: number) {
     const text = c.database === null ? c.copy(i) : Buffer.concat([c.database.prefix, c.copy(i)])
     this.isElement = c.is(i, '#')
@@ -51,8 +51,8 @@ export class Pattern {
   }
 
   /**
-   * All keys that it forms lie in the command's bucket. As in Valkey, no special character of a glob may come before
-   * the end of the hash tag.
+   * True if all keys that the pattern forms are in the command's bucket. As in Valkey, no special character of a glob
+   * may come before the end of the hash tag.
    */
   get staysInBucket(): boolean {
     const text = this.#text
@@ -63,7 +63,7 @@ export class Pattern {
     return keyBucket(deciding, 0, deciding.length) === this.#bucket
   }
 
-  /** What the pattern gives for this element, or null. It may be a view of the keyspace. */
+  /** The value that the pattern selects for this element, or null. It may be a view of the keyspace. */
   valueFor(element: Buffer): Buffer | null {
     if (this.isElement) return element
     if (!this.readsKeys || element.length > KEY_BYTES_MAX) return null
@@ -81,16 +81,16 @@ export class Pattern {
   }
 
   /**
-   * Why the spread database has no keys with such names, or null. It is asked of a pattern that stays in the bucket,
-   * whose hash tag is fixed.
+   * The error if the spread database cannot have keys with such names, or null. Only for a pattern that stays in the
+   * bucket, whose hash tag is fixed.
    */
   get refusal(): string | null {
     return this.#spread && nameRefusal(this.#spread, this.#text)
   }
 
   /**
-   * As `Context.lookupRead`, but a key whose time has come is left to expiry: the job may be in the middle of its own
-   * records.
+   * Like `Context.lookupRead`, but does not delete an expired key, because the job may be in the middle of writing its
+   * own records.
    */
   #find(key: Buffer): number {
     const {keyspace, effects, stats, roles} = this.#engine

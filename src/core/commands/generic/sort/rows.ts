@@ -9,7 +9,7 @@ const LOOP_MAX = 64
 
 export class Rows {
   count = 0
-  /** Of all rows. */
+  /** The total size of all rows. */
   bytes = 0
   readonly #chunks: Buffer[] = []
   /** Chunk, offset and length of each row. */

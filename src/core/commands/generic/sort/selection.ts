@@ -10,7 +10,7 @@ import type {Steps} from '../../../execution/running/generator-job.ts'
 import type {LockedKey} from '../../../execution/running/locked-key.ts'
 import type {SortOptions} from './sort-options.ts'
 
-/** Elements that are copied between two looks at the budget, unless they have more bytes than this. */
+/** The number of elements that are copied between two checks of the budget, unless they exceed PORTION_BYTES. */
 const PORTION = 16
 const PORTION_BYTES = 64 * 1024
 const BYTES_PER_COST = 256
@@ -28,12 +28,12 @@ export interface Selection {
 
 export const NO_ELEMENTS: Selection = {count: 0, at: () => NOTHING}
 
-/** Of handling one element, for the budget of a job. */
+/** The cost of handling one element, for a job's budget. */
 export function costOf(bytes: number): number {
   return 1 + bytes / BYTES_PER_COST
 }
 
-/** Of a key that exists. Null: a weight is no number. */
+/** The key must exist. Returns null if a weight is not a number. */
 export function* select(key: LockedKey, options: SortOptions): Steps<Selection | null> {
   const {memory, types} = key.effects.keyspace
   const node = key.find()
@@ -67,7 +67,7 @@ function* copySet(key: LockedKey, count: number): Steps<Rows> {
   return rows
 }
 
-/** Of a list or a sorted set. */
+/** Copies a range of a list or a sorted set. */
 function* copyRange(key: LockedKey, first: number, count: number): Steps<Rows> {
   const {memory, types} = key.effects.keyspace
   const rows = new Rows(count)
@@ -107,7 +107,7 @@ function* orderOf(elements: Rows, {by, isAlpha, isDescending}: SortOptions): Ste
   return yield* mergeSort(count, compare, COMPARE_COST + texts.bytes / count / COMPARED_BYTES_PER_COST)
 }
 
-/** As strtod reads it; NaN if it is no number, or too large or too small for a double. */
+/** Parses a weight as strtod does. NaN if it is not a number, or is too large or too small for a double. */
 function numberOf(weight: Buffer): number {
   const text = weight.toString('latin1', 0, NUMBER_BYTES_MAX)
   const number = limitOf(text)

@@ -14,7 +14,7 @@ export class SortOptions {
   readonly gets: Pattern[] = []
   offset = 0
   limit = Infinity
-  /** The argument with the key; 0: the elements are the reply. */
+  /** The index of STORE's key argument; 0 if the elements are returned instead. */
   destination = 0
 }
 

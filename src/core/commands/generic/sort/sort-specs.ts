@@ -15,7 +15,7 @@ import {
 } from '../../shared/spec-builders.ts'
 import type {CommandSpec} from '../../../execution/command/command.ts'
 
-/** Below it other nodes know no records of lists. */
+/** Below this feature level, other nodes cannot read the records of lists. */
 const LEVEL = 5
 const {keyed} = specsOf('generic', {complexity: 'O(N*log(N)) for N elements.', level: LEVEL})
 

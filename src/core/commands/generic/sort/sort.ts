@@ -33,10 +33,10 @@ function sort(c: Context, mayStore: boolean): void {
   if (!SORTABLE.includes(type)) return c.fail(ERR_WRONG_TYPE)
   if (destination !== 0) {
     if (isKeyTooLong(c, destination)) return
-    // A destination whose time has come expires first.
+    // If the destination has expired, this deletes it first.
     c.lookup(destination)
   }
-  // A set has no order to keep, and what is stored or what a script does must not depend on chance.
+  // A set has no order, but a stored result or a script must be deterministic. So sort it anyway.
   if (type === TYPE_SET && !options.sorts && (destination !== 0 || c.isOfScript)) options.sorts = options.isAlpha = true
   const source = new LockedKey(c, 1)
   const target = destination === 0 ? null : new LockedKey(c, destination)

@@ -15,7 +15,7 @@ import type {Rows} from './rows.ts'
 
 export function* storeList(job: JobContext, key: LockedKey, rows: Rows): Steps {
   const wasThere = key.find() !== 0
-  // An element takes at least two bytes more than it has.
+  // A packed element has at least two bytes of overhead.
   if (rows.bytes + 2 * rows.count <= PACKED_BYTES_MAX) {
     storeSmall(key, NO_EXPIRY, (add) => {
       for (let i = 0; i < rows.count; i++) {
@@ -31,7 +31,7 @@ export function* storeList(job: JobContext, key: LockedKey, rows: Rows): Steps {
   else if (wasThere) key.notify(EVENT_GENERIC, 'del')
 }
 
-/** Makes the change that of the list's `i`-th element. */
+/** Fills in `change` to set the list's `i`-th element. */
 function aim(change: Change, i: number, value: Buffer): void {
   aimAtLabel(change, OP_PART_SET, LABEL_MIDDLE + i * STEP)
   change.at = NO_EXPIRY
