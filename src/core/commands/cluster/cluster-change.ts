@@ -24,7 +24,7 @@ import type {Member} from '../../cluster/map/member.ts'
 
 const ERR_ALONE = 'ERR this node is a cluster of its own: there is no cluster map to change'
 
-/** Entries that a person may ask for; the others say what a node saw or did. */
+/** The entry types that an operator may propose. The others record what a node observed or did. */
 const FOR_OPERATORS: ReadonlySet<MapEntry['type']> = new Set([
   'target',
   'untarget',
@@ -42,14 +42,14 @@ const FOR_OPERATORS: ReadonlySet<MapEntry['type']> = new Set([
   'weights',
 ])
 
-/** Why a proposal made here would go nowhere; null if it may arrive. */
+/** The error if a proposal made on this node cannot reach a leader; otherwise null. */
 export function proposalProblem(cluster: Cluster): string | null {
   if (!cluster.isAdmitted || cluster.isGone) return 'ERR this node is not a member of the cluster'
   if (cluster.raft.leader === null) return 'ERR the cluster has no leader at the moment; nothing was changed'
   return null
 }
 
-/** CLUSTER CHANGE: proposes an entry as it stands. Internal, for the command line. */
+/** CLUSTER CHANGE: proposes the given entry of the cluster map. Internal, for the command line. */
 export function change(c: Context): void {
   const {cluster} = c.engine
   if (!cluster) return c.fail(ERR_ALONE)
@@ -76,7 +76,7 @@ function proposePins({engine: {databases}}: Context, cluster: Cluster, entry: Ma
   if (buckets.length > 0) cluster.propose({type: 'pin', node: entry.node, buckets: formatBuckets(buckets)})
 }
 
-/** What is already certain to be refused. */
+/** The error if the entry is already certain to be refused; otherwise null. */
 function entryProblem(c: Context, entry: MapEntry): string | null {
   const {map} = viewOf(c.engine)
   const needed = levelNeeded(entry.type)
@@ -115,13 +115,13 @@ function removalProblem(c: Context, {id, index, isDown}: Member): string | null 
   return `ERR node ${id} is alive and holds buckets: stop it with kv node stop`
 }
 
-/** CLUSTER FORGET: a node that is gone for good. */
+/** CLUSTER FORGET: removes a node that is permanently gone. */
 export function forget(c: Context): void {
   const {cluster} = c.engine
   const member = memberArgument(c, 2)
   if (member === null) return
   if (member.id === c.engine.nodeId) return c.fail("ERR I tried hard but I can't forget myself...")
-  // Another member than this one: there is a cluster.
+  // The member is another node, so there is a cluster.
   assert(cluster !== null, 'a node without a cluster knows only itself')
   const problem = removalProblem(c, member) ?? proposalProblem(cluster)
   if (problem !== null) return c.fail(problem)
@@ -130,8 +130,8 @@ export function forget(c: Context): void {
 }
 
 /**
- * CLUSTER FAILOVER: the buckets of the master of which this node is a replica come here. A dead master is replaced
- * without being asked.
+ * CLUSTER FAILOVER: this replica takes over those of its master's buckets for which it is in sync. A dead master is
+ * replaced automatically, without this command.
  */
 export function failover(c: Context): void {
   const isKnown = c.argc === 2 || (c.argc === 3 && (c.is(2, 'FORCE') || c.is(2, 'TAKEOVER')))
@@ -158,8 +158,8 @@ function isIpAddress(text: string): boolean {
 }
 
 /**
- * CLUSTER MEET: this node, alone and empty, asks to be let into the cluster of the one at the address. A member meets
- * nobody: others ask it.
+ * CLUSTER MEET: this node, which must be alone and empty, asks to join the cluster of the node at the address. Unlike
+ * in Redis, a member cannot invite another node.
  */
 export function meet(c: Context): void {
   if (!isIpAddress(c.text(2))) return c.fail(`ERR Invalid node address specified: ${c.latin1(2)}:${c.latin1(3)}`)
@@ -186,7 +186,7 @@ export function meet(c: Context): void {
   c.engine.host.meet(host, port, (error) => reply(okUnless(error)))
 }
 
-/** Failures are agreed on, not voted on by reports: all know it, or none. */
+/** Raft decides that a node is down, and there are no failure reports to count. So the reply is 1 or 0. */
 export function countFailureReports(c: Context): void {
   const member = memberArgument(c, 2)
   if (member) c.out.integer(member.isDown ? 1 : 0)

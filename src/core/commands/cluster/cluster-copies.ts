@@ -22,16 +22,14 @@ export function copyhash(c: Context): void {
   c.out.bulkString(JSON.stringify(copies))
 }
 
-/**
- * A copy that is still being made, or that has missed something, is none. A node outside of any cluster has them all.
- */
+/** True if this node has a complete, current copy of the bucket. A node outside any cluster has all buckets. */
 function hasCopy({cluster}: CommandPort, bucket: number): boolean {
   return cluster === null || (cluster.replica.copy[bucket] === COPY_WHOLE && !cluster.replica.isApplying(bucket))
 }
 
 function copyOf({effects, keyspace}: CommandPort, bucket: number): (string | number)[] {
   const snapshot = canonicalSnapshot(keyspace, bucket)
-  // Two sums of 32 bits with nothing in common.
+  // Two independent 32-bit checksums.
   const sums = [crc32(snapshot), hashBytes(snapshot, 0, snapshot.length, 0)]
   const hash = sums.map((sum) => (sum >>> 0).toString(16).padStart(8, '0')).join('')
   return [bucket, effects.epoch[bucket]!, effects.seq[bucket]!, hash]

@@ -24,7 +24,7 @@ export const BUCKET_MOVE_TIMEOUT_MS = 60_000
 export const ERR_SLOT = 'ERR Invalid or out of range slot'
 const ERR_ALONE = 'ERR this node is a cluster of its own: there is no node to hand buckets to or take them from'
 
-/** What this node is master (M) of, or has an in-sync copy (S) of. */
+/** LISTBUCKETS: the buckets of which this node is the master (M) or an in-sync replica (S). */
 export function listbuckets(c: Context): void {
   const {map} = viewOf(c.engine)
   const index = map.member(c.engine.nodeId)?.index ?? -1
@@ -55,14 +55,17 @@ function isHandoff(c: Context, addresses: number): boolean {
   return false
 }
 
-/** The member whose clients are told the address in arguments `i` and `i + 1`. */
+/** The member whose client address is in arguments `i` and `i + 1`. */
 function memberAt(c: Context, i: number): Member | null {
   const host = c.text(i)
   const port = c.integer(i + 1)
   return viewOf(c.engine).members.find((member) => member.host === host && member.port === port) ?? null
 }
 
-/** REQUESTMOVE: this node's bucket shall go there. It only says that it was received. */
+/**
+ * REQUESTMOVE: starts moving one of this node's buckets to the given node. `+OK` means only that the request was
+ * received.
+ */
 export function requestmove(c: Context): void {
   if (!isHandoff(c, 1)) return
   const {cluster} = c.engine
@@ -72,7 +75,7 @@ export function requestmove(c: Context): void {
   c.out.ok()
 }
 
-/** DUMPBUCKET: the bucket of the node at that address shall come here; answered when it is here. */
+/** DUMPBUCKET: moves a bucket from the node at the given address to this node, and replies when it has arrived. */
 export function dumpbucket(c: Context): void {
   if (!isHandoff(c, 1)) return
   const {cluster} = c.engine
@@ -101,7 +104,7 @@ function elsewhere(master: Member | null | undefined, bucket: number): string {
   return `ERR that node is not the master of bucket ${bucket}: ${master.host}:${master.port} is`
 }
 
-/** BUCKETMOVED: all nodes learn it from the agreed map, so there is nothing left to tell. */
+/** BUCKETMOVED does nothing, because all nodes learn of a move from the cluster map. */
 export function bucketmoved(c: Context): void {
   if (!isHandoff(c, 2)) return
   if (c.engine.cluster) c.out.ok()
@@ -109,9 +112,9 @@ export function bucketmoved(c: Context): void {
 }
 
 /**
- * One order to make a node master of a bucket, as the map shows it. A master that cannot hand over in time withdraws
- * the order, and so does a copy that could not be made: it is given again then. A target that is put in the place of
- * ours is somebody's newer order, which counts: the planner never does that.
+ * Follows one order to make a node the master of a bucket, by watching the map. The order is withdrawn if the master
+ * cannot hand over in time or the copy fails, and is then proposed again. If another target replaces ours, that is an
+ * operator's newer order, and it wins: the planner never replaces a target.
  */
 class Order {
   readonly #map: () => ClusterMap
@@ -137,7 +140,7 @@ class Order {
   }
 }
 
-/** Somebody waits until this node is master of a bucket. */
+/** Keeps a DUMPBUCKET client waiting until this node is the bucket's master. */
 class Arrival implements Wait {
   readonly #cluster: Cluster
   readonly #bucket: number
@@ -172,7 +175,7 @@ interface Wanted {
   isNew: boolean
 }
 
-/** All moves that were asked for here and are not done, by bucket; a later wish replaces an earlier one. */
+/** The unfinished moves that were requested on this node, by bucket. A later request replaces an earlier one. */
 class WantedMoves implements Wait {
   readonly #cluster: Cluster
   readonly #wanted = new Map<number, Wanted>()
@@ -214,7 +217,7 @@ class WantedMoves implements Wait {
     }
   }
 
-  /** Those that must be proposed, by their target; what is done, replaced or too old is forgotten. */
+  /** Returns the buckets whose orders must be proposed, by target. Drops moves that are done, replaced or too old. */
   #missing(now: number): Map<string, number[]> {
     const missing = new Map<string, number[]>()
     for (const [bucket, {order, until}] of this.#wanted) {

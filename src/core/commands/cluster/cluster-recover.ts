@@ -27,7 +27,7 @@ export function recover(c: Context): void {
   c.out.ok()
 }
 
-/** What its log has, agreed on or not. */
+/** This node's state according to its Raft log, including entries that are not committed. */
 function describe(cluster: Cluster): object {
   const {raft, self, disk, links} = cluster
   const map = furthestMap(cluster)
@@ -56,7 +56,7 @@ function describe(cluster: Cluster): object {
       ...[first, last, line(master)],
       replicas,
     ]),
-    // Of a process that was let in the map says what it has.
+    // The complete buckets on this node's disk. Once the process is admitted, the map lists its buckets instead.
     whole: cluster.isAdmitted ? '' : (disk?.kept.whole ?? ''),
   }
 

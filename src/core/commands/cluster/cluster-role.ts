@@ -17,9 +17,9 @@ import type {ClusterMap} from '../../cluster/map/cluster-map.ts'
 import type {Member} from '../../cluster/map/member.ts'
 
 interface Position {
-  /** Of whom this node is a replica; null: it is a master. */
+  /** The master of which this node is a replica; null if it is a master itself. */
   readonly master: {readonly host: string; readonly port: number; readonly isLinked: boolean} | null
-  /** Who has copies of its buckets. */
+  /** The nodes that have replicas of this node's buckets. */
   readonly replicas: readonly Member[]
 }
 
@@ -40,7 +40,7 @@ function positionOf(c: Context): Position {
   return {master: {host: master.host, port: master.port, isLinked: isLinked(c, master)}, replicas: []}
 }
 
-/** Each under the port that a standalone client can use. */
+/** The bucket's live replicas, each with the port that a standalone client can use. */
 function databaseReplicas(map: ClusterMap, bucket: number): Member[] {
   return map.copies(bucket).flatMap((index) => {
     const member = map.members[index]
@@ -56,13 +56,13 @@ function sentinelMaster({engine}: Context): Position['master'] {
   return {host, port, isLinked: isServing}
 }
 
-/** What kind of server the client's port is, as HELLO and INFO say it. */
+/** The server mode of the client's port, as HELLO and INFO report it. */
 export function modeName({session, database}: Context): 'sentinel' | 'cluster' | 'standalone' {
   if (session.isOfSentinelPort) return 'sentinel'
   return database === null ? 'cluster' : 'standalone'
 }
 
-/** `master` or `replica`, as HELLO says it. */
+/** `master` or `replica`, as HELLO reports it. */
 export function roleName(c: Context): 'master' | 'replica' {
   return positionOf(c).master ? 'replica' : 'master'
 }

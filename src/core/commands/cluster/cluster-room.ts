@@ -1,6 +1,6 @@
 /**
- * What `CLUSTER STATE` says about memory and refused writes, for `kv cluster check`, `kv node stop` and `kv buckets
- * move`.
+ * The part of `CLUSTER STATE` about memory and refused writes, for `kv cluster check`, `kv node stop` and
+ * `kv buckets move`.
  */
 import {formatBuckets, parseBuckets} from '../../../base/bucket-ranges.ts'
 import {MEMORY_COPY_SHARE} from '../../../constants.ts'
@@ -31,8 +31,8 @@ export function roomFields(engine: ClusterPort): object {
 }
 
 /**
- * `CLUSTER STATE ROOM`: what the loss of each node would leave without room. With a node and buckets: why they cannot
- * move there.
+ * `CLUSTER STATE ROOM`: for each node, the buckets that would not fit in memory if it were lost. With a node and
+ * buckets as arguments: the reason why they cannot move there, if any.
  */
 export function room(c: Context): void {
   const {cluster, minReplicas} = c.engine

@@ -95,7 +95,10 @@ function clusterscan(c: Context): void {
   scanFrom(c, bucket, table === tableName(c) ? Number(position) : 0, only === null ? BUCKET_COUNT : bucket + 1, options)
 }
 
-/** Goes on at most to the first bucket that is not served here. `last`: the scan is complete before this bucket. */
+/**
+ * Scans from `bucket`, and stops at the first bucket that this node does not serve. The whole scan ends before bucket
+ * `last`.
+ */
 function scanFrom(c: Context, bucket: number, position: number, last: number, options: ScanOptions): void {
   const {engine, session} = c
   if (engine.parking.isParked(bucket) && !session.inTransaction) return void parkOrRefuse(c, bucket)

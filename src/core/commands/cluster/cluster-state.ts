@@ -27,10 +27,10 @@ import type {Wait, Answer} from '../../execution/waiting/waits.ts'
 import {isAway, type Member} from '../../cluster/map/member.ts'
 import type {Session} from '../../execution/session/session.ts'
 
-/** Rounds of the planner that are played to show what a rebalance would do. */
+/** The most planner rounds that are simulated to show what a rebalance would do. */
 const PLAN_ROUNDS_MAX = 50
 const VERSION = 1
-/** Heavy buckets move one at a time: a rehearsal plays up to so many more rounds a tick for them. */
+/** Heavy buckets move one at a time, so a rehearsal simulates up to this many extra rounds per tick for them. */
 const HEAVY_ROUNDS_MAX = 5
 /** A column of the map that names no node for any bucket. */
 const NOBODY = Buffer.alloc(BUCKET_COUNT, NO_NODE)
@@ -91,7 +91,7 @@ export function state(c: Context): void {
   c.answerWhen(new Rehearsal(c.engine, c.session))
 }
 
-/** What CLUSTER STATE says. */
+/** The reply of CLUSTER STATE. */
 export function describeCluster(engine: ClusterPort, asker = {isOfTlsPort: false}): object {
   const view = viewOf(engine)
   const {cluster} = engine
@@ -150,14 +150,14 @@ function heavyOf({weights}: ClusterMap): object {
   return weights.size === 0 ? {} : {heavy: [...weights.values()].map(({bucket, bytes}) => ({bucket, bytes}))}
 }
 
-/** What should keep others from a node that other machines reach, and does not. */
+/** The protections that this node lacks although other machines can reach it. */
 function lacksOf({host, users}: ClusterPort): readonly string[] {
   const {isReachable, hasSecret, tls} = host.facts()
   if (!isReachable) return []
   return [...(users.isOpen ? ['password'] : []), ...(hasSecret || tls?.isOnly ? [] : ['secret'])]
 }
 
-/** The node's --acl-file does not say what the cluster has agreed on. */
+/** True if the node's --acl-file differs from the users that the cluster has agreed on. */
 function hasOtherUsersFile({host: {usersFile}, users, table, cluster}: ClusterPort): boolean {
   return !!usersFile && cluster?.isAdmitted === true && differingUsers(usersFile, users, table).length > 0
 }
@@ -200,7 +200,7 @@ function activity(map: ClusterMap, moves: readonly Move[], lacksCopies: boolean)
   return lacksCopies && map.isRestoring ? {isBalancing: false, moves: [], underWay} : underWay
 }
 
-/** What the map says is on its way: copies being made, masters being handed over. */
+/** The moves in progress according to the map: replicas being made, and handoffs. */
 function movesUnderWay(map: ClusterMap): Move[] {
   // Dashboards ask every second, and mostly nothing moves.
   if (NOBODY.equals(map.syncing) && NOBODY.equals(map.target)) return []
@@ -216,7 +216,7 @@ function movesUnderWay(map: ClusterMap): Move[] {
 
 interface Move {
   readonly kind: 'copy' | 'master' | 'drop'
-  /** Ids; null: nobody. */
+  /** Node ids; null: no node. */
   readonly from: string | null
   readonly to: string | null
   readonly buckets: string
@@ -303,7 +303,7 @@ function copyOf(map: ClusterMap): ClusterMap {
   return copy
 }
 
-/** Copies arrive, masters are handed over. */
+/** Completes all pending copies and handoffs in this map at once. */
 function carryOut(map: ClusterMap): void {
   for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) {
     const master = map.master[bucket]!
@@ -317,7 +317,7 @@ function carryOut(map: ClusterMap): void {
   }
 }
 
-/** What differs, and what each member has in the end. */
+/** The moves from `before` to `after`, and each member's final bucket counts. */
 function difference(before: ClusterMap, after: ClusterMap): object {
   const masterMoves = new Moves()
   const newCopies = new Moves()

@@ -87,7 +87,7 @@ function writeSlotsNode(out: ReplyWriter, member: Member, session: Session): voi
 
 export function shards(c: Context): void {
   const view = viewOf(c.engine)
-  // A number that all nodes agree on; to a client it means "not less than anybody else".
+  // The replication offset is the map's revision. All nodes agree on it, so no node appears to be behind.
   if (c.engine.cluster) replyOnce(c, view, 'shards', (out) => writeShards(out, view, view.revision, c.session))
   else writeShards(c.out, view, c.effects.changes, c.session)
 }
@@ -136,7 +136,7 @@ export function myshardid(c: Context): void {
 export function nodes(c: Context): void {
   const view = viewOf(c.engine)
   const lines = view.members.map((member) => nodeLine(c, view, member))
-  // It is being let in, or was taken out.
+  // This node is not in the map: it is still joining, or was removed.
   if (!view.map.member(c.engine.nodeId)) lines.push(strangerLine(selfOf(c.engine)))
   c.out.verbatim('txt', lines.join(''))
 }
@@ -174,7 +174,7 @@ export function info(c: Context): void {
     ['cluster_state', served === BUCKET_COUNT ? 'ok' : 'fail'],
     ['cluster_slots_assigned', view.revision === 0 ? 0 : BUCKET_COUNT - lost],
     ['cluster_slots_ok', served],
-    // Nobody has said that their masters are gone, but this node cannot know.
+    // The map shows these buckets' masters as up, but this node cannot confirm that.
     ['cluster_slots_pfail', okCount - served],
     ['cluster_slots_fail', view.revision === 0 ? 0 : BUCKET_COUNT - okCount],
     ['cluster_slots_lost', lost],
@@ -197,7 +197,10 @@ export function memberArgument(c: Context, i: number): Member | null {
   return member
 }
 
-/** The nodes with copies of this node's buckets, as lines of NODES; what they are masters of stands there, too. */
+/**
+ * CLUSTER REPLICAS: the nodes with replicas of the given node's buckets, as lines of NODES. A line also shows the
+ * buckets of which that node is master.
+ */
 export function replicas(c: Context): void {
   const member = memberArgument(c, 2)
   if (member === null) return

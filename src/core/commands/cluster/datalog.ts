@@ -13,7 +13,7 @@ import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 import type {LogPage} from '../../execution/host.ts'
 
-/** Bytes of entries, about, that DATALOG READ gives if nothing is said. */
+/** The approximate size of a DATALOG READ reply without COUNT. */
 const LOG_PAGE_BYTES = 1024 * 1024
 const LOG_PAGE_BYTES_MAX = 16 * 1024 * 1024
 

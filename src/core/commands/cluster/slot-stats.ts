@@ -41,7 +41,7 @@ function bucketArgument(c: Context, i: number): number {
   return -1
 }
 
-/** Of others there is nothing to tell here. */
+/** The buckets in the range for which this node is in the in-sync set. It has no statistics for others. */
 function heldBuckets(c: Context, first: number, last: number): number[] {
   const {map} = viewOf(c.engine)
   const slot = map.member(c.engine.nodeId)?.index ?? -1

@@ -27,7 +27,7 @@ export const CLIENT_SPEC = spec('client', -2, [], '2.4.0', {
       summary: 'Says which library this client uses.',
       args: [text('attr'), VALUE],
     }),
-    // Within EXEC it would leave holes in an array whose length was told.
+    // Not in MULTI: suppressed replies would leave holes in EXEC's array, whose length is already sent.
     spec('reply', 3, ['noscript', 'loading', 'stale', 'no_multi'], '3.2.0', {
       summary: 'Turns replies on or off.',
       args: [text('mode')],

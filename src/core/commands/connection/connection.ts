@@ -31,7 +31,7 @@ function ping(c: Context): void {
   echo(c)
 }
 
-/** As a message, so that it cannot be taken for one of another kind. */
+/** A RESP2 subscriber gets PONG as an array, in the shape of a message. */
 function pingSubscriber(c: Context): void {
   c.out.array(2)
   c.out.bulkString('pong')
@@ -44,7 +44,7 @@ function echo(c: Context): void {
   c.out.bulk(buf, off[1]!, len[1]!)
 }
 
-/** Both say `+OK`; then the server closes the connection. */
+/** QUIT and GOODBYE reply `+OK`, and then the server closes the connection. */
 function quit(c: Context): void {
   c.out.ok()
   c.session.closesAfterReply = true
@@ -69,7 +69,7 @@ function authenticate(c: Context, name: string, given: Buffer): boolean {
   const {session} = c
   const {users} = c.engine
   if (session.isOfSentinelPort) return authenticateAtSentinel(c, name, given)
-  // Nodes try it before they know whether it is needed.
+  // Nodes try this login before they know whether it is needed.
   const isExporter = name === NODE_USER && users.exportPasswords.has(passwordHash(given), c.now)
   if (name === NODE_USER && !isExporter && (authenticateNode(c, given) || users.storedDefault === undefined))
     return session.isNode

@@ -20,10 +20,10 @@ import type {Session} from '../../execution/session/session.ts'
 import type {CommandPort, Context} from '../../execution/context.ts'
 
 const TYPES = ['normal', 'master', 'replica', 'slave', 'pubsub']
-/** How long CLIENT KILL waits for the master of a blocked client. Less than a call between nodes waits. */
+/** How long CLIENT KILL waits for the master of a blocked client. This is below the timeout of calls between nodes. */
 const RECALL_MS = 1_000
 
-/** What a client must match; absent: anything. */
+/** The conditions that a client must meet. An absent field matches every client. */
 interface Filter {
   ids?: readonly number[]
   exceptId?: number
@@ -31,7 +31,7 @@ interface Filter {
   localAddress?: string
   type?: string
   user?: string
-  /** Seconds since it connected. */
+  /** The minimum age of the connection, in seconds. */
   ageMin?: number
 }
 
@@ -79,7 +79,7 @@ export function list(c: Context): void {
 function killMatching(engine: CommandPort, filter: Filter, caller: Session): Session[] {
   const victims = matching(engine, filter).filter(({closesAfterReply}) => !closesAfterReply)
   for (const session of victims) {
-    // It counts as gone from now on.
+    // The session counts as closed from now on.
     session.closesAfterReply = true
     session.closeReason = 'CLIENT KILL'
     engine.leave(session)
@@ -89,7 +89,10 @@ function killMatching(engine: CommandPort, filter: Filter, caller: Session): Ses
   return victims
 }
 
-/** Calls `done` when no victim waits for a key on another node any more. Until then it could still take a job. */
+/**
+ * Calls `done` when no victim is blocked on another node any more, or after RECALL_MS. Until then a victim could still
+ * pop an element.
+ */
 function afterRecall(engine: CommandPort, victims: readonly Session[], done: () => void): void {
   const since = engine.now
   const look = (): Answer | null => {

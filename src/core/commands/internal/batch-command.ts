@@ -31,7 +31,7 @@ function nodes(c: Context): void {
   const {cluster, databases, roles} = engine
   const hasBuckets = c.argc === 3 && c.is(2, 'BUCKETS')
   if (c.argc > 2 && !hasBuckets) return c.fail(ERR_SYNTAX)
-  // What it knows may be out of date.
+  // A node that is cut off may have a stale map.
   if (roles.isCutOff) return c.fail(ERR_NO_MASTER)
   const members = cluster?.map.members ?? [newcomer(selfOf(engine), 0)]
   const listed = members.filter((member): member is Member => Boolean(member?.standalonePort))
@@ -57,7 +57,10 @@ function stateOf({isDown, isLeaving, stop}: Member): NodeState {
   return isDown ? 'down' : isLeaving || stop !== undefined ? 'stopping' : 'up'
 }
 
-/** The requests behind a header that was not taken must not run: their sender would send them again. */
+/**
+ * Reached only if the batch receiver did not accept the header. Closes the connection, because the requests after the
+ * header must not run: their sender will send them again.
+ */
 function run(c: Context): void {
   c.fail(
     'ERR KVBATCH RUN takes the header of a batch, after KVBATCH HELLO. Only kv proxy and the client library send it',
@@ -140,7 +143,7 @@ export const BATCH_COMMAND: CommandSpec = {
       ...SHARED,
       name: 'tunnel',
       arity: 2,
-      // The node believes the addresses that come through a tunnel.
+      // Admin only, because the node trusts the client addresses that come through a tunnel.
       flags: ['admin', 'noscript', 'stale', 'no_multi', 'skip_slowlog', 'allow_busy'],
       summary: 'Makes the connection carry many clients of kv proxy.',
       run: tunnel,

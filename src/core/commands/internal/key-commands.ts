@@ -13,8 +13,8 @@ import type {Context} from '../../execution/context.ts'
 
 const QUERY_BYTES_MAX = 4_096
 /**
- * A key counts as so many nodes of work. So a slice of background work ends after about 200 keys, and clients hardly
- * wait for it.
+ * The cost of one key in the job's budget. A slice of background work thus ends after about 200 keys, and hardly delays
+ * clients.
  */
 const KEY_COST = 4
 

@@ -23,7 +23,9 @@ function subscribe(c: Context, kind: Kind): void {
   for (let i = 1; i < c.argc; i++) c.engine.pubsub.subscribe(c.session, kind, c.latin1(i), c.out)
 }
 
-/** EXEC promises one reply a command; of Redis' two ways only the older one has an exception there. */
+/**
+ * EXEC promises one reply per command. Redis makes an exception for SUBSCRIBE and PSUBSCRIBE, but not for SSUBSCRIBE.
+ */
 function ssubscribe(c: Context): void {
   if (c.session.inTransaction) return c.fail("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
   subscribe(c, SHARD)

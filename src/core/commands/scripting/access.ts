@@ -5,7 +5,10 @@ import {Refusal} from '../../execution/script/shebang.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Handler} from '../../execution/handlers.ts'
 
-/** The handler of a command that may compile or run Lua: it waits for its turn, and a Refusal is its error. */
+/**
+ * Wraps the handler of a command that may compile or run Lua. The command waits for its turn, and a Refusal becomes its
+ * error reply.
+ */
 export function inTurn(handler: Handler): Handler {
   return (c) => {
     if (!c.session.inTransaction && c.engine.scripting.runner.turns.mustWait(c)) return

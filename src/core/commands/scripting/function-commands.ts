@@ -31,8 +31,8 @@ const call = inTurn((c) => {
 })
 
 /**
- * `keep` says which of the present libraries stay, or throws a Refusal. It is asked again if another change comes
- * first.
+ * `keep` returns the current libraries that stay, or throws a Refusal. It is called again if another change is
+ * committed first.
  */
 function changeLibraries(
   c: Context,

@@ -36,7 +36,7 @@ export function kill(c: Context): void {
   c.answerWhen({look}, 'work')
 }
 
-/** Returns the answer, or null while it is not known yet. `isAnyAge`: there is no threshold. */
+/** Returns the reply, or null while it is not known yet. `isAnyAge`: there is no threshold. */
 function killOverdue(scripts: readonly RunningScript[], isFunction: boolean, isAnyAge: boolean): Answer | null {
   const live = scripts.filter(({isDone, killedFor}) => !isDone && killedFor === null)
   const overdue = live.filter(({isOverdue}) => isOverdue || isAnyAge)
@@ -47,7 +47,7 @@ function killOverdue(scripts: readonly RunningScript[], isFunction: boolean, isA
   return (out) => out.error(overdue.length > 0 ? busyError(!isFunction) : ERR_NOT_BUSY)
 }
 
-/** A database and one of its buckets for each master; that of the selected database is the first. */
+/** A database and one of its buckets for each master. The master of the selected database comes first. */
 function oneOfEachMaster({engine, session}: Context): Place[] {
   const {databases, cluster} = engine
   const places = [session.database, ...databases.indexes].flatMap((index): Place[] => {

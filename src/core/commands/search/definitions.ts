@@ -72,7 +72,7 @@ function drop(c: Context, name: string, deletes: boolean): void {
   requireIndexAccess(c, upkeep.index.schema, 'write')
   const dropIndex = indexDropper(c, (one) => one === upkeep)
   startSearchJob(c, function* (job) {
-    // Through a tunnel, even this node's deletions are acknowledged before the definition goes.
+    // Use a tunnel even to this node, so that its deletions are acknowledged before the definition is dropped.
     const reading = {engine, job, upkeep, meter: new Meter(), task: deleteTask(engine, upkeep), mayWait: true}
     yield* runTask(reading, ['ft.dropindex'], engine.databases.forwarding === null)
     let reply: Answer | undefined
@@ -96,7 +96,7 @@ function hasOption(words: readonly string[], option: string): boolean {
   return has
 }
 
-/** `name` null: the alias is deleted. */
+/** A null `name` deletes the alias. */
 function setAlias(c: Context, alias: string, name: string | null, mayExist: boolean): void {
   const owner = ownerOfSession(c.engine, c.session)
   const target = name === null ? null : indexNamed(c, name, ERR_UNKNOWN_TARGET).stored
@@ -127,7 +127,7 @@ function list(c: Context): void {
  *
  *   KVINDEXES ADD list     adds those whose names are free
  *   KVINDEXES SET list     makes them the only indexes of the databases. One that is there already is not built again
- *   KVINDEXES CHECK list   changes nothing. It says for each one what has its name now: `none`, `same` or `other`
+ *   KVINDEXES CHECK list   changes nothing. Compares each with the index of that name: `none`, `same` or `other`
  */
 function kvindexes(c: Context, [mode]: string[]): void {
   const offered = decodeCatalog(Buffer.from(`{"libraries":[],"scripts":[],"indexes":${c.text(2)}}`))?.indexes

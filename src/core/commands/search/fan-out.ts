@@ -1,6 +1,6 @@
 /**
- * Gathers the parts of a search from the masters, this node too. Each is asked for named buckets, and says which of
- * them it has left out. Those are asked for again, so a bucket that moves meanwhile is searched exactly once.
+ * Gathers the parts of a search from the masters, this node too. Each is asked for specific buckets, and reports those
+ * that it skipped. They are requested again, so a bucket that moves meanwhile is searched exactly once.
  *
  *   DBSEARCH index-id buckets command argument ...   ->   [[total, buckets left], row ...]
  */

@@ -1,6 +1,6 @@
 /**
  * Finds the index that a request names, and checks its user. The user must be allowed every key under the index's
- * prefixes, because counts and scores would tell about rows that were only filtered out.
+ * prefixes, because counts and scores would leak information about rows that were only filtered out.
  */
 import {NO_TAG} from '../../../base/database-tag.ts'
 import {latin1} from '../../../base/latin1.ts'
@@ -44,7 +44,7 @@ export function wordsOfRequest({request: {argc, buf, off, len}}: Context): strin
   return words
 }
 
-/** Whose indexes the session sees, as `IndexedKeys.owner` names it. */
+/** The owner of the indexes that the session sees, as in `IndexedKeys.owner`. */
 export function ownerOfSession({databases}: CommandPort, {database}: Session): number {
   return database === NO_DATABASE ? ownerOfTag(databases.spread, NO_TAG) : databases.of(database).tag
 }
@@ -82,7 +82,7 @@ export function indexNamed(c: Context, name: string, missing: string): Upkeep {
   return upkeep
 }
 
-/** The client's error for what a search has thrown. Any other exception goes on. */
+/** The client's error for an exception that a search has thrown. Rethrows an unexpected one. */
 export function searchErrorText(error: unknown): string {
   if (error instanceof SearchError || error instanceof JsonError || error instanceof Refusal) return error.message
   throw error

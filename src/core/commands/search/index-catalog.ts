@@ -9,7 +9,7 @@ import type {Catalog, CatalogEntry} from '../../cluster/map/catalog.ts'
 import type {Context} from '../../execution/context.ts'
 import type {Upkeep} from '../../storage/search/upkeep.ts'
 
-/** Returns the new list. It runs again whenever the catalog has changed first. Throws a Refusal. */
+/** Returns the new list. Runs again if another change of the catalog is committed first. Throws a Refusal. */
 export type IndexEdit = (catalog: Catalog, token: string) => readonly StoredIndex[]
 
 export function indexPlan(token: string, edit: IndexEdit): (catalog: Catalog) => CatalogEntry | null {

@@ -1,4 +1,4 @@
-/** INFO search: a line for each index that the user may read, with the figures of all copies on this node. */
+/** INFO search: a line for each index that the user may read, with the statistics of all copies on this node. */
 import type {Field} from '../../execution/stats/info-field.ts'
 import {NO_TAG} from '../../../base/database-tag.ts'
 import {userOf} from '../../execution/admission/guard.ts'

@@ -127,7 +127,9 @@ export function* runTask(reading: Reading, words: readonly string[], mayRunHere:
   })
 }
 
-/** The client's node has checked the user, and asks again after CLUSTERDOWN. */
+/**
+ * DBSEARCH, a master's part of a search. The client's node has already checked the user, and retries after CLUSTERDOWN.
+ */
 export function dbsearch(c: Context): void {
   const {engine, session} = c
   if (session.entryNode === '') return c.fail('ERR DBSEARCH is only for the nodes of the cluster')

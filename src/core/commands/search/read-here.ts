@@ -124,7 +124,10 @@ function* catchUp(upkeep: Upkeep): Steps {
   }
 }
 
-/** As a GET does, so that a master with a slower clock does not bring the keys back. */
+/**
+ * Deletes the expired keys that the search has found, as GET does, so that a later master with a slower clock does not
+ * bring them back.
+ */
 function deleteExpired(
   {engine: {effects, keyspace, roles, now}, upkeep: {keys}}: Reading,
   names: ReadonlySet<string>,

@@ -1,5 +1,5 @@
 /**
- * How the search commands are called. `since` is the version of RediSearch. A change of definitions writes no key and
+ * The specs of the search commands. `since` is the version of RediSearch. A change of definitions writes no key and
  * leaves no receipt, so it lacks the flag `write`; categories.ts still counts it as one.
  */
 import {LEVEL_SEARCH} from '../../../base/feature-level.ts'

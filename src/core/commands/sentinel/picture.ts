@@ -1,5 +1,5 @@
 /**
- * What SENTINEL tells a client, by the port that it came through.
+ * The deployment that SENTINEL presents to a client, which depends on the client's port.
  *
  * The sentinel port presents the deployment that all nodes agree on. The standalone port answers SENTINEL too, for
  * nodes that have no sentinel port: there each node names itself as the master, so a client loses its sentinel together
@@ -45,7 +45,7 @@ function standalonePicture(c: Context): Picture {
 }
 
 /**
- * A standalone port says ROLE master, for which Predis and ioredis reject it as a replica. So without replica ports
+ * A standalone port replies `master` to ROLE, so Predis and ioredis reject it as a replica. So without replica ports
  * none is listed, and clients read from the master. Lettuce is the exception: it does not ask for the role, and with
  * `ReadFrom.REPLICA` it needs a replica.
  */

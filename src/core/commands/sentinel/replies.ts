@@ -9,12 +9,12 @@ import type {Instance} from '../../execution/sentinel/deployment.ts'
 
 /** The deployment as one port presents it. */
 export interface Picture {
-  /** The last that is known. */
+  /** The last known master. */
   readonly master: Instance
-  /** False: this node cannot vouch for it. */
+  /** False if this node cannot confirm that the master is up. */
   readonly isUp: boolean
   readonly replicas: readonly Instance[]
-  /** Without the one that answers. */
+  /** The other sentinels, without this one. */
   readonly sentinels: readonly Instance[]
 }
 

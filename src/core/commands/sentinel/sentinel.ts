@@ -1,7 +1,7 @@
 /**
  * The SENTINEL command, of the sentinel port and of the standalone port (picture.ts). It is not in the engine's command
- * table, which the cluster port shares. A node without a majority says so in the way that makes each client go on to
- * the next sentinel.
+ * table, which the cluster port shares. A node without a majority reports that in whichever way makes each client
+ * library try the next sentinel.
  */
 import {matchesGlob} from '../../../base/glob.ts'
 import {lackOf, userOf} from '../../execution/admission/guard.ts'
@@ -41,13 +41,13 @@ function masterAddress(c: Context): void {
   else c.out.nullArray()
 }
 
-/** node-redis asks the next sentinel after an error, but not for a flag. */
+/** node-redis tries the next sentinel after an error, but not after the `s_down` flag. */
 function master(c: Context, picture: Picture): void {
   if (picture.isUp) writeMaster(c, c.text(2), picture)
   else c.fail(`MASTERDOWN ${CUT_OFF}`)
 }
 
-/** redis-py asks the next sentinel for a flag, but not after an error. */
+/** redis-py tries the next sentinel after the `s_down` flag, but not after an error. */
 function masters(c: Context): void {
   if (wouldMistakePort(c)) {
     const {name} = userOf(c.engine, c.session)
@@ -140,10 +140,12 @@ export const SENTINEL_SPEC: CommandSpec = {
   ],
 }
 
-/** Of the standalone port. */
+/** The command as the standalone port runs it. */
 export const SENTINEL = new Command(SENTINEL_SPEC)
 
-/** For a request whose name is not in the table. */
+/**
+ * Returns SENTINEL if a request on the standalone port names it. Called for names that are not in the command table.
+ */
 export function findSentinel(c: Context): Command | null {
   const {database, isOfReplicaPort} = c.session
   return database !== NO_DATABASE && !isOfReplicaPort && c.is(0, 'SENTINEL') ? SENTINEL : null

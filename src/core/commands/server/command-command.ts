@@ -218,7 +218,7 @@ function list(c: Context): void {
   for (const {fullName} of commands) c.out.bulkString(fullName)
 }
 
-/** What stands behind COMMAND LIST; null if it is no filter. */
+/** Parses FILTERBY of COMMAND LIST. Null for a syntax error. */
 function listFilter(c: Context): ((command: Command) => boolean) | null {
   if (c.argc !== 5 || !c.is(2, 'FILTERBY')) return null
   const wanted = c.copy(4)

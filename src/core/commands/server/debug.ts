@@ -13,7 +13,7 @@ import type {CommandSpec} from '../../execution/command/command.ts'
 import type {Context} from '../../execution/context.ts'
 
 const SLEEP_SECONDS_MAX = 3600
-/** A digest has 40 hexadecimal digits, as Redis' has: so many sums of 32 bits. */
+/** The number of 32-bit sums in a digest, which has 40 hex digits as in Redis. */
 const DIGEST_SUMS = 5
 
 function peekArgument(c: Context, i: number): number {
@@ -45,7 +45,10 @@ function object(c: Context): void {
   c.out.simple(`Value ${facts.join(' ')}`)
 }
 
-/** Equal for equal values, however and wherever they are kept; of a key that is not there: zeros, as in Redis. */
+/**
+ * DEBUG DIGEST-VALUE. Equal values have equal digests, whatever their encoding or node. A missing key gives zeros, as
+ * in Redis.
+ */
 function digestValue(c: Context): void {
   c.out.array(c.argc - 2)
   for (let i = 2; i < c.argc; i++) {
@@ -56,8 +59,8 @@ function digestValue(c: Context): void {
 }
 
 /**
- * The loop itself never sleeps: data commands wait for so long, and so does the answer. It counts as a command that
- * took as long.
+ * DEBUG SLEEP. The event loop never sleeps: data commands are paused for that time, and the reply is delayed. The
+ * statistics count it as a command that took that long.
  */
 function sleep(c: Context): void {
   const seconds = Number(c.latin1(2))
@@ -76,7 +79,7 @@ function sleep(c: Context): void {
   let seenAt = now
   c.answerWhen({
     look: () => {
-      // A clock that was set back costs one look, no more.
+      // If the clock is set back, only the time since the previous check is lost.
       left -= Math.max(0, engine.now - seenAt)
       seenAt = engine.now
       return left > 0 ? null : OK

@@ -6,7 +6,7 @@ import type {Context} from '../../execution/context.ts'
 import type {HostFacts} from '../../execution/host.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
 
-/** Of a node that reads its log into memory: how far it is. */
+/** The progress of a node that is loading its log into memory. */
 export function loadingFields({now}: Context, {loading}: HostFacts): readonly Field[] {
   if (!loading) return []
   const {startedAt, totalBytes, loadedBytes} = loading

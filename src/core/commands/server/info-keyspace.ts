@@ -6,7 +6,7 @@ import {servedExpiringKeys, servedKeys} from '../../execution/sizes/served-keys.
 import type {Context} from '../../execution/context.ts'
 import type {Field} from '../../execution/stats/info-field.ts'
 
-/** Buckets that are looked at, and slots of each one's table. */
+/** The number of buckets that are sampled. */
 const SAMPLED_BUCKETS = 32
 
 export function keyspace(c: Context): readonly Field[] {
@@ -18,7 +18,10 @@ export function keyspace(c: Context): readonly Field[] {
   return [['db0', `keys=${keyCount},expires=${expiring},avg_ttl=${averageMs}`]]
 }
 
-/** Ms, of the keys that expire; 0 if they are so few that the sample has none, as Redis says before it knows. */
+/**
+ * The average time to live of the sampled keys that expire, in ms. 0 if the sample has none, as in Redis before it has
+ * an estimate.
+ */
 function averageTtl({engine, keyspace: keys, now}: Context): number {
   let sum = 0
   let count = 0

@@ -19,7 +19,7 @@ function human(bytes: number): string {
   return `${value.toFixed(2)}${units[unit]!}`
 }
 
-/** Sent to copies and data logs, and not acknowledged by them yet. */
+/** The bytes that were sent to replicas and data logs, and are not acknowledged yet. */
 export function unacknowledgedBytes(c: Context): number {
   return c.engine.cluster?.links.all.reduce((sum, link) => sum + link.unackedBytes, 0) ?? 0
 }
@@ -67,7 +67,7 @@ export function memory(c: Context, facts: HostFacts): readonly Field[] {
     ['rss_overhead_bytes', residentBytes - extentBytes],
     ['mem_fragmentation_ratio', ratio(residentBytes, usedBytes)],
     ['mem_fragmentation_bytes', residentBytes - usedBytes],
-    // `maxmemory` is held against `used_memory` as it is.
+    // `maxmemory` is compared with all of `used_memory`.
     ['mem_not_counted_for_evict', 0],
     ['mem_clients_normal', clientBytes],
     ['mem_cluster_links', unacknowledgedBytes(c)],

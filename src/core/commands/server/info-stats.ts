@@ -38,7 +38,7 @@ export function stats(c: Context, facts: HostFacts): readonly Field[] {
     ['pubsub_patterns', pubsub.patterns.size],
     ['pubsubshard_channels', pubsub.shardChannels.size],
     ['pubsub_relay_dropped', c.engine.relay?.dropped ?? 0],
-    // Buckets move whole: no connection is kept for single keys.
+    // kv moves whole buckets, and keeps no connection for single keys.
     ['migrate_cached_sockets', 0],
     ['latest_fork_usec', 0],
     ['total_forks', 0],
@@ -81,7 +81,7 @@ function commandFields(counts: readonly CommandCounts[]): Field[] {
   })
 }
 
-/** What was executed here for the clients of these nodes, times `sign`. */
+/** The counts of commands that ran here for the clients of the wanted nodes, multiplied by `sign`. */
 function forwardedBy({engine}: Context, isWanted: (index: number) => boolean, sign: number): CommandCounts[] {
   return engine.table.all.flatMap(({fullName, forwarded}) =>
     [...(forwarded ?? [])]
@@ -105,8 +105,8 @@ export function commandstats(c: Context): readonly Field[] {
 }
 
 /**
- * Calls `done` later with the commands of this node's clients, wherever they were executed. False: there is no other
- * node to ask, and it is not called.
+ * Calls `done` later with the statistics of this node's clients' commands, wherever they ran. Returns false, and does
+ * not call `done`, if there is no other node to ask.
  */
 export function clusterCommandstats(c: Context, done: (fields: readonly Field[]) => void): boolean {
   const peers = peersOf(c)
@@ -133,7 +133,7 @@ export function latencystats(c: Context): readonly Field[] {
   })
 }
 
-/** What Redis resets. The most memory that was used, and figures of saves, are not among it. */
+/** Resets what Redis resets. Peak memory and the statistics of saves are kept. */
 function resetStats(c: Context): void {
   const {engine, effects} = c
   engine.stats.reset(engine.host.facts())

@@ -24,7 +24,7 @@ import {searchFields} from '../search/info-search.ts'
 type Fields = (c: Context, facts: () => HostFacts) => readonly Field[]
 type Section = readonly [name: string, title: string, fields: Fields, isDefault: boolean]
 
-/** Redis keeps so many bits of the seconds. */
+/** The width of Redis' LRU clock, which counts seconds. */
 const LRU_CLOCK_BITS = 24
 
 /** The port that the client came through, unless that is the cluster port. */
@@ -97,7 +97,7 @@ function clients(c: Context, facts: HostFacts): readonly Field[] {
 
 function persistence(c: Context, facts: HostFacts): readonly Field[] {
   return [
-    // Clients that look at this before they use a node wait until it is let in.
+    // Clients that check this field before they use a node then wait until it has joined its cluster.
     ['loading', c.engine.isLoading || isWaiting(c.engine) ? 1 : 0],
     ['async_loading', 0],
     ...loadingFields(c, facts),
@@ -145,7 +145,7 @@ function cpu(facts: HostFacts): readonly Field[] {
   ]
 }
 
-/** The sections that say nothing of the data. The sentinel port has them too. */
+/** The sections that do not describe the data. The sentinel port has them too. */
 export const PROCESS_SECTIONS: readonly Section[] = [
   ['server', 'Server', (c, facts) => server(c, facts()), true],
   ['clients', 'Clients', (c, facts) => clients(c, facts()), true],

@@ -21,7 +21,7 @@ export function latencyGraph({name, samples, maxMs}: LatencyEvent, now: number):
   return `${lines.join('\n')}\n`
 }
 
-/** From the top. */
+/** One column of the graph, from the top down. */
 function column(height: number): string {
   return `${' '.repeat(ROWS - height)}#${'|'.repeat(height - 1)}`
 }

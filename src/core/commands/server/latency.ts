@@ -75,7 +75,7 @@ function histogram(c: Context): void {
   }
 }
 
-/** Names that are none are left out, as in Redis. */
+/** Unknown command names are skipped, as in Redis. */
 function wantedCommands(c: Context): Command[] {
   const found = new Set<Command>()
   for (let i = 2; i < c.argc; i++) {

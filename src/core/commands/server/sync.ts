@@ -1,6 +1,6 @@
 /**
- * SYNC, PSYNC and REPLCONF. `redis-cli --rdb` and similar backup jobs get an RDB. A server that was told REPLICAOF gets
- * an error, and no RDB: it would replace its own data with that, and then hear of no further write.
+ * SYNC, PSYNC and REPLCONF. `redis-cli --rdb` and similar backup jobs get an RDB. A Redis server that connects as a
+ * replica gets an error instead: it would replace its own data with the RDB, and then receive no further write.
  *
  * Another process makes the RDB from a backup (tools/transfer/rdb-main.ts). It logs in at every node with a password of
  * its own, so the client needs no more than in Redis.
@@ -50,7 +50,7 @@ function sync(c: Context): void {
   const hash = passwordHash(password)
   const tell = (isValid: boolean, then?: () => void): void => {
     users.exportPasswords.set(hash, isValid, engine.now)
-    // A node that does not answer gets no password, and the backup then says which one it is.
+    // A node that does not answer gets no password, and the backup's error then names that node.
     calls.call(calls.peers, SET_EXPORT_PASSWORD, {hash, isValid}, then)
   }
   const wish = {

@@ -32,7 +32,7 @@ function mayBlock({session, spend, effects}: Context): boolean {
   return !session.inTransaction && spend === null && effects.uncommitted === null
 }
 
-/** Of the replicas that a client asks for, those that a bucket can have once all members are up. */
+/** Caps the requested number of replicas at what a bucket can have once all members are up. */
 function attainable({map}: Cluster, replicas: number): number {
   const dataNodes = map.members.filter((member) => member && !member.isVoterOnly).length
   return Math.max(0, Math.min(replicas, map.replicas, dataNodes - 1))
@@ -117,7 +117,10 @@ function answerWhenReached(c: Context, wanted: Copies, timeoutMs: number, look: 
   write(c.out)
 }
 
-/** Looks at the end of each turn. A node that has left its cluster hears of no new replica, so it answers at once. */
+/**
+ * Checks the progress at the end of each turn. A node that has left its cluster learns of no new replica, so it replies
+ * at once.
+ */
 function answerLater(c: Context, wanted: Copies, timeoutMs: number, look: () => Progress): void {
   const {session, engine} = c
   const cluster = engine.cluster!
@@ -135,7 +138,7 @@ function answerLater(c: Context, wanted: Copies, timeoutMs: number, look: () => 
 class Writes {
   readonly #engine: CommandPort
   readonly #cluster: Cluster
-  /** Null: all of this master. */
+  /** Null: all buckets of this master. */
   readonly #buckets: readonly number[] | null
   #unacknowledged: (readonly [bucket: number, ticket: number])[] = []
   #replicas: {readonly revision: number; readonly lists: readonly (readonly number[])[]} | null = null
@@ -160,7 +163,7 @@ class Writes {
     return ticket !== 0 && map.master[bucket] === selfIndex && !sets.isClean(bucket, ticket, false)
   }
 
-  /** Every replica that is still in sync has them. */
+  /** True if every replica that is still in sync has the changes. */
   areAcknowledged(): boolean {
     this.#unacknowledged = this.#unacknowledged.filter(([bucket, ticket]) => this.#isPending(bucket, ticket))
     return this.#unacknowledged.length === 0

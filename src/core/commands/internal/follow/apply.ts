@@ -81,7 +81,7 @@ function findMark({keyspace, bucket}: Context, name: Buffer): number {
   return node !== 0 && typeOf(keyspace.memory, node) === TYPE_STRING ? node : 0
 }
 
-/** Its expiry takes effect only after the migration, and removes a mark that was left behind. */
+/** The mark's expiry takes effect only after the migration, and removes a mark that was left behind. */
 function writeMark(c: Context, {bucket, name}: Marks, mark: string): void {
   const {change, keyspace} = c.effects
   const value = Buffer.from(mark)

@@ -30,7 +30,7 @@ import type {Job} from '../../../execution/waiting/parking.ts'
 const MINUS = 45
 const SHOWN_BYTES = 100
 const FIRST_ARGUMENT = 5
-/** It looks at the processor's time after so much work, and makes way for other requests after so long. */
+/** A batch checks the CPU time after NODES_PER_LOOK units of work, and yields to other requests after SLICE_MS. */
 const NODES_PER_LOOK = 200
 const SLICE_MS = 10
 
@@ -39,7 +39,7 @@ type Finish = (c: Context, error: string | null) => void
 
 export class Batch implements Rest {
   readonly replies = new ReplyWriter(256)
-  /** Of the replies that were kept. */
+  /** The number of replies in `replies`. */
   count = 0
   isDone = false
   readonly isReadOnly: boolean
@@ -51,7 +51,7 @@ export class Batch implements Rest {
   #outer: Request
   #argument = FIRST_ARGUMENT
   #at = 0
-  /** The command whose job is under way, in words. */
+  /** The name and first argument of the command whose job is running, for error messages. */
   #pendingWords = ''
 
   constructor(outer: Context, isReadOnly: boolean, finish: Finish) {
@@ -70,7 +70,7 @@ export class Batch implements Rest {
     c.bucket = bucket
   }
 
-  /** Before the buffer of the request is used again. */
+  /** Copies the request. Call this before its buffer is reused. */
   keepRequest(): void {
     this.#outer = copyRequest(this.#outer)
   }
@@ -134,7 +134,7 @@ export class Batch implements Rest {
     return error === null ? null : `${this.#pendingWords}: ${error}`
   }
 
-  /** Returns its text if it is an error. */
+  /** Keeps or discards the reply that begins at `start`. Returns its text if it is an error. */
   #takeReply(start: number): string | null {
     const {out} = this.#c
     if (out.pos > start && out.buf[start] === MINUS) return out.buf.toString('latin1', start + 1, out.pos - 2)
@@ -180,7 +180,7 @@ export class Batch implements Rest {
     return true
   }
 
-  /** It must stay within the bucket. */
+  /** True if a batch may run this command. It must stay within the bucket. */
   #mayRun(command: Command): boolean {
     const {session, request, engine, database} = this.#c
     const {bits, firstKey, fullName} = command
@@ -209,7 +209,10 @@ export class Batch implements Rest {
     return null
   }
 
-  /** Without the mark, which a reading batch has found. Only in the bucket of a tag is it counted as a receipt. */
+  /**
+   * KVCOUNT. The count excludes the mark, which always exists when a read-only batch runs. The keyspace counts the mark
+   * as a receipt only in the bucket of a tag.
+   */
   #countKeys(): void {
     const {keyspace, database, bucket, out} = this.#c
     if (database?.isSpread) out.integer(spreadKeysOf(this.#c.engine).countIn(bucket).keys - (hasTags(bucket) ? 0 : 1))

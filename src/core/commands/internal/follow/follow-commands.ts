@@ -82,7 +82,7 @@ function set(c: Context): void {
   }
 }
 
-/** Null if the argument is no object in JSON. */
+/** Null if the argument is not a JSON object. */
 function objectAt<T extends object>({request}: Context, i: number): T | null {
   const [from, length] = [request.off[i]!, Math.min(request.len[i]!, JSON_BYTES_MAX)]
   try {

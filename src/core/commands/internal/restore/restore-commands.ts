@@ -92,7 +92,7 @@ function change(c: Context, token: string, plan: Plan, answer?: (out: ReplyWrite
   changeCatalog(c, next, answer)
 }
 
-/** Null if the request was answered instead. */
+/** Parses the catalog in argument `i`. Null if an error was written. */
 function catalogAt(c: Context, i: number): RecordedCatalog | null {
   if (!CATALOG_COMMANDS.every((name) => mayUse(c, name))) return null
   const value = jsonAt(c, i)

@@ -32,7 +32,7 @@ export const EVENTS = 'notify-keyspace-events'
 
 const OK: Answer = (out) => out.ok()
 
-/** Its result is the client's error, or null. */
+/** Tries the values on a node, and returns the client's error or null. */
 const CHECK = procedure('config-check', (c, assignments: readonly Assignment[]) => {
   const tried = trySettings(c, assignments)
   return typeof tried === 'string' ? `${tried} (on node ${formatAddress(c.engine.cluster!.self)})` : null
@@ -46,7 +46,8 @@ export function inScope(c: Context, assignments: readonly Assignment[], ...scope
 }
 
 /**
- * The entry that sets notify-keyspace-events for the databases; null: it is not among the assignments, or it is done.
+ * The entry that sets notify-keyspace-events for the databases. Null if that is not among the assignments, or is
+ * already set.
  */
 export function eventsEntry(
   {calls}: CommandPort,
@@ -179,7 +180,7 @@ export class ClusterSettings implements SharedSettings {
       if (answer !== null) agreed(answer)
       return answer
     }
-    // It has no session, so that it goes on when the client disconnects.
+    // The wait has no session, so that it continues if the client disconnects.
     waits.add(null, {look}, 'work')
   }
 
@@ -193,7 +194,10 @@ export class ClusterSettings implements SharedSettings {
     reply(answer)
   }
 
-  /** The cluster may have agreed on other values meanwhile. */
+  /**
+   * Restores the old values, and then applies the agreed ones again, because the cluster may have changed them
+   * meanwhile.
+   */
   #setBack(undo: readonly Assignment[]): void {
     applySettings(nodeContext(this.#engine), undo)
     for (const [name] of undo) this.#applied.delete(name)

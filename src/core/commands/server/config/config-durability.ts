@@ -29,7 +29,7 @@ export const APPEND_FSYNC: Setting = {
   },
 }
 
-/** Proposes it; it holds when the map shows it, a moment later. */
+/** Proposes the mode. It takes effect a moment later, when the map has it. */
 function agree({engine: {cluster}, session}: Context, mode: FsyncMode): string | null {
   if (!cluster) return 'there is no cluster to agree on it'
   const level = levelNeeded('fsync')

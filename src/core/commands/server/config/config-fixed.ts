@@ -8,12 +8,12 @@ import {SAMPLES} from '../../../cluster/reclaim/candidates.ts'
 import {parseBytes, type Setting} from './setting-value.ts'
 
 interface FixedSetting {
-  /** Null: it has none, and CONFIG GET does not find it. */
+  /** Null: the parameter has no value, and CONFIG GET does not find it. */
   readonly value: string | null
   readonly why: string
-  /** It is a limit that kv keeps by far: any larger one may be set. */
+  /** The value is a limit that kv stays well within, so any larger one is accepted too. */
   readonly isLimit?: boolean
-  /** CONFIG GET tells of it only by its whole name: it is for Redis' own tests. */
+  /** CONFIG GET finds the parameter only by its exact name, because it is for Redis' own tests. */
   readonly isHidden?: boolean
 }
 
@@ -71,10 +71,10 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
   ],
 ]
 
-/** Whole seconds that a copy in sync may be behind. */
+/** The lag, in whole seconds, that an in-sync replica may have. */
 const LAG_LIMIT = {value: '1', why: 'a replica that is in sync has every change', isLimit: true}
 
-/** Redis can be made slow there. */
+/** For parameters that slow Redis down on purpose. */
 const NO_DELAY = {value: '0', why: 'savefiles are written and read as fast as it goes', isHidden: true}
 
 const WITHOUT: readonly (readonly [why: string, names: string])[] = [
@@ -141,12 +141,12 @@ export const FIXED: ReadonlyMap<string, Setting> = new Map(
   [...ROWS].map(([name, row]) => [name, {scope: 'fixed', get: () => row.value, set: (value) => setFixed(row, value)}]),
 )
 
-/** Those that CONFIG GET finds by a pattern. */
+/** The fixed parameters that CONFIG GET finds by a pattern. */
 export const FIXED_SHOWN = [...ROWS]
   .filter(([, {value, isHidden}]) => value !== null && !isHidden)
   .map(([name]) => name)
 
-/** Null if the parameter has this value already; else what is wrong, in Redis' words as far as they go. */
+/** Null if the parameter already has this value. Otherwise the error, in Redis' words where it has any. */
 function setFixed({value, why, isLimit = false}: FixedSetting, wanted: string): string | null {
   if (value === 'yes' || value === 'no') {
     if (!/^(yes|no)$/i.test(wanted)) return "argument must be 'yes' or 'no'"

@@ -20,14 +20,14 @@ const EVENTS: Setting = {
   set: (value, c) => {
     const bits = parseEvents(value)
     if (bits === null) return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
-    // That of databases is proposed when all values of the command are good (config.ts).
+    // The setting for databases is proposed later, once all values of the command are valid (config.ts).
     if (c.database !== null) return levelRefusal(c.engine, LEVEL_DATABASES)
     c.effects.events.setting = bits
     return null
   },
 }
 
-/** From 0 to 100, with spaces between them; none is allowed. */
+/** Numbers from 0 to 100, separated by spaces. The list may be empty. */
 const PERCENTILES: Setting = {
   get: (c) => c.engine.stats.latency.percentiles.join(' '),
   set: (value, c) => {
@@ -58,7 +58,8 @@ const COMPRESS_DEPTH: Setting = {
 }
 
 /**
- * A value above kv's own limit counts as that limit, so that the file of a Redis with larger ones still starts a node.
+ * A value above kv's own limit is clamped to it, so that a Redis configuration file with larger limits still starts a
+ * node.
  */
 function sizeLimit(field: 'bulkBytesMax' | 'requestBytesMax', most: number): Setting {
   return {

@@ -43,7 +43,7 @@ export function settings(c: Context): void {
     )
 }
 
-/** False if the request was answered instead. */
+/** True if the user may run the named command. Otherwise logs the denial and writes the error. */
 export function mayUse(c: Context, name: string): boolean {
   const user = userOf(c.engine, c.session)
   const command = commandNamed(c.engine.table, name)!
@@ -108,7 +108,7 @@ export function reportSettings(engine: CommandPort): SettingReport[] {
 function shownValue(c: Context, name: string): string {
   const value = valueOf(c, name) ?? ''
   if (scopeOf(c, name) === 'secret') return value === '' ? '' : '(hidden)'
-  // The standalone port has these in its own way. A node without that port has no use for the databases' events.
+  // The standalone port has its own values for these. A node without that port has no use for the databases' events.
   const isOfDatabases = name === 'databases' || (name === EVENTS && c.engine.cluster?.self.standalonePort)
   return isOfDatabases ? valueOf(nodeContext(c.engine), name)! : value
 }

@@ -14,7 +14,7 @@ import type {Assignment} from '../../../execution/ports.ts'
 import type {CommandPort, Context} from '../../../execution/context.ts'
 import type {Scope, Setting} from './setting-value.ts'
 
-/** For settings as the cluster port has them, when no client has asked. */
+/** A context for reading and changing settings as the cluster port sees them, without a client. */
 export function clusterPortContext(engine: CommandPort): Context {
   const c = nodeContext(engine)
   c.session.database = NO_DATABASE
@@ -38,7 +38,7 @@ export function scopeOf(c: Context, name: string): Scope {
   return setting ? (setting.scope ?? 'stored') : 'fixed'
 }
 
-/** What the standalone port says in its own way. */
+/** The values that differ on the standalone port. */
 function standaloneValue({engine}: Context, name: string): string | undefined {
   if (name === 'databases') return String(engine.databases.count)
   if (name === 'port') return engine.host.facts().standalonePort?.toString()
@@ -88,7 +88,7 @@ export function applySettings(c: Context, assignments: readonly Assignment[]): s
   if (error !== null) return error
   if (assignments.some(([name]) => name === 'requirepass'))
     engine.cluster?.membership.password.note(engine.users.nodePassword !== '')
-  // Only now: keys that were evicted for a limit that is set back would be gone.
+  // Evict only after all values are accepted: keys evicted for a limit that is then rolled back would be lost.
   if (engine.eviction.isOver) engine.host.requestWork()
   return null
 }

@@ -28,7 +28,7 @@ function get(c: Context): void {
   let names: ReadonlySet<string> | undefined
   for (let i = 2; i < c.argc; i++) {
     const pattern = c.copy(i)
-    // A name, not a pattern, is answered as it was written.
+    // An exact name is returned in the spelling that the client used.
     const word = c.latin1(i).toLowerCase()
     const exact = /[[*?]/.test(word) ? null : valueOf(c, word)
     if (exact !== null) {
@@ -82,7 +82,7 @@ function setHere(c: Context, assignments: readonly Assignment[]): void {
   const {engine, session} = c
   const error = applySettings(c, assignments)
   if (error !== null) return c.fail(error)
-  // In a transaction, what comes next may be CLIENT PAUSE, which keeps all keys.
+  // Do not evict in a transaction: the next command may be CLIENT PAUSE, which must keep all keys.
   if (engine.eviction.isOver && !session.inTransaction) engine.eviction.makeRoom()
   if (c.database === null || !assignments.some(([name]) => name === 'notify-keyspace-events')) return c.out.ok()
   // Any node may become the master of a database, so all must have its setting.
@@ -105,7 +105,7 @@ function setEverywhere(c: Context, wanted: readonly Assignment[]): void {
   }
 }
 
-/** The first name that is none, or comes twice. */
+/** The error for the first name that is unknown or repeated, or null. */
 function wrongName(c: Context): string | null {
   const seen = new Set<string>()
   for (let i = 2; i < c.argc; i += 2) {

@@ -14,7 +14,7 @@ import type {ProcessSetting} from '../../../execution/host.ts'
 export type Scope = 'stored' | 'secret' | 'agreed' | 'fixed'
 
 export interface Setting {
-  /** Null: it has no value, and CONFIG GET does not find it. */
+  /** Returns null if the setting has no value. CONFIG GET then does not find it. */
   readonly get: (c: Context) => string | null
   /**
    * Returns what is wrong with the value, or null. To check a value, a node sets it and at once sets the old one again.
@@ -39,7 +39,7 @@ export function parseBytes(text: string): number {
   return match ? Number(match[1]) * UNITS[(match[2] ?? 'b').toLowerCase()]! : Number.NaN
 }
 
-/** Gives `set` the number that `value` is, or says why not. */
+/** Parses `value` and passes the number to `set`. Returns the error, or null. */
 export function setInteger(
   value: string,
   set: (number: number) => void,
