@@ -22,7 +22,10 @@ const [OPTIONS_AT, EXPANSION_AT, ERROR_AT, BITS_PER_ITEM_AT] = [12, 16, 24, 32]
 const OPTION_EXACT_SIZE = 1
 const OPTION_HASH_64 = 4
 const OPTION_FIXED = 8
-/** Each layer halves the error and adds a hash. The smallest double needs fewer than this many of either. */
+/**
+ * Limits both layers and hashes. Each layer halves the error and adds a hash, and the error reaches the smallest double
+ * before this limit.
+ */
 export const HASHES_MAX = 1100
 /** ln 2 and its square, to as many digits as RedisBloom has them. More digits would change some sizes. */
 const LN2 = 0.693147180559945

@@ -1,15 +1,16 @@
 /**
- * CRC-64 with Jones' polynomial, reflected and without a final XOR, as RDB has it. It takes eight bytes at a time.
+ * CRC-64 with Jones' polynomial, reflected and without a final XOR, as RDB uses it. The loop takes eight bytes at a
+ * time.
  *
- * Hot path: `npm run bench -- rdb`. V8 keeps a BigInt in a register only on its way from one typed array to another, so
- * the sum lives in one.
+ * Hot path: `npm run bench -- rdb`. V8 keeps a BigInt in a register only while it passes from one typed array to
+ * another, so the running CRC is kept in a typed array.
  */
 import {viewOf} from '../base/bytes.ts'
 import {CRC_BYTES} from './format.ts'
 
 const POLYNOMIAL = 0x95ac9329ac4bc9b5n
 
-/** Row n has what each byte adds when n more bytes follow it. */
+/** Row n holds each byte's contribution to the CRC when n more bytes follow that byte. */
 function makeTable(): BigUint64Array {
   const table = new BigUint64Array(8 * 256)
   for (let byte = 0; byte < 256; byte++) {
@@ -55,7 +56,7 @@ export class Crc64 {
     return this
   }
 
-  /** As it is stored: little-endian. */
+  /** The checksum in its stored form, little-endian. */
   digest(): Buffer {
     return Buffer.from(this.#bytes)
   }

@@ -5,8 +5,8 @@
  *   key:      [expiry] [idle or frequency] type name value
  *   payload:  type value | version u16 | CRC-64
  *
- * Both servers wrote the same up to version 11. Since then Redis counts on from 12 and Valkey from 80, and they give
- * different meanings to type 22 and opcode 243.
+ * Both servers use the same format up to version 11. After that, Redis numbers its versions from 12 and Valkey from 80,
+ * and they give different meanings to type 22 and opcode 243.
  */
 
 export const TYPE_STRING = 0
@@ -40,7 +40,7 @@ export const TYPE_STREAM_4 = 26
 export const TYPE_STREAM_5 = 27
 export const TYPE_ARRAY = 28
 
-/** Redis: what modules have attached to the next key. Valkey: a slot that is being imported. */
+/** Redis: metadata that modules have attached to the next key. Valkey: a slot that is being imported. */
 export const OPCODE_243 = 243
 export const OPCODE_SLOT_INFO = 244
 export const OPCODE_FUNCTION = 245
@@ -58,15 +58,15 @@ export const OPCODE_EOF = 255
 export const VERSION_PORTABLE = 10
 export const VERSION_CHECKSUM = 5
 export const VERSION_REDIS_FIELD_EXPIRY = 12
-/** Of Redis 8.8. */
+/** The version that Redis 8.8 writes. */
 export const VERSION_REDIS_MAX = 14
-/** Of Valkey 9. */
+/** The version that Valkey 9 writes. */
 export const VERSION_VALKEY = 80
 
 export const MAGIC_BYTES = 9
 export const CRC_BYTES = 8
 
-/** Whose form of a hash with field expiries is written. There is none that both read. */
+/** Selects the encoding in which a hash with field expiries is written. No encoding is read by both servers. */
 export type Dialect = 'redis' | 'valkey'
 
 export function versionOfDialect(dialect: Dialect): number {
@@ -81,16 +81,16 @@ export function magicOf(version: number): string {
   return version >= VERSION_VALKEY ? `VALKEY${`${version}`.padStart(3, '0')}` : `REDIS${`${version}`.padStart(4, '0')}`
 }
 
-/** The version that a file with this beginning has; null if it is no RDB file. */
+/** The RDB version in a file's first bytes, or null if it is not an RDB file. */
 export function versionOfMagic(head: Buffer): number | null {
   const digits = /^(?:REDIS(\d{4})|VALKEY(\d{3}))/.exec(head.toString('latin1', 0, MAGIC_BYTES))
   return digits && Number(digits[1] ?? digits[2])
 }
 
-/** `unsupported`: the bytes may be right, but kv can neither hold nor skip what they say. */
+/** `unsupported`: the bytes may be valid, but kv can neither store nor skip the data. */
 export type RdbFault = 'truncated' | 'damaged' | 'checksum' | 'version' | 'unsupported'
 
-/** What is wrong with the bytes. The message is a clause without a full stop. */
+/** An error in RDB input. The message is a clause without a full stop. */
 export class RdbError extends Error {
   readonly fault: RdbFault
 

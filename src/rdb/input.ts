@@ -12,7 +12,7 @@ import {Span} from './span.ts'
 const WINDOW_BYTES = 1024 * 1024
 const LENGTH_32 = 0x80
 const LENGTH_64 = 0x81
-/** From here on the first byte of a string says that it is an integer of 1, 2 or 4 bytes, or compressed. */
+/** A first byte of this value or above marks a string as an integer of 1, 2 or 4 bytes, or as compressed. */
 const ENCODED = 0xc0
 const ENCODED_LZF = 0xc3
 
@@ -37,7 +37,7 @@ export class RdbInput {
   #at = 0
   #end: number
 
-  /** `checks`: it keeps the CRC for `readChecksum`. */
+  /** `checks`: compute the CRC while reading, for `readChecksum`. */
   constructor(from: Buffer | ByteSource, checks = false) {
     const isBytes = Buffer.isBuffer(from)
     this.size = isBytes ? from.length : from.size
@@ -51,7 +51,7 @@ export class RdbInput {
     return this.#start + this.#at
   }
 
-  /** Passes `count` bytes, at most a window, and returns where they are in it. */
+  /** Consumes `count` bytes, at most the window's size, and returns their offset in the window. */
   #take(count: number): number {
     if (this.#at + count > this.#end) this.#refill(count)
     this.#at += count
@@ -104,7 +104,7 @@ export class RdbInput {
     return first === LENGTH_64 ? this.#window.readBigUInt64BE(this.#take(8)) : BigInt(this.#lengthAfter(first))
   }
 
-  /** The number of things that follow, each of at least one byte. */
+  /** Reads a count of items. Each takes at least one byte, so the count is checked against the remaining input. */
   count(): number {
     const count = this.length()
     this.#require(count)

@@ -10,19 +10,19 @@ import type {JsonNumber} from '../json/numbers.ts'
 
 const [UNSIGNED, NEGATIVE, BYTES, TEXT, ARRAY, MAP, TAG, SIMPLE] = [0, 1, 2, 3, 4, 5, 6, 7]
 const WORDS: Readonly<Record<number, string>> = {20: 'false', 21: 'true', 22: 'null'}
-/** From this value on, the first byte's lower bits say that 1, 2, 4 or 8 bytes follow. */
+/** From this value on, the first byte's lower 5 bits mean that 1, 2, 4 or 8 bytes follow. */
 const ONE_BYTE = 24
 
 type Element = readonly [width: number, read: (bytes: Buffer, at: number) => JsonNumber]
 const unsigned = (width: number): Element => [width, (bytes, at) => BigInt(bytes.readUIntLE(at, width))]
 const signed = (width: number): Element => [width, (bytes, at) => BigInt(bytes.readIntLE(at, width))]
-/** A float with so many bits of fraction. Redis shows it with no more digits than tell it from its neighbours. */
+/** A float of less than 64 bits. Redis prints it with the fewest digits that distinguish it from its neighbours. */
 const narrow = (width: number, fractionBits: number): Element => [
   width,
   (bytes, at) => shortest(...floatOf(bytes.readUIntLE(at, width), 8 * width, fractionBits)),
 ]
 
-/** By tag. The last one is Redis' own, for bfloat16. */
+/** The element types of typed arrays, by CBOR tag. The last tag is Redis' own, for bfloat16. */
 const ELEMENTS: Readonly<Record<number, Element>> = {
   64: unsigned(1),
   69: unsigned(2),

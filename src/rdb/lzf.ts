@@ -6,9 +6,9 @@
 import {damaged} from './format.ts'
 import type {Span} from './span.ts'
 
-/** Three bytes can stand for 264. */
+/** The highest compression ratio: three bytes can expand to 264. */
 export const LZF_RATIO_MAX = 88
-/** The output needs so much room behind its end, because bytes are copied in words. */
+/** Spare bytes that the output needs after its end, because bytes are copied in 8-byte words. */
 const SLACK_BYTES = 8
 
 /** Throws an RdbError unless `compressed` gives exactly `length` bytes. */

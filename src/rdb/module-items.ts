@@ -26,7 +26,7 @@ export function moduleId(name: string, version: number): bigint {
   )
 }
 
-/** Passes the remaining items. False if all of them are the integer 0. */
+/** Skips the remaining items. Returns false if all of them are the integer 0. */
 export function skipItems(input: RdbInput): boolean {
   let hasData = false
   for (let kind = input.length(); kind !== ITEMS_END; kind = input.length()) {

@@ -1,12 +1,12 @@
 /**
- * What a node tells the process that makes an RDB for `redis-cli --rdb` (node/clients/rdb-transfers.ts). It is one line
- * of JSON on standard input.
+ * The input that a node gives to the process that makes an RDB for `redis-cli --rdb` (node/clients/rdb-transfers.ts).
+ * The order is one line of JSON on standard input.
  */
 import type {Address} from '../base/address.ts'
 
-/** What the client has asked for. */
+/** The part of the order that follows from the client's request. */
 export interface RdbWish {
-  /** With it NODE_USER may take a backup from every node. */
+  /** The password with which NODE_USER may take a backup from every node. */
   readonly password: string
   /** The sources of the function libraries, if only those are wanted. */
   readonly libraries?: readonly string[]

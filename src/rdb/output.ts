@@ -3,7 +3,7 @@ import {copyBytes, viewOf} from '../base/bytes.ts'
 import type {StreamId} from './value-sink.ts'
 
 const BYTES_FIRST = 512
-/** `take` keeps no larger buffer. */
+/** `take` does not reuse a buffer above this size. */
 const BYTES_KEPT_MAX = 4 * 1024 * 1024
 const UINT32_MAX = 2 ** 32 - 1
 
@@ -13,7 +13,7 @@ export class RdbOutput {
   /** Bytes since the last `take`. */
   size = 0
 
-  /** Returns where `count` more bytes go. It may replace the buffer, so call it first. */
+  /** Returns the offset for `count` more bytes. May replace the buffer, so call it before reading `#buf` or `#view`. */
   #reserve(count: number): number {
     const at = this.size
     this.size += count
@@ -28,7 +28,7 @@ export class RdbOutput {
     this.#view = viewOf(buf)
   }
 
-  /** What was written, for the caller to keep. */
+  /** Returns the bytes written so far, which the caller may keep, and empties the output. */
   take(): Buffer {
     const bytes = this.#buf.subarray(0, this.size)
     this.size = 0

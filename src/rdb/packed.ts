@@ -17,13 +17,13 @@ export type Packing = 'listpack' | 'ziplist' | 'zipmap' | 'intset'
 
 const HEAD_BYTES: Readonly<Record<Packing, number>> = {listpack: 6, ziplist: 10, zipmap: 1, intset: 8}
 export const PACKED_END = 255
-/** In a ziplist or zipmap: four more bytes have the length. */
+/** In a ziplist or zipmap: the length is in the next four bytes. */
 const LONG = 254
 /** Bytes of an integer by its encoding. */
 const LISTPACK_INTEGERS: Readonly<Record<number, number>> = {0xf1: 2, 0xf2: 3, 0xf3: 4, 0xf4: 8}
 const ZIPLIST_INTEGERS: Readonly<Record<number, number>> = {0xfe: 1, 0xc0: 2, 0xf0: 3, 0xd0: 4, 0xe0: 8}
 
-/** Bytes in which a listpack repeats an entry's length behind it, 7 bits in each. */
+/** The size of the length that a listpack repeats after each entry, at 7 bits per byte. */
 export function backLengthBytes(length: number): number {
   return length < 2 ** 7 ? 1 : length < 2 ** 14 ? 2 : length < 2 ** 21 ? 3 : length < 2 ** 28 ? 4 : 5
 }
@@ -53,7 +53,7 @@ export class PackedReader {
     return this.#at === this.#end
   }
 
-  /** Makes the span the next entry, which must be there. An integer becomes its digits. */
+  /** Points `span` at the next entry, which must exist. An integer is converted to its decimal digits. */
   next(span: Span): Span {
     if (this.#packing === 'listpack') this.#nextOfListpack(span)
     else if (this.#packing === 'ziplist') this.#nextOfZiplist(span)

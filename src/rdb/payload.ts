@@ -1,4 +1,4 @@
-/** The end of what DUMP and FUNCTION DUMP give: the RDB version, and the CRC-64 of everything before it. */
+/** The footer of a DUMP or FUNCTION DUMP payload: the RDB version, and the CRC-64 of everything before it. */
 import {SCRIPT_BYTES_MAX} from '../constants.ts'
 import {Crc64} from './crc64.ts'
 import {CRC_BYTES, OPCODE_FUNCTION, VERSION_PORTABLE, damaged, isKnownVersion} from './format.ts'
@@ -9,7 +9,7 @@ import {STEP_BYTES} from './value-sink.ts'
 const VERSION_BYTES = 2
 export const FOOT_BYTES = VERSION_BYTES + CRC_BYTES
 
-/** `crc`: of the bytes before the foot. */
+/** `crc` must already cover the bytes before the footer. */
 export function footOf(version: number, crc: Crc64): Buffer {
   const bytes = Buffer.allocUnsafe(VERSION_BYTES)
   bytes.writeUInt16LE(version)
@@ -43,8 +43,8 @@ export function librariesPayload(sources: readonly Buffer[]): Buffer {
 }
 
 /**
- * The sources in a payload of FUNCTION DUMP; null if its foot is wrong. Throws an RdbError, also if they have more than
- * `bytesMax`.
+ * The library sources in a FUNCTION DUMP payload, or null if its footer is wrong. Throws an RdbError on bad bytes, or
+ * if the sources together exceed `bytesMax`.
  */
 export function librariesIn(payload: Buffer, bytesMax: number): Buffer[] | null {
   const check = checkFoot(payload)

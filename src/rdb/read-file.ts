@@ -1,6 +1,6 @@
 /**
- * Reads an RDB file from its magic to its checksum, in steps and in the memory of its largest string. What follows the
- * checksum stays unread.
+ * Reads an RDB file from its magic to its checksum, in steps. Memory use is bounded by the file's largest string. Bytes
+ * after the checksum are not read.
  */
 import {KEY_BYTES_MAX, SCRIPT_BYTES_MAX} from '../constants.ts'
 import * as rdb from './format.ts'
@@ -10,23 +10,23 @@ import {STEP_BYTES, type Reading, type ValueSink} from './value-sink.ts'
 import type {RdbInput} from './input.ts'
 import type {Span} from './span.ts'
 
-/** The same object describes one key after the other. */
+/** Describes the current key. The reader reuses one object for all keys. */
 export interface KeyHead {
   db: number
   readonly name: Span
-  /** As TYPE says it, or in words if kv has no such type. */
+  /** The type's name as TYPE returns it, or a description if kv has no such type. */
   type: string
   /** Unix ms, or Infinity. */
   expireAt: number
 }
 
 export interface FileSink extends ValueSink {
-  /** The file says that so many keys without an expiry follow. Nothing has checked that. */
+  /** Announces the number of keys without an expiry that follow. The number comes from the file and is unchecked. */
   expect?(db: number, keys: number): void
   /** The key's value comes between these two calls. */
   beginKey(head: KeyHead): void
   endKey(): void
-  /** Something that kv cannot hold was skipped: a key, or what belongs to none. */
+  /** Reports skipped data that kv cannot hold. `key` is null if the data belongs to no key. */
   unsupported(what: string, key: KeyHead | null): void
   /** The source of a library of functions. */
   library(source: Buffer): void
@@ -133,7 +133,7 @@ export class RdbFileReader {
       case rdb.OPCODE_RESIZE:
         return this.#readCounts()
       case rdb.OPCODE_SLOT_INFO:
-        // Valkey says the same in such a field.
+        // Valkey stores the same information in an aux field of this name.
         sink.aux('slot-info', Buffer.alloc(0))
         return this.#skipLengths(3)
       case rdb.OPCODE_243:

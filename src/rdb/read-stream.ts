@@ -1,5 +1,5 @@
 /**
- * Reads a stream. Its entries are in listpacks, each behind the id from which theirs are counted:
+ * Reads a stream. Its entries are in listpacks, each preceded by the base id to which its entries' ids are relative:
  *
  *   live entries, deleted entries, number of fields, those fields, 0
  *   for each entry: flags, ms and sequence as differences, [number of fields], its values or its fields and values, its
@@ -20,7 +20,7 @@ export const ENTRY_DELETED = 1
 /** The entry has the fields that its listpack begins with. */
 export const ENTRY_SAME_FIELDS = 2
 export const ID_BYTES = 16
-/** What kv adds to each string of an entry, at most. */
+/** The most bytes that kv adds to each string of an entry. */
 const STRING_HEAD_BYTES = 5
 
 interface Entries {
@@ -63,7 +63,7 @@ function idIn({buf, off, len}: Span): StreamId {
 
 const readRawId = (input: RdbInput): StreamId => idIn(input.raw(input.value, ID_BYTES))
 
-/** How many entries a group of an old file has read, where that follows from its last id; else -1. */
+/** Derives a group's entries-read from its last id, for revision 1, which does not store it. -1 if unknown. */
 function entriesUpTo(id: StreamId, {count, firstId}: Entries, {lastId}: StreamFacts): bigint {
   if (count === 0n || id === lastId) return count
   if (id > lastId || id > firstId) return -1n

@@ -17,7 +17,7 @@ type Packed = (reader: PackedReader, sink: ValueSink) => void
 
 const NODE_OF_ONE_ELEMENT = 1
 const NODE_PACKED = 2
-/** In place of the length of a score's text. */
+/** Scores that are stored as a special value of the length byte, without text. */
 const SPECIAL_SCORES: Readonly<Record<number, number>> = {253: Number.NaN, 254: Infinity, 255: -Infinity}
 const SCORE_CHARS_MAX = 512
 
@@ -40,7 +40,7 @@ function* packed(input: RdbInput, sink: ValueSink, packing: Packing, readOne: Pa
     for (; count < STEP_ELEMENTS && !reader.isAtEnd; count++) readOne(reader, sink)
     yield count
   }
-  // They must not keep a large payload alive.
+  // The shared spans must not keep a large payload alive.
   first.room(0)
   second.room(0)
 }
@@ -182,8 +182,8 @@ const FORMS: Readonly<Record<number, ValueForm>> = {
 }
 
 /**
- * How the value after this type byte is read. If kv has no such values, it skips this one and returns its type in
- * words.
+ * Returns the reader for the value after this type byte. If kv does not support the type, skips the value and returns a
+ * description of the type.
  */
 export function openValue(input: RdbInput, type: number, version: number): ValueForm | string {
   if (type === rdb.TYPE_MODULE) return openModuleValue(input)

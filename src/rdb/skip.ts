@@ -1,11 +1,11 @@
 /**
- * Passes over what kv cannot hold: data of modules, and Redis' arrays. Each function throws an RdbError on bad bytes.
+ * Skips data that kv cannot hold: data of modules, and Redis' arrays. Each function throws an RdbError on bad bytes.
  */
 import {RdbError, TYPE_ARRAY, TYPE_MODULE_OPAQUE, VERSION_VALKEY, damaged} from './format.ts'
 import {readModuleId, readUnsigned, skipItems} from './module-items.ts'
 import type {RdbInput} from './input.ts'
 
-/** Returns the value's type in words. */
+/** Returns a description of the value's type, for messages. */
 export function skipValue(input: RdbInput, type: number, version: number): string {
   if (type === TYPE_ARRAY && version < VERSION_VALKEY) return skipArray(input)
   if (type !== TYPE_MODULE_OPAQUE)
@@ -20,8 +20,8 @@ export const SKIPPED_INDEXES =
   'The definitions of search indexes were skipped. Create them again with FT.CREATE. For Redis OM, first delete its keys *:index:hash.'
 
 /**
- * Passes what a module stores beside its keys, such as the definitions of indexes, and returns it in words. Null if it
- * has only counts of 0, which every file of Redis Stack has.
+ * Skips the data that a module stores apart from its keys, such as index definitions, and returns a description of it.
+ * Returns null if the data is only counts of 0, which every file of Redis Stack has.
  */
 export function skipModuleData(input: RdbInput): string | null {
   const {name} = readModuleId(input)
@@ -30,7 +30,7 @@ export function skipModuleData(input: RdbInput): string | null {
   return !skipItems(input) ? null : OF_SEARCH.includes(name) ? SKIPPED_INDEXES : `data of the module ${name}`
 }
 
-/** What modules have attached to a key. Returns it in words. */
+/** Skips the metadata that modules have attached to a key, and returns a description of it. */
 export function skipKeyMetadata(input: RdbInput): string {
   for (let left = input.count(); left > 0; left--) {
     input.raw(input.value, 4)

@@ -1,11 +1,11 @@
 /**
- * Some bytes that a reader has found: in its input, or in the span's own buffer. Readers reuse their spans, so that a
- * value costs no allocation.
+ * A range of bytes that a reader has found, either in its input or in the span's own buffer. Readers reuse their spans,
+ * so that a value costs no allocation.
  */
 
 /** Room for any integer. */
 const OWN_BYTES_FIRST = 32
-/** A larger buffer serves one value only. */
+/** A buffer for a value above this size is not reused. */
 const OWN_BYTES_MAX = 1024 * 1024
 const INT32_DIGITS = 11
 const ZERO = 48
@@ -31,7 +31,10 @@ export class Span {
     this.len = len
   }
 
-  /** Becomes `len` bytes at the start of the returned buffer, which the caller fills. It has `slack` more. */
+  /**
+   * Points the span at the first `len` bytes of the returned buffer, which the caller fills. At least `slack` spare
+   * bytes follow them.
+   */
   room(len: number, slack = 0): Buffer {
     const size = len + slack
     if (size > this.#own.length && size <= OWN_BYTES_MAX) this.#own = Buffer.allocUnsafeSlow(2 * size)
@@ -39,7 +42,7 @@ export class Span {
     return this.buf
   }
 
-  /** Becomes the digits of a 32-bit integer. */
+  /** Sets the span to the decimal digits of a 32-bit integer. */
   setInteger(value: number): void {
     const own = this.#own
     let at = INT32_DIGITS
@@ -72,7 +75,7 @@ export class Span {
     return Buffer.from(this.view())
   }
 
-  /** One character for each byte, of at most `max` bytes. */
+  /** The first `max` bytes at most, as Latin-1 text. */
   text(max = 64): string {
     return this.buf.toString('latin1', this.off, this.off + Math.min(this.len, max))
   }

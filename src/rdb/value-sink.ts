@@ -1,6 +1,6 @@
 /**
- * What a value consists of, whatever its encoding. A reader calls these in the value's order; spans are valid during
- * the call only.
+ * The interface through which a reader delivers a value's contents, whatever their encoding. The reader calls the
+ * sink's methods in the value's order. A span is valid only during the call.
  */
 import type {Span} from './span.ts'
 import type {BloomHead} from './bloom-head.ts'
@@ -13,7 +13,7 @@ export interface StreamFacts {
   readonly lastId: StreamId
   /** The highest id that was deleted. */
   readonly deletedId: StreamId
-  /** Entries that were ever added. */
+  /** The number of entries that were ever added. */
   readonly added: bigint
 }
 
@@ -40,17 +40,17 @@ export interface PendingEntry {
 
 export interface ValueSink {
   string(value: Span): void
-  /** Of a list. */
+  /** An element of a list. */
   element(value: Span): void
-  /** Of a set. */
+  /** A member of a set. */
   member(name: Span): void
-  /** Of a sorted set. */
+  /** A member of a sorted set. */
   scored(name: Span, score: number): void
-  /** Of a hash. `expireAt`: unix ms, or Infinity. */
+  /** A field of a hash. `expireAt`: unix ms, or Infinity. */
   field(name: Span, value: Span, expireAt: number): void
   /**
-   * A stream has its entries, then its facts, then its groups. Each group is followed by its consumers, and each
-   * consumer by its pending entries.
+   * A stream is delivered as its entries, then its facts, then its groups. Each group is followed by its consumers, and
+   * each consumer by its pending entries.
    */
   entry(id: StreamId, fieldsAndValues: readonly Buffer[]): void
   streamFacts(facts: StreamFacts): void
@@ -59,22 +59,22 @@ export interface ValueSink {
   pending(entry: PendingEntry): void
   /** A JSON document's compact text. */
   document(text: Buffer): Reading
-  /** A Bloom filter has the bits of each layer, and then its head. */
+  /** A Bloom filter is delivered as the bits of each layer, and then its head. */
   filterBits(layer: number, bits: Buffer): Reading
   filterHead(head: BloomHead): void
-  /** The value is read, but without something that it had. `what` is a sentence. */
+  /** Reports that some data was lost in reading. `what` is a sentence for the user. */
   loss(what: string): void
 }
 
 export interface ValueForm {
-  /** As TYPE says it. */
+  /** The type's name as TYPE returns it. */
   readonly type: string
   readonly read: (input: RdbInput, sink: ValueSink, version: number) => Reading
 }
 
-/** Reading in steps. Each yields the number of elements that it has read. */
+/** A read that runs in steps. Each step yields the number of elements that it has read. */
 export type Reading = Generator<number, void, void>
 
-/** A step has at most so many elements, or ends when it has passed so many bytes. */
+/** A step ends after this many elements, or once it has consumed STEP_BYTES. */
 export const STEP_ELEMENTS = 128
 export const STEP_BYTES = 64 * 1024

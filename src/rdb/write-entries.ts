@@ -5,7 +5,7 @@ import {ENTRY_SAME_FIELDS, ID_BYTES} from './read-stream.ts'
 import type {StreamId} from './value-sink.ts'
 
 const HEAD_BYTES = 6
-/** In place of a count that does not fit. */
+/** Written instead of a count that does not fit in 16 bits. */
 const COUNT_UNKNOWN = 0xffff
 
 export interface StreamEntry {
@@ -37,7 +37,7 @@ class Listpack {
   readonly #items = new RdbOutput()
   #count = 0
 
-  /** Of each the lower 64 bits count. */
+  /** Only the lower 64 bits of each value are written. */
   integers(...values: (number | bigint)[]): void {
     const items = this.#items
     for (const wide of values) {

@@ -1,4 +1,4 @@
-/** Reads the commands of an append-only file, as requests in place. It skips the lines that begin with #. */
+/** Reads the commands of an append-only file as requests, decoded in place. Lines that begin with # are skipped. */
 import {KvError} from '../errors.ts'
 import {BAD, COMPLETE, RequestDecoder} from '../resp/request-decoder.ts'
 import type {Request} from '../resp/request.ts'
@@ -21,8 +21,8 @@ export function argumentText({buf, off, len}: Request, i: number): string {
 }
 
 /**
- * Visits each complete command with its name in lower case. Yields its position after each step. Returns where the last
- * command ends that is complete and in no open transaction. Errors: E_REDIS_FILE.
+ * Visits each complete command with its name in lower case. Yields the file position after each step. Returns the end
+ * position of the last complete command outside an open transaction. Errors: E_REDIS_FILE.
  */
 export function* readCommands(
   {file, from, end}: CommandRange,

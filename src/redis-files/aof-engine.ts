@@ -1,7 +1,7 @@
 /**
- * An engine of its own for the commands of an append-only file. In it nothing expires: a later command may prolong a
- * key whose first expiry has long passed. It holds the keys that the commands name, and gives them out when all have
- * run.
+ * A separate engine that replays the commands of an append-only file. Nothing expires in it, because a later command
+ * may prolong a key whose first expiry has long passed. The engine holds the keys that the commands name, and hands
+ * them out when all commands have run.
  */
 import {prefixLength, tagOf} from '../base/database-tag.ts'
 import {DATABASES_MAX} from '../constants.ts'
@@ -62,12 +62,12 @@ export class AofEngine {
     this.#session.database = 0
   }
 
-  /** For the keys that are there before the first command. */
+  /** The destination for keys of the base RDB, which are loaded before the first command. */
   placeOf(db: number): Place {
     return (this.#places[db] ??= {...databasePlace(db, db), sink: this.#sink, expiredAt: -Infinity, counts: false})
   }
 
-  /** A command that fails is noted as unsupported: its server has executed it. */
+  /** A command that fails is noted as unsupported, because the original server did execute it. */
   run(name: string, request: Request, findings: Findings): void {
     if (!isRewritten(name)) return this.#run(name, request, findings)
     const args = rewritten(name, argumentsOf(request))
@@ -92,7 +92,7 @@ export class AofEngine {
     findings.noteUnsupported(what, length === 0 ? null : {name: request.buf.subarray(from, from + length), db})
   }
 
-  /** Before the first command. */
+  /** Loads the base RDB's function libraries and scripts. Call it before the first command. */
   loadCatalog(findings: Findings): void {
     for (const source of findings.libraries) this.run('function', requestOf('FUNCTION', 'LOAD', source), findings)
     for (const source of findings.scripts) this.run('script', requestOf('SCRIPT', 'LOAD', source), findings)

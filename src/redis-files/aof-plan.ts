@@ -9,22 +9,22 @@ import {argumentText, damaged, readCommands, type CommandRange} from './aof-comm
 import type {Span} from '../rdb/span.ts'
 import type {Request} from '../resp/request.ts'
 
-/** One bit for each hash of a name. A name that is taken for another only costs memory. */
+/** The size of the bitmap of hashed key names. A collision only costs memory. */
 const BITS = 2 ** 27
 const HASHED_BYTES_MAX = 256
-/** They may use keys that they do not name. */
+/** Commands that may use keys that are not among their arguments. */
 const FORMS_KEYS = new Set(['eval', 'evalsha', 'fcall', 'sort'])
 const CHANGES_DATABASES = new Set(['select', 'flushdb', 'flushall', 'swapdb'])
 export const FLUSHED = -1
 
 export class AofPlan {
-  /** Without a torn end. */
+  /** The ranges of commands to replay, without an unfinished command or transaction at the end. */
   readonly ranges: CommandRange[] = []
   /** Sentences about what was cut off. */
   readonly notes: string[] = []
   readonly #named = new Uint8Array(BITS / 8)
   #usesAll = false
-  /** For each database of the base, the one that has its keys in the end, or FLUSHED. */
+  /** Maps each database of the base to the database in which its keys end up, or to FLUSHED. */
   readonly #fates = Int16Array.from({length: DATABASES_MAX}, (_, db) => db)
 
   mayUse({buf, off, len}: Span): boolean {
@@ -68,7 +68,7 @@ export class AofPlan {
     }
   }
 
-  /** A pass of its own, since a transaction without its end must not count. */
+  /** Tracks SWAPDB and flushes. This is a separate pass, because an unfinished transaction must not count. */
   *#followDatabases(range: CommandRange): Generator<void> {
     let selected = 0
     const steps = readCommands(range, (name, request) => {

@@ -1,6 +1,6 @@
 /**
  * The bytes of a file of Redis, which readers may go through more than once. A pipe, standard input and a gzipped file
- * are first copied into a temporary file, which has no name and so goes with the process.
+ * are first copied into a temporary file, which is unlinked at once and so disappears with the process.
  */
 import {closeSync, createReadStream, fstatSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync} from 'node:fs'
 import {tmpdir} from 'node:os'
@@ -80,7 +80,7 @@ function openFile(path: string): number {
   }
 }
 
-/** Runs `work`, which uses the folder for temporary files. */
+/** Runs `work`, which uses the temp directory, and turns its errors into E_TEMP_FILE. */
 function inTemp<T>(work: () => T): T {
   try {
     return work()
@@ -90,7 +90,7 @@ function inTemp<T>(work: () => T): T {
   }
 }
 
-/** Returns the descriptor of the copy. It closes `from`. */
+/** Copies `from` into a temporary file and closes `from`. Returns the descriptor of the copy. */
 async function spool(
   name: string,
   from: NodeJS.ReadableStream,

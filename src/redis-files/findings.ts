@@ -2,14 +2,14 @@
 import {KvError} from '../errors.ts'
 import {quoteBytes} from '../resp/quote.ts'
 
-/** Of each kind that is unsupported, and kinds in all. */
+/** Limits on the example keys for each kind of unsupported data, and on the number of kinds. */
 const EXAMPLES_MAX = 5
 const KINDS_MAX = 50
 const SHOWN_KEY_BYTES = 100
 
 export interface Unsupported {
   count: number
-  /** Some of the keys, in words. */
+  /** Some of the keys, formatted by `keyInWords`. */
   readonly examples: string[]
 }
 
@@ -21,7 +21,7 @@ export function keyInWords(name: Buffer, db: number): string {
 
 export class Findings {
   keys = 0
-  /** Keys that were left out because their time had come. */
+  /** The number of keys that were left out because they had expired. */
   expired = 0
   /** Keys by their type, and by their database. */
   readonly types: Record<string, number> = {}
@@ -29,9 +29,9 @@ export class Findings {
   /** Sources of libraries of functions, and of cached scripts. */
   libraries: Buffer[] = []
   scripts: Buffer[] = []
-  /** What an RDB says of its server, such as `redis-ver` and `repl-offset`. */
+  /** The RDB's aux fields, such as `redis-ver` and `repl-offset`. */
   readonly aux = new Map<string, string>()
-  /** By what it is, in words. */
+  /** The unsupported data, by a description of its kind. */
   readonly unsupported = new Map<string, Unsupported>()
   /** Sentences about what was changed or left out. */
   readonly notes = new Set<string>()
@@ -65,7 +65,7 @@ export class Findings {
     return remarks
   }
 
-  /** One for each kind: `array: "a", "b" and 7 more`. */
+  /** One line for each kind: `array: "a", "b" and 7 more`. */
   unsupportedLines(): string[] {
     return [...this.unsupported].map(([what, {count, examples}]) => {
       const more = count > examples.length ? ` and ${count - examples.length} more` : ''

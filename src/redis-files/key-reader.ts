@@ -19,11 +19,11 @@ const AUX_FIELDS_MAX = 100
 
 export interface KeySink {
   /**
-   * Gets the changes of one key after the other, each with its key and bucket, and may alter them. They are one SET; or
-   * MAP_SET, PART_SET and PARTS, and perhaps an EXPIRE_AT. `isFirst`: another key begins.
+   * Receives each key's changes in turn, and may modify them. Each change has its key and bucket set. A key is either
+   * one SET, or MAP_SET, PART_SET and PARTS changes with an optional EXPIRE_AT. `isFirst`: the change begins a new key.
    */
   write(change: Change, isFirst: boolean): void
-  /** About so many keys of this bucket follow. */
+  /** Announces roughly how many keys of this bucket follow. */
   expect?(bucket: number, keys: number): void
 }
 
@@ -41,11 +41,11 @@ export interface KeyOptions extends Naming {
 export interface Place {
   readonly db: number
   readonly prefix: Buffer
-  /** -1: that of each key. */
+  /** -1: the bucket is computed from each key's name. */
   readonly bucket: number
   readonly sink: KeySink
   readonly expiredAt: number
-  /** False: its keys are not in the findings. */
+  /** False if the keys are not counted in the findings. */
   readonly counts: boolean
 }
 
@@ -63,7 +63,7 @@ export class KeyReader extends ChangeSink implements FileSink {
   readonly #change: Change
   readonly #name = new Span()
   readonly #packer = new PartsPacker()
-  /** Of the key that is being read. Without a place its parts are dropped. */
+  /** The destination of the key that is being read. If null, the key's parts are dropped. */
   #place: Place | null = null
   #type = ''
   #expireAt = NO_EXPIRY
@@ -87,7 +87,7 @@ export class KeyReader extends ChangeSink implements FileSink {
     this.#sink = sink
   }
 
-  /** Null: kv has no such database, which is noted. */
+  /** Returns null if kv has no such database, and notes that in the findings. */
   placeOf(db: number, {name}: Pick<KeyHead, 'name'>): Place | null {
     const known = this.#places[db]
     if (known) return known

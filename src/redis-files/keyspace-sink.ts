@@ -1,13 +1,13 @@
-/** Builds keys straight in a keyspace that serves no client yet. A key that comes again replaces the earlier one. */
+/** Builds keys directly in a keyspace that serves no client yet. A duplicate key replaces the earlier one. */
 import type {Effects} from '../core/storage/changes/effects.ts'
 import type {Change} from '../record/codec.ts'
 import type {KeySink} from './key-reader.ts'
 
-/** A damaged count takes at most 27 MB. */
+/** Caps the reservation, so that a damaged count takes at most 27 MB. */
 const EXPECTED_MAX = 2 ** 26
 
 export class KeyspaceSink implements KeySink {
-  /** Keys that came again. */
+  /** The number of duplicate keys. */
   replaced = 0
   readonly #effects: Effects
   #hash = 0
@@ -18,7 +18,10 @@ export class KeyspaceSink implements KeySink {
     this.#effects = effects
   }
 
-  /** An index that grows key by key reads each key several times, which is a fifth of the time for parsing. */
+  /**
+   * Sizes the bucket's index in advance. Growing it key by key reads each key several times, which is a fifth of the
+   * time for parsing.
+   */
   expect(bucket: number, keys: number): void {
     this.trim()
     const {keyspace} = this.#effects
@@ -37,7 +40,7 @@ export class KeyspaceSink implements KeySink {
     const {keyspace, seq} = this.#effects
     const {bucket, key, keyOff, keyLen} = change
     if (isFirst) this.#hash = keyspace.hash(key, keyOff, keyLen)
-    // Between two changes of a large key others may have run, and its node may have moved.
+    // Other work may have run between two changes of a large key, so the key's node may have moved.
     let node = keyspace.find(bucket, this.#hash, key, keyOff, keyLen)
     if (isFirst && node !== 0) {
       keyspace.remove(bucket, node)

@@ -1,5 +1,5 @@
 /**
- * Which files a path stands for: one RDB or append-only file, or those that the manifest of an append-only folder
+ * Resolves a path to its files: one RDB or append-only file, or the files that the manifest of an append-only folder
  * lists.
  */
 import {closeSync, existsSync, openSync, readFileSync, readSync, readdirSync, statSync} from 'node:fs'
@@ -12,7 +12,7 @@ import {STDIN, isGzip} from './file-bytes.ts'
 export const HEAD_BYTES = 64
 const MANIFEST = '.manifest'
 const MANIFEST_BYTES_MAX = 1024 * 1024
-/** What Redis calls the two in its own folder, unless it is told otherwise. */
+/** Redis' default names for the append-only folder, the append-only file and the RDB file. */
 const USUAL_NAMES = ['appendonlydir', 'appendonly.aof', 'dump.rdb']
 
 /** An append-only file begins with a command or a timestamp, unless it begins with an RDB. */
@@ -35,7 +35,7 @@ function headOf(path: string): Buffer {
   }
 }
 
-/** True if the path is none of kv's own files, and may be one of Redis. It reads nothing from a pipe. */
+/** True if the path is not one of kv's own files, and may be one of Redis'. Reads nothing from a pipe. */
 export function isRedisPath(path: string): boolean {
   if (path === STDIN) return true
   try {

@@ -1,7 +1,7 @@
 /**
- * Commands that Redis 8 writes to its replicas and append-only files, and kv lacks. Each becomes what gives the same
- * keys as an RDB of that server would: a stream loses its idempotent producers, and an entry that XNACK gave back
- * belongs to a consumer with an empty name.
+ * Commands that Redis 8 writes to its replicas and append-only files, and kv lacks. Each is rewritten or dropped so as
+ * to give the same keys as an RDB of that server would: a stream loses its idempotent producers, and an entry that
+ * XNACK gave back belongs to a consumer with an empty name.
  */
 import type {Request} from '../resp/request.ts'
 

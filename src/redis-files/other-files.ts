@@ -5,7 +5,7 @@ const FETCH = 'This fetches an RDB from a running server: redis-cli -h HOST --rd
 const UNPACK = 'Unpack it first. kv itself unpacks only gzip.'
 const BINARY = 'Copy it again, as a binary file. In PowerShell do not redirect it with >.'
 
-/** The first bytes in hex. */
+/** Each pattern matches the file's first bytes, in hex. */
 const KINDS: readonly (readonly [start: RegExp, what: string, hint: string])[] = [
   [/^$/, 'it is empty', FETCH],
   [/^(28b52ffd|fd377a585a|425a68|04224d18|504b0304)/, 'it is compressed with zstd, xz, bzip2, lz4 or zip', UNPACK],

@@ -12,7 +12,7 @@ export type Rules = UserRules
 let made: CommandTable | undefined
 const table = (): CommandTable => (made ??= new CommandTable(ALL_COMMANDS))
 
-/** They give nothing that reading all keys does not. */
+/** Replication commands. They give no more access than reading all keys does. */
 const OF_REPLICAS = /^(p?sync|replconf)$/
 
 /** Redis 6.0 has no rules for channels, and allows all. */
@@ -22,8 +22,8 @@ export function rulesOf({name, rules}: StoredUser): UserRules {
 }
 
 /**
- * True if `own` allows nothing that `old` does not, but for the `ignored` commands. Patterns are compared as text, so
- * it errs towards false.
+ * True if `own` allows nothing that `old` does not, except for the `ignored` commands. Patterns are compared as text,
+ * so the result errs towards false.
  */
 export function isWithin(own: UserRules, old: UserRules, ignored = OF_REPLICAS): boolean {
   return own.selectors.every((selector) => old.selectors.some((wider) => isSelectorWithin(selector, wider, ignored)))

@@ -15,7 +15,7 @@ const WORDS: Readonly<Record<RdbFault, readonly [verdict: string, hint: string]>
 }
 
 /**
- * Yields its position after each step, and returns where the RDB ends. `checks`: it compares the checksum. Errors:
+ * Yields its position after each step, and returns where the RDB ends. `checks`: verify the checksum. Errors:
  * E_REDIS_FILE, E_UNSUPPORTED.
  */
 export function* readRdb(

@@ -3,7 +3,7 @@
  * RDB, commands, or an RDB that commands follow.
  *
  * Keys of the RDB that no command names go straight to the reader. The others pass through an engine that runs the
- * commands (aof-engine.ts). So the memory that a reading takes is that of the keys which the commands use.
+ * commands (aof-engine.ts). So a read needs memory only for the keys that the commands use.
  */
 import {setImmediate as nextTurn} from 'node:timers/promises'
 import {DATABASES_MAX} from '../constants.ts'
@@ -19,13 +19,13 @@ import {HEAD_BYTES, beginsWithCommand, filesOf} from './locate.ts'
 import {notOfRedis} from './other-files.ts'
 import {readRdb} from './rdb-part.ts'
 
-/** A reading gives other work a turn so often. */
+/** A read yields to the event loop at this interval. */
 const TURN_MS = 20
 const NOWHERE: KeySink = {write: () => undefined}
 
 export interface ReadOptions extends KeyOptions {
   readonly signal?: AbortSignal | undefined
-  /** Called after each step of about 64 KB, with the share that is done, from 0 to 1. The reading waits for it. */
+  /** Called after each step of about 64 KB, with the progress from 0 to 1. The read awaits the returned promise. */
   readonly afterStep?: (share: number) => Promise<void> | undefined
 }
 
@@ -37,7 +37,7 @@ export class RedisData {
   /** Bytes of all files, unpacked. */
   readonly size: number
   readonly #files: readonly FileBytes[]
-  /** Known after the first reading: what the commands make, and what was found in them. */
+  /** Set by the first read: the plan, the engine with the replayed keys, and the findings from the commands. */
   #replayed: {readonly plan: AofPlan; readonly engine: AofEngine; readonly findings: Findings} | null = null
   #wasRead = false
 
@@ -48,8 +48,8 @@ export class RedisData {
   }
 
   /**
-   * `path`: a file, an append-only folder, or `-`. `close` it in the end. Errors: E_USAGE, E_REDIS_FILE, E_TEMP_FILE,
-   * E_INTERRUPTED.
+   * `path`: a file, an append-only folder, or `-`. The caller must `close` the result. Errors: E_USAGE, E_REDIS_FILE,
+   * E_TEMP_FILE, E_INTERRUPTED.
    */
   static async open(path: string, signal?: AbortSignal): Promise<RedisData> {
     const files: FileBytes[] = []
@@ -64,7 +64,7 @@ export class RedisData {
   }
 
   /**
-   * Gives every key to the sink. With the same options, each reading gives the same in the same order. Errors:
+   * Gives every key to the sink. With the same options, each read gives the same keys in the same order. Errors:
    * E_REDIS_FILE, E_UNSUPPORTED, E_INTERRUPTED.
    */
   async read(options: ReadOptions, sink: KeySink): Promise<Findings> {
@@ -111,7 +111,10 @@ export class RedisData {
     findings.libraries = engine.libraries
   }
 
-  /** What a server sends to a replica, or to `redis-cli --rdb -`, may end with a mark of 40 hex digits. */
+  /**
+   * Reads an RDB without commands. One that a server sent to a replica, or to `redis-cli --rdb -`, may end with a mark
+   * of 40 hex digits.
+   */
   *#readAlone(reader: KeyReader): Steps {
     const base = this.#base
     const end = base ? yield* counted(readRdb(base, reader, !this.#wasRead)) : 0
@@ -162,8 +165,8 @@ function isRdb(file: FileBytes): boolean {
 }
 
 /**
- * An RDB says among its first fields whether it begins an append-only file. Only then commands may follow, and it is
- * read to find them.
+ * Returns the position at which commands may begin. An aux field near the start of an RDB shows whether it begins an
+ * append-only file. Only then can commands follow, and only then is the RDB read to its end.
  */
 function* endOfRdb(file: FileBytes): Steps<number> {
   const reader = new KeyReader({isOfCluster: false, expiredAt: Infinity}, NOWHERE)

@@ -14,7 +14,10 @@ export interface Digest {
   readonly type: string
   readonly parts: number
   readonly sum: number
-  /** Of what servers do not replicate exactly: how often a pending entry was delivered, and consumers without any. */
+  /**
+   * A separate sum over state that servers do not replicate exactly: the delivery counts of pending entries, and
+   * consumers without pending entries.
+   */
   readonly deliveries: number
 }
 
@@ -25,14 +28,14 @@ export class ValueDigest implements rdb.ValueSink {
   #group = 0
   #consumer = 0
 
-  /** Of the value since the last call. */
+  /** Returns the digest of the value that was read since the last call, and resets the sums. */
   take(type: string): Digest {
     const digest = {type, parts: this.#parts, sum: this.#sum, deliveries: this.#deliveries}
     this.#parts = this.#sum = this.#deliveries = 0
     return digest
   }
 
-  /** Of what DUMP gave. */
+  /** The digest of a DUMP payload. */
   ofPayload(payload: Buffer): Digest {
     const version = payload.readUInt16LE(payload.length - FOOT_BYTES)
     const input = new RdbInput(payload.subarray(0, -FOOT_BYTES))
@@ -47,7 +50,7 @@ export class ValueDigest implements rdb.ValueSink {
     this.#sum = (this.#sum + hash) >>> 0
   }
 
-  /** Equal HyperLogLogs differ in their encoding and their cached estimate, so their registers count. */
+  /** Equal HyperLogLogs may differ in their encoding and cached estimate, so only their registers are hashed. */
   string(value: Span): void {
     const bytes = value.view()
     const registers = hasHeader(bytes) ? registersOf(bytes) : null
