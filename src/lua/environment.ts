@@ -21,7 +21,7 @@ export class Environment {
   readonly globals = new Table()
   readonly #cjson = new Cjson()
 
-  /** `seed`: of `math.random`. */
+  /** `seed` is the seed of `math.random`. */
   constructor(seed: number) {
     this.define(baseFunctions(this.globals))
     this.define({coroutine: COROUTINE, math: mathLibrary(seed), string: STRING, table: TABLE})
@@ -32,7 +32,7 @@ export class Environment {
     for (const [name, value] of Object.entries(values)) this.globals.set(name, value)
   }
 
-  /** Before each run; `endBudget` follows it. What an earlier script has set does not reach this one. */
+  /** Call this before each run, and `endBudget` after it. Resets the state that an earlier script has left. */
   begin(meter: Meter): void {
     resetStack()
     beginBudget(meter)

@@ -1,9 +1,9 @@
-/** One admin port for all cores: each is asked, and the answers are joined. */
+/** One admin port for all cores. The supervisor asks each core and merges the answers. */
 import {AdminServer, textAnswer, type Answer} from '../node/admin/admin-server.ts'
 import {METRICS_CONTENT_TYPE} from '../node/admin/metrics-text.ts'
 import type {Certificates} from '../node/tls/certificates.ts'
 
-/** By core; null: it does not answer. */
+/** One answer for each core; null if the core does not answer. */
 type Answers = readonly (Answer | null)[]
 
 export function coresAdmin(
@@ -21,7 +21,7 @@ export function coresAdmin(
   )
 }
 
-/** Each point gets the label `core`. The format wants the points of a family together, under one head. */
+/** Adds the label `core` to each sample. Prometheus' format needs a family's samples together, under one header. */
 function joinMetrics(answers: Answers): string {
   const families = new Map<string, string[]>()
   for (const [core, answer] of answers.entries()) {

@@ -61,7 +61,7 @@ function obey(message: ToCore): void {
   }
 }
 
-// A terminal sends them to the whole process group.
+// Ignore these signals: a terminal sends them to the whole process group, and the supervisor handles them.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined)
 process.on('message', obey)
 say({type: 'listening'})

@@ -13,11 +13,11 @@ const MAIN = fileURLToPath(new URL(`core-main${extname(import.meta.url)}`, impor
 const ANSWER_TIMEOUT_MS = 3_000
 
 export class CoreProcess {
-  /** Errors: those of `startNode`, when the process is gone. */
+  /** Errors: those of `startNode`. The promise rejects only after the process has ended. */
   readonly started: Promise<CoreStarted>
-  /** It owes no reply any more, or is gone. */
+  /** Resolves when the core has no more replies to send, or its process has ended. */
   readonly drained: Promise<void>
-  /** The process is gone. */
+  /** Resolves when the process has ended. */
   readonly ended: Promise<NodeExit>
   isServing = false
   readonly #worker: Worker
@@ -42,7 +42,7 @@ export class CoreProcess {
     return this.#worker.process.pid ?? 0
   }
 
-  /** Lost if the process is gone. */
+  /** The message is dropped if the process has ended. */
   send(message: ToCore): void {
     if (this.#worker.isConnected()) this.#worker.send(message, () => undefined)
   }
@@ -51,7 +51,7 @@ export class CoreProcess {
     this.#worker.process.kill('SIGKILL')
   }
 
-  /** Null: it does not answer. */
+  /** Null if the core does not answer. */
   status(): Promise<CoreStatus | null> {
     return this.#ask({type: 'status'})
   }
@@ -89,7 +89,10 @@ export class CoreProcess {
     })
   }
 
-  /** A core that has closed its files is ended from here: its own exit could overtake its last message. */
+  /**
+   * The supervisor kills a core that has closed its files. If the core exited by itself, the exit could overtake its
+   * last message.
+   */
   async #untilEnded(): Promise<NodeExit> {
     let said: NodeExit | undefined
     this.#on('stopped', ({exit}) => {
@@ -98,7 +101,7 @@ export class CoreProcess {
     })
     const reason = await new Promise<string>((resolve) => {
       this.#worker.on('exit', (code, signal) => resolve(`its process ended with ${signal || `exit code ${code}`}`))
-      // Of a process that exists, an error is a message that came too late.
+      // If the process was spawned, an error only means that a message was sent too late.
       this.#worker.on('error', (error) => this.pid === 0 && resolve(error.message))
     })
     this.isServing = false

@@ -9,7 +9,10 @@ export function folderOf(dataDir: string, index: number): string {
   return index === 0 ? dataDir : join(dataDir, `core-${index}`)
 }
 
-/** The cores but the first that have a folder. Of a data dir that cannot be read none: opening it says why. */
+/**
+ * The indexes of the cores that have a subfolder, so never 0. Empty if the data dir cannot be read: opening it reports
+ * that error later.
+ */
 export async function coresIn(dataDir: string): Promise<number[]> {
   const names = await readdir(dataDir).catch(() => [])
   return names.flatMap((name) => /^core-([1-9]\d?)$/.exec(name)?.[1] ?? []).map(Number)

@@ -13,9 +13,9 @@ import type {Address} from '../base/address.ts'
 import type {NodeLog} from '../node/log.ts'
 
 export interface CorePast {
-  /** `member`: its cluster counts on what it has. `left`: it has given everything to others. */
+  /** `member`: the cluster relies on the core's data. `left`: the core has handed all its data to other nodes. */
   readonly standing: 'new' | 'member' | 'left'
-  /** Where the other members were. */
+  /** The last known addresses of the other members. */
   readonly others: readonly Address[]
 }
 
@@ -33,7 +33,10 @@ export async function readPast(folder: string, log: NodeLog): Promise<CorePast> 
   }
 }
 
-/** For a core that is not wanted any more. Its folder is deleted only if it says itself that others have its data. */
+/**
+ * Cleans up after a core that is no longer wanted. Its folder is deleted only if its Raft store shows that the core has
+ * left, so that other nodes have its data.
+ */
 export async function clearAway(folder: string, log: NodeLog): Promise<void> {
   const {standing} = await readPast(folder, log)
   if (standing === 'left') return rm(folder, {recursive: true})
@@ -44,8 +47,8 @@ export async function clearAway(folder: string, log: NodeLog): Promise<void> {
 }
 
 /**
- * Without --data-dir cores keep ids and votes here: one that came back as a stranger could leave the others without a
- * majority. Errors: E_TEMP_FILE.
+ * Without --data-dir, cores keep their ids and Raft votes in this folder. A core that restarted under a new id could
+ * leave the others without a majority. Errors: E_TEMP_FILE.
  */
 export function makeScratchDir(): Promise<string> {
   return mkdtemp(join(tmpdir(), 'kv-cores-')).catch((error: unknown) => {

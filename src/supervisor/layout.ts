@@ -26,12 +26,12 @@ export interface Seat {
   readonly past: CorePast
   readonly port: number
   readonly tlsPort?: number
-  /** Left from a start with more cores: it runs until it has handed its buckets over. */
+  /** True for a core that remains from a start with more cores. It runs until it has handed its buckets over. */
   readonly isSurplus: boolean
 }
 
 export interface Layout {
-  /** Of the whole; the ports that the cores share are not 0 any more. */
+  /** The options of the node as a whole. A standalone, sentinel or replica port of 0 is resolved to a real port. */
   readonly options: NodeOptions
   readonly count: number
   readonly seats: readonly Seat[]
@@ -58,7 +58,7 @@ export function requireFitFlags(options: NodeOptions, count: number): void {
   }
 }
 
-/** Errors: those of a port, and of a data dir. */
+/** Errors: those of listening on a port, and of opening a data dir. */
 export async function layOut(options: NodeOptions, count: number, dataDir: string, log: NodeLog): Promise<Layout> {
   const tried: Server[] = []
   const take = (port: number, purpose: Purpose): Promise<number> => {
@@ -94,16 +94,16 @@ export async function layOut(options: NodeOptions, count: number, dataDir: strin
   }
 }
 
-/** Where others find the core. */
+/** The address at which other nodes reach the core. */
 function addressOf({announce, host}: NodeOptions, {port, index}: Seat): Address {
   const first = announced(announce ?? host, port - index)
   return {host: first.host, port: first.port + index}
 }
 
 export interface Launch {
-  /** The cores through which it finds its cluster. */
+  /** The cores through which this core finds its cluster. */
   readonly via: readonly Seat[]
-  /** `first`: no core serves yet. `later`: some do. `again`: it has died. */
+  /** `first`: no core serves yet. `later`: some do. `again`: the core is restarted after it died. */
   readonly turn: 'first' | 'later' | 'again'
   readonly maxMemoryBytes: number
 }
@@ -121,7 +121,8 @@ export function optionsOf({options, seats}: Layout, seat: Seat, {via, turn, maxM
     dataDir: seat.folder,
     maxMemoryBytes,
     join: [...new Map(known.map((address) => [formatAddress(address), address])).values()],
-    // Beside --load the flag only allows that: another core would take it to give up what is lost.
+    // With --load, accepting loss only permits the load. A core that does not load would take the flag as permission to
+    // give up lost buckets.
     acceptsLoss: options.acceptsLoss === true && (load === undefined || loads),
     ...(loads && {load}),
     // The first core stands for the machine, and the others join it.

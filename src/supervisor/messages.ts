@@ -9,7 +9,7 @@ import type {LogLevel} from '../node/logger.ts'
 export interface CoreStart {
   readonly options: NodeOptions
   readonly logLevel: LogLevel
-  /** The log is JSON on a terminal too. */
+  /** True if the log is JSON even on a terminal. */
   readonly isJson?: boolean
   /** A folder that the core removes if the supervisor dies. */
   readonly scratchDir: string | null

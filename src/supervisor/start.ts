@@ -1,11 +1,11 @@
-/** Whether `kv node start` runs a plain node or a supervisor of cores. */
+/** Decides whether `kv node start` runs a plain node or a supervisor of cores. */
 import {KvError} from '../errors.ts'
 import type {LogLevel} from '../node/logger.ts'
 import {coresIn} from './folder-names.ts'
 import type {NodeLog} from '../node/log.ts'
 import type {NodeOptions, RunningNode} from '../node/options.ts'
 
-/** Undefined: a plain node. `count`: what --cores says. Errors: E_USAGE. */
+/** Returns undefined for a plain node. `count` is the value of --cores. Errors: E_USAGE. */
 export async function starterOfCores(
   count: number | undefined,
   dataDir: string | undefined,

@@ -29,10 +29,10 @@ import {exitCodeOf, orderOfSignal, type StopOrder} from '../node/lifecycle/shutd
 import type {CoreStart} from './messages.ts'
 
 const POLL_MS = 100
-/** The pause before a core is started again doubles with each life that was shorter than the longest pause. */
+/** The pause before a core's restart doubles after each run that was shorter than RESTART_MS_MAX. */
 const RESTART_MS_MIN = 100
 const RESTART_MS_MAX = 30_000
-/** A core that has not ended so long after a second signal hangs. */
+/** A core that is still running this long after a second signal counts as hung, and is killed. */
 const FORCED_STOP_MS = 10_000
 const IN_ORDER: StopOrder = {mode: 'default', isNow: false, isForced: false}
 
@@ -57,14 +57,14 @@ class Supervisor {
   readonly #layout: Layout
   readonly #common: Omit<CoreStart, 'options'>
   readonly #log: NodeLog
-  /** The seats that stay. */
+  /** The cores that stay: all but the surplus ones. */
   readonly #wanted: readonly Seat[]
-  /** The latest life of each. */
+  /** The latest process of each core. */
   readonly #cores = new Map<Seat, CoreProcess>()
   readonly #admin: AdminServer
   /** For the admin port. */
   readonly #certificates: Certificates | null
-  /** Of one core. */
+  /** The memory limit of one core. */
   #maxMemoryBytes: number
   #isStopping = false
   #isForced = false
@@ -72,7 +72,7 @@ class Supervisor {
   readonly #told = new Set<CoreProcess>()
   #settle!: (exit: Promise<NodeExit>) => void
   readonly #stopped = new Promise<NodeExit>((resolve) => (this.#settle = resolve))
-  /** A SHUTDOWN waits for it. */
+  /** Settles when startup has ended. A SHUTDOWN waits for that. */
   #starting: Promise<unknown> = Promise.resolve()
 
   constructor(layout: Layout, common: Omit<CoreStart, 'options'>, certificates: Certificates | null, log: NodeLog) {
@@ -94,7 +94,7 @@ class Supervisor {
     try {
       return await starting
     } catch (error) {
-      // Members stay as they were; new ones must not be left behind in a cluster that they have joined.
+      // Existing members stop without leaving. New cores must not be left behind in a cluster that they have joined.
       const isNow = this.#layout.seats.some(({past}) => past.standing === 'member')
       for (const [seat, core] of this.#cores) if (!core.isServing) await this.#drop(seat)
       await this.#stop('a core did not start', {...IN_ORDER, isNow})
@@ -195,7 +195,8 @@ class Supervisor {
   }
 
   /**
-   * Not before the buckets are spread: a core that begins with all of them would evict what the others have room for.
+   * Divides the memory limit among the cores, but only once the buckets are balanced. Otherwise a core that starts with
+   * all buckets would evict keys that the others have room for.
    */
   async #divideMemory(): Promise<void> {
     while (!(await this.#statuses()).every((status) => status?.isBalancing === false)) {
@@ -255,8 +256,8 @@ class Supervisor {
   }
 
   /**
-   * A core that is dead, or dies over it, gets one more life: the others may need its vote, and the cluster its
-   * buckets.
+   * Makes a core leave. If the core is dead, or dies while leaving, it is restarted once: the other cores may need its
+   * vote, and the cluster its buckets.
    */
   async #leave(seat: Seat, cause: string, order: StopOrder): Promise<NodeExit> {
     const end = async (core: CoreProcess): Promise<NodeExit> => {

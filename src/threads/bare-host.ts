@@ -25,7 +25,7 @@ export class BareHost {
     return 0
   }
 
-  /** It has no clock of its own. */
+  /** This host has no clock. */
   unixMs(): number {
     return 0
   }

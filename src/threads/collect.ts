@@ -7,7 +7,7 @@ let collect: (() => void) | null = null
 /** Collects the heap of this thread. */
 export function collectGarbage(): void {
   if (collect === null) {
-    // It stays on: flags belong to the process, and another thread may be here too.
+    // The flag stays on: flags are process-wide, and another thread may be running this code too.
     setFlagsFromString('--expose-gc')
     collect = runInNewContext('gc') as () => void
   }
@@ -15,8 +15,8 @@ export function collectGarbage(): void {
 }
 
 /**
- * Starts a collection that leaves the thread to its other work in between. V8 offers that only as a side effect of
- * measuring the heap.
+ * Starts a collection that is incremental, so the thread can do other work meanwhile. V8 offers that only as a side
+ * effect of measuring the heap.
  */
 export function collectInSteps(): void {
   // Node warns on stderr that the function is experimental, and stderr is a node's log.

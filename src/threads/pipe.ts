@@ -14,9 +14,9 @@ const CELLS_BYTES = 64
 const PART_BYTES = 256 * 1024
 const MORE = 0
 /**
- * Waking a sleeping thread takes several times as long as a command, so a thread first looks at the turn so many times,
- * about 50 µs. Where cores are scarce that only delays the other side: each vain attempt halves the next, and every so
- * many waits it is tried again in full.
+ * Waking a sleeping thread takes several times as long as a command, so a thread first spins this many times, about 50
+ * µs. When cores are scarce, spinning only delays the other side. So each failed spin halves the next one, and the full
+ * length is tried again every SPIN_AGAIN_WAITS waits.
  */
 const SPINS_MAX = 8192
 const SPIN_AGAIN_WAITS = 64
@@ -47,7 +47,7 @@ export class Pipe {
     return Atomics.load(this.#cells, TURN) === this.#side
   }
 
-  /** Blocks this thread for at most so long. True: it is our turn. */
+  /** Blocks this thread for at most `timeoutMs`. Returns true if it is our turn. */
   wait(timeoutMs: number): boolean {
     if (++this.#waits % SPIN_AGAIN_WAITS === 0) this.#spins = SPINS_MAX
     for (let i = this.#spins; i > 0; i--) {
@@ -68,7 +68,7 @@ export class Pipe {
     await Atomics.waitAsync(this.#cells, TURN, 1 - this.#side).value
   }
 
-  /** In our turn, which ends. */
+  /** Call only in our turn. Sending ends the turn. */
   send(kind: number, pieces: readonly Buffer[]): void {
     const outgoing = this.#outgoing
     outgoing.kind = kind
@@ -103,7 +103,7 @@ export class Pipe {
     Atomics.notify(this.#cells, TURN)
   }
 
-  /** In our turn. Null: only a part came or left, and the turn has ended. */
+  /** Call only in our turn. Returns null, and ends the turn, if only a part of a message was received or sent. */
   take(): Message | null {
     const cells = this.#cells
     const kind = cells[KIND]!

@@ -8,7 +8,7 @@ export function threadCpuUsage(): NodeJS.CpuUsage {
   return typeof process.threadCpuUsage === 'function' ? process.threadCpuUsage() : process.cpuUsage()
 }
 
-/** Of all threads but the one that asks, ms. Older versions of Node.js count that one too. */
+/** The CPU time of all threads but the calling one, in ms. Older versions of Node.js count that one too. */
 export function otherThreadsCpuMs(): number {
   const {user, system} = process.cpuUsage()
   const own = typeof process.threadCpuUsage === 'function' ? process.threadCpuUsage() : {user: 0, system: 0}

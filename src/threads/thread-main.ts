@@ -12,24 +12,24 @@ import type {ThreadPort} from '../core/execution/script/thread-run.ts'
 import type {Message} from '../core/execution/script-threads.ts'
 
 /**
- * The heap is measured after so many slices of steps. V8's own limit is no guard: a large allocation beyond it ends the
- * whole process.
+ * The heap is measured after this many slices of steps. V8's own limit is no guard: a large allocation beyond it ends
+ * the whole process.
  */
 const SLICES_PER_LOOK = 8
 const LARGE_SLICE_STEPS = 100_000
 /**
- * The limit is for all that the thread takes. Some of it is for V8 itself. Some is for garbage, or a script near the
- * limit would be collected all the time.
+ * The script memory limit covers the whole thread. Part of it is reserved for V8 itself. Another part is reserved for
+ * garbage, or a script near the limit would trigger collections all the time.
  */
 const HEAP_BYTES_MAX = SCRIPT_MEMORY_BYTES_MAX * 0.88
 const LIVE_BYTES_MAX = SCRIPT_MEMORY_BYTES_MAX * 0.78
-/** In lockstep the engine gets a turn after so many steps. */
+/** In lockstep the engine gets a turn after this many steps. */
 const STEPS_PER_PAUSE = 200_000
 
 const {memory, isLockstep} = workerData as {readonly memory: SharedArrayBuffer; readonly isLockstep: boolean}
 const pipe = new Pipe(memory, THREAD)
 
-/** The engine has given the script up, and sent the next. Lua cannot catch this. */
+/** Thrown when the engine has abandoned the script and sent the next one. Lua cannot catch this. */
 class Restart extends Error {
   readonly start: Message
 

@@ -2,8 +2,8 @@
  * The threads in which long scripts run. A thread starts when a script needs one, and ends when it has been idle for a
  * while.
  *
- * In lockstep the engine waits for each message of a thread. What happens then does not depend on time, so the
- * simulator and tests of the engine can use it.
+ * In lockstep the engine waits for each message of a thread. The outcome then does not depend on timing, so the
+ * simulator and the engine's tests use this mode.
  */
 import {readFileSync} from 'node:fs'
 import {Worker} from 'node:worker_threads'
@@ -12,19 +12,22 @@ import {NOT_STARTED, OUT_OF_MEMORY} from '../core/execution/script/thread-talk.t
 import {ENGINE, Pipe, pipeMemory} from './pipe.ts'
 import type {Message, ScriptThread, ScriptThreads} from '../core/execution/script-threads.ts'
 
-/** Beside this file, in the sources as in what was built of them. */
+/** The thread's entry point is next to this file, both in the sources and in the build. */
 const ENTRY = new URL(`./thread-main${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)
-/** Far above the limit that the thread keeps by itself. */
+/** V8's heap limit, far above the limit that the thread enforces itself (thread-main.ts). */
 const HEAP_MB_MAX = (8 * SCRIPT_MEMORY_BYTES_MAX) / 2 ** 20
-/** The engine waits so long for the next command of a script before it serves others. */
+/** The engine waits this long for a script's next command before it serves other clients. */
 const WAIT_MS = 0.1
 const LOCKSTEP_WAIT_MS = 120_000
 const IDLE_MS = 10_000
 
-/** V8 ends the whole process if it cannot reserve what a thread needs, at the start or later. */
+/**
+ * The address space that one thread needs. V8 ends the whole process if it cannot reserve that, at the thread's start
+ * or later.
+ */
 const ADDRESS_SPACE_BYTES = 3 * SCRIPT_MEMORY_BYTES_MAX
 
-/** Infinity where there is no limit, or the system does not say. */
+/** Returns Infinity if there is no limit, or if the system does not report one. */
 function addressSpaceLeft(): number {
   const read = (file: string, pattern: RegExp): number =>
     Number(pattern.exec(readFileSync(`/proc/self/${file}`, 'latin1'))?.[1])
@@ -80,7 +83,7 @@ export class Threads implements ScriptThreads {
     return new Thread(isLockstep)
   }
 
-  /** The node is gone. */
+  /** Releases the threads in use. Called when the node has stopped. */
   close(): void {
     for (const thread of this.#inUse) thread.end()
   }
@@ -146,7 +149,8 @@ class Thread implements ScriptThread {
     this.#giveBack()
     this.#giveBack = this.#owner = null
     if (this.#isLockstep) this.#pipe.wait(LOCKSTEP_WAIT_MS)
-    // A thread that waits for an answer takes the next script in its place. One that computes can only be stopped.
+    // A thread that waits for an answer can get the next script instead. A thread that is still computing can only be
+    // terminated.
     if (this.#isDead || !this.#pipe.isOurTurn) return this.#terminate()
     this.#idle.push(this)
     this.#idleTimer = setTimeout(() => this.#terminate(), IDLE_MS).unref()

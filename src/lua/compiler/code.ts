@@ -5,23 +5,23 @@
  */
 
 export interface Expression {
-  /** Gives one value. It needs no parentheses as an operand. */
+  /** Code that evaluates to one value. It needs no parentheses as an operand. */
   readonly code: string
-  /** What it is sure to be. */
+  /** The value's type, if known at compile time. */
   readonly type?: 'nil' | 'boolean' | 'number' | 'string'
-  /** Of a boolean constant. */
+  /** The value of a boolean constant. */
   readonly truth?: boolean | undefined
-  /** Gives whether it is true, if there is a shorter way than `code`. */
+  /** Code that tests whether the value is true, if there is a shorter way than through `code`. */
   readonly condition?: string
-  /** Of a call or `...`: gives all results. */
+  /** For a call or `...`: code that evaluates to all results. */
   readonly results?: string | undefined
-  /** Of a call: as `results`, in tail position. */
+  /** For a call: like `results`, but in tail position. */
   readonly tailCall?: (() => string) | undefined
-  /** As errors call it. */
+  /** The expression's name in error messages, such as `local 'x'`. */
   readonly name?: string
-  /** Of a string constant. */
+  /** The value of a string constant. */
   readonly text?: string
-  /** Where an assignment to it goes. */
+  /** The target of an assignment to this expression. */
   readonly place?: Place | undefined
 }
 
@@ -48,7 +48,7 @@ export function named(kind: string, name: string): string {
   return `${kind} '${name.length > NAME_CHARS_MAX || name.includes('|') ? '?' : name.split('\0', 1)[0]}'`
 }
 
-/** As in parentheses. */
+/** Limits the expression to one value, as parentheses do in Lua. */
 export function oneValue(expression: Expression): Expression {
   return {...expression, results: undefined, tailCall: undefined, place: undefined}
 }
@@ -57,12 +57,12 @@ export function conditionOf({code, type, condition}: Expression): string {
   return condition ?? (type === 'boolean' ? code : `isTrue(${code})`)
 }
 
-/** With commas between them. Unlike `join` this copies nothing, so nesting does not multiply the work. */
+/** Joins the pieces with commas. Unlike `join` this copies nothing, so nesting does not multiply the work. */
 export function commas(pieces: readonly string[]): string {
   return pieces.length === 0 ? '' : pieces.reduce((list, piece) => `${list},${piece}`)
 }
 
-/** Items of an array or arguments; the last one gives all its results. `wrap` is put around that. */
+/** Code for array items or arguments. The last item expands to all its results, and `wrap` is applied to its code. */
 export function listOf(items: readonly Expression[], wrap = (code: string): string => code): string {
   const last = items.at(-1)
   if (last === undefined) return ''
@@ -70,7 +70,7 @@ export function listOf(items: readonly Expression[], wrap = (code: string): stri
   return commas([...items.slice(0, -1).map(({code}) => code), end])
 }
 
-/** Declares the variables, with these values, of which there may be more or fewer. */
+/** Declares the variables and assigns the values. There may be more or fewer values than variables. */
 export function bind(variables: readonly string[], values: readonly Expression[]): string {
   const last = values.length - 1
   const results = variables.length > values.length ? values[last]?.results : undefined
@@ -113,7 +113,10 @@ export function binary(operator: string, a: Expression, b: Expression, line: num
   return {code: `${name}(${a.code},${b.code},${site(line, a.name, b.name)})`, ...(isNumeric && {type: 'number'})}
 }
 
-/** Undefined: it is not known. Lua's errors name the other operand of an `and` or `or` that a constant decides. */
+/**
+ * An expression's truth at compile time, or undefined if unknown. Needed because Lua's errors name the other operand of
+ * an `and` or `or` that a constant decides.
+ */
 function truthOf({type, truth}: Expression): boolean | undefined {
   return type === undefined || type === 'boolean' ? truth : type !== 'nil'
 }

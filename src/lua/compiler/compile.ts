@@ -29,7 +29,7 @@ const RUNTIME = {
 const PARAMETERS = ['G', 'chunk', ...Object.keys(RUNTIME)].join()
 const ARGUMENTS = Object.values(RUNTIME)
 
-/** `chunk`: its name in errors. Throws a CompileError. */
+/** `chunk`: the script's name in errors. Throws a CompileError. */
 export function compile(source: string, chunk: string, globals: Table): LuaFunction {
   if (source.length > SCRIPT_BYTES_MAX)
     throw new CompileError(`${chunk}: chunk has more than ${SCRIPT_BYTES_MAX} bytes`)

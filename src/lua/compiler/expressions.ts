@@ -22,7 +22,7 @@ interface Field {
 }
 
 export class Expressions {
-  /** Cost of the code that was compiled since the last was charged. */
+  /** The cost in steps of the code compiled so far in the current function or loop body. */
   steps = 0
   readonly #lexer: Lexer
   readonly #scopes: Scopes
@@ -90,7 +90,7 @@ export class Expressions {
     return indexed(object, stringConstant(this.#lexer.name()), this.#lexer.lastLine, kind)
   }
 
-  /** A name or parenthesis with the indexes and calls behind it. */
+  /** A name or parenthesized expression, with the indexes and calls that follow it. */
   suffixed(): Expression {
     const lexer = this.#lexer
     for (let left = this.#primary(); ; this.steps++) {

@@ -10,9 +10,9 @@ export class CompileError extends Error {
 export interface Token {
   /** A keyword or symbol as it is written, or `<name>`, `<number>`, `<string>`, `<eof>`. */
   readonly kind: string
-  /** As errors show it. */
+  /** The token as error messages show it. */
   readonly text: string
-  /** Of a string: its bytes. */
+  /** The bytes of a string token. */
   readonly value: string
 }
 
@@ -34,13 +34,13 @@ const LINE_ENDS = new RegExp(LINE_END, 'g')
 const PLAIN = /[^\\\r\n"']+|["']/y
 const DECIMAL_ESCAPE = /\d{1,3}/y
 const SYNTAX_LEVELS_MAX = 198
-/** For a script that compiles another. */
+/** The cost of a token, charged when a running script compiles another. */
 const TOKEN_STEPS = 1000
 const END = '<eof>'
 
 export class Lexer {
   token: Token
-  /** Where the token ends, and where the one before it does. */
+  /** The line in which the current token ends. `lastLine` is the same for the previous token. */
   line = 1
   lastLine = 1
   tokenCount = 0
@@ -56,7 +56,7 @@ export class Lexer {
     this.token = this.#read()
   }
 
-  /** Goes on; returns the token that was passed. */
+  /** Advances to the next token, and returns the one that was consumed. */
   next(): Token {
     const {token} = this
     if (++this.tokenCount > LUA_TOKENS_MAX) this.fail(`chunk has more than ${LUA_TOKENS_MAX} tokens`, null)
@@ -89,7 +89,7 @@ export class Lexer {
     return this.expect('<name>').text
   }
 
-  /** Expects the end of what was opened in this line. */
+  /** Expects the token `kind`, which closes the `opener` in `line`. */
   close(kind: string, opener: string, line: number): void {
     if (!this.is(kind) && line !== this.line) this.fail(`'${kind}' expected (to close '${opener}' at line ${line})`)
     this.expect(kind)

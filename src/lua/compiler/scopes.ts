@@ -19,9 +19,9 @@ export class FunctionScope {
   readonly visible: Local[] = []
   hasVarargs = false
   usesVarargs = false
-  /** Loops around the statement that is being compiled. */
+  /** The number of loops around the statement that is being compiled. */
   loops = 0
-  /** About how many values its frame holds. */
+  /** An estimate of how many values the function's stack frame holds. */
   slots = 0
 
   constructor(outer: FunctionScope | null, line: number) {
@@ -61,7 +61,7 @@ export class Scopes {
     return this.#byName.get(name)?.at(-1)
   }
 
-  /** What is declared meanwhile is not visible afterwards. */
+  /** Runs `compile` in a new block. Locals that it declares are not visible afterwards. */
   inBlock(compile: () => string): string {
     const {visible} = this.current
     const count = visible.length

@@ -9,13 +9,13 @@ import {Scopes} from './scopes.ts'
 import type {Expression, Place} from './code.ts'
 import type {Lexer} from './lexer.ts'
 
-/** Of one assignment. Lua 5.1 allows a few less; V8 takes seconds to compile thousands. */
+/** The most targets of one assignment. Lua 5.1 allows a few less; V8 takes seconds to compile thousands. */
 const TARGETS_MAX = 200
 const BLOCK_ENDS = new Set(['else', 'elseif', 'end', 'until', '<eof>'])
 const CLOSURE_STEPS = 12
 /** A function with more code than this may have a large frame. */
 const SMALL_FRAME_STEPS_MAX = 1000
-/** So many frames of the largest function that there can be still leave room. */
+/** This many frames of the largest possible function still leave room on the stack. */
 const LARGE_FRAMES_MAX = 1
 
 export class Statements {
@@ -32,7 +32,7 @@ export class Statements {
     this.#expressions = new Expressions(lexer, this.#scopes, isResumable, () => this.#function([], lexer.line))
   }
 
-  /** All of the source, as a function. */
+  /** Compiles the whole source as one function. */
   chunk(): string {
     this.#scopes.current.hasVarargs = true
     const code = this.#closure([], () => this.#sequence())
@@ -154,7 +154,10 @@ export class Statements {
     return store(target.place!, this.#function(isMethod ? ['self'] : [], line), line)
   }
 
-  /** Of several targets the tables and keys are evaluated first, then the values; they are assigned from the right. */
+  /**
+   * With several targets, their tables and keys are evaluated first, then the values. The targets are assigned from
+   * right to left.
+   */
   #assignment(start: Expression): string {
     const lexer = this.#lexer
     const scopes = this.#scopes

@@ -9,7 +9,7 @@ import type {LuaFunction, Value} from '../runtime/value.ts'
 
 export type Args = readonly Value[]
 
-/** Values that a library function takes and returns at most. */
+/** The most values that a library function takes and returns. */
 export const RESULTS_MAX = 8000
 
 /** A table that no script can change. */
@@ -68,7 +68,7 @@ export function writable(table: Table): Table {
   return table.isReadonly ? raise(READONLY) : table
 }
 
-/** What a function of C sees of a string. */
+/** The string up to its first zero byte, as a C function sees it. */
 export function untilZero(text: string): string {
   touch(text)
   const end = text.indexOf('\0')

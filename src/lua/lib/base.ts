@@ -24,7 +24,7 @@ const CHUNK_NAME_CHARS_MAX = 43
 const ULONG_MAX = 2n ** 64n - 1n
 const GC_OPTIONS = ['stop', 'restart', 'collect', 'count', 'step', 'setpause', 'setstepmul']
 
-/** Stand for addresses. */
+/** Serial numbers that `tostring` prints instead of addresses. */
 const serials = new WeakMap<object, number>()
 let lastSerial = 0
 
@@ -69,7 +69,7 @@ function nextItem(...args: Value[]): Results {
   return value === undefined ? NO_VALUES : [i, value]
 }
 
-/** True and the results, or false and the error. */
+/** Calls as `pcall` does: returns true and the results, or false and the error. */
 export function protectedCall(callee: Value, args: readonly Value[]): Value[] {
   const {depth} = stack
   try {
@@ -131,7 +131,7 @@ function rawset(...args: Value[]): Value {
   return table
 }
 
-/** JavaScript collects the garbage, and tells a script nothing of it. */
+/** A stub: V8 collects the garbage, and a script can neither control nor observe that. */
 function collectgarbage(...args: Value[]): Value {
   const option = stringAt(args, 0, 'collect')
   if (!GC_OPTIONS.includes(option)) badArgument(0, `invalid option '${option}'`)

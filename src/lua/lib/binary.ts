@@ -24,7 +24,7 @@ export function packFloat(value: number, size: number): string {
   return fromScratch(0, size)
 }
 
-/** Of more than eight bytes the last eight count. */
+/** If `size` is above eight, only the last eight bytes count. */
 export function unpackInteger(bytes: string, from: number, size: number, isSigned: boolean): number {
   if (size > 4) {
     const high = unpackInteger(bytes, from + Math.max(0, size - 8), Math.min(size, 8) - 4, isSigned)

@@ -3,7 +3,7 @@ import {library, numberAt} from './arguments.ts'
 import type {LuaFunction, Value} from '../runtime/value.ts'
 import type {Args} from './arguments.ts'
 
-/** Added to a number, it leaves the nearest integer in the low bits of the sum. */
+/** Adding this constant to a number leaves the nearest integer in the low bits of the sum. */
 const ROUNDER = 2 ** 52 + 2 ** 51
 const scratch = new DataView(new ArrayBuffer(8))
 

@@ -56,7 +56,7 @@ export class Cjson {
     this.#settings = JSON_DEFAULTS
   }
 
-  /** A function that sets those for which it is given a value, and returns all. */
+  /** Makes a Lua function that changes the settings for which it gets an argument, and returns all of its settings. */
   #setting(readers: Partial<Record<keyof JsonSettings, Reader>>): LuaFunction {
     const names = Object.keys(readers) as (keyof JsonSettings)[]
     return (...args) => {

@@ -7,7 +7,7 @@ import {RESULTS_MAX, badArgument, int32At, library, stringAt} from './arguments.
 import {packFloat, packInteger, unpackFloat, unpackInteger} from './binary.ts'
 import type {Value} from '../runtime/value.ts'
 
-/** Deeper tables become nil, which ends those that contain themselves. */
+/** Deeper tables become nil, which also ends the recursion for a table that contains itself. */
 const NESTING_MAX = 16
 const VALUE_STEPS = 8
 const [FIX_MAP, FIX_ARRAY, FIX_STRING, NIL, FALSE, TRUE] = [0x80, 0x90, 0xa0, 0xc0, 0xc2, 0xc3]
@@ -17,7 +17,10 @@ const [FLOAT_32, FLOAT_64, UINT_8, INT_8, STRING_8, ARRAY_16, MAP_16, FIX_NEGATI
 
 const byte = String.fromCharCode
 
-/** The number behind the first tag, from this one on, whose size is enough; each has twice that of the one before. */
+/**
+ * Encodes the number after the first tag, from `tag` on, whose size fits it. Each tag has twice the size of the one
+ * before.
+ */
 function tagged(tag: number, size: number, value: number): string {
   const fits = size === 8 || (value < 0 ? value >= -(2 ** (8 * size - 1)) : value < 2 ** (8 * size))
   return fits ? byte(tag) + packInteger(BigInt(value), size) : tagged(tag + 1, size * 2, value)
@@ -71,7 +74,7 @@ class Decoder {
     return values
   }
 
-  /** Passes so many bytes; returns where they begin. */
+  /** Consumes `size` bytes, and returns their offset. */
   #take(size: number): number {
     const from = this.at
     if (from + size > this.#bytes.length) fail('Missing bytes in input.')
@@ -125,7 +128,10 @@ class Decoder {
   }
 }
 
-/** Where the next value begins, -1 at the end, and the values; all values alone if both numbers are 0. */
+/**
+ * Returns the offset of the next value (-1 at the end), followed by the values. If `limit` and `offset` are both 0,
+ * returns all values and no offset.
+ */
 function unpackSome(bytes: string, limit: number, offset: number): Value[] {
   if (offset < 0 || limit < 0) fail(`Invalid request to unpack with offset of ${offset} and limit of ${bytes.length}.`)
   if (offset > bytes.length) fail(`Start offset ${offset} greater than input length ${bytes.length}.`)

@@ -13,7 +13,7 @@ import type {Results, Value} from '../runtime/value.ts'
 
 const RESUME_STEPS = 40
 
-/** The one that runs is the last. */
+/** The coroutines that have been resumed and not yet yielded. The running one is last. */
 const active: Coroutine[] = []
 
 class Coroutine extends Opaque {
@@ -33,12 +33,12 @@ class Coroutine extends Opaque {
     return active.at(-1) === this ? 'running' : active.includes(this) ? 'normal' : 'dead'
   }
 
-  /** True and what it yields or returns, or false and the error. */
+  /** Returns true and the values that the coroutine yields or returns, or false and the error. */
   resume(args: Value[]): Value[] {
     spend(RESUME_STEPS)
     if (!this.#isSuspended) return [false, `cannot resume ${this.status} coroutine`]
     const restoreStack = saveStack()
-    // Its functions go on at the depth at which they began.
+    // The coroutine's functions resume with the depth at which they began, so `depth` may understate the stack in use.
     stack.hasLargeFrames = true
     this.#isSuspended = false
     const count = active.push(this)

@@ -8,7 +8,7 @@ import type {Args} from './arguments.ts'
 
 const DIRECTIVE = /([-+ #0]*)(\d*)(?:\.(\d*))?([^]?)/y
 const FLAGS_MAX = 5
-/** A longer string is taken as it is, zeros and all. */
+/** `%s` without a precision copies a longer string unchanged, including zero bytes. */
 const FORMATTED_CHARS_MAX = 99
 const QUOTED: Readonly<Record<string, string>> = {'\r': '\\r', '\0': '\\000'}
 

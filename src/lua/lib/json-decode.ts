@@ -42,7 +42,7 @@ class Parser {
   readonly #text: string
   readonly #settings: JsonSettings
   #at = 0
-  /** The token: its name or what is wrong with it, where it begins, and its value if it is one. */
+  /** The current token: its name or an error text, its offset, and its value if it is a scalar. */
   #kind = ''
   #start = 0
   #scalar: Value

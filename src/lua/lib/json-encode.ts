@@ -32,7 +32,7 @@ function refuse(value: Value, reason: string): never {
   fail(`Cannot serialise ${typeName(value)}: ${reason}`)
 }
 
-/** 0: it is written as an object. */
+/** The table's length as a JSON array, or 0 if the table is written as an object. */
 function listLength(table: Table, {convertsSparse, sparseRatio, sparseSafe}: JsonSettings): number {
   let [count, highest] = [0, 0]
   for (let key = table.keyAfter(undefined); key !== undefined; key = table.keyAfter(key)) {

@@ -6,8 +6,8 @@ export const JSON_NULL = new Opaque('userdata')
 
 export const JSON_DEFAULTS = {
   /**
-   * A list is too sparse if its highest index is above `sparseSafe`, and `sparseRatio` times its items. It becomes an
-   * object then, or an error.
+   * A list is too sparse if its highest index exceeds both `sparseSafe` and `sparseRatio` times its number of items.
+   * Such a list is encoded as an object if `convertsSparse` is set, and is an error otherwise.
    */
   convertsSparse: false,
   sparseRatio: 2,
@@ -17,7 +17,7 @@ export const JSON_DEFAULTS = {
   precision: 14,
   /** Has no effect here. */
   keepsBuffer: true,
-  /** Infinity and NaN; when decoding, hexadecimal numbers too. */
+  /** Whether Infinity and NaN are allowed. `decodesInvalid` also allows hexadecimal numbers. */
   encodesInvalid: false as boolean | 'null',
   decodesInvalid: true,
 }

@@ -63,7 +63,7 @@ function extreme(args: Args, sign: 1 | -1): number {
   return best
 }
 
-/** In three steps: the whole power of two may be no number. */
+/** Multiplies in three steps, because 2 ** exponent alone may overflow or underflow. */
 function ldexp(value: number, exponent: number): number {
   const bounded = Math.max(-3000, Math.min(3000, exponent))
   const third = Math.trunc(bounded / 3)

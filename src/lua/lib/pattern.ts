@@ -9,7 +9,7 @@ import type {Value} from '../runtime/value.ts'
 
 const CAPTURES_MAX = 32
 export const NO_MATCH = -1
-/** Stand for the end of a capture. */
+/** Special values in `#ends`: a capture that is still open, and a position capture. */
 const OPEN = -1
 const POSITION = -2
 
@@ -26,7 +26,7 @@ const CLASS_MEMBERS = {
   z: /\0/,
 }
 
-/** By the code of the letter behind `%`: which bytes belong to the class. */
+/** The bytes that belong to each class, indexed by the code of the letter after `%`. */
 const CLASSES = new Array<boolean[] | null>(256).fill(null)
 for (const [letter, members] of Object.entries(CLASS_MEMBERS)) {
   const bytes = Array.from({length: 256}, (_, code) => members.test(String.fromCharCode(code)))
@@ -53,7 +53,7 @@ export class Matcher {
     this.isAnchored = mayAnchor && pattern.startsWith('^')
   }
 
-  /** Where the match ends that begins just there, or NO_MATCH. */
+  /** Returns the end of the match that begins exactly at `from`, or NO_MATCH. */
   matchAt(from: number): number {
     this.#count = 0
     return this.#match(from, this.isAnchored ? 1 : 0)
@@ -63,7 +63,7 @@ export class Matcher {
     return this.#count > 0
   }
 
-  /** Of the last match, which went from there to there; without captures all of it is the first. */
+  /** Capture `i` of the last match, which spans `from` to `to`. Without captures, the whole match is capture 0. */
   capture(i: number, from: number, to: number): string | number {
     if (i >= this.#count) return i === 0 ? this.#text.slice(from, to) : fail('invalid capture index')
     const end = this.#ends[i]!
@@ -102,7 +102,7 @@ export class Matcher {
     return at
   }
 
-  /** Where the character, class or set ends that begins there. */
+  /** Returns the end of the character, class or set that begins at `item` in the pattern. */
   #classEnd(item: number): number {
     const pattern = this.#pattern
     if (pattern[item] === '%') return item + 1 < pattern.length ? item + 2 : fail("malformed pattern (ends with '%')")

@@ -13,10 +13,10 @@ import type {Results, Value} from '../runtime/value.ts'
 import type {Args} from './arguments.ts'
 
 const SPECIAL = /[$%(*+\-.?[^]/
-/** With a longer needle `indexOf` may take the product of both lengths. */
+/** With a longer needle, `indexOf` may take time proportional to the product of both lengths. */
 const NEEDLE_CHARS_MAX = 32
 
-/** A position that may count from the end as one that counts from 1; 0 = before the beginning. */
+/** Converts a position that may count from the end to one that counts from 1. 0 is before the beginning. */
 function absolute(position: number, text: string): number {
   return position >= 0 ? position : Math.max(0, text.length + position + 1)
 }
@@ -56,7 +56,7 @@ function bytesAt(args: Args): Buffer {
   return Buffer.from(text, 'latin1')
 }
 
-/** Gives the letters from `a` on the other case; JavaScript would change bytes beyond ASCII, too. */
+/** Flips the case of the 26 letters from code `a` on. JavaScript's own methods would also change non-ASCII bytes. */
 function recased(bytes: Buffer, a: number): string {
   for (let i = 0; i < bytes.length; i++) if (bytes[i]! >= a && bytes[i]! < a + 26) bytes[i]! ^= 32
   return bytes.toString('latin1')

@@ -79,7 +79,7 @@ function sort(...args: Value[]): Results {
   return NO_VALUES
 }
 
-/** With the median of three (Sedgewick), as Lua has it: items that compare as equal end where they do there. */
+/** Median-of-three quicksort (Sedgewick), as in Lua, so that equal items end up in the same order as in Lua. */
 class Quicksort {
   readonly #table: Table
   readonly #order: Value

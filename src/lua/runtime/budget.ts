@@ -5,11 +5,11 @@
  */
 import {LUA_STRING_BYTES_MAX} from '../../constants.ts'
 
-/** So many bytes of memory count as one step. */
+/** This many bytes of memory count as one step. */
 const LUA_BYTES_PER_STEP = 8
 const LARGE_BYTES = 8 * 1024 * 1024
 const SLICE_STEPS = 10_000
-/** Comparing, hashing or flattening so many bytes of a string may take as long as some dozen steps. */
+/** Comparing, hashing or flattening 2^10 bytes of a string may take as long as some dozen steps. */
 const TOUCHED_BYTES_SHIFT = 10
 
 /** Ends a script; `pcall` does not catch it. */
@@ -24,8 +24,8 @@ export class LimitError extends Error {
 }
 
 /**
- * Is told the steps so far, and the bytes that are about to be allocated in one piece. Throws a LimitError if either is
- * too much.
+ * Receives the steps spent so far, and the bytes that are about to be allocated in one piece. Throws a LimitError if
+ * either exceeds its limit.
  */
 export type Meter = (steps: number, comingBytes: number) => void
 
@@ -49,7 +49,7 @@ export function spend(steps: number): void {
   if ((budget.left -= steps) < 0) endSlice()
 }
 
-/** If the meter throws, be it for want of stack, the next step asks it again. */
+/** Calls the meter. If that throws, even from a stack overflow, the next step calls it again. */
 export function endSlice(comingBytes = 0): void {
   const spent = budget.spent + SLICE_STEPS - budget.left
   budget.meter(spent, comingBytes)
@@ -58,8 +58,8 @@ export function endSlice(comingBytes = 0): void {
 }
 
 /**
- * The value is about to be used in a way that may go over all its bytes, or over none. That costs no steps, but the
- * meter looks at its clock sooner.
+ * Call this before an operation that may or may not scan all bytes of the value. It costs no steps, but ends the slice
+ * sooner, so that the meter checks its clock.
  */
 export function touch(value: unknown): void {
   const steps = typeof value === 'string' ? value.length >> TOUCHED_BYTES_SHIFT : 0
@@ -68,16 +68,16 @@ export function touch(value: unknown): void {
   spend(steps)
 }
 
-/** So many bytes are about to be read or written. */
+/** Charges for bytes that are about to be read or written. */
 export function spendBytes(bytes: number): void {
   spend(1 + Math.floor(bytes / LUA_BYTES_PER_STEP))
 }
 
-/** A string of this length is about to be made, of which so many bytes are new. */
+/** Charges for a string of `length` bytes that is about to be made. `newBytes` of them are newly allocated. */
 export function allocate(length: number, newBytes = length): void {
   if (length > LUA_STRING_BYTES_MAX) throw new LimitError('memory')
   spendBytes(newBytes)
-  // A joined string takes its whole length when it is first read.
+  // A joined string is allocated at its full length when it is first read.
   if (length >= LARGE_BYTES && newBytes >= length / 4) endSlice(length)
 }
 

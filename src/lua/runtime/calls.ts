@@ -8,14 +8,14 @@ import {Table} from './table.ts'
 import {all, typeName} from './value.ts'
 import type {LuaFunction, Results, Value} from './value.ts'
 
-/** What compiled functions are called in JavaScript. */
+/** The JavaScript name of compiled functions. */
 export const COMPILED_NAME = 'lua'
 /** Up to this depth a tail call is a call like any other, which is faster. */
 const PLAIN_TAIL_DEPTH_MAX = 32
 const TRAMPOLINE = '|'
 const VALUES_MAX = 16_000
 
-/** That of all strings; the string library fills it. */
+/** The metatable of all strings. The string library fills it. */
 export const STRING_METATABLE = new Table()
 
 export function metatableOf(value: Value): Table | null {
@@ -32,8 +32,8 @@ export function failOnType(action: string, value: Value, name: string): never {
 }
 
 /**
- * What to call for this value. If it cannot be called, the error comes with the call: after the arguments were
- * evaluated.
+ * Returns the function to call for this value. If the value is not callable, that function raises the error, so the
+ * arguments are evaluated first.
  */
 export function callable(value: Value): LuaFunction {
   return typeof value === 'function' ? value : byMetamethod(value)
@@ -46,7 +46,7 @@ function byMetamethod(value: Value): LuaFunction {
   }
 }
 
-/** A library function calls a value. After an error the stack stays where that was raised. */
+/** Calls a value from a library function. After an error, the stack stays as it was when the error was raised. */
 export function callBack(value: Value, ...args: Value[]): Results {
   const {depth} = stack
   at(enter('', 2), NATIVE)
@@ -69,7 +69,7 @@ export function spread(results: Results): Value[] {
 /** A function returns this to its trampoline: the function that it wants called, then the arguments. */
 let bounce: Value[] | null = null
 
-/** As `callable`, for `return f(...)`: a chain of those takes no more stack from some depth on. */
+/** As `callable`, for `return f(...)`: beyond PLAIN_TAIL_DEPTH_MAX, a chain of tail calls takes no more stack. */
 export function tailCallable(value: Value, depth: number): LuaFunction {
   return depth <= PLAIN_TAIL_DEPTH_MAX ? callable(value) : deepTailCallable(value, depth)
 }

@@ -1,4 +1,4 @@
-/** Numbers from and to text as the C library has them (strtod, printf), and as x86-64 casts them to integers. */
+/** Converts numbers from and to text as the C library does (strtod, printf), and to integers as x86-64 does. */
 import {spend} from './budget.ts'
 import type {Value} from './value.ts'
 
@@ -17,7 +17,7 @@ export function isDigit(code: number): boolean {
   return code >= 48 && code <= 57
 }
 
-/** The longest numeral from there on, and where it ends; null if there is none. */
+/** The value and end of the longest numeral that begins at `from`; null if there is none. */
 export function readNumeral(text: string, from: number): {readonly value: number; readonly end: number} | null {
   NUMERAL.lastIndex = from
   const match = NUMERAL.exec(text)
@@ -68,7 +68,7 @@ export function numberText(value: number): string {
   return formatFloat(value, 'g', TEXT_DIGITS)
 }
 
-/** What does not fit becomes the lowest integer. */
+/** A value that does not fit becomes the lowest 64-bit integer. */
 export function toInt64(value: number): number {
   return Math.abs(value) < 2 ** 63 ? Math.trunc(value) + 0 : -(2 ** 63)
 }

@@ -14,7 +14,7 @@ import type {Value} from './value.ts'
 const METATABLE_CHAIN_MAX = 100
 export const READONLY = 'Attempt to modify a readonly table'
 
-/** Calls a metamethod from the site that was noted; errors know no name for it. */
+/** Calls a metamethod from the recorded site. The metamethod has no name in error messages. */
 function invoke(handler: Value, ...args: Value[]): Value {
   const {depth} = stack
   const site = stack.sites[depth]!
@@ -77,8 +77,8 @@ export function keyProblem(key: Value): string | null {
 }
 
 /**
- * A constructor with fields of any kind: keys and values in turn, null for the key of an item of the list; `rest` ends
- * the list.
+ * Builds a table from a constructor with any mix of fields. `fields` alternates keys and values, with a null key for a
+ * list item. `rest` has the list's last items.
  */
 export function construct(fields: (Value | null)[], rest: Value[], depth: number, site: string): Table {
   const items = fields.filter((_field, i) => i % 2 === 1 && fields[i - 1] === null) as Value[]
@@ -164,7 +164,7 @@ export function length(a: Value, depth: number, site: string): number {
   failOnType('get length of', a, operandName(0))
 }
 
-/** What the metamethod says that both have; undefined if they have none, or different ones. */
+/** The result of the metamethod that both operands share. Undefined if they have none, or different ones. */
 function compared(event: string, a: Value, b: Value): boolean | undefined {
   const handler = metamethod(a, event)
   return handler === undefined || handler !== metamethod(b, event) ? undefined : isTrue(invoke(handler, a, b))

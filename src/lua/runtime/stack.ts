@@ -9,12 +9,12 @@ import type {Value} from './value.ts'
 
 /** The site of a library function that calls a function. */
 export const NATIVE = ''
-/** Stands for the second name in the site of a tail call. */
+/** Takes the place of the second name in the site of a tail call. */
 export const TAIL = 'tail'
-/** Up to so many calls, of so many values each, take a small part of JavaScript's stack. */
+/** Up to this many nested calls, each with up to SHALLOW_VALUES_MAX values, take little of JavaScript's stack. */
 const SHALLOW_DEPTH_MAX = 24
 export const SHALLOW_VALUES_MAX = 250
-/** As arguments they take 8 bytes of it each. */
+/** Passed as arguments to test for free stack space. Each element takes 8 bytes of the stack. */
 const HEADROOM = new Array<undefined>(20_000).fill(undefined)
 const METER_HEADROOM = HEADROOM.slice(0, 6_000)
 const ERROR_STEPS = 500
@@ -23,11 +23,11 @@ export const stack = {
   depth: 0,
   sites: new Array<string>(LUA_CALL_DEPTH_MAX + 2).fill(NATIVE),
   chunks: new Array<string>(LUA_CALL_DEPTH_MAX + 2).fill(''),
-  /** `depth` may not tell how much of JavaScript's stack is taken. */
+  /** True if `depth` may understate how much of JavaScript's stack is in use. */
   hasLargeFrames: false,
 }
 
-/** What `error` raises and `pcall` catches. */
+/** The exception that Lua's `error` raises and `pcall` catches. */
 export class LuaError extends Error {
   override readonly name = 'LuaError'
   readonly value: Value
@@ -43,7 +43,7 @@ export function resetStack(): void {
   stack.hasLargeFrames = false
 }
 
-/** A function of this chunk begins; returns its depth. */
+/** Called at the start of each function of `chunk`. Returns the function's depth. */
 export function enter(chunk: string, steps: number): number {
   const depth = stack.depth + 1
   if (depth > LUA_CALL_DEPTH_MAX) fail('stack overflow')
@@ -52,14 +52,14 @@ export function enter(chunk: string, steps: number): number {
   return depth
 }
 
-/** Notes the site. `value` is passed through, so that compiled code can do this behind the last argument of a call. */
+/** Records the site. `value` is passed through, so that compiled code can do this after the last argument of a call. */
 export function at<T>(depth: number, site: string, value?: T): T | undefined {
   stack.depth = depth
   stack.sites[depth] = site
   return value
 }
 
-/** Returns a function that makes the stack again what it is now: coroutines take turns on it. */
+/** Returns a function that restores the stack to its current state. Coroutines share the one stack. */
 export function saveStack(): () => void {
   const {depth} = stack
   const [sites, chunks] = [stack.sites.slice(0, depth + 1), stack.chunks.slice(0, depth + 1)]
@@ -77,13 +77,14 @@ export function ensureHeadroom(): void {
 }
 
 /**
- * As `ensureHeadroom`, for a meter: that may be called in the middle of such work, and from any recursion of a library.
+ * Like `ensureHeadroom`, for a meter. A meter may be called in the middle of such work, and at any recursion depth of a
+ * library function.
  */
 export function ensureMeterHeadroom(): void {
   Reflect.apply(Boolean, undefined, METER_HEADROOM)
 }
 
-/** `chunk:line` of the function so many levels up, 1 = the one that runs; '' if that is no Lua function. */
+/** `chunk:line` of the function at `level`, where 1 is the running function. '' if that is not a Lua function. */
 export function position(level: number): string {
   const depth = stack.depth + 1 - level
   const [line, , kind] = (stack.sites[depth] ?? NATIVE).split('|')
@@ -97,7 +98,7 @@ export function withPosition(level: number, message: string): string {
   return where === '' ? message : `${where}: ${message}`
 }
 
-/** As `local 'x'`; '' if the operand has no name. */
+/** The operand's name in the current site, such as `local 'x'`. '' if it has no name. */
 export function operandName(operand: 0 | 1): string {
   return stack.sites[stack.depth]!.split('|')[operand + 1] ?? ''
 }

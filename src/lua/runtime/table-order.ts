@@ -10,8 +10,8 @@ const double = new Float64Array(1)
 const halves = new Uint32Array(double.buffer)
 
 /**
- * For each slot, from -1 on, the next one; `keys.length` follows the last. `firstCount`: fields of the table's
- * constructor.
+ * Returns the iteration order: element `slot + 1` is the slot that follows `slot`, starting from slot -1. `keys.length`
+ * follows the last slot. `firstCount`: the number of fields in the table's constructor.
  */
 export function successors(keys: readonly unknown[], firstCount: number): number[] {
   const scatter = new Scatter(keys, firstCount)

@@ -26,8 +26,8 @@ const ORDERED_KEYS_MAX = 128
 const NEW_KEY_STEPS = 6
 const HASHED_CHARS_MAX = 16_383
 /**
- * A large table tells the meter this often what its next growth would take. V8 then allocates so many bytes for each
- * entry, beside the old ones.
+ * Once in 65,536 entries, a growing table reports to the meter how much its next growth would take. The two constants
+ * below are the bytes per entry that V8 then allocates, in addition to the old storage.
  */
 const GROWTH_MASK = 0xffff
 const ARRAY_GROWTH_BYTES = 12
@@ -35,18 +35,18 @@ const MAP_GROWTH_BYTES = 80
 const NONE: Value[] = []
 
 export class Table {
-  /** May have holes. The key behind its end is never among `keys`. */
+  /** The values of keys 1..n, possibly with holes. Key n + 1 never has a value in `values`. */
   readonly array: Value[]
   keys: Value[]
   values: Value[]
   metatable: Table | null = null
   isReadonly = false
   #slots: Map<Value, number> | null = null
-  /** See table-order.ts; null: not known since a key came. */
+  /** The iteration order (table-order.ts). Null until a traversal needs it, and again after a key is added. */
   #order: number[] | null = null
   readonly #firstKeyCount: number
 
-  /** The arrays become the table's. `keys`: distinct strings. */
+  /** The table takes ownership of the arrays. `keys` must be distinct strings. */
   constructor(array: Value[] = [], keys = NONE, values = NONE, keyCount = keys.length) {
     this.array = array
     this.keys = keys
@@ -63,7 +63,7 @@ export class Table {
     return this.field(key)
   }
 
-  /** As `get`, of a key that is no index of the array. */
+  /** Like `get`, for a key that is not an index of the array. */
   field(key: Value): Value {
     const slot = this.#slotOf(key)
     return slot < 0 ? undefined : this.values[slot]
@@ -82,7 +82,7 @@ export class Table {
     else if (value !== undefined) this.#add(key, value)
   }
 
-  /** A border: a key with a value, or 0, behind which there is none. */
+  /** A border, as Lua defines it: 0 or a key with a value, where the next integer key has no value. */
   get length(): number {
     const {array} = this
     let high = array.length
@@ -96,7 +96,7 @@ export class Table {
     return low
   }
 
-  /** The key after this one, nil first and last; null if the table never had it. */
+  /** The next key of a traversal, which begins and ends with nil. Null if `key` is not in the table. */
   keyAfter(key: Value): Value | null {
     const {array} = this
     const isIndex = typeof key === 'number' && (key | 0) === key && key > 0 && key <= array.length
