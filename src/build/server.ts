@@ -8,7 +8,10 @@ import {basename} from 'node:path'
 import {fileURLToPath} from 'node:url'
 import {build} from 'rolldown'
 
-/** The command line knows errors by their class, and threads are found beside the files that start them. */
+/**
+ * Modules that stay outside the bundles. The CLI recognizes errors by their class, so it must share the class. A
+ * thread's entry point is found next to the file that starts the thread.
+ */
 const SHARED = /[/\\]src[/\\](errors|disk[/\\]quick-sync|threads[/\\]threads|node[/\\]watchdog[/\\]watchdog)\.js$/
 
 await bundle('../node/node.js', 'startNode, checkOptions, knownSettings')

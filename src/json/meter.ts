@@ -3,7 +3,7 @@
 /** Work in steps, each of which yields its cost. */
 export type Work<Result = void> = Generator<number, Result, void>
 
-/** Bytes that one unit of work looks at one by one, and that it copies. */
+/** The bytes that one unit of work can scan one by one, and the bytes that it can copy. */
 export const SCANNED_BYTES = 256
 export const COPIED_BYTES = 1024
 

@@ -19,5 +19,5 @@ export class JsonError extends Error {
   override readonly name = 'JsonError'
 }
 
-/** The input is valid, but passes one of kv's limits. */
+/** The input is valid, but exceeds one of kv's limits. */
 export class JsonLimitError extends JsonError {}

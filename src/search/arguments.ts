@@ -69,7 +69,7 @@ export class Arguments {
     return value
   }
 
-  /** A count, and so many arguments. */
+  /** Reads a count, and then that many arguments. */
   list(count = this.integer()): string[] {
     if (this.#at + count > this.#words.length) throw this.bad(`Expected ${count} arguments`)
     return this.#words.slice(this.#at, (this.#at += count))

@@ -20,7 +20,7 @@ export class Column<Values extends Uint16Array | Int32Array | Float64Array> {
     this.values[this.length++] = value
   }
 
-  /** Gives back the unused room. */
+  /** Frees the unused capacity. */
   trim(): void {
     this.#resize(this.length)
   }
@@ -36,7 +36,7 @@ export class ByteColumn {
   bytes = NO_BYTES
   length = 0
 
-  /** Makes room for so many more bytes. */
+  /** Makes room for this many more bytes. */
   reserve(count: number): void {
     if (this.length + count > this.bytes.length) this.#resize(Math.ceil(1.5 * (this.length + count)) + 64)
   }
@@ -64,7 +64,7 @@ export class TextColumn {
     return this.#starts.length - 1
   }
 
-  /** Returns the bytes that it took. */
+  /** Returns the number of bytes added. */
   push(text: string): number {
     const column = this.#text
     column.reserve(text.length)
@@ -111,7 +111,7 @@ export class ListColumn {
     this.starts.push(0)
   }
 
-  /** Returns the bytes that it took. */
+  /** Returns the number of bytes added. */
   push(list: readonly number[]): number {
     const zone = (this.starts.length - 1) >> ZONE_BITS
     let low = this.lows[zone] ?? Infinity

@@ -1,4 +1,4 @@
-/** Keeps the first items of an order. It is a heap whose root is the last of them, so no call takes long. */
+/** Keeps the first `limit` items in sort order. A heap with the last of them at its root keeps each call short. */
 import type {Meter, Work} from '../json/meter.ts'
 
 const TAKE_COST = 0.5
@@ -18,7 +18,7 @@ export class Top<Item> {
     return this.#items.length < this.#limit ? undefined : this.#items[0]
   }
 
-  /** Returns the item that has no place now, if any. */
+  /** Returns the item that was dropped, if any: either the offered one or the previous last. */
   offer(item: Item): Item | undefined {
     const items = this.#items
     if (items.length < this.#limit) return void this.#raise(item)
@@ -49,7 +49,7 @@ export class Top<Item> {
     items[at] = item
   }
 
-  /** Puts the item in place of the root. */
+  /** Replaces the root with the item, and sifts it down. */
   #lower(item: Item): void {
     const items = this.#items
     let at = 0

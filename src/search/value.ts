@@ -6,7 +6,7 @@ export type Value = null | number | string | Value[]
 const DECIMAL = /^\s*[-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i
 const NUMBER_CHARS_MAX = 400
 const SHOWN_DIGITS = 12
-/** About what V8 needs for a value, apart from its characters. */
+/** Roughly the memory that V8 needs for a value, apart from its characters. */
 const VALUE_BYTES = 16
 
 /** NaN if the text is no number. */
@@ -41,7 +41,7 @@ export function isTruthy(value: Value): boolean {
   return typeof value === 'number' ? value !== 0 : value !== null && value.length > 0
 }
 
-/** Equal only for equal values. */
+/** A string that identifies the value: only equal values give equal strings. */
 export function identityOf(value: Value): string {
   if (Array.isArray(value)) return `[${value.map(identityOf).join()}]`
   return typeof value === 'string' ? `${value.length}:${value}` : String(value)

@@ -1,9 +1,9 @@
-/** Which flag of `kv node start` belongs to which of Redis' names. */
+/** Maps Redis' setting names to the flags of `kv node start`. */
 import {SETTINGS} from './table.ts'
 
 /**
- * By name. The first name for a flag is the one that CONFIG GET uses. The flags that table.ts lacks are listed here if
- * their names differ.
+ * The flag for each setting name. The first name for a flag is the one that CONFIG GET uses. The flags that table.ts
+ * lacks are listed here if their names differ.
  */
 export const FLAG_OF: ReadonlyMap<string, string> = new Map([
   ...Object.values(SETTINGS).flatMap(({names, flags: [flag]}) => names.map((name) => [name, flag] as const)),

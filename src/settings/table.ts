@@ -8,9 +8,9 @@ import {AWAY_MS, REPLICAS_MAX, TCP_KEEPALIVE_S} from '../constants.ts'
 export const INT32_MAX = 2_147_483_647
 
 /**
- * `memory` is in bytes. The flag of a time takes any unit, and CONFIG takes whole seconds; the kind is the unit of the
- * option. `flagMax` and `flagWords` are the flag's limit and the order of its help. `max` and `words` are those of
- * CONFIG SET, which follows Redis.
+ * A setting's type and default. `memory` is in bytes. For a time, the flag takes any unit, CONFIG takes whole seconds,
+ * and `kind` is the unit in the node's options. `max` and `words` apply to CONFIG SET, which follows Redis. `flagMax`
+ * is the flag's own limit, and `flagWords` is the order of the words in the flag's help.
  */
 type Value =
   | {kind: 'memory' | 'seconds' | 'milliseconds'; default: number}

@@ -1,7 +1,7 @@
 /**
  * Reads and writes a socket without its stream, for clients and peers alike. The stream allocates a buffer for each
  * read, and a plain write(2) costs half of what its write does. Both need fields that are not public in Node.js. If a
- * later version hides them, the stream serves.
+ * later version hides them, kv falls back to the stream.
  */
 import {writeSync} from 'node:fs'
 import type {Socket} from 'node:net'
@@ -37,7 +37,7 @@ export function readInto(socket: Socket, buffer: Buffer, take: (length: number, 
  * the kernel's buffer is full or the connection is broken. The stream will find out which it is.
  */
 export function writeDirectly(socket: Socket, fd: number, bytes: Buffer, offset: number, length: number): number {
-  // A socket that is closed has no handle, and its descriptor may be another's by now.
+  // A socket that is closed has no handle, and its descriptor may have been reused by now.
   if (fd < 0 || handleOf(socket) === null) return 0
   try {
     return writeSync(fd, bytes, offset, length)

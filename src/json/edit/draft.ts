@@ -1,6 +1,6 @@
 /**
  * A document with changes that are not stored yet. A command plans all of its changes on a draft, in steps, and may
- * fail or be cancelled at any of them. Only then it stores `writes`.
+ * fail or be cancelled at any of them. The command stores `writes` only after the last step.
  */
 import {checkBytes} from '../limits.ts'
 import {JsonText, startOf, type PieceSource} from '../text/json-text.ts'
@@ -49,7 +49,7 @@ export class JsonDraft {
     this.#setAll(yield* new PieceCutter(compact, this.#pieceBytes).all(this.#text.meter))
   }
 
-  /** The edits are of the present `text`. */
+  /** The edits must refer to the current `text`. */
   *apply(edits: Edits): Work {
     const {text} = this
     const ordered = edits.ordered()
@@ -69,7 +69,8 @@ export class JsonDraft {
       bytes -= this.#text.distance(startOf(first), startOf(end))
       let kept = 0
       while (first + kept < end && labels[kept] === index.labels[first + kept]) kept++
-      // The cut follows a set. A replica that has only part of a snapshot would otherwise lose the key, and its expiry.
+      // Pieces are removed only after one was set. A replica that has only part of a snapshot would otherwise lose the
+      // key, and its expiry.
       for (const [i, piece] of pieces.entries()) {
         bytes += piece.length - HEAD_BYTES
         this.writes.push({label: labels[i]!, piece})

@@ -65,7 +65,7 @@ export class Edits {
     else this.splice(text.byteAt(text.previous(entry)) === COMMA ? text.previous(entry) : entry, end)
   }
 
-  /** Removes members and elements, which are as `outermost` gives them. */
+  /** Removes members and elements. `nodes` must be ordered and not nested, as `outermost` returns them. */
   *remove(nodes: readonly JsonNode[]): Work {
     const {text} = this
     for (let first = 0, i = 0; i < nodes.length; i++) {
@@ -76,7 +76,7 @@ export class Edits {
     }
   }
 
-  /** In the order of the text, and without those that lie in the range of another. */
+  /** The edits in the order of the text, without those that are inside another edit's range. */
   ordered(): readonly Edit[] {
     if (this.#isOrdered) return this.#edits
     let end = 0
@@ -96,7 +96,7 @@ export function inOrder(nodes: readonly JsonNode[]): readonly JsonNode[] {
   return nodes.toSorted((a, b) => a.start - b.start).filter(({start}, i, all) => i === 0 || start !== all[i - 1]!.start)
 }
 
-/** As `inOrder`, without the nodes that lie in another. */
+/** As `inOrder`, without the nodes that are inside another. */
 export function outermost(nodes: readonly JsonNode[]): readonly JsonNode[] {
   if (areApart(nodes)) return nodes
   const kept: JsonNode[] = []

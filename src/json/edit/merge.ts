@@ -7,11 +7,11 @@ import {inOrder, type Edits} from './edits.ts'
 import type {Work} from '../meter.ts'
 import type {Compact} from '../text/compact.ts'
 
-/** Merges the patch into each target. It skips a target that lies in a member which the patch has changed already. */
+/** Merges the patch into each target. Skips a target inside a member that the patch has already changed. */
 export function* mergeInto(edits: Edits, targets: readonly JsonNode[], value: Compact): Work {
   const patch = yield* JsonText.of(value.bytes, edits.text.meter)
   const merger = new Merger(edits, patch, value.depth)
-  /** The changed values that later targets may lie in, the nearest last. */
+  /** The changed values that may contain later targets, the nearest last. */
   const changed: JsonNode[] = []
   for (const target of inOrder(targets)) {
     while ((changed.at(-1)?.end ?? Infinity) <= target.start) changed.pop()

@@ -17,7 +17,7 @@ export interface Run {
 }
 
 const LABEL_END = Number.MAX_SAFE_INTEGER
-/** A run with less than this share of a piece takes in the next piece. */
+/** A run with less text than this share of a piece absorbs the next piece. */
 const FILL_MIN = 0.25
 /** The least distance between the labels of a run that is labelled again. A longer run needs more. */
 const SPREAD_MIN = 64
@@ -49,7 +49,7 @@ export function* runsOf(text: JsonText, edits: readonly Edit[], pieceBytes: numb
   return runs
 }
 
-/** A run that finds too few free labels takes in the pieces after it. Null if even that fails. */
+/** Labels the runs. A run with too few free labels absorbs the pieces after it. Null if even that fails. */
 export function* withLabels(text: JsonText, runs: readonly Run[]): Work<Run[] | null> {
   const {index, meter} = text
   const labelled: Run[] = []

@@ -18,12 +18,12 @@ const COST_ALLOWED_PER_PATH = 100
 type Operand = Scalar | JsonNode | undefined
 type Selector = Exclude<Segment, {kind: 'descent'}>
 
-/** Selects for one command. */
+/** Evaluates the paths of one command, which share one work limit. */
 export class PathFinder {
   readonly #patterns = new Patterns()
   #costLeft = COST_ALLOWED
 
-  /** Call it once for each document, or value that is added to one. */
+  /** Raises the work limit. Call it once for each document, and for each value that is added to one. */
   allow(bytes: number): void {
     this.#costLeft += COST_ALLOWED_PER_BYTE * bytes
   }

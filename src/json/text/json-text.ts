@@ -1,6 +1,6 @@
 /**
- * Finds the values of a document in its pieces, without building them. To pass a value of any size, it reads the two
- * pieces at the value's ends and the heads between them. So no method but the generators takes long.
+ * Finds the values of a document in its pieces, without building them. To skip a value of any size, the reader needs
+ * only the two pieces at the value's ends and the heads between them. So no method but the generators takes long.
  *
  * A position is a piece's number and an offset in its text. Positions stay valid when the pieces move in memory.
  */
@@ -45,7 +45,7 @@ export class JsonText {
   #bytes = NOTHING
   #from = 0
   #length = 0
-  /** The commas that the last `#skip` has passed. */
+  /** The commas that the last `#skip` has counted. */
   #commas = 0
 
   constructor(index: PieceIndex, source: PieceSource, meter: Meter) {
@@ -240,7 +240,7 @@ function kindOf(first: number): Kind {
   return first === 110 ? 'null' : first === 116 || first === 102 ? 'boolean' : 'number'
 }
 
-/** The pieces are no JSON text while `kv import` is in the middle of a large document. */
+/** The pieces are not valid JSON while `kv import` is in the middle of a large document. */
 function incomplete(): JsonError {
   return new JsonError('ERR the JSON document is incomplete: wait until its import has ended, or set it again')
 }

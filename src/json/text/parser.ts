@@ -25,7 +25,10 @@ const IN_NAME = 7
 const IN_ARRAY = -1
 /** The first names of an object are compared by their hashes, which needs no allocation. */
 const HASHED_NAMES = 64
-/** `1e15,` grows most. A step may also end with a token that passes its limit. */
+/**
+ * The largest factor by which compacting can grow a text; `1e15,` is the worst case. TOKEN_BYTES is extra room for a
+ * token that runs past the end of a step.
+ */
 const GROWTH_MAX = 4
 const TOKEN_BYTES = 64
 

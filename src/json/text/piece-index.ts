@@ -1,6 +1,6 @@
 /**
  * The labels and heads of a document's pieces, side by side. In the pieces themselves each head would cost a cache
- * miss. Groups of pieces have a head too, so that passing 10 MB takes about 200 looks.
+ * miss. Groups of pieces have a head too, so that skipping 10 MB reads about 200 heads.
  */
 import {COMMAS_AT, HEAD_BYTES, LABEL_GAP, LOWEST_AT} from './pieces.ts'
 

@@ -26,7 +26,10 @@ export class PieceCutter {
   #depth: number
   #isInString: boolean
 
-  /** `like`: the piece at whose beginning the text begins. Without one the text is a whole document. */
+  /**
+   * `like`: the old piece where the text begins, whose head gives the initial depth and string state. Without one, the
+   * text is a whole document.
+   */
   constructor(text: Buffer, pieceBytes: number, like?: Buffer) {
     this.#text = text
     this.#size = Math.ceil(text.length / Math.ceil(text.length / pieceBytes))

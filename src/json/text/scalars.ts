@@ -51,7 +51,7 @@ export class ScalarParser {
     this.#inputView = NO_VIEW
   }
 
-  /** The other methods write without looking for room. */
+  /** Call this before the other methods, which write without checking for room. */
   protected reserve(count: number): void {
     const before = this.out.bytes
     this.out.reserve(count)
@@ -64,7 +64,7 @@ export class ScalarParser {
     throw new JsonError(`${problem} at line ${this.line} column ${Math.min(at + 1, this.end) - this.lineStart}`)
   }
 
-  /** Reads on in a string, until about `limit`. True if it has passed the closing quote. */
+  /** Continues to read a string, until about `limit`. True if it has passed the closing quote. */
   protected string(limit: number): boolean {
     const {input, out} = this
     const {bytes} = out
@@ -194,7 +194,7 @@ export class ScalarParser {
     this.out.addLatin1(formatNumber(value))
   }
 
-  /** Passes one or more digits. */
+  /** Skips one or more digits, and returns where they end. */
   #digits(from: number): number {
     const {input} = this
     const end = Math.min(this.end, from + NUMBER_BYTES_MAX)

@@ -12,7 +12,7 @@ type Operator = (left: Value, right: Expression, row: readonly Value[]) => Value
 const NUMBER = /[-+]?(?:inf\b|(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?)/iy
 const STRING = /"((?:\\[^]|[^"\\])*)"|'((?:\\[^]|[^'\\])*)'/y
 const PROPERTY = /@((?:[\w\x80-\xff]|\\[^])+)/y
-/** From the loosest to the tightest. */
+/** The binary operators by precedence, from the loosest to the tightest. */
 const LEVELS = [/\|\|/y, /&&/y, /[=!<>]=|[<>]/y, /[-+]/y, /[*/%]/y, /\^/y]
 /** The bytes that the operators and functions of one expression may read for one row. */
 const ROW_BYTES_MAX = 16 * 1024 * 1024
@@ -65,7 +65,7 @@ export interface ExpressionScope {
   slotOf(name: string): number
 }
 
-/** Both this and the result throw a SearchError. */
+/** This function and the compiled expression can both throw a SearchError. */
 export function compileExpression(text: string, scope: ExpressionScope): Expression {
   return new Compiler(text, scope).compile()
 }

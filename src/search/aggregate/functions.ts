@@ -42,7 +42,7 @@ function countIn(text: string, part: string): number {
   return count
 }
 
-/** A negative offset counts from the end, and a negative length leaves so many bytes out there. */
+/** A negative offset counts from the end, and a negative length drops that many bytes from the end. */
 function substr([value, offset, length]: readonly Value[]): string {
   const [text, from] = [stringOf(value, 'substr'), numberOf(offset, 'substr')]
   return from < -text.length ? '' : text.slice(from).slice(0, numberOf(length, 'substr'))

@@ -18,7 +18,7 @@ import type {Meter} from '../../json/meter.ts'
 
 export interface Property {
   readonly name: string
-  /** Null: a stage computes it. A loaded value that is missing is left out of the reply. */
+  /** Null if a stage computes the property. A loaded value that is missing is left out of the reply. */
   readonly load: Loader | null
 }
 
@@ -44,8 +44,8 @@ export class Pipeline {
   }
 
   /**
-   * Reads the stage that comes next. The result adds it, and is called when the query and its
-   * parameters are known.
+   * Parses the next stage. Returns a function that adds the stage, to be called once the query and its parameters are
+   * known.
    */
   parseStage(args: Arguments): () => void {
     if (++this.#stageCount > STAGES_MAX) throw new SearchError(`An aggregation may have at most ${STAGES_MAX} stages`)

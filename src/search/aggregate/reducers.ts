@@ -5,7 +5,7 @@ import {compareValues, identityOf, sizeOfValue, toNumber, type Value} from '../v
 
 /** The state of one reducer for one group. */
 export interface Accumulator {
-  /** Returns about how many bytes it has kept. */
+  /** Returns roughly how many more bytes the accumulator now holds. */
   add(row: readonly Value[]): number
   result(): Value
 }

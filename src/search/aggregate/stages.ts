@@ -1,4 +1,4 @@
-/** The stages of an aggregation, and the sinks that collect rows for those that need all of them. */
+/** The stages of an aggregation, and the sinks that collect rows for the stages that need all rows. */
 import {SCANNED_BYTES, type Meter, type Work} from '../../json/meter.ts'
 import {SearchError} from '../arguments.ts'
 import {checkResultBytes} from '../document/content.ts'
@@ -88,7 +88,7 @@ export class GroupSink {
   readonly #meter: Meter
   readonly #givesStates: boolean
 
-  /** `givesStates`: its rows are for `merge` on another node. */
+  /** `givesStates`: the output rows hold accumulator states, for `merge` on another node. */
   constructor(stage: GroupStage, meter: Meter, givesStates: boolean) {
     this.#stage = stage
     this.#meter = meter

@@ -42,7 +42,7 @@ export class Analysis {
   readonly vectors: (string[] | undefined)[] = []
   /** By field: the text by which it sorts. */
   readonly sortTexts: (string | undefined)[] = []
-  /** The count of all words, and that of the commonest term. Each word counts with its field's weight. */
+  /** `length` counts all words, and `topFrequency` the most frequent term. Words count with their field's weight. */
   length = 0
   topFrequency = 1
   readonly #schema: Schema

@@ -19,7 +19,7 @@ export interface HashContent {
 
 export type Content = HashContent | JsonText
 
-/** A path cannot yield, so it gets about this many microseconds in one document. */
+/** Evaluating a path here cannot yield, so it is limited to about this many microseconds per document. */
 const PATH_COST_MAX = 20_000
 
 /** Throws a JsonError. */

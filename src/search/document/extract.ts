@@ -31,7 +31,7 @@ const KINDS_OF: Record<FieldType, readonly Kind[]> = {
   GEO: ['string'],
   VECTOR: ['array'],
 }
-/** Each value counts with at least so many bytes, which limits their number. */
+/** Each value counts as at least this many bytes, which limits the number of values. */
 const VALUE_BYTES_MIN = 128
 const TOO_LARGE = `The indexed values of a document may have at most ${SEARCH_DOCUMENT_BYTES_MAX / 2 ** 20} MB`
 const DIGEST_DIGITS = 13

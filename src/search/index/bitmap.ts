@@ -28,7 +28,7 @@ export function countRows(bitmap: Bitmap): number {
   return count
 }
 
-/** Collects some rows of another bitmap. It allocates nothing while it is empty, which most segments' results are. */
+/** Collects a subset of another bitmap's rows. Allocates nothing while empty, as most segments' results are. */
 export class Subset {
   bitmap: Bitmap | null = null
   readonly #within: Bitmap

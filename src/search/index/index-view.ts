@@ -1,4 +1,4 @@
-/** An index as it was when a query began. Writers go on while the query runs in steps, and it sees none of them. */
+/** An index as it was when a query began. The query runs in steps, and sees none of the writes made meanwhile. */
 import {rowsOf, type Bitmap} from './bitmap.ts'
 import type {Meter} from '../../json/meter.ts'
 import type {Content} from '../document/content.ts'
@@ -6,14 +6,14 @@ import type {Value} from '../value.ts'
 import type {SearchIndex} from './search-index.ts'
 import type {IndexSegment} from './segment.ts'
 
-/** The keys as they were at that moment. */
+/** The keys as they were when the query began. */
 export interface DocumentSource {
   /** 1 for each bucket that the query covers. */
   readonly mask: Uint8Array
   /** Unix ms. */
   readonly now: number
   content(key: string): Content
-  /** The query has hidden this key, because its time has come. */
+  /** Reports a key that the query has skipped because it has expired. */
   expired(key: string): void
 }
 
@@ -27,7 +27,7 @@ export class Hit {
   readonly segment: IndexSegment
   readonly row: number
   score = 0
-  /** From the vector of the KNN clause. */
+  /** The distance from the vector of the KNN clause. */
   distance = 0
   sortValue: Value = null
   #key: string | null = null
@@ -57,7 +57,7 @@ export class IndexView {
   /** By field: see `VectorStore.formerOwners`. */
   readonly formerOwners: readonly (Map<number, number> | null)[]
 
-  /** `close` must follow. */
+  /** The caller must `close` the view. */
   constructor(index: SearchIndex, source: DocumentSource, meter: Meter) {
     this.index = index
     this.source = source

@@ -4,7 +4,7 @@
  *
  *   | distance back, 0 for the first | row | count of positions | each position minus the one before |     all varints
  *
- * Terms with the same field and first two bytes are chained too, which spares a prefix most of the dictionary.
+ * Terms with the same field and first two bytes are chained too, so a prefix search skips most of the dictionary.
  */
 import {ByteColumn, Column, TextColumn} from '../columns.ts'
 import {TERM_HEAD_BYTES, termOf} from '../document/analyse.ts'
@@ -16,7 +16,7 @@ import type {WordPattern} from '../text/word-patterns.ts'
 const VARINT_BYTES_MAX = 5
 const CHAINS = 1024
 const CHAINED_BYTES = TERM_HEAD_BYTES + 2
-/** A term's words in `#facts`. */
+/** The offsets of a term's integers in `#facts`. FACTS is their number. */
 const [LAST_ENTRY, ROW_COUNT, NEXT_IN_CHAIN, FACTS] = [0, 1, 2, 3]
 const LOOK_COST = 0.02
 const TEST_COST = 0.08
@@ -45,7 +45,7 @@ export class Postings {
     return this.#facts.values[FACTS * id + ROW_COUNT]!
   }
 
-  /** Returns the bytes that it took. */
+  /** Returns the number of bytes added. */
   add(term: string, row: number, positions: readonly number[]): number {
     const entries = this.#entries
     const start = entries.length

@@ -1,8 +1,8 @@
 /**
  * One index on one node: its segments, its vectors, and the number of each key's document.
  *
- * A dead row counts as free at once, so eviction sees what it gains. When half of a segment is dead, its other
- * documents are indexed again, and the segment goes as a whole. That is the only compaction.
+ * A dead row counts as free at once, so eviction sees the memory that it has freed. When half of a segment is dead, its
+ * other documents are indexed again, and the whole segment is dropped. That is the only compaction.
  */
 import {Analysis} from '../document/analyse.ts'
 import {Failure, digestOfValues, type FieldValues} from '../document/extract.ts'
@@ -22,7 +22,7 @@ export interface IndexOptions {
   /** Tests lower these two. */
   readonly segmentRows: number
   readonly shardRows: number
-  /** The index has grown by so many bytes, or has shrunk. */
+  /** Reports a change in the index's memory use. `bytes` is negative if the index has shrunk. */
   charge(bytes: number): void
 }
 
@@ -147,7 +147,7 @@ export class SearchIndex {
     return keys
   }
 
-  /** The next key that compaction wants to be put again, or null. */
+  /** The next key that compaction needs indexed again with `put`, or null. */
   keyToMove(): string | null {
     for (const [segment, from] of this.#sparse) {
       let row = from

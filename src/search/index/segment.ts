@@ -68,7 +68,10 @@ export class IndexSegment {
     return this.sizes.length
   }
 
-  /** Adds a row whose terms are in the postings already. `moreBytes`: what it takes there and in vector stores. */
+  /**
+   * Adds a row whose terms are in the postings already. `moreBytes`: the row's memory in the postings and in vector
+   * stores.
+   */
   append(head: DocumentHead, digest: number, analysis: Analysis, failure: Failure | null, moreBytes: number): void {
     const row = this.rowCount
     let bytes = ROW_BYTES + moreBytes + this.keys.push(head.key)
@@ -132,7 +135,7 @@ export class IndexSegment {
     return text === '' ? null : text?.slice(1)
   }
 
-  /** Gives back the room for further rows. */
+  /** Frees the capacity that was reserved for further rows. */
   trim(): void {
     const {postings, keys, buckets, digests, sizes, wordCounts, lists} = this
     for (const part of [

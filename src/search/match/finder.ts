@@ -15,7 +15,7 @@ const HIT_COST = 0.08
 const LOAD_COST = 1.5
 
 export class Finder {
-  /** Hits with a lower score will not be returned, so theirs need not be exact. */
+  /** Hits with a lower score will not be returned, so their scores need not be exact. */
   scoreFloor = 0
   readonly #view: IndexView
   readonly #query: ParsedQuery

@@ -36,7 +36,7 @@ const ORDER: readonly Query['kind'][] = [
   'near',
 ]
 
-/** By row. */
+/** The positions of words, by row. */
 type Positions = Map<number, number[]>
 
 export class Matcher {

@@ -14,7 +14,7 @@ import type {Work} from '../../json/meter.ts'
 import type {Column} from '../columns.ts'
 import type {Knn} from '../query/query.ts'
 
-/** About how many rows a walk measures for each place of its beam, in the time that a scan takes for one. */
+/** The approximate cost of a graph walk per unit of beam width, in scanned rows. */
 const ROWS_PER_WIDTH = 20
 const ALWAYS_SCANNED = 1000
 /** The codes' error is rarely above this many standard deviations. */
@@ -27,7 +27,7 @@ export class Nearest implements Ranking {
   readonly #probe: Probe
   readonly #top: Top<Hit>
   readonly #offered = new Set<number>()
-  /** By slot, with the rows that pass the filter as `live`. */
+  /** The segments by slot. Their `live` bitmaps have only the rows that pass the filter. */
   readonly #passed: (SegmentView | undefined)[] = []
   #passedCount = 0
   #bestDistance = Infinity

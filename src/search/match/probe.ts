@@ -13,7 +13,7 @@ import type {Field} from '../schema/schema.ts'
 import type {Coded} from '../vector/quantizer.ts'
 import {exactDistance} from '../vector/exact.ts'
 
-/** So many rows stay in the processor's cache between the kernel's two passes. */
+/** This many rows stay in the processor's cache between the kernel's two passes. */
 const SCANNED_ROWS = 32
 const CHUNK_ROWS = 1024
 
@@ -80,7 +80,7 @@ export class Probe {
     }
   }
 
-  /** Returns how many ids it has done. They are all in one shard. */
+  /** Scans consecutive ids of one shard, and returns their number. */
   #scanSome(ids: ArrayLike<number>, from: number, hitAt: (place: number) => Hit | null, ranking: Ranking): number {
     const {rows} = this.store.shardOf(ids[from]!)
     const first = ids[from]! - (ids[from]! % SHARD_ROWS)

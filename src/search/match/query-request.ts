@@ -96,7 +96,7 @@ export class QueryRequest implements QueryOptions {
       : {...query, filter: {kind: 'and', children: [query.filter, ...this.filters], ...ANYWHERE}}
   }
 
-  /** For a distance, a field of the schema, any field of a hash, or a JSON path. */
+  /** Makes the loader for a distance, a field of the schema, any field of a hash, or a JSON path. */
   loaderOf(name: string): Loader {
     const {schema, wantsAll} = this
     const clause = this.distances.get(name)

@@ -10,7 +10,7 @@ export interface Scored {
 export interface Formula {
   /** The weight of a term that `count` of `total` documents have. */
   readonly rarity: (count: number, total: number) => number
-  /** What a term adds to a document's score. Null: all documents have the index's score. */
+  /** A term's contribution to a document's score. Null: all documents have the index's score. */
   readonly ofTerm: ((frequency: number, document: Scored) => number) | null
   /** The score falls with the distance between the query's words. */
   readonly hasPenalty?: true

@@ -10,12 +10,12 @@ import type {IndexView, SegmentView} from '../index/index-view.ts'
 import type {Matcher} from './matcher.ts'
 import type {Formula, Scored} from './scorers.ts'
 
-/** Up to so many entries, the documents of a word are counted exactly, so that all copies give the same scores. */
+/** Up to this many entries, the documents of a word are counted exactly, so that all copies give the same scores. */
 const COUNTED_MAX = 20_000
 /** With more words than this in a segment, a pattern takes their rarity from that segment alone. */
 const EXPANDED_MAX = 200
 
-/** The rows of one segment that are being scored, ascending. Arrays of scores have the same places. */
+/** The rows of one segment that are being scored, ascending. Arrays of scores are parallel to `rows`. */
 interface Batch {
   readonly matcher: Matcher
   readonly rows: readonly number[]
@@ -34,7 +34,10 @@ export class Scoring {
     this.#document = {length: 0, topFrequency: 1, meanLength: view.wordCount / Math.max(1, view.documentCount)}
   }
 
-  /** `rows` is not empty. A score below `floor` is of no interest, and may be too high. */
+  /**
+   * `rows` is not empty. A score that is below `floor` before the distance penalty skips the penalty, and so may be too
+   * high.
+   */
   *scores(query: Query, matcher: Matcher, rows: readonly number[], floor: number): Work<Float64Array> {
     const {score} = this.#view.index.schema
     const scores = new Float64Array(rows.length)

@@ -16,7 +16,7 @@ const PLAIN_TAG = /\s*(?!\s)(\*?)((?:\\[^]|[^|{}*\\ \t-\r]|[ \t-\r]+(?=[^|}* \t-
 const BRACKET_WORD = /[\s,]*((?:\( *)?(?:\\[^]|[^ \t-\r,\]\\])+)/y
 const ATTRIBUTE = /\$(\w+)\s*:\s*([^\s;}]+)\s*;?/y
 const ATTRIBUTES = /=>\s*\{/y
-/** Options that tune Redis' search. kv accepts them, and chooses by itself. */
+/** Options that tune Redis' search. kv accepts them, but ignores their values. */
 const VECTOR_HINTS = ['EPSILON', 'BATCH_SIZE', 'SHARD_K_RATIO']
 
 /** As in Redis, a field that is unknown or has another type matches nothing. */

@@ -4,7 +4,7 @@
  *   1        a run of plain words, then `|`, then `@field:`, then a blank, then `-` and `~`
  *   2 to 4   `@field:`, `-` and `~`, then a blank, then `|`
  *
- * A stop word parses to null, and its operator goes with it.
+ * A stop word parses to null, and its operator is dropped too.
  */
 import {Arguments, SearchError, excerpt, unsupported} from '../arguments.ts'
 import {missingTerm, termOf} from '../document/analyse.ts'
@@ -52,7 +52,7 @@ const NEXT_FIELD = sticky(String.raw` *\| *@?(${LETTER}+)`)
 const MISSING = new RegExp(String.raw`ismissing *\( *@(${LETTER}+) *\)`, 'iy')
 const SIGN = /~|-(?!\d)/y
 const WORDS_OF_PHRASE = new RegExp(`${LETTER}+`, 'g')
-/** Words times their fields, so that parsing never takes long. */
+/** Limits the number of words times the fields that they search, so that parsing never takes long. */
 const TERMS_MAX = 50_000
 
 type Scope = readonly Field[]

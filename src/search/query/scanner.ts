@@ -1,4 +1,4 @@
-/** Reads the tokens of a query or expression. Every pattern that it gets must be sticky. */
+/** Reads the tokens of a query or expression. Every RegExp passed to the scanner must be sticky. */
 import {SEARCH_DEPTH_MAX, SEARCH_QUERY_BYTES_MAX, SEARCH_REQUEST_BYTES_MAX} from '../../constants.ts'
 import {SearchError, excerpt} from '../arguments.ts'
 import {withoutEscapes} from '../text/words.ts'

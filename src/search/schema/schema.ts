@@ -1,4 +1,4 @@
-/** What FT.CREATE says about an index. */
+/** The definition of an index, as given to FT.CREATE. */
 import type {Path} from '../../json/path/path.ts'
 
 export const FIELD_TYPES = ['TEXT', 'TAG', 'NUMERIC', 'GEO', 'VECTOR'] as const

@@ -7,7 +7,7 @@ import type {Work} from '../../json/meter.ts'
 import type {ReplyWriter} from '../../resp/reply-writer.ts'
 import type {IndexView} from '../index/index-view.ts'
 
-/** What only the node knows about an index. */
+/** Facts about an index that come from the node, not from the index itself. */
 export interface IndexFacts {
   readonly name: string
   readonly aliases: readonly string[]
@@ -21,7 +21,7 @@ const COUNTS = ['bytes', 'vectorBytes', 'terms', 'records', 'vectors', 'waiting'
 type Counts = Record<(typeof COUNTS)[number], number>
 type FailureRow = [field: number, count: number, message: string, key: string]
 
-/** A number is an integer, and a function writes itself. */
+/** A value of the reply. A number is written as an integer, and a function is called to write its own value. */
 type Entry = string | number | ((out: ReplyWriter) => void) | readonly Entry[] | {readonly [name: string]: Entry}
 
 const real =

@@ -78,7 +78,7 @@ export class SearchTask implements Task {
     return this.#request.timeoutMs
   }
 
-  /** The first k of a KNN query are known only when all parts are there, so another order must wait until then. */
+  /** The nearest k of a KNN query are known only once all parts have arrived, so any other order must wait. */
   get #sortsLater(): boolean {
     const {knn} = this.#query
     return knn !== null && this.#sort !== null && (this.#sort.name !== knn.alias || this.#sort.direction < 0)

@@ -12,7 +12,7 @@ export interface WordPattern {
 }
 
 const BYTE_COST = 0.005
-/** Wildcard and fuzzy patterns take the product of both lengths, so both have a limit. */
+/** Wildcard and fuzzy patterns cost the pattern's length times the word's, so both lengths have a limit. */
 const PATTERN_BYTES_MAX = 256
 const WILDCARD_WORD_BYTES_MAX = 16 * 1024
 

@@ -5,7 +5,7 @@ import {ELEMENT_BYTES, type VectorOptions} from '../schema/schema.ts'
 
 /** The kernel squares numbers in 32-bit floats. */
 const MAGNITUDE_MAX = 1e15
-/** No compact JSON number is longer, with its comma. */
+/** The longest compact JSON number, including its comma. */
 const NUMBER_CHARS_MAX = 32
 
 const bytes = Buffer.allocUnsafeSlow(8 * SEARCH_DIMENSIONS_MAX)

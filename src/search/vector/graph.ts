@@ -28,7 +28,7 @@ export class Graph {
   readonly #rows: VectorRows
   readonly #m: number
   readonly #width: number
-  /** Only such rows get new links. */
+  /** True for the rows that may get new links. */
   readonly #isLinked: (row: number) => boolean
   readonly #upper = new Column(Int32Array)
   /** For each row, the number of the last walk that has measured it. */
@@ -78,7 +78,7 @@ export class Graph {
     return true
   }
 
-  /** Replaces the row's links to dead rows by links to their neighbours. False if it has none left. */
+  /** Replaces the row's links to dead rows by links to their neighbours. False if the row has no links left. */
   repair(row: number): boolean {
     const {ids} = this.#rows
     const seen = this.#seen.values
@@ -100,7 +100,7 @@ export class Graph {
     return true
   }
 
-  /** The `width` rows nearest to the query at which the rows are aimed, best first, with their similarities. */
+  /** The `width` rows nearest to the query that `VectorRows.aim` has set, best first, with their similarities. */
   search(width: number): {readonly rows: Int32Array; readonly similarities: Float32Array} {
     this.#descend(0)
     this.#walk(0, width)

@@ -1,7 +1,10 @@
 /** Starts the WebAssembly SIMD code that compares a query with rows. build/kernel-text.ts is its source. */
 import {KERNEL_BASE64} from './kernel-code.ts'
 
-/** Writes the similarity of `count` rows to the query. `count` is a multiple of 4, and the other integers are bytes. */
+/**
+ * Writes the similarity of `count` rows to the query. `count` is a multiple of 4, and the other integers are addresses
+ * or sizes in bytes.
+ */
 export type Measure = (count: number, first: number, stride: number, bytes: number, scale: number, bias: number) => void
 
 export interface Kernel {
@@ -11,13 +14,13 @@ export interface Kernel {
   readonly floatDistances: Measure
   /** For two vectors of floats, writes the sums of aa, ab, bb and (a - b)² to address 0, each as two doubles. */
   readonly exactSums: (a: number, b: number, bytes: number) => void
-  /** Makes the codes at this address the query. */
+  /** Sets the query to the 8-bit codes at this address, widened to 16 bits. */
   readonly widen: (codes: number, bytes: number) => void
   /** The memory is shared only because it then grows without detaching a buffer, which would slow all typed arrays. */
   readonly memory: {readonly buffer: SharedArrayBuffer; grow(pages: number): void}
 }
 
-/** Node.js has this global, but its types are among those of browsers. */
+/** Node.js has this global, but TypeScript declares it only for browsers. */
 declare const WebAssembly: {
   readonly Module: new (bytes: Uint8Array) => object
   readonly Instance: new (module: object) => {readonly exports: Kernel}

@@ -12,7 +12,7 @@ import type {VectorOptions} from '../schema/schema.ts'
 import type {VectorRows} from './rows.ts'
 
 const [LINKED, DEAD, DOOMED, FREE] = [-1, -2, -3, -4]
-/** A sweep begins when there are so many dead rows for each linked one. */
+/** A sweep begins when dead rows exceed this share of the linked rows. */
 const DEAD_SHARE = 0.25
 const LOOK_COST = 0.01
 

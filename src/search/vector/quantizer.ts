@@ -13,15 +13,15 @@ const ROW_CODE_MAX = 127
 /** A vector as the kernel reads it. */
 export interface Coded {
   readonly bytes: Uint8Array
-  /** A code times this is a number of the rotated vector. */
+  /** A code times `scale` approximates an element of the rotated vector. */
   readonly scale: number
   /**
-   * Half of the squared length of what the codes hold; 0 for IP. A similarity is then minus half of the squared
+   * Half of the squared length of the quantized vector; 0 for IP. A similarity is then minus half of the squared
    * distance between two coded vectors, whose error shrinks with that distance. A plain product would blur
    * near-duplicates.
    */
   readonly bias: number
-  /** The length of what the codes have lost, and that of the vector. */
+  /** `error` is the length of the quantization error, and `length` that of the vector. */
   readonly error: number
   readonly length: number
 }
@@ -74,7 +74,7 @@ export class Quantizer {
     return metric === 'IP' ? 0 : metric === 'COSINE' && square === 0 ? 0.5 : square / 2
   }
 
-  /** Returns the length, which for COSINE becomes 1. */
+  /** Loads the vector into `#turned`, and returns its length. For COSINE the vector is normalized to length 1. */
   #load(vector: string): number {
     const {dimensions, metric} = this.#options
     const numbers = unpackVector(this.#options, vector)

@@ -20,7 +20,7 @@ export class VectorRows {
   readonly ids: Int32Array
   readonly similarities: Float32Array
   readonly stride: number
-  /** The rows that the memory can hold. */
+  /** The number of rows that the memory can hold. */
   readonly capacity: number
   /** The cost of measuring one row. */
   readonly rowCost: number

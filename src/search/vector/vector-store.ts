@@ -10,7 +10,7 @@ import {NO_OWNER, VectorRows} from './rows.ts'
 import type {Field, VectorOptions} from '../schema/schema.ts'
 
 export const SHARD_ROWS = 2 ** 24
-/** What a row takes in the graph's and the linker's columns. */
+/** The bytes that a row takes in the graph's and the linker's columns. */
 const GRAPH_BYTES = 12
 
 export interface Shard {
@@ -26,7 +26,10 @@ export class VectorStore {
   readonly options: VectorOptions
   readonly quantizer: Quantizer
   readonly shards: Shard[] = []
-  /** For each running query, the owners at its start of the vectors that have changed since. */
+  /**
+   * One map for each running query. For each vector that has changed since the query began, it has the vector's owner
+   * at that time.
+   */
   readonly formerOwners = new Set<Map<number, number>>()
   count = 0
   readonly #keepsExact: boolean
@@ -53,8 +56,8 @@ export class VectorStore {
   }
 
   /**
-   * Returns the vector's id. If `former` has the same vector, it only changes its owner and stays linked. Throws a
-   * RangeError if the system has no memory.
+   * Returns the vector's id. If the id `former` already holds the same vector, it is reused with the new owner and
+   * stays linked. Throws a RangeError if the system has no memory.
    */
   add(vector: string, owner: number, former: number | undefined): number {
     const coded = this.quantizer.encode(vector, false)
