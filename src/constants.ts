@@ -9,9 +9,7 @@ export const BUCKET_COUNT = 16_384
 
 /** Our own version, shown by `kv --version` and in `INFO` as `kv_version`. */
 export const KV_VERSION = '0.9.0'
-/**
- * The Redis version that clients are told. They detect features by it: redis-py refuses client-side caching below 7.4.
- */
+/** The Redis version that kv reports. Clients detect features by it: redis-py refuses client-side caching below 7.4. */
 export const REDIS_COMPAT_VERSION = '7.4.0'
 
 /** Default client port. */
@@ -19,7 +17,8 @@ export const DEFAULT_PORT = 7379
 /** The peer port is the client port plus this, unless it is given. */
 export const PEER_PORT_OFFSET = 10_000
 /**
- * Databases of the standalone port. The longest tag, `{1023}`, just fits over what stands before a key in a request.
+ * The number of databases on the standalone port. The longest tag, `{1023}`, just fits over the RESP bytes that precede
+ * a key in a request, so a key can be tagged in place.
  */
 export const DATABASES_DEFAULT = 16
 export const DATABASES_MAX = 1024
@@ -39,26 +38,28 @@ export const BULK_BYTES_MAX = 512 * 1024 * 1024
 export const INLINE_BYTES_MAX = 64 * 1024
 /** Bytes of one not yet complete request that a connection may hold. Redis: client-query-buffer-limit, 1 GB. */
 export const REQUEST_BYTES_MAX = 1024 * 1024 * 1024
-/** What the commands of one transaction may take until EXEC, about. */
+/** The approximate memory that the queued commands of one transaction may use until EXEC. */
 export const TRANSACTION_BYTES_MAX = 1024 * 1024 * 1024
-/** Reply bytes that a client has not read; who is further behind and asks for more loses the connection. */
+/** Reply bytes that a client has not read. A client that is above this and sends another request is disconnected. */
 export const UNREAD_REPLY_BYTES_MAX = 512 * 1024 * 1024
-/** The same of a client that is subscribed, as in Redis: at once, and for so long, bytes and ms. */
+/** The same for a subscriber, as in Redis: the hard limit, the soft limit, and how long it may exceed the soft one. */
 export const UNREAD_MESSAGE_BYTES_MAX = 32 * 1024 * 1024
 export const UNREAD_MESSAGE_BYTES_SOFT = 8 * 1024 * 1024
 export const UNREAD_MESSAGE_SOFT_MS = 60_000
 /**
- * One reply, or what a pipeline adds to it before it is sent; a command whose reply would be larger loses the
- * connection. A client holds no more either.
+ * One reply, together with a pipeline's earlier replies in the same buffer. A command whose reply would be larger
+ * closes the connection. The client library also accepts no larger reply.
  */
 export const REPLY_BYTES_MAX = 1024 * 1024 * 1024
-/** A client that is silent for so long is asked whether it is still there. Redis: tcp-keepalive. */
+/** A client connection that is idle for this long gets a TCP keepalive probe. Redis: tcp-keepalive. */
 export const TCP_KEEPALIVE_S = 300
 /** How long a stopping node answers MOVED after its handover, unless --redirect-time says otherwise. */
 export const REDIRECT_MS = 2_000
-/** A key or the name of a map's field: earlier versions, which may run beside this one, keep its length in 24 bits. */
+/**
+ * A key or the name of a hash field. Earlier versions, which may be in the same cluster, store its length in 24 bits.
+ */
 export const KEY_BYTES_MAX = 16 * 1024 * 1024 - 1
-/** A string value or the value of a map's field. */
+/** A string value or the value of a hash field. */
 export const VALUE_BYTES_MAX = BULK_BYTES_MAX
 /** The limits of a JSON document: its text, its nesting, an object's members and a member's name. */
 export const JSON_BYTES_MAX = 64 * 1024 * 1024
@@ -88,7 +89,7 @@ export const SEARCH_CURSORS_MAX = 128
 export const SEARCH_CURSOR_BYTES_MAX = 256 * 1024 * 1024
 /** One layer of a Bloom filter, which is one string in Redis' files. */
 export const BLOOM_LAYER_BYTES_MAX = VALUE_BYTES_MAX
-/** Of a list that SORT stores: with many GETs a short request could ask for more than any node has. */
+/** The limits of a list that SORT stores. With many GETs, a short request could need more memory than any node has. */
 export const SORT_STORED_ELEMENTS_MAX = 100_000_000
 export const SORT_STORED_BYTES_MAX = 1024 * 1024 * 1024
 
@@ -104,31 +105,32 @@ export const SEQ_MAX = 2 ** 48 - 1
 export const TIME_MS_MAX = 2 ** 48 - 1
 /** One encoded record: key, field, value, and room for its head. */
 export const RECORD_BYTES_MAX = 2 * KEY_BYTES_MAX + VALUE_BYTES_MAX + 64
-/**
- * Records of one batch. A single record that is larger travels alone; applying a batch should stay near a millisecond.
- */
+/** The records of one batch, so that applying it takes about a millisecond. A larger record gets a batch of its own. */
 export const RECORD_BATCH_BYTES_MAX = 256 * 1024
-/** Memory that a record writer keeps between batches; what a huge group needed beyond it is given back. */
+/** Memory that a record writer keeps between batches. A buffer that a huge group grew beyond this is released. */
 export const RECORD_WRITER_KEEP_BYTES_MAX = 4 * 1024 * 1024
 /**
- * Older savefiles that are kept because newer ones lack some of their keys; of more the oldest go, if they can be
- * spared.
+ * Older savefiles that are kept because newer ones lack some of their keys. Above this number, the oldest redundant
+ * ones are deleted.
  */
 export const SAVEFILES_KEPT_MAX = 5
 /** One packet between two nodes: 64 MB of content and room for what the layer above puts in front of it. */
 export const PEER_PACKET_BYTES_MAX = 64 * 1024 * 1024 + 64 * 1024
 /** The argument or the result of a call between nodes. */
 export const CALL_BYTES_MAX = 32 * 1024 * 1024
-/** Pause before a peer is dialled again: it begins here and doubles. */
+/** The first pause before a node reconnects to a peer. The pause doubles with each attempt. */
 export const PEER_BACKOFF_MS_MIN = 50
 
-/** After all copies of a bucket died, one that may lack the last second waits so long for one that may have it. */
+/**
+ * With `everysec`, after all copies of a bucket died: how long the leader waits for the other copies once the first has
+ * returned. The first may lack the last second of changes, and another may have them.
+ */
 export const RETURN_EVERYSEC_MS = 10_000
 
-/** After so long a journal that could not be written is opened again. */
+/** The delay before a journal that could not be written is opened again. */
 export const DISK_RETRY_MS = 1_000
 
-/** So long requests wait for their database to have a master that can be reached; then CLUSTERDOWN. */
+/** How long a request waits for its database to have a reachable master. It then fails with CLUSTERDOWN. */
 export const DATABASE_PATIENCE_MS = 5_000
 /** A busy node's notices postpone its failover by at most this. */
 export const BUSY_MS_MAX = 10_000
@@ -137,8 +139,8 @@ export const PRESUMED_BLOCKED_MS = 1_000
 /** The client name of the connections with which kv's own tools poll a node. The slow log leaves them out. */
 export const POLLER_NAME = 'kv-poller'
 /**
- * How long a node knows that a forwarded request has run, and how long it keeps the reply. A running entry node asks
- * for it within seconds.
+ * How long a node remembers that a forwarded request has run, and how long it keeps the reply. A running entry node
+ * asks for the reply within seconds.
  */
 export const RECEIPT_MS = 24 * 3_600_000
 export const RECEIPT_REPLY_MS = 60_000
@@ -158,20 +160,24 @@ export const RETRY_SESSIONS_MAX = 250_000
 
 /** With `everysec` a change is on the disk after this at the latest, if the disk keeps up. */
 export const LOG_LAZY_SYNC_MS = 1_000
-/** Unacknowledged bytes that are kept for a peer; beyond that it is taken out of the in-sync sets and begins again. */
+/**
+ * Unacknowledged bytes that are kept for a peer. Above this, the link breaks, and the peer is removed from the in-sync
+ * sets and must sync again.
+ */
 export const LINK_BUFFER_BYTES_MAX = 256 * 1024 * 1024
 /** A packet between nodes; larger messages travel in parts. */
 export const LINK_PACKET_BYTES_MAX = 16 * 1024 * 1024
 /**
- * A channel and its message together: one packet to each other node, ahead of which nothing urgent may wait for long.
+ * A channel name and its message together. They travel in one packet to each other node, and that packet must not delay
+ * urgent ones for long.
  */
 export const PUBLISH_BYTES_MAX = 32 * 1024 * 1024
-/** Keys that clients may have kept, and are told of when they change. Redis: tracking-table-max-keys. */
+/** Keys that are tracked for client-side caching. Redis: tracking-table-max-keys. */
 export const TRACKED_KEYS_MAX = 1_000_000
-/** Messages of a turn that gather before they are sent to other nodes. */
+/** Published messages are collected during a turn, and sent to the other nodes early once they reach this size. */
 export const RELAY_GATHER_BYTES = 256 * 1024
 /**
- * A peer for which more than this waits is sent no messages: they would hold up the stream of changes, and heartbeats.
+ * A peer with more queued bytes than this is sent no published messages: they would delay replication and heartbeats.
  */
 export const RELAY_QUEUE_BYTES_MAX = 8 * 1024 * 1024
 /** A node asks the leader for its lease at least this often. */
@@ -187,30 +193,30 @@ export const LEASE_MS_DEFAULT = 300
 export const LEASE_MS_MIN = 200
 /** Also the length of every lease below feature level 8. */
 export const LEASE_MS_MAX = 800
-/** Clocks may run so much faster or slower than each other. */
+/** The largest share by which the rates of two nodes' clocks may differ. */
 export const CLOCK_DRIFT = 0.01
 /**
- * A leader waits so much longer than a lease lasts, whatever its length: for drift, and for a sleep that is too short
- * to be noticed.
+ * The leader waits this much beyond the end of a lease, whatever the lease's length. The margin covers clock drift, and
+ * a sleep that is too short to be detected.
  */
 export const LEASE_MARGIN_MS = LEASE_MS_MAX * CLOCK_DRIFT
-/** A leader that was not heard of for this, or up to twice this, is replaced. */
+/** A follower that hears nothing from the leader for between one and two times this long starts an election. */
 export const ELECTION_TIMEOUT_MS = 300
 /** A copy that owes an acknowledgement for longer is taken out of the in-sync sets of its masters. */
 export const ACK_TIMEOUT_MS = 1_000
-/** A proposal whose effect is not seen is made again after this. */
+/** A proposal that has had no visible effect for this long is repeated. */
 export const PROPOSAL_RETRY_MS = 250
 /** By default the cluster waits this long for a node that restarts, and then rebuilds its copies elsewhere. */
 export const AWAY_MS = 5 * 60_000
 /** Bytes of snapshots on the way to one peer. */
 export const SYNC_WINDOW_BYTES = 512 * 1024
-/** Copies of a bucket beside its master that may be wished for. */
+/** The most replicas per bucket that can be configured. */
 export const REPLICAS_MAX = 4
-/** In-sync copies of a bucket: those that may be wished for, the master's, and room for one that replaces another. */
+/** In-sync copies of a bucket: the most replicas that can be configured, the master, and one that replaces another. */
 export const COPIES_MAX = REPLICAS_MAX + 2
-/** Nodes of one cluster: they have numbers of one byte in the map. */
+/** Nodes of one cluster. The cluster map numbers them with one byte. */
 export const MEMBERS_MAX = 250
-/** Of one `kv node start --cores`; each is a member. */
+/** The cores of one `kv node start --cores`. Each is a member of the cluster. */
 export const CORES_MAX = 64
 /** Buckets of one node that the planner has under way at once. */
 export const PLAN_BUCKETS_MAX = 512
@@ -222,7 +228,7 @@ export const MEMORY_NEEDED_SHARE = 0.95
 export const VOTERS_MAX = 5
 /** Entries in one message of a Raft leader; a single entry that is larger travels alone. */
 export const RAFT_APPEND_BYTES_MAX = 64 * 1024
-/** Data of one agreed entry. */
+/** The data of one Raft entry. */
 export const RAFT_ENTRY_BYTES_MAX = 16 * 1024 * 1024
 /** One message between Raft peers: a snapshot of the cluster map is the largest. */
 export const RAFT_MESSAGE_BYTES_MAX = 256 * 1024 * 1024
@@ -230,17 +236,17 @@ export const RAFT_MESSAGE_BYTES_MAX = 256 * 1024 * 1024
 export const CLUSTER_CHANGE_BYTES_MAX = 256 * 1024
 /** Files over which the records of a log are spread to rebuild its content; each has its share of the buckets. */
 export const REBUILD_PARTITIONS = 64
-/** Fields of a map in one request of a replay. */
+/** The fields or elements of one key in one request of a replay. */
 export const REPLAY_CHUNK_FIELDS_MAX = 500
-/** Bytes of them; a larger field travels alone. */
+/** The bytes of those fields or elements. A larger one gets a request of its own. */
 export const REPLAY_CHUNK_BYTES_MAX = 1024 * 1024
 /** The body of one entry of the data log. */
 export const LOG_ENTRY_BYTES_MAX = 1024 * 1024 * 1024
 /** A segment of the data log is sealed when it would grow beyond this. */
 export const LOG_SEGMENT_BYTES = 64 * 1024 * 1024
-/** A segment begins with a table of all buckets; with smaller ones the log would be little else. */
+/** The smallest segment size. A segment begins with a table of all buckets, which would dominate a smaller one. */
 export const LOG_SEGMENT_BYTES_MIN = 1024 * 1024
-/** ... unless it is told otherwise, up to this: kv 0.6 reads a compressed segment into memory whole. */
+/** The largest segment size that can be configured, because kv 0.6 reads a whole compressed segment into memory. */
 export const LOG_SEGMENT_BYTES_MAX = 1024 * 1024 * 1024
 /** Entries of the data log that are written together. */
 export const LOG_GROUP_ENTRIES_MAX = 512
@@ -273,18 +279,21 @@ assert(RECORD_BYTES_MAX + RECORD_BATCH_BYTES_MAX < LOG_ENTRY_BYTES_MAX, 'the lar
 /** The source of one script or library; compiling it must not hold up a node for long, hence the tokens. */
 export const SCRIPT_BYTES_MAX = 1024 * 1024
 export const LUA_TOKENS_MAX = 65_536
-/** What Lua may keep in the thread of a long script, and one string of it. */
+/** The memory that Lua may use in the thread of a long script, and the length of one Lua string. */
 export const SCRIPT_MEMORY_BYTES_MAX = 512 * 1024 * 1024
 export const LUA_STRING_BYTES_MAX = 256 * 1024 * 1024
 /** Long scripts that a node runs at once; more wait. */
 export const SCRIPT_THREADS_MAX = 4
 /**
- * What the writes of a long script may take until it ends, with what is kept to undo them. Their records fit one entry
- * of a log.
+ * The memory that the writes of a long script may use until it ends, including the data to undo them. Their records
+ * must fit one log entry.
  */
 export const SCRIPT_CHANGES_BYTES_MAX = 960 * 1024 * 1024
 export const LUA_CALL_DEPTH_MAX = 5_000
-/** Scripts in the agreed map, and those of them that came by EVAL; the oldest go. */
+/**
+ * Scripts in the cluster map: all, those that came by EVAL, and the bytes of all. Above a limit the oldest are evicted,
+ * those of EVAL first.
+ */
 export const CATALOG_SCRIPTS_MAX = 10_000
 export const CATALOG_EVAL_SCRIPTS_MAX = 500
 export const CATALOG_SCRIPT_BYTES_MAX = 8 * 1024 * 1024

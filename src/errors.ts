@@ -22,7 +22,7 @@ export const EXIT = {
 
 export interface ErrorKind {
   readonly exitCode: number
-  /** When it is given, one sentence. */
+  /** One sentence that describes when the error occurs. */
   readonly when: string
 }
 
@@ -125,11 +125,11 @@ export const ERROR_KINDS = {
 
 export type ErrorCode = keyof typeof ERROR_KINDS
 
-/** An operating error: a value with a code, a cause in words, and a cure. */
+/** An operational error, with a code, a message that gives the cause, and a hint at the fix. */
 export class KvError extends Error {
   override readonly name: string = this.constructor.name
   readonly code: ErrorCode
-  /** What to type or do next, if we know. */
+  /** The command or step that the user should try next, if there is one. */
   readonly hint: string | undefined
 
   constructor(code: ErrorCode, message: string, hint?: string) {

@@ -55,7 +55,7 @@ export function encodeHeader({clusterId, hasUsers}: BackupHeader): Buffer {
   return header
 }
 
-/** `bytes`: the first of a file. Null: it is no backup. A string says what is wrong with one. */
+/** `bytes`: the start of a file. Returns null if it is not a backup, and a message if its header is unusable. */
 export function decodeHeader(bytes: Buffer): BackupHeader | string | null {
   const start = bytes.subarray(0, MAGIC.length)
   if (start.length < MAGIC_BYTES_MIN || !start.equals(MAGIC.subarray(0, start.length))) return null
@@ -80,7 +80,7 @@ export function encodeBlockHead(kind: number, packed: Buffer, previous: number):
   return head
 }
 
-/** Null: the bytes are none. */
+/** Returns null if the bytes are not a valid `BackupEnd`. */
 export function decodeEnd(bytes: Buffer): BackupEnd | null {
   try {
     const end = JSON.parse(bytes.toString()) as BackupEnd

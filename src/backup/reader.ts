@@ -27,15 +27,15 @@ interface Block {
   readonly bytes: Buffer
 }
 
-/** Null: the file is no backup. Errors: E_BACKUP. */
+/** Returns null if the file is not a backup. Errors: E_BACKUP. */
 export function backupHeader(path: string): Promise<BackupHeader | null> {
   return withFile(path, async (file) => headerOf(path, await readAt(file, 0, HEADER_BYTES)))
 }
 
 /**
- * Calls `visit` with a cursor before the records of each block, and the share of the file that lies before the block.
- * Damage is found only when the reading gets there, so nothing that was visited counts before this resolves. Errors:
- * E_BACKUP, those of `visit`.
+ * Calls `visit` for each block, with a cursor before its records and the fraction of the file that precedes it. Damage
+ * is found only when the reader reaches it, so do not rely on visited records until this resolves. Errors: E_BACKUP,
+ * those of `visit`.
  */
 export function readBackup(
   path: string,
@@ -89,7 +89,7 @@ function headerOf(path: string, bytes: Buffer): BackupHeader | null {
   return header
 }
 
-/** Fewer bytes at the end of the file. */
+/** Returns fewer than `length` bytes at the end of the file. */
 async function readAt(file: OpenFile, position: number, length: number): Promise<Buffer> {
   const bytes = Buffer.allocUnsafe(length)
   let done = 0

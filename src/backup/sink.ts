@@ -6,10 +6,10 @@ import {KvError} from '../errors.ts'
 import {readBackup} from './reader.ts'
 import type {Writable} from 'node:stream'
 
-/** Its methods throw E_BACKUP. */
+/** The destination of a backup. The methods throw E_BACKUP. */
 export interface BackupSink {
   write(bytes: Buffer): Promise<void>
-  /** After the last byte. `onChecked` is told the bytes of records that were read back, and may throw. */
+  /** Call this after the last byte. `onChecked` gets the bytes of records read back so far, and may throw. */
   finish(onChecked: (bytes: number) => void): Promise<void>
   /** Removes what was written, if it can and the backup is not finished. Never throws. */
   abort(): Promise<void>

@@ -24,9 +24,9 @@ export class BackupWriter {
   #crc: number
   readonly #gathered: Buffer[] = []
   #gatheredBytes = 0
-  /** Of all records, before compression. */
+  /** The bytes of all records, before compression. */
   recordBytes = 0
-  /** Of the backup so far. */
+  /** The bytes of the backup so far. */
   fileBytes = 0
 
   /** The header is written with the first block. */
@@ -36,7 +36,7 @@ export class BackupWriter {
     this.#crc = headerCrc(this.#header)
   }
 
-  /** Takes whole records, at once. `flush` writes them. */
+  /** Buffers complete records, synchronously. `flush` writes them. */
   add(records: Buffer): void {
     if (records.length > 0) this.#gathered.push(records)
     this.#gatheredBytes += records.length
@@ -55,7 +55,7 @@ export class BackupWriter {
     }
   }
 
-  /** `onChecked`: is told the bytes of records that were read back, and may throw. Errors: E_BACKUP. */
+  /** `onChecked` gets the bytes of records read back so far, and may throw. Errors: E_BACKUP. */
   async finish(end: BackupEnd, onChecked: (bytes: number) => void): Promise<void> {
     await this.flush(1)
     await this.#block(BLOCK_END, Buffer.from(JSON.stringify(end)))

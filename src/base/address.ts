@@ -25,7 +25,7 @@ export function parseAddress(text: string, defaultPort?: number): Address | unde
   return makeAddress(host, text.slice(colon + 1))
 }
 
-/** `::1`, `fe80::1%eth0`: what stands before the last colon is no address, so the colon is within one. */
+/** True for `::1` or `fe80::1%eth0`: the text before the last colon is not an address, so no port follows. */
 function isWholeV6(text: string, colon: number): boolean {
   if (!V6.test(text)) return false
   const before = text.slice(0, colon)
@@ -40,7 +40,7 @@ function makeAddress(host: string, portText: string): Address | undefined {
   return port >= 1 && port <= PORT_MAX ? {host: bare, port} : undefined
 }
 
-/** A Unix socket stands in an address as its path, with port 0. */
+/** An `Address` represents a Unix socket as its path in `host`, with port 0. */
 export function isSocketPath({host}: Address): boolean {
   return host.startsWith('/')
 }
@@ -55,7 +55,7 @@ export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || unmapped(host).startsWith('127.')
 }
 
-/** An IPv4 address as it is, not in its IPv6 form. */
+/** Turns an IPv4-mapped IPv6 address into plain IPv4. */
 export function unmapped(address: string): string {
   return address.replace(/^::ffff:/, '')
 }

@@ -35,7 +35,7 @@ export function bucketsWhere(isWanted: (bucket: number) => boolean): number[] {
   return buckets
 }
 
-/** The buckets of a text, ascending; null if it is none. The empty text names none. */
+/** Parses ranges into ascending buckets. Returns null if the text is invalid, and no buckets if it is empty. */
 export function parseBuckets(text: string): number[] | null {
   const buckets: number[] = []
   if (text === '') return buckets

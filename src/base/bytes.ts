@@ -7,12 +7,12 @@
  * Hot path: measured by `npm run bench`.
  */
 
-/** Above this a call into the runtime is quicker than words, and than single bytes. */
+/** Above these lengths, a call into the runtime is faster than copying words, and than copying single bytes. */
 const WORDS_MAX = 256
 const LOOP_MAX = 40
 /**
- * Larger buffers are not kept alive by being remembered. An entry of a log is seldom larger: without its view a start
- * takes 10 % longer.
+ * The view of a larger buffer is not cached, because the cache would keep the buffer alive. A log entry is seldom
+ * larger, and without a cached view of it, startup takes 10 % longer.
  */
 const KEEP_BYTES_MAX = 16 * 1024 * 1024
 
@@ -32,14 +32,14 @@ function makeView(bytes: Uint8Array): DataView {
   return view
 }
 
-/** The view of these bytes, if there is one at hand. */
+/** The cached view of these bytes, or null. */
 export function knownView(bytes: Uint8Array): DataView | null {
   return bytes === bytesViewed ? lastView : null
 }
 
 /**
- * Copies `source[from, from + length)` to `target[at, ...)`. Both ranges must lie in their buffers, and not overlap.
- * `to` and `view` are `target` and `source` as DataViews; to make one for `view` only for this call is not worth it.
+ * Copies `source[from, from + length)` to `target[at, ...)`. Both ranges must be within their buffers, and must not
+ * overlap. `to` and `view` are `target` and `source` as DataViews. Creating `view` for a single call does not pay.
  */
 export function copyBytes(
   target: Buffer,
@@ -53,13 +53,13 @@ export function copyBytes(
   if (view !== null && length >= 8 && length <= WORDS_MAX) {
     const last = length - 8
     for (let i = 0; i < last; i += 8) to.setBigInt64(at + i, view.getBigInt64(from + i, true), true)
-    // It may write some bytes for the second time.
+    // The last word may overlap the one before it.
     to.setBigInt64(at + last, view.getBigInt64(from + last, true), true)
   } else if (length <= LOOP_MAX) for (let i = 0; i < length; i++) target[at + i] = source[from + i]!
   else source.copy(target, at, from, from + length)
 }
 
-/** True if `length` bytes from `at` on in `a` are those from `from` on in `b`. */
+/** True if `a[at, at + length)` equals `b[from, from + length)`. */
 export function equalBytes(a: DataView, at: number, b: DataView, from: number, length: number): boolean {
   let i = 0
   for (const end = length - 3; i < end; i += 4) if (a.getInt32(at + i) !== b.getInt32(from + i)) return false

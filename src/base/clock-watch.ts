@@ -3,7 +3,7 @@
  * durations measured with it, are not affected.
  */
 
-/** The wall clock was read in the middle of it: a process that was stopped there has nothing to compare. */
+/** A reading that takes longer is discarded: the process was paused during it, so the clocks cannot be compared. */
 const READING_MS_MAX = 5
 
 export class ClockWatch {
@@ -12,7 +12,7 @@ export class ClockWatch {
   readonly #stepMs: number
   #aheadMs: number
 
-  /** `now`: monotonic ms; `wallMs`: Unix ms. Less than `stepMs` is not told, until several of them come to so much. */
+  /** `now`: monotonic ms; `wallMs`: Unix ms. Jumps below `stepMs` are not reported until they add up to `stepMs`. */
   constructor(now: () => number, wallMs: () => number, stepMs: number) {
     this.#now = now
     this.#wallMs = wallMs
@@ -20,7 +20,7 @@ export class ClockWatch {
     this.#aheadMs = wallMs() - now()
   }
 
-  /** By how many ms the wall clock was set forward (or back, below 0) since that was told last; 0 if it was not. */
+  /** Returns the ms by which the wall clock has jumped since the last reported jump: negative if back, 0 if none. */
   look(): number {
     const before = this.#now()
     const wallMs = this.#wallMs()

@@ -31,7 +31,7 @@ function shiftTable(table: Uint16Array): Uint16Array {
   return table.map((crc) => ((crc << 8) & 0xff00) ^ TABLE[crc >>> 8]!)
 }
 
-/** CRC16 of what `crc` is the CRC16 of, with one byte more. */
+/** Continues the CRC16 `crc` over one more byte. */
 export function crc16Step(crc: number, byte: number): number {
   return ((crc << 8) & 0xff00) ^ TABLE[(crc >>> 8) ^ byte]!
 }

@@ -16,7 +16,7 @@ export function tagBucket(tag: number): number {
   return keyBucket(prefix, 0, prefix.length)
 }
 
-/** The tag with which this stored key begins, or NO_TAG: it is of no database. */
+/** The tag with which this stored key begins, or NO_TAG if the key belongs to no database. */
 export function tagOf(bytes: Uint8Array, from: number, length: number): number {
   if (length < 3 || bytes[from] !== OPEN) return NO_TAG
   let tag = 0

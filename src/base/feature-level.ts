@@ -41,7 +41,7 @@
  */
 import {assert} from './assert.ts'
 
-/** The level of everything that says nothing of levels. */
+/** The level of any node, file or message that names no level. */
 export const LEVEL_FIRST = 1
 /** The highest level that this kv can work at. */
 export const FEATURE_LEVEL = 9
@@ -66,7 +66,7 @@ const RANDOM_DIGITS = 16
 const LEVEL_DIGITS = 4
 export const LEVEL_MAX = 0xffff
 
-/** `life`: 16 hex digits, others at each start. */
+/** `random`: 16 hex digits that differ at each start. */
 export function makeIncarnation(random: string, level = FEATURE_LEVEL): string {
   assert(
     random.length === RANDOM_DIGITS && level <= LEVEL_MAX,
@@ -81,7 +81,7 @@ export function levelOf(incarnation: string): number {
   return Math.max(LEVEL_FIRST, Number.parseInt(incarnation.slice(RANDOM_DIGITS), 16))
 }
 
-/** Why a process that can only do `its` level has no place in a cluster at this one. */
+/** The error for a process that supports only level `its`, in a cluster at `level`. */
 export function tooOld(its: number, level: number): string {
   return `the cluster is at feature level ${level}, this kv reaches only ${its}: install the version that the other nodes run`
 }

@@ -13,7 +13,7 @@ const CARET = 94
 const DASH = 45
 const BACKSLASH = 92
 
-/** Most texts are decided by then, and a memory would only cost. */
+/** Most matches end within this many retries, and caching the results of sets would only slow them down. */
 const RETRIES_WITHOUT_MEMORY = 64
 
 export function matchesGlob(pattern: Uint8Array, text: Uint8Array, ignoresCase = false): boolean {
@@ -35,7 +35,7 @@ export function matchesGlobAt(
   let starAt = -1
   let starText = 0
   let retries = 0
-  /** By the place of a set in the pattern: for each byte what `matchOne` gave, 0 = it was not asked. */
+  /** Caches `matchOne` for each set, by its offset in the pattern and then by byte. 0: not computed yet. */
   let sets: Map<number, Int32Array> | null = null
   while (t < textEnd) {
     if (p < patternEnd && pattern[p] === STAR) {

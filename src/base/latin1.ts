@@ -7,7 +7,7 @@
 const READ_LOOP_MAX = 12
 const WRITE_LOOP_MAX = 16
 
-/** What `toString` and `write` call when they have checked their arguments. */
+/** The internal methods that `toString` and `write` call after checking their arguments. */
 interface Latin1Buffer extends Buffer {
   latin1Slice(from: number, to: number): string
   latin1Write(text: string, at: number, length: number): number
@@ -23,7 +23,7 @@ export function latin1(bytes: Buffer, from: number, length: number): string {
   return text
 }
 
-/** There must be room. */
+/** The caller must make sure that `bytes` has room for the text. */
 export function writeLatin1(bytes: Buffer, at: number, text: string): void {
   const {length} = text
   if (length > WRITE_LOOP_MAX) (bytes as Latin1Buffer).latin1Write(text, at, length)

@@ -7,7 +7,7 @@ const INT64_MAX = 9223372036854775807n
 export const INT64_MIN = -9223372036854775808n
 export {INT64_MAX}
 
-/** The integer in `bytes[from, from + length)`, or NaN if it is none or has more than 2^53 as its size. */
+/** The integer in `bytes[from, from + length)`, or NaN if it is malformed or its magnitude is 2^53 or more. */
 export function parseSafeInteger(bytes: Buffer, from: number, length: number): number {
   if (length === 0 || length > 17) return Number.NaN
   let i = from
@@ -43,7 +43,7 @@ export function digitCount(value: number): number {
   return digits
 }
 
-/** Writes a safe integer from 0 up in so many digits, nine at a time in 32-bit arithmetic; returns where they end. */
+/** Writes a non-negative safe integer as `digits` digits, nine at a time in 32-bit arithmetic. Returns their end. */
 export function writeDigits(buf: Buffer, at: number, value: number, digits: number): number {
   if (digits <= 9) return writeShort(buf, at, value | 0, digits)
   const high = Math.floor(value / 1e9)

@@ -69,8 +69,8 @@ export class Prng {
   }
 
   /**
-   * A generator of its own, set by this one's state: a part that draws more or fewer numbers does not disturb the
-   * others.
+   * Returns a separate generator, seeded from this one. A component that draws more or fewer numbers from its own
+   * generator then does not affect the others.
    */
   fork(): Prng {
     return new Prng(this.next32())

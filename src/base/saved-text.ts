@@ -10,15 +10,15 @@ const MARK_UTF8 = Buffer.from([0xef, 0xbb, 0xbf])
 const REPLACEMENT = '\ufffd'
 const LINE_FEED = 0x0a
 
-/** A line that is no UTF-8. */
+/** A line that is not valid UTF-8. */
 export interface StrangeLine {
   /** Counted from 1. */
   readonly line: number
-  /** The first byte that does not fit. */
+  /** The first invalid byte. */
   readonly byte: number
 }
 
-/** Turns saved bytes into those of plain UTF-8, as they come. Bytes that are no UTF-8 stay as they are. */
+/** Converts a file's bytes to plain UTF-8, chunk by chunk. Bytes that are not valid UTF-8 pass through unchanged. */
 export class SavedBytes {
   #held: Buffer = Buffer.alloc(0)
   #decode: ((chunk: Buffer, isLast: boolean) => Buffer) | undefined
@@ -38,7 +38,7 @@ export class SavedBytes {
   }
 }
 
-/** UTF-16 shows by its mark, or by the zero that every second byte of its first letter is (as in RFC 4627). */
+/** Detects UTF-16 by its byte-order mark, or by a zero byte in its first character (as in RFC 4627). */
 function decoderOf([first, second]: Buffer): (chunk: Buffer, isLast: boolean) => Buffer {
   const isLittle = (first === 0xff && second === 0xfe) || (second === 0 && first !== 0 && first !== undefined)
   const isBig = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0 && second !== undefined)
@@ -47,19 +47,19 @@ function decoderOf([first, second]: Buffer): (chunk: Buffer, isLast: boolean) =>
   return (chunk, isLast) => Buffer.from(decoder.decode(chunk, {stream: !isLast}))
 }
 
-/** The bytes as text, or null if they are no UTF-8. */
+/** The bytes as text, or null if they are not valid UTF-8. */
 export function utf8Text(bytes: Buffer): string | null {
   const text = bytes.toString()
   return text.includes(REPLACEMENT) && !Buffer.from(text).equals(bytes) ? null : text
 }
 
-/** The text of a whole file, or the first line that is no UTF-8. */
+/** The text of a whole file, or the first line that is not valid UTF-8. */
 export function savedText(saved: Buffer): string | StrangeLine {
   const bytes = new SavedBytes().take(saved, true)
   return utf8Text(bytes) ?? strangeLine(bytes)
 }
 
-/** The first byte that is no part of a letter; the bytes must have one. */
+/** The first byte that is not part of a valid UTF-8 character. There must be such a byte. */
 export function strangeByte(bytes: Buffer): number {
   const text = bytes.toString()
   let at = 0

@@ -1,7 +1,7 @@
 /**
  * A cluster may have one *spread* database. It has no prefix: its keys are those of the cluster port, in all buckets.
- * The stored keys of the other databases lie among them, so it has no key whose name begins with another database's
- * tag.
+ * The stored keys of the other databases share that key space, so no key of the spread database may begin with another
+ * database's tag.
  *
  * `kv database spread` takes a database through these phases:
  *
@@ -31,7 +31,7 @@ export interface Spread {
   readonly phase: SpreadPhase
 }
 
-/** Which keys belong to which database. A catalog has it, and so has a cluster's state. */
+/** Determines which keys belong to which database. Both a catalog and a cluster's state have these fields. */
 export interface DatabaseLayout {
   /** By index. A database that is missing has its index as tag. */
   readonly databaseTags?: readonly number[] | undefined

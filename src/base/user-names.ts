@@ -1,8 +1,8 @@
 /** User names that have a special meaning on every node. */
 
-/** Who has not said who they are. */
+/** The user of a connection that has not logged in. */
 export const DEFAULT_USER = 'default'
-/** Another node, which asks on the client port who is in the cluster (core/execution/admission/node-talk.ts). */
+/** The user with which another node asks for the members on the client port (core/execution/admission/node-talk.ts). */
 export const NODE_USER = 'kv-node'
 /** May do everything, on a node that was started with a password for it. */
 export const RESCUE_USER = 'kv-rescue'

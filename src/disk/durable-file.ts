@@ -13,9 +13,9 @@ import {basename, dirname, join, resolve} from 'node:path'
 import {getSystemErrorMap} from 'node:util'
 import {assert} from '../base/assert.ts'
 
-/** The few calls that durable files need; tests put one in that fails. */
+/** The few calls that durable files need. Tests substitute an implementation that fails. */
 export interface FileSystem {
-  /** `flags` as of open(2), by node's names. */
+  /** `flags`: those of open(2), as Node.js names them. */
   open(path: string, flags: string | number, mode?: number): Promise<OpenFile>
   rename(from: string, to: string): Promise<void>
   unlink(path: string): Promise<void>
@@ -25,7 +25,7 @@ export interface FileSystem {
 }
 
 export interface OpenFile {
-  /** Writes at the end; may write less than `bytes` and says how much. */
+  /** Appends to the file. May write fewer than all bytes, and returns how many it wrote. */
   write(bytes: Buffer): Promise<number>
   /** Reads up to `length` bytes at `position`; 0 at the end of the file. */
   read(target: Buffer, at: number, length: number, position: number): Promise<number>
@@ -63,8 +63,8 @@ export const nodeFileSystem: FileSystem = {
 }
 
 /**
- * Makes a folder and the missing ones above it, and syncs the parent of each: without that a power cut can take a new
- * folder with all that is in it. True if it is new.
+ * Creates a folder and its missing ancestors, and syncs the parent of each. Without that, a power cut can lose a new
+ * folder and all its content. Returns true if the folder is new.
  */
 export async function makeFolder(path: string, fs: Pick<FileSystem, 'syncFolder'> = nodeFileSystem): Promise<boolean> {
   const first = await fsp.mkdir(resolve(path), {recursive: true})
@@ -91,7 +91,7 @@ export function openToRead(path: string, fs: FileSystem): Promise<OpenFile> {
   return fs.open(path, constants.O_RDONLY | constants.O_NONBLOCK)
 }
 
-/** Where a link leads, whether or not there is a file yet; `path` itself if it is none. */
+/** The target of a symlink, even if that file does not exist yet. Returns `path` itself if it is not a link. */
 export async function linkTarget(path: string): Promise<string> {
   const link = await fsp.readlink(path).catch((error: unknown) => {
     if (['EINVAL', 'ENOENT'].includes(errnoCode(error))) return null
@@ -100,7 +100,7 @@ export async function linkTarget(path: string): Promise<string> {
   return link === null ? path : linkTarget(resolve(await fsp.realpath(dirname(path)), link))
 }
 
-/** The file that `path` means, links followed: to replace the link itself would put the data elsewhere than asked. */
+/** Resolves `path` through symlinks. Replacing the link itself would put the data in the wrong place. */
 async function realTarget(path: string): Promise<string> {
   const real = await fsp.realpath(path).catch((error: unknown) => {
     if (errnoCode(error) === 'ENOENT') return null
@@ -124,8 +124,8 @@ function isAlive(pid: number): boolean {
 const ownTemps = new Set<string>()
 
 /**
- * Removes what writers of `target` left that are dead. Our own pid counts as dead: the caller has made sure that we are
- * not writing, so an earlier process had the same pid (in a container that is the rule).
+ * Removes the temp files that dead writers of `target` have left. This process's own pid counts as dead: the caller has
+ * checked that it is not writing, so an earlier process had the same pid, as is usual in a container.
  */
 async function removeStaleTemps(target: string, fs: FileSystem): Promise<void> {
   const folder = dirname(target)
@@ -134,7 +134,7 @@ async function removeStaleTemps(target: string, fs: FileSystem): Promise<void> {
     const pid = name.slice(prefix.length)
     if (!name.startsWith(prefix) || !/^[1-9]\d{0,9}$/.test(pid)) continue
     if (Number(pid) !== process.pid && isAlive(Number(pid))) continue
-    // One that cannot be removed takes room and harms nothing.
+    // A temp file that cannot be removed only wastes space.
     await fs.unlink(join(folder, name)).catch(() => undefined)
   }
 }
@@ -202,7 +202,7 @@ export class DurableFile {
       try {
         await fsp.link(this.#temp, this.#target)
       } catch (error) {
-        // Some file systems know no links.
+        // Some file systems have no hard links.
         if (errnoCode(error) === 'EEXIST' || (await fsp.lstat(this.#target).catch(() => null))) throw error
         return this.#fs.rename(this.#temp, this.#target)
       }
@@ -231,8 +231,8 @@ export class DurableFile {
   }
 
   /**
-   * Gives up and removes the temp; a call that is under way then fails. Without effect after `commit`. Never throws:
-   * what cannot be removed is stale later.
+   * Gives up and removes the temp file; a call in progress then fails. Has no effect after `commit`. Never throws: a
+   * temp file that cannot be removed is left for the next writer.
    */
   async abort(): Promise<void> {
     if (this.#isOpen) {
@@ -267,8 +267,8 @@ export async function replaceFile(path: string, bytes: Buffer, fs: FileSystem = 
 }
 
 /**
- * Renames in one durable step; a file that bears the new name is replaced. Both in one folder. After a failure the file
- * has its old name, if the disk still can do that.
+ * Renames a file within one folder, in one durable step. A file with the new name is replaced. After a failure the file
+ * has its old name, if the disk still allows renaming it back.
  */
 export async function renameDurably(from: string, to: string, fs: FileSystem = nodeFileSystem): Promise<void> {
   assert(dirname(from) === dirname(to), 'a rename over folders needs both to be synced')

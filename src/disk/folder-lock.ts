@@ -26,12 +26,12 @@ import {errnoCode} from './durable-file.ts'
 
 const LOCK_TRIES = 5
 const RENEW_MS = 1_000
-/** A lock of another place that was not renewed for so long is nobody's any more. */
+/** A lock from another pid scope that is not renewed for this long counts as abandoned. */
 const SILENT_MS = 10_000
-/** Who comes when it has long been silent watches it for so long all the same: the clocks of two machines differ. */
+/** A lock that already looks abandoned is still watched for this long, because the clocks of two machines differ. */
 const WATCH_MS = 3_000
 const POLL_MS = 100
-/** An owner that did not renew its lock for so long makes sure that it still has it before it writes. */
+/** An owner that has not renewed its lock for this long confirms that it still holds it before it writes. */
 const SURE_MS = 5_000
 
 assert(
@@ -41,24 +41,24 @@ assert(
 
 export interface FolderLock {
   /**
-   * Resolves if the lock is surely still this process's; to be awaited before each write that must not meet another's.
-   * Errors: FolderLost.
+   * Resolves if this process certainly still holds the lock. Await it before each write that must not conflict with
+   * another process. Errors: FolderLost.
    */
   confirm(): Promise<void>
-  /** As `confirm` without waiting; false: it takes asking. */
+  /** The synchronous form of `confirm`. If it returns false, await `confirm`. */
   isSure(): boolean
-  /** Gives it back; once, later calls do nothing. */
+  /** Releases the lock. Later calls do nothing. */
   release(): Promise<void>
 }
 
 export interface LockNotices {
-  /** Another process took it over, because this one was silent for too long: nothing more may be written. */
+  /** Another process has taken the lock, because this one did not renew it in time. Nothing more may be written. */
   readonly lost?: (error: FolderLost) => void
-  /** What the operator should know of a lock of another place, in words. */
+  /** Receives messages for the operator about a lock from another container or machine. */
   readonly note?: (words: string) => void
 }
 
-/** The lock was ours. */
+/** This process held the lock, and has lost it. */
 export class FolderLost extends Error {
   override readonly name = 'FolderLost'
 
@@ -69,12 +69,12 @@ export class FolderLost extends Error {
   }
 }
 
-/** Somebody else has the lock. */
+/** Another process holds the lock. */
 export class FolderInUse extends Error {
   override readonly name = 'FolderInUse'
-  /** Whose it is; null: it went from one starting process to the next while we tried. */
+  /** The owner's pid. Null if the lock passed from one starting process to the next during all attempts. */
   readonly pid: number | null
-  /** Its host, if that process cannot be seen from here; else ''. */
+  /** The owner's host, if its process is not visible from here. Otherwise ''. */
   readonly host: string
 
   constructor(path: string, pid: number | null, host = '') {
@@ -83,13 +83,13 @@ export class FolderInUse extends Error {
     this.host = host
   }
 
-  /** Who it is, for a person. */
+  /** Describes the owner, for messages. */
   get owner(): string {
     return this.host === '' ? `pid ${this.pid}` : `pid ${this.pid} on ${this.host}, in another container or machine`
   }
 }
 
-/** Takes the lock `name` of the folder, which must exist. Errors: FolderInUse; what the file system throws. */
+/** Takes the lock `name` of the folder, which must exist. Errors: FolderInUse, those of the file system. */
 export async function lockFolder(path: string, name: string, notices: LockNotices = {}): Promise<FolderLock> {
   const target = join(path, name)
   const entry = `${process.pid}-${(await statOf(process.pid)).startedAt}-${randomBytes(6).toString('hex')}`
@@ -100,7 +100,7 @@ export async function lockFolder(path: string, name: string, notices: LockNotice
     await take(path, mine, target, notices)
     await removeLeftovers(path, name)
   } finally {
-    // Gone if it became the lock.
+    // The folder no longer exists if it was renamed to become the lock.
     await rm(mine, {recursive: true, force: true})
   }
   return new HeldLock(path, target, entry, notices)
@@ -154,7 +154,7 @@ class HeldLock implements FolderLock {
       await utimes(join(this.#target, this.#entry), now, now)
       this.#renewedAt = began
     } catch (error) {
-      // Any other failure is the disk's, and says nothing of the lock.
+      // Only ENOENT means that the lock is lost. Any other failure is a disk error.
       if (errnoCode(error) !== 'ENOENT' || !this.#isHeld || this.#lost) return
       clearInterval(this.#timer)
       this.#lost = new FolderLost(this.#path)
@@ -178,7 +178,7 @@ async function take(path: string, mine: string, target: string, notices: LockNot
   throw new FolderInUse(path, null)
 }
 
-/** Which processes a pid can mean: those of one boot, seen from one namespace. */
+/** The scope in which a pid is meaningful: one boot and one pid namespace. */
 interface Place {
   readonly boot: string
   readonly pids: string
@@ -190,13 +190,13 @@ async function here(): Promise<Place> {
   return {boot: boot.trim(), pids: await readlink('/proc/self/ns/pid').catch(() => ''), host: hostname()}
 }
 
-/** Where the owner of a lock runs, if its pid says nothing here; null: it does, or the lock does not say. */
+/** The host of a lock's owner, if it runs in another pid scope. Null if it runs in this one, or the lock names none. */
 async function foreignHost(file: string): Promise<string | null> {
   const text = await readFile(file, 'utf8').catch(() => '')
   const [, boot, pids, host] = /^{"boot":"([^"]*)","pids":"([^"]*)","host":"([^"]*)"}$/.exec(text) ?? []
   if (host === undefined) return null
   const own = await here()
-  // Where the system has no such ids its name must do.
+  // On a system without these ids, compare the host name.
   const isHere = boot === own.boot && pids === own.pids && (boot !== '' || host === own.host)
   return isHere ? null : host || 'a host without a name'
 }
@@ -220,7 +220,7 @@ async function isRenewed(file: string, host: string, {note}: LockNotices): Promi
   return false
 }
 
-/** Null: it is gone. Opened each time, because a network volume may answer from memory otherwise. */
+/** The file's mtime, or null if it is gone. Opens the file each time, or a network volume may answer from its cache. */
 async function timeOf(file: string): Promise<number | null> {
   await readFile(file).catch(() => undefined)
   return stat(file).then(
@@ -229,12 +229,12 @@ async function timeOf(file: string): Promise<number | null> {
   )
 }
 
-/** Removes what starters left that crashed before they had the lock. */
+/** Removes the folders of processes that crashed before they got the lock. */
 async function removeLeftovers(path: string, name: string): Promise<void> {
   for (const found of await readdir(path)) {
     const owner = found.slice(name.length + 1)
     if (!found.startsWith(`${name}.`) || (await isAlive(owner))) continue
-    // Of another place: it has the lock in a moment, or never, and is in nobody's way.
+    // Keep a folder from another pid scope: its process may be about to take the lock, and the folder does no harm.
     if ((await foreignHost(join(path, found, owner))) !== null) continue
     await rm(join(path, found), {recursive: true, force: true}).catch(() => undefined)
   }
@@ -242,7 +242,7 @@ async function removeLeftovers(path: string, name: string): Promise<void> {
 
 async function unlock(target: string, entry: string): Promise<void> {
   await unlink(join(target, entry)).catch(() => undefined)
-  // Not empty: the next owner is in it already.
+  // This fails if the next owner has already taken the lock.
   await rmdir(target).catch(() => undefined)
 }
 
@@ -263,7 +263,7 @@ function pidOf(owner: string): number {
 
 async function isAlive(owner: string): Promise<boolean> {
   const pid = pidOf(owner)
-  // Not an entry of ours: nobody can say whose it is, so it does not count.
+  // The entry is not in kv's format and names no owner, so it does not count.
   if (pid === 0) return false
   try {
     process.kill(pid, 0)
@@ -277,13 +277,13 @@ async function isAlive(owner: string): Promise<boolean> {
 }
 
 interface ProcessStat {
-  /** In clock ticks since boot; '' where that is not to be had. */
+  /** In clock ticks since boot; '' if the system does not provide it. */
   readonly startedAt: string
-  /** It ended and waits for its parent to notice (a zombie). */
+  /** True for a zombie: the process has ended, and its parent has not yet reaped it. */
   readonly isDead: boolean
 }
 
-/** What /proc/<pid>/stat says. */
+/** Reads /proc/<pid>/stat. */
 async function statOf(pid: number): Promise<ProcessStat> {
   try {
     const stat = await readFile(`/proc/${pid}/stat`, 'utf8')

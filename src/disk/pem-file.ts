@@ -5,14 +5,14 @@ import {savedText} from '../base/saved-text.ts'
 import {KvError} from '../errors.ts'
 import {describeErrno} from './durable-file.ts'
 
-/** A file of certificates; all roots of a system take a quarter of it. */
+/** The size limit of a PEM file. All root certificates of a system take about a quarter of it. */
 const PEM_BYTES_MAX = 1024 * 1024
 
 export type PemKind = 'certificate' | 'key'
 
 const BLOCKS = /-----BEGIN ([A-Z0-9 ]+)-----([^]*?)-----END \1-----/g
 
-/** The certificates, or the key, in PEM. `flag`: which names the file. Errors: E_TLS. */
+/** Returns the certificates, or the key, in PEM. `flag`: the flag that named the file, for messages. Errors: E_TLS. */
 export function readPem(flag: string, path: string, kind: PemKind): string[] {
   const refuse = (why: string, hint: string): KvError => new KvError('E_TLS', `${flag} ${path} ${why}.`, hint)
   let bytes: Buffer | null
@@ -23,7 +23,7 @@ export function readPem(flag: string, path: string, kind: PemKind): string[] {
   }
   if (bytes === null) throw refuse(`has more than ${PEM_BYTES_MAX} bytes`, `Name a file with the ${kind} in PEM.`)
   const saved = savedText(bytes)
-  // What stands around the blocks may be in any encoding.
+  // The text around the blocks may be in any encoding.
   const text = typeof saved === 'string' ? saved : bytes.toString('latin1')
   const blocks = [...text.matchAll(BLOCKS)].filter(([, label]) =>
     label!.endsWith(kind === 'key' ? 'PRIVATE KEY' : 'CERTIFICATE'),
@@ -40,7 +40,7 @@ export function readPem(flag: string, path: string, kind: PemKind): string[] {
   return pems
 }
 
-/** Blanks and line ends of any kind, as from a YAML file or a variable, become the usual ones. */
+/** Normalizes the blanks and line ends of a PEM body, which may come from a YAML file or a variable. */
 function lines(body: string): string {
   return body.replace(/\s|\\n/g, '').replace(/.{64}(?=.)/g, '$&\n')
 }

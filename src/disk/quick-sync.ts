@@ -9,13 +9,13 @@ import {getSystemErrorName} from 'node:util'
 import {Worker} from 'node:worker_threads'
 import {ASKED, CELLS, ERRNO, FD, OVER} from './sync-cells.ts'
 
-/** Beside this file, in the sources as in what was built of them. */
+/** The thread's module is beside this file, both in the sources and in the build. */
 const THREAD = new URL(`./sync-thread${import.meta.url.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url)
-/** How long the loop may stand still for a disk, ms. */
+/** How long the event loop may block for a sync, in ms. */
 const WAIT_MS = 2
 /**
- * After a sync that took longer than WAIT_MS, the loop blocks for no sync during this multiple of that sync's duration.
- * So on a slow disk it rarely blocks for nothing.
+ * After a sync that took longer than WAIT_MS, the loop does not block for syncs for this multiple of that sync's
+ * duration. So on a slow disk it rarely blocks in vain.
  */
 const REST_SHARE = 10
 
@@ -23,7 +23,7 @@ export class QuickSync {
   readonly #cells = new Int32Array(new SharedArrayBuffer(CELLS * Int32Array.BYTES_PER_ELEMENT))
   #hasTried = false
   #isUp = false
-  /** A sync goes on for which nobody waits on the spot any more. */
+  /** True while a sync that has outlasted the blocking wait is still running. */
   #isLate = false
   #restsUntil = 0
   readonly #death = Promise.withResolvers<never>()
@@ -40,8 +40,8 @@ export class QuickSync {
   }
 
   /**
-   * Null: what was written to the file is durable. A promise: that takes longer. Only while `isReady`. Errors: the
-   * disk's.
+   * Returns null if the file's data is already durable, or a promise if the sync takes longer. Call this only while
+   * `isReady`. Errors: the disk's.
    */
   sync(fd: number): Promise<void> | null {
     const cells = this.#cells
@@ -71,7 +71,8 @@ export class QuickSync {
   }
 
   /**
-   * The thread ends with the process, which it does not keep alive. If the system allows none, callers sync without it.
+   * Starts the thread, which ends with the process and does not keep it alive. If the system allows no thread, callers
+   * sync without it.
    */
   #start(): void {
     this.#hasTried = true

@@ -1,10 +1,10 @@
 /** The shared memory through which quick-sync.ts and its thread communicate. */
 
-/** Number of the last sync that was asked for, and of the last that is over. */
+/** The number of the last sync that was requested, and of the last that has finished. */
 export const ASKED = 0
 export const OVER = 1
 /** The file's descriptor. */
 export const FD = 2
-/** The system's number of what went wrong, or 0. */
+/** The errno of the last sync, or 0 if it succeeded. */
 export const ERRNO = 3
 export const CELLS = 4

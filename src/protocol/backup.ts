@@ -1,17 +1,17 @@
 /** A node's replies to KVBACKUP (core/commands/internal/backup-command.ts), as JSON. */
 import type {RecordedCatalog} from '../record/catalog.ts'
 
-/** A node looks this often for holds whose time is over. */
+/** The interval at which a node checks for holds that have timed out. */
 export const HOLD_TICK_MS = 25
 /** The longest hold that a backup can ask for. */
 export const HOLD_MS_MAX = 5_000
 
-/** In the event of a backup that has succeeded, after its name. The age of the last backup is found by it. */
+/** Follows the backup's name in the event of a successful backup. The metrics find the last backup by this text. */
 export const WAS_WRITTEN = ' was written: '
 
 /** The first item of the reply to READ and HOLD. Pieces of records follow it. */
 export interface PageHead {
-  /** Ranges of buckets that this node does not give any more. */
+  /** Ranges of buckets that this node no longer provides. */
   readonly dropped: string
   /** Buckets whose snapshots are not finished. */
   readonly left: number

@@ -31,7 +31,7 @@ const WAITED_MS_MAX = 0xffff_ffff
 export class BatchHeader {
   /** SESSION_ID_BYTES in Latin-1, unique in the cluster. */
   session = ''
-  /** Rises within the session. A batch tells the masters that the sender needs nothing more of the earlier ones. */
+  /** Rises within the session. A new number lets the masters discard the receipts of the session's earlier batches. */
   batch = 0
   /** Rises each time the batch is sent, from 1. */
   attempt = 0
@@ -54,9 +54,9 @@ export class BatchHeader {
   spentEnd = 0
   /** How long a blocking request has waited at other masters. */
   waitedMs = 0
-  /** Of a transaction: another master watched keys for it. */
+  /** For a transaction: its WATCH ran on another master, so EXEC must fail as if a watched key had changed. */
   isWatchLost = false
-  /** The client of a blocking request waits no longer. The request is answered from the receipt or handed back. */
+  /** The client of a blocking request has stopped waiting. The request is answered from the receipt or handed back. */
   isRecalled = false
 
   write(bytes: Buffer, at: number): void {

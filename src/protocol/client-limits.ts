@@ -44,12 +44,12 @@ export class OutputLimiter {
     this.#nowMs = nowMs
   }
 
-  /** Ask before more is added to the unread `bytes`, so that one reply or message may be larger than the limit. */
+  /** Call this before adding to the unread `bytes`, so that one reply or message may be larger than the limit. */
   isExceeded(limit: OutputLimit, bytes: number): boolean {
     return bytes > limit.hardBytes || this.isSoftExceeded(limit, bytes)
   }
 
-  /** Ask at any time. */
+  /** Unlike `isExceeded`, this may be called at any time. */
   isSoftExceeded({softBytes, softMs}: OutputLimit, bytes: number): boolean {
     if (softBytes === 0 || bytes <= softBytes) {
       this.#sinceMs = null

@@ -8,12 +8,12 @@ export function namesClusterPort(command: string): boolean {
   return OF_KV.test(command)
 }
 
-/** Follows Redis' words. */
+/** The text that is appended to Redis' error message. */
 export function clusterPortText(address: Address): string {
   return ` on this port. Its cluster port is ${formatAddress(address)}`
 }
 
-/** Null: the error names no cluster port. A node that knows itself only as localhost is on the machine of `asked`. */
+/** Returns the cluster port that the error names, or null. A loopback host is replaced by the host of `asked`. */
 export function clusterPortIn(error: string, asked: Address): Address | null {
   const [, host, port] = NAMED.exec(error) ?? []
   return host === undefined ? null : {host: isLoopback(host) ? asked.host : host, port: Number(port)}

@@ -27,10 +27,10 @@ export const ERR_OUTCOME_UNKNOWN =
   'ERR outcome unknown: the master of the database was lost, and the command may or may not have been executed'
 /** Nothing was executed. */
 export const ERR_NO_MASTER = 'CLUSTERDOWN The cluster is down'
-/** No attempt has executed the write, and none may: it may be what killed its masters. */
+/** No attempt has executed the write, and none will, because the request may have crashed its masters. */
 export const ERR_SPENT = 'CLUSTERDOWN The request may be what took its masters down, so it is not run again'
 
-/** What a client gets when nobody can tell whether its write has run. */
+/** The client gets an error, or is disconnected, when it is unknown whether its write has run. */
 export type OnUnknownOutcome = 'error' | 'close'
 
 export interface Hello {
@@ -39,13 +39,13 @@ export interface Hello {
    * allows batches.
    */
   readonly state: 'on' | 'older' | 'passing'
-  /** For the batches that begin on this connection, until a `HandBack` has another. */
+  /** The stamp for batches that begin on this connection, until a `HandBack` brings a new one. */
   readonly stamp: number
   /** The cluster's setting. */
   readonly onUnknownOutcome: OnUnknownOutcome
 }
 
-/** `stopping`: it still serves, and will not for long. */
+/** `stopping`: the node still serves, but will stop soon. */
 export type NodeState = 'up' | 'stopping' | 'down'
 
 /**
@@ -90,7 +90,7 @@ export function helloText({state, stamp, onUnknownOutcome}: Hello): string {
   return `${state} ${stamp} ${onUnknownOutcome}`
 }
 
-/** `text`: of a simple string. A state that a later version adds counts as `older`. */
+/** `text` is the content of the simple string reply. A state that a later version adds counts as `older`. */
 export function parseHello(text: string): Hello {
   const [state, stamp, onUnknownOutcome] = text.split(' ')
   return {

@@ -1,11 +1,11 @@
 /**
  * Two ways to name a published message, which nodes and `kv proxy` share.
  *
- * Its *place* is the process that published it, called its origin, and a number that rises with each message of that
- * process. A subscriber's *cursor* has the last number of each origin, so another node can continue from there.
+ * A message's *place* is the process that published it, called its origin, and a number that rises with each message of
+ * that process. A subscriber's *cursor* has the last number of each origin, so another node can continue from there.
  *
- * Its *id* is the same each time that its request runs. A request runs again after a failover, and its message then has
- * a second place. The messages of a request that no sender repeats have no id.
+ * A message's *id* is the same each time that its request runs. A request runs again after a failover, and its message
+ * then has a second place. The messages of a request that no sender repeats have no id.
  *
  * A message that a proxy's client publishes also names its *publisher*, so that subscribers' proxies can keep its
  * order.
@@ -13,7 +13,7 @@
 import {shortHash} from '../base/sha1.ts'
 
 export const MESSAGE_ID_BYTES = 16
-/** `RecentIds` remembers between one and two times so many. */
+/** `RecentIds` remembers between one and two times this many ids. */
 export const RECENT_IDS = 32_768
 
 export interface Place {
@@ -22,7 +22,7 @@ export interface Place {
 }
 
 export interface Publisher {
-  /** As long as a message id. */
+  /** Has the length of a message id. */
   readonly id: string
   /** How many nodes the client has left. Such a node may still deliver the client's earlier messages. */
   readonly generation: number

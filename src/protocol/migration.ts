@@ -1,6 +1,6 @@
 /**
- * A migration from Redis or Valkey, as the cluster has agreed on it, and what `kv migrate` and the nodes tell each
- * other (core/commands/internal/follow/).
+ * The state of a migration from Redis or Valkey, as the cluster has agreed on it, and the messages between `kv migrate`
+ * and the nodes (core/commands/internal/follow/).
  *
  *   copying <-> following -> holding -> done
  *      |           |  ^         |
@@ -34,39 +34,39 @@ export interface Fenced extends Address {
   readonly maxLag: string
 }
 
-/** It is part of the cluster map, so it has no password. */
+/** A migration is part of the cluster map, so it contains no password. */
 export interface Migration {
-  /** Another one after each change. A change names the token that it follows. */
+  /** A new token is chosen at each change. A change must name the token of the state that it replaces. */
   readonly token: string
   /** Counts the changes. */
   readonly revision: number
   readonly phase: Phase
   /** A URL, as `kv migrate start` takes it. */
   readonly source: string
-  /** So many databases are followed. 0: the source is a cluster, and its keys keep their names. */
+  /** The number of followed databases. 0: the source is a cluster, and its keys keep their names. */
   readonly databases: number
   /** The followed buckets, as ranges. */
   readonly buckets: string
   /** The server to which the standalone port passes commands; null: there is none. */
   readonly master: Address | null
-  /** Nodes need the follower's `SourceLogin` to connect to it. */
+  /** True if nodes need the follower's `SourceLogin` to connect to `master`. */
   readonly needsLogin: boolean
   /** The one process that may write to the followed buckets, and its folder. */
   readonly follower: string
   readonly dir: string
   readonly fenced: readonly Fenced[]
-  /** Names the last try of a cutover, and says how long that may hold requests. */
+  /** The id of the latest cutover attempt, and how long that attempt may hold requests. */
   readonly hold?: {readonly id: string; readonly ms: number}
-  /** Of `done`: the marks are gone, and the source's clients were disconnected. */
+  /** In the phase `done`: the marks have been deleted, and the source's clients disconnected. */
   readonly isTidy?: boolean
   /**
-   * Counts the times when messages of the source may have been lost. Each time the nodes disconnect their subscribers,
-   * so that those know.
+   * Counts the times that messages published on the source may have been lost. Each time, the nodes disconnect their
+   * subscribers, so that the subscribers notice the gap.
    */
   readonly gaps?: number
 }
 
-/** Nodes keep it in memory only. Certificates are PEM text. */
+/** The credentials for the source, which nodes keep only in memory. Certificates are PEM text. */
 export interface SourceLogin {
   readonly user?: string | undefined
   readonly password?: string | undefined
@@ -84,7 +84,7 @@ export interface Crossing {
 
 /** How far the follower is with one master of the source. Offsets are those of its replication stream. */
 export interface ShardReport {
-  /** Its slots, as ranges. Empty for a single server. */
+  /** The master's slots, as ranges. Empty for a single server. */
   readonly slots: string
   readonly step: 'connecting' | 'receiving' | 'loading' | 'streaming' | 'scanning'
   /** Bytes of the snapshot, or keys of a scan; `total` is 0 while it is not known. */
@@ -96,22 +96,22 @@ export interface ShardReport {
   /** Bytes after `applied` that are only a part of a command or transaction. */
   readonly incomplete?: number
   readonly crossing?: Crossing | undefined
-  /** The token of the last hold or the last verification for which it has found all marks in place. */
+  /** The token of the last hold or verification for which the follower has found all marks in place. */
   readonly checked: string
-  /** What it is waiting out, or ''. */
+  /** The problem that the follower is waiting out, or ''. */
   readonly problem: string
 }
 
 export interface FollowerReport {
   readonly follower: string
   readonly shards: readonly ShardReport[]
-  /** Why it has stopped; absent: it runs. */
+  /** Why the follower has stopped. Absent while it runs. */
   readonly failure?: string
 }
 
 /**
- * `kv migrate verify` keeps the follower from applying more than `offset` of the master with these slots. It has to
- * repeat that.
+ * Set by `kv migrate verify`: the follower must not apply the stream of the master with these slots beyond `offset`.
+ * The limit lapses after FOLLOWER_SILENCE_MS unless it is sent again.
  */
 export interface ApplyLimit {
   readonly token: string
@@ -122,25 +122,25 @@ export interface ApplyLimit {
 /** The reply of KVFOLLOW. */
 export interface FollowState {
   readonly migration: Migration | null
-  /** Null if the follower has been silent for FOLLOWER_SILENCE_MS, unless it has said why. */
+  /** Null if the follower has been silent for FOLLOWER_SILENCE_MS, unless its last report was a failure. */
   readonly report: FollowerReport | null
   readonly limit: ApplyLimit | null
   /** Clients of this node that have a connection to the source, and those of them that wait for its replies. */
   readonly passing: {readonly clients: number; readonly waiting: number}
-  /** Among the requests of those clients. */
+  /** The requests of those clients that the spread database will refuse. */
   readonly crossing?: Crossing | null
 }
 
 /** kv's connections to the source have names that begin with this, so that they are not taken for applications. */
 export const OWN_CLIENT_NAME = 'kv-migrate'
-/** A fenced server wants so many replicas for a write. */
+/** The `min-replicas-to-write` of a fenced server, which makes it refuse all writes. */
 export const FENCE_REPLICAS = 1000
 export const FOLLOWER_SILENCE_MS = 3_000
 export const ERR_MIGRATION_CHANGED = 'CHANGED The migration has changed meanwhile'
 export const ERR_NOT_FOLLOWER = 'TRYAGAIN This node knows another follower, or none'
-/** The mark of a bucket in which a command has failed. No follower goes on from it. */
+/** The mark of a bucket in which a command has failed. No follower can resume from it. */
 export const MARK_FAILED = 'failed'
-/** In place of the mark that a bucket must have. */
+/** Passed in place of the expected mark, to accept any mark. */
 export const MARK_ANY = '*'
 
 export function isActive(
@@ -179,11 +179,11 @@ export function isMigration(value: unknown): value is Migration {
   )
 }
 
-/** By bucket, as far as they were needed. */
+/** Caches the results of `keyOfBucket`, by bucket. Filled on demand. */
 const BUCKET_KEYS = new Map<number, string>()
 let nextTag = 0
 
-/** The key by which KVAPPLY names a bucket: the lowest number in braces that is in it. */
+/** The key by which KVAPPLY names a bucket: `{n}` with the lowest n that hashes to the bucket. */
 export function keyOfBucket(bucket: number): string {
   while (!BUCKET_KEYS.has(bucket)) {
     const key = tagPrefix(nextTag++)

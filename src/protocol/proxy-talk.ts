@@ -32,12 +32,15 @@ import type {ClientLimits} from './client-limits.ts'
 /** A node has refused the request without running it. */
 export const ERR_LOADING = 'LOADING Redis is loading the dataset in memory'
 
-/** Says how a client comes to a node. */
+/** The `move` argument of ATTACH: whether the client comes from another node. */
 export const MOVE = {
   none: '0',
-  /** The client has just left a node that still runs, where its messages may be under way. */
+  /** The client has just left a node that still runs, where its messages may still be in flight. */
   plain: '1',
-  /** That node has also said goodbye to a subscriber. The subscriptions up to REPLAY are those that it had there. */
+  /**
+   * That node has also sent `goodbye` to a subscriber. The subscriptions sent before REPLAY are those that the client
+   * had there.
+   */
   withSubscriptions: '2',
 } as const
 
@@ -94,7 +97,7 @@ function isLaneState({node, database, protocol, name, isNoTouch, user, password}
 /** `resumed`: the connection has the login of the previous one. `open`: it needs no login. `locked`: it needs one. */
 export type Entry = 'resumed' | 'open' | 'locked'
 
-/** `gap`: the node lacks messages behind the cursor. `unsure`: older nodes may have sent messages without numbers. */
+/** `gap`: the node lacks messages after the cursor. `unsure`: older nodes may have sent messages without numbers. */
 export type Replay = 'complete' | 'gap' | 'unsure'
 
 export type NoticeKind = 'blocked' | 'closed' | 'goodbye' | 'at' | 'next' | 'gap'

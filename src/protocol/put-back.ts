@@ -16,7 +16,8 @@ const BY_COMMAND: Readonly<Record<string, PutBack>> = {
 }
 
 /**
- * The command that undoes the one of this name; null: it needs none. `side`: of BLMPOP, its argument behind the keys.
+ * Returns the command that undoes the command `name`, or null if none is needed. `side` is BLMPOP's argument after the
+ * keys, LEFT or RIGHT.
  */
 export function putBackFor(name: string, side: string): PutBack | null {
   if (name !== 'blmpop') return BY_COMMAND[name] ?? null

@@ -1,6 +1,6 @@
 /**
- * A restore into a running cluster, as the cluster has agreed on it, and what `kv restore` and the nodes tell each
- * other (core/commands/internal/restore/).
+ * The state of a restore into a running cluster, as the cluster has agreed on it, and the messages between `kv restore`
+ * and the nodes (core/commands/internal/restore/).
  *
  *   none -> fenced -> writing -> none      finished: one entry installs users, functions and settings, and lifts the
  *                                          fence
@@ -12,12 +12,13 @@ import {DATABASES_MAX} from '../constants.ts'
 
 export const LEVEL_RESTORE = 8
 /**
- * The keys of a full cache never divide among the nodes as they did before. A node may exceed its limit by this share.
+ * The share by which a node may exceed its memory limit while a full cache is restored, because the keys never divide
+ * among the nodes exactly as they did before.
  */
 export const CACHE_EXCESS = 0.1
 
 export interface Restore {
-  /** Another one after each change. */
+  /** A new token is chosen at each change. */
   readonly token: string
   /**
    * The catalog's version after the last change. Every request names it, so the requests of an earlier step or process
@@ -41,13 +42,13 @@ export interface Restore {
 /** The reply to KVRESTORE CHECK: how the file's users and settings go together with the target's. */
 export interface RestoreOutlook {
   readonly users: readonly string[]
-  /** The target defines them differently, and keeps its definitions. */
+  /** Users that the target defines differently. The target keeps its own definitions. */
   readonly keptUsers: readonly string[]
   readonly settings: readonly string[]
   readonly skippedSettings: readonly SkippedSetting[]
-  /** Afterwards a client needs no password. */
+  /** True if a client will need no password after the restore. */
   readonly isOpen: boolean
-  /** That was so in the cluster that wrote the file. */
+  /** True if a client needed no password in the cluster that wrote the file. */
   readonly wasOpen: boolean
 }
 
@@ -60,7 +61,7 @@ export interface SkippedSetting {
 export const ERR_RESTORING = 'TRYAGAIN A restore is writing these keys: see kv cluster check'
 export const ERR_RESTORE_CHANGED = 'SUPERSEDED Another process has continued, finished or aborted this restore'
 
-/** They describe the machines and not the data, so a restore never changes them. */
+/** Memory limits describe the machines and not the data, so a restore never changes them. */
 export function isMemoryLimit(setting: string): boolean {
   return setting === 'maxmemory' || setting === 'maxmemory-clients'
 }

@@ -22,13 +22,15 @@ export class RetrySessions {
   readonly #free: BorrowedSession[] = []
   #count = 0
 
-  /** `name`: at least 16 hex digits that no other sender has. Only a node is not `outside`. */
+  /**
+   * `name`: at least 16 hex digits that no other sender has. `place`: `outside` for every sender that is not a node.
+   */
   constructor(name: string, place: 'node' | 'outside') {
     this.#name = name
     this.#isOutside = place === 'outside'
   }
 
-  /** The session has a new batch number, and one bucket. */
+  /** Returns a session with a new batch number and a bucket count of 1. */
   borrow(): BorrowedSession {
     const session = this.#free.pop() ?? this.#create()
     session.batch++
@@ -36,7 +38,7 @@ export class RetrySessions {
     return session
   }
 
-  /** Once for each bucket. */
+  /** Call this once for each bucket of the batch. The last call frees the session. */
   giveBack(session: BorrowedSession): void {
     if (--session.buckets === 0 && session.batch < BATCH_MAX) this.#free.push(session)
   }

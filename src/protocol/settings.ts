@@ -3,7 +3,7 @@
 /** One setting of one node. */
 export interface SettingReport {
   readonly name: string
-  /** For a secret: whether there is one. */
+  /** For a secret, this shows only whether one is set. */
   readonly value: string
   /**
    * `cluster`: the cluster stores the value. `node`: CONFIG SET changed it on this node alone. `start`: it has an
@@ -25,7 +25,7 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ['commandlog-slow-execution-max-len', 'slowlog-max-len'],
 ])
 
-/** The same for both names of a setting. */
+/** Returns the canonical name, which is the same for both names of a setting. */
 export function mainName(name: string): string {
   return ALIASES.get(name) ?? name.replace('ziplist', 'listpack').replace('min-slaves', 'min-replicas')
 }

@@ -1,14 +1,14 @@
 /**
- * What a spread database (base/spread.ts) does with requests for several buckets. Nodes enforce it, and `kv database
- * check` and `kv migrate` foretell it.
+ * The rules of a spread database (base/spread.ts) for requests that cover several buckets. Nodes enforce them, and `kv
+ * database check` and `kv migrate` predict their effect.
  */
 
-/** They are split by bucket, and so are not atomic. */
+/** These commands are split by bucket, and so are not atomic. */
 export const SPLIT_COMMANDS: ReadonlySet<string> = new Set([
   ...['mget', 'mset', 'del', 'unlink', 'exists', 'touch'],
   ...['json.mget', 'json.mset'],
 ])
-/** They go over all buckets, which a transaction or script cannot. */
+/** These commands cover all buckets, which a transaction or script cannot do. */
 export const WHOLE_DATABASE_COMMANDS: ReadonlySet<string> = new Set([
   'dbsize',
   'keys',
@@ -46,7 +46,7 @@ export function needsAllBuckets(name: string): string {
   return `CROSSSLOT This database is spread, so ${name.toUpperCase()} cannot be part of a transaction or script: send it by itself`
 }
 
-/** `tag`: with which the name begins. */
+/** The error for a key name that begins with `tag`, the tag of another database. */
 export function reservedName(tag: number): string {
   return `ERR in a spread database no key may begin with {${tag}}, because kv stores another database under that prefix: rename the key`
 }

@@ -33,7 +33,10 @@ export class BatchBuilder {
   #start = 0
   #count = 0
   #flags = 0
-  /** The record written last, and the group being written: its first record and how many lie in the open frame. */
+  /**
+   * The offset of the last record. For the open group: the offset of its first record, and the number of its records in
+   * the open frame.
+   */
   #last = 0
   #group = 0
   #groupCount = 0
@@ -43,13 +46,13 @@ export class BatchBuilder {
   #groupFrame = -1
   /** The open group began with a long frame. */
   #followsLong = false
-  /** The crc that the next frame names as the one before it, and what it was at the last `take()`. */
+  /** The crc that the next frame names as its predecessor, and the value of that crc at the last `take()`. */
   #previous: number | null = null
   #previousTaken: number | null = null
-  /** Frames before the row in `buf`: our own, and those of other writers between them. */
+  /** Sealed frames that precede the row in `buf`: this builder's own, and those adopted from other writers. */
   #adopted: Buffer[] = []
   #adoptedBytes = 0
-  /** Between `hold` and `release`: the sizes of the records since, and how things stood before them. */
+  /** Between `hold` and `release`: the count and sizes of the held records, and `#end` and `#last` before them. */
   #heldCount = -1
   readonly #heldSizes: number[] = []
   #endBefore = 0
@@ -156,7 +159,7 @@ export class BatchBuilder {
     this.#groupCount -= count
     this.recordCount -= count
     if (this.#groupCount > 0) this.buf[this.#last + 1]! &= ~FLAG_MORE_IN_GROUP
-    // They have outgrown the frame, and are put in again.
+    // Kept records have outgrown the frame. Add them again, so that the frame is cut where needed.
     for (let i = 0, from = 0; from < held.length; i++) {
       const size = this.#heldSizes[i]!
       const at = this.reserve(size)
@@ -185,13 +188,13 @@ export class BatchBuilder {
     return at
   }
 
-  /** Seals the open frame and gives the whole row. The bytes are the taker's until the next `reserve`. */
+  /** Seals the open frame and returns the whole row. The bytes are valid until the next `reserve`. */
   take(): Buffer {
     if (this.#adopted.length === 0) return this.#takeRow()
     return Buffer.concat(this.takeAll())
   }
 
-  /** As `take`, in as many pieces as it takes to copy little. They are the taker's. */
+  /** As `take`, but returns several buffers to avoid large copies. The caller owns them. */
   takeAll(): Buffer[] {
     const rows = this.#adopted
     const last = this.#takeRow()
@@ -211,7 +214,8 @@ export class BatchBuilder {
   }
 
   /**
-   * Gives the frames that are sealed already, also in the middle of a group; the open one stays. They are the taker's.
+   * Removes and returns the sealed frames, even in the middle of a group. The open frame stays. The caller owns the
+   * result.
    */
   takeSealed(): Buffer {
     assert(
@@ -230,7 +234,7 @@ export class BatchBuilder {
     return row
   }
 
-  /** Takes over frames that another builder sealed, behind what was put in so far. */
+  /** Appends frames that another builder has sealed, and takes ownership of them. */
   adopt(rows: readonly Buffer[]): void {
     assert(this.#depth === 0, 'frames stand outside of groups')
     this.#setAside()
@@ -241,7 +245,7 @@ export class BatchBuilder {
     }
   }
 
-  /** Takes over a frame that was put together in steps. In a group it is the first, and is continued. */
+  /** Appends a frame that was built in steps. In a group it must be the first frame, and it is flagged `continued`. */
   adoptLong(long: LongFrame): void {
     this.#setAside()
     const {frame, crc} = long.seal(this.#previous, this.#depth > 0 ? FRAME_CONTINUED : 0)
@@ -251,7 +255,7 @@ export class BatchBuilder {
     this.#keep(frame)
   }
 
-  /** Seals the open frame, so that others can follow the row. */
+  /** Seals the open frame and moves the row to `#adopted`, so that other frames can follow it. */
   #setAside(): void {
     if (this.#end === 0) return
     this.#seal(this.#end, this.#count, 0)
@@ -259,7 +263,7 @@ export class BatchBuilder {
     this.#end = 0
   }
 
-  /** The row, for a new owner. A buffer that would not be used again anyway goes with it, which saves the copy. */
+  /** Returns the row for a new owner. A buffer that is too large to reuse is given away, which saves the copy. */
   #release(row: Buffer): Buffer {
     if (row.length <= RECORD_WRITER_KEEP_BYTES_MAX) return Buffer.from(row)
     this.#replace(INITIAL_BYTES)
@@ -271,7 +275,7 @@ export class BatchBuilder {
     this.#adoptedBytes += row.length
   }
 
-  /** Forgets what was put in since the last `take()`, an unfinished group too. */
+  /** Discards everything added since the last `take()`, including an unfinished group. */
   reset(): void {
     this.#previous = this.#previousTaken
     this.#depth = 0
@@ -286,14 +290,14 @@ export class BatchBuilder {
     this.recordCount = 0
   }
 
-  /** The frame opens only if there is memory for its first record: an empty one cannot be read. */
+  /** Allocates room for the first record before it opens the frame, because readers reject an empty frame. */
   #begin(size: number): void {
     if (this.buf.length > RECORD_WRITER_KEEP_BYTES_MAX) this.#replace(INITIAL_BYTES)
     if (FRAME_HEAD_BYTES + size > this.buf.length) this.#grow(FRAME_HEAD_BYTES + size)
     this.#openFrame(0, this.#followsLong ? FRAME_CONTINUATION : 0)
   }
 
-  /** Room for the head is made with that for the first record. */
+  /** The caller makes room for the head, together with the room for the first record. */
   #openFrame(at: number, flags: number): void {
     this.#start = at
     this.#end = at + FRAME_HEAD_BYTES

@@ -48,15 +48,15 @@ export interface Frame {
   /** One past its last byte: where the next frame begins. */
   readonly end: number
   readonly recordsOff: number
-  /** Records in it; the bytes of `recordsOff..end` are theirs. Not yet checked one by one: see frame-chain.ts. */
+  /** The number of records in `recordsOff..end`. They are not yet checked one by one: see frame-chain.ts. */
   readonly count: number
-  /** Names this frame for the one after it. */
+  /** The next frame of a chain has this as its `previous`. */
   readonly crc: number
   /** The crc of the frame before, or null if the frame is not chained. */
   readonly previous: number | null
-  /** The group of its last record goes on in the next frame: hold it back until it is whole. */
+  /** The last record's group continues in the next frame. Do not apply the group until it is complete. */
   readonly isContinued: boolean
-  /** Its first records belong to a group that began in an earlier frame. */
+  /** The first records belong to a group that began in an earlier frame. */
   readonly isContinuation: boolean
 }
 
@@ -64,13 +64,13 @@ export type FrameFaultCode = 'magic' | 'version' | 'head' | 'length' | 'crc' | '
 
 export type FrameVerdict =
   | {readonly kind: 'ok'; readonly frame: Frame}
-  /** At least this many bytes more than were given; bounded by RECORD_BYTES_MAX whatever the bytes say. */
+  /** At least this many more bytes are needed. Even for hostile input, the number is at most RECORD_BYTES_MAX. */
   | {readonly kind: 'need'; readonly bytes: number}
   | {readonly kind: 'bad'; readonly fault: Fault<FrameFaultCode>}
 
 /**
- * Writes the head of the frame at `start`, whose records already lie at `start + FRAME_HEAD_BYTES` up to `end`.
- * `previous`: crc of the frame before, or null for a frame that stands alone. `recordsCrc`: of the records, if it is
+ * Writes the head of the frame at `start`, whose records are already at `start + FRAME_HEAD_BYTES` up to `end`.
+ * `previous`: the crc of the preceding frame, or null without a chain. `recordsCrc`: the CRC32 of the records, if it is
  * known. Returns the frame's crc.
  */
 export function sealFrame(
@@ -124,8 +124,8 @@ export function sumFrame(frame: Buffer, before: number): number {
 }
 
 /**
- * Makes frames that lie back to back in `row`, sealed without a chain, name each other from `previous` on; returns the
- * last crc.
+ * Chains the consecutive, unchained frames in `row` by sealing them again. The first names `previous`. Returns the last
+ * frame's crc.
  */
 export function chainFrames(row: Buffer, previous: number): number {
   let crc = previous
@@ -148,7 +148,7 @@ function bad(code: FrameFaultCode, offset: number, words: string): FrameVerdict 
   return {kind: 'bad', fault: {code, offset, words}}
 }
 
-/** Judges what there is of magic and version, so that foreign bytes are refused at the first one. */
+/** Checks as much of the magic and version as has arrived, so that foreign data is refused at its first byte. */
 function checkMagic(buf: Buffer, off: number, end: number): FrameVerdict | null {
   for (let i = 0; i < 3 && off + i < end; i++) {
     if (buf[off + i] !== MAGIC[i]) return bad('magic', off, 'no batch begins here')
@@ -158,9 +158,9 @@ function checkMagic(buf: Buffer, off: number, end: number): FrameVerdict | null 
 }
 
 /**
- * Reads the frame that begins at `off`; `end` is one past the last byte there is. Never throws on hostile bytes and
- * allocates nothing by a length it was told. Checks head and CRC, not the records and not the chain (frame-chain.ts).
- * `recordsCrc`: what `crc32` gives for the records, if it was summed in steps.
+ * Reads the frame that begins at `off`; `end` is one past the last available byte. Never throws on hostile bytes, and
+ * never allocates by a length read from them. Checks the head and the CRC, but not the records or the chain
+ * (frame-chain.ts). `recordsCrc`: the CRC32 of the records, if the caller has computed it in steps.
  */
 export function readFrame(buf: Buffer, off: number, end: number, recordsCrc: number | null = null): FrameVerdict {
   const fault = checkMagic(buf, off, end)
@@ -175,7 +175,7 @@ export function readFrame(buf: Buffer, off: number, end: number, recordsCrc: num
   const flags = buf.readUInt32LE(off + 16)
   const named = buf.readUInt32LE(off + 12)
   const isChained = (flags & FRAME_CHAINED) !== 0
-  // A right CRC over nonsense: not damage but a foreign or hostile writer.
+  // The head's CRC is correct, so invalid fields come from a foreign or hostile writer, not from damage.
   if ((flags & ~FRAME_FLAGS) !== 0) return bad('head', off + 16, 'the batch has flags of no meaning')
   if (!isChained && named !== 0) return bad('head', off + 12, 'the batch is not chained but names one before it')
   const lengthMax = count === 1 ? RECORD_BYTES_MAX : RECORD_BATCH_BYTES_MAX

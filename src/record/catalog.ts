@@ -10,7 +10,7 @@ import {isIndexList, type StoredIndex} from '../base/search/stored-index.ts'
 
 export interface StoredScript {
   readonly source: string
-  /** It came by SCRIPT LOAD, not by EVAL: its client may not have the source at hand. */
+  /** True if the script came by SCRIPT LOAD, not by EVAL. Its client may then not have the source. */
   readonly isLoaded: boolean
 }
 
@@ -22,16 +22,16 @@ export interface StoredFunction {
 
 export interface StoredLibrary {
   readonly name: string
-  /** With its first line, `#!lua name=...`. */
+  /** Includes the first line, `#!lua name=...`. */
   readonly source: string
   readonly functions: readonly StoredFunction[]
 }
 
 export interface StoredUser {
   readonly name: string
-  /** As ACL SETUSER takes them, for a user that is new. Passwords are there as hashes. */
+  /** The rules that ACL SETUSER would need to create the user. Passwords appear as hashes. */
   readonly rules: readonly string[]
-  /** Of `default`: its password is not among the rules, but the one that each node was given. */
+  /** Only for `default`: the password is not in the rules. Each node uses the password that it was given. */
   readonly hasNodePassword?: true
 }
 
@@ -48,7 +48,7 @@ export interface CatalogContent {
   readonly indexes?: readonly StoredIndex[]
 }
 
-/** What a cluster has agreed on about its own behaviour. Flags and files of single nodes are not part of it. */
+/** The settings that a cluster has agreed on. The flags and files of single nodes are not included. */
 export interface RecordedConfig {
   /** By name. */
   readonly settings: Readonly<Record<string, string>>
@@ -135,8 +135,8 @@ export function isRecordedConfig(value: unknown): value is RecordedConfig {
 }
 
 /**
- * How many databases clients must be able to select, to reach the keys with these tags. A key of the cluster port may
- * look as if it had a tag, so only the databases count that the cluster had.
+ * The number of databases that clients must be able to select to reach the keys with these tags. A key of the cluster
+ * port may look as if it had a tag, so only databases that the cluster had are counted.
  */
 export function databasesInUse(catalog: RecordedCatalog | undefined, tags: Iterable<number>): number {
   const databases = catalog?.spread?.databases ?? catalog?.config?.databases ?? DATABASES_DEFAULT
@@ -154,7 +154,7 @@ export function encodeCatalog(catalog: RecordedCatalog): Buffer {
   )
 }
 
-/** Null: the bytes are none. */
+/** Returns null if the bytes are not a valid catalog. */
 export function decodeCatalog(bytes: Buffer): RecordedCatalog | null {
   try {
     const value: unknown = JSON.parse(bytes.toString())
@@ -164,15 +164,12 @@ export function decodeCatalog(bytes: Buffer): RecordedCatalog | null {
   }
 }
 
-/**
- * True for the entry of a log that says which libraries and users there are, and which tags databases have, from then
- * on.
- */
+/** True for a log entry that sets the libraries, users and database tags from that point on. */
 export function isCatalogNote(kind: number, body: Buffer): boolean {
   return kind === LOG_NOTE && body.subarray(0, NOTE_HEAD.length).equals(NOTE_HEAD)
 }
 
-/** An entry of a log as it may be shown: without the hashes of passwords. */
+/** Returns the body of a log entry without password hashes, so that it can be shown. */
 export function withoutPasswords(kind: number, body: Buffer): Buffer {
   const catalog = isCatalogNote(kind, body) ? decodeCatalog(body) : null
   if (!catalog?.users) return body

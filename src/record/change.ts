@@ -14,16 +14,16 @@ const NOTHING = Buffer.alloc(0)
 
 export class Change {
   op = 0
-  /** Of the key, in ops of parts (PART_TYPES). */
+  /** The key's type (PART_TYPES), in ops of parts. */
   type = 0
   bucket = 0
-  /** Of the bucket: set when the change is written down. */
+  /** The bucket's epoch and seq. They are set when the change is recorded. */
   epoch = Number.NaN
   seq = Number.NaN
-  /** Unix ms, likewise. */
+  /** Unix ms. Also set when the change is recorded. */
   time = Number.NaN
 
-  /** Hash of the key in the keyspace that is changed, and the key's node there, 0 = it has none: not in the record. */
+  /** The key's hash and node in the keyspace that is changed; node 0: the key is missing. Neither is in the record. */
   hash = 0
   node = 0
 
@@ -41,7 +41,8 @@ export class Change {
   at = NO_EXPIRY
 
   /**
-   * These store a buffer only if it is another one, which it seldom is: V8 keeps book of each pointer that is stored.
+   * These setters store the buffer only if it differs, which is rare, because each pointer store costs a V8 write
+   * barrier.
    */
   setKey(bytes: Buffer, off: number, len: number): void {
     if (this.key !== bytes) this.key = bytes
@@ -61,7 +62,7 @@ export class Change {
     this.valueLen = len
   }
 
-  /** Becomes what the record says at which the cursor stands. */
+  /** Fills this change from the cursor's current record. */
   read(record: RecordCursor): void {
     this.readPart(record)
     this.bucket = record.bucket
@@ -71,7 +72,7 @@ export class Change {
     this.setKey(record.buf, record.keyOff, record.keyLen)
   }
 
-  /** As `read`, but the change stays one of its own key. */
+  /** As `read`, but keeps this change's key, bucket, epoch, seq and time. */
   readPart(record: RecordCursor): void {
     this.op = record.op
     this.type = record.type
@@ -80,7 +81,7 @@ export class Change {
     this.at = record.expireAt
   }
 
-  /** Forgets the bytes, which may be the last of a large buffer. */
+  /** Drops the references to the buffers, which could otherwise keep a large buffer alive. */
   letGo(): void {
     this.key = NOTHING
     this.part = NOTHING

@@ -13,7 +13,7 @@ const X8 = 0x00800000
 /** `powers[place][digit]` is x^8n for n = digit * 256^place. Filled when it is first needed. */
 const powers: Int32Array[] = []
 
-/** CRC32 of `a + b`: `crcOfB` was begun from nothing, and `b` has so many bytes. */
+/** Returns the CRC32 of `a + b`. `crcOfB` must have been computed without a seed. `bytesOfB` is the length of `b`. */
 export function joinCrc32(crcOfA: number, crcOfB: number, bytesOfB: number): number {
   let crc = crcOfA | 0
   for (let place = 0, n = bytesOfB; n > 0; place++, n = Math.floor(n / 256)) {

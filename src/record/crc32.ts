@@ -1,6 +1,6 @@
 /**
- * CRC32 of a range of bytes. For a head or a short record the call into zlib, and the view that it needs, cost more
- * than the sum.
+ * CRC32 of a range of bytes. For a head or a short record, calling zlib and creating the view that it needs cost more
+ * than computing the CRC here.
  */
 import {crc32} from 'node:zlib'
 

@@ -42,12 +42,12 @@ const NOTHING = Buffer.alloc(0)
 const NO_VIEW = new DataView(NOTHING.buffer)
 
 export class RecordCursor {
-  /** The buffer that the offsets below count in. */
+  /** The buffer that the offsets below refer to. */
   buf: Buffer = NOTHING
-  /** What is wrong with the bytes, once `next()` returned false; null: all records were read. */
+  /** After `next()` has returned false: the fault in the bytes, or null if all records were read. */
   fault: Fault<RecordFaultCode> | null = null
 
-  /** The current record lies at `recordOff..recordEnd`. */
+  /** The current record is at `recordOff..recordEnd`. */
   recordOff = 0
   recordEnd = 0
   op = 0
@@ -60,16 +60,16 @@ export class RecordCursor {
   time = 0
   keyOff = 0
   keyLen = 0
-  /** Length 0 both for an absent field or value and for an empty one: the op tells. */
+  /** The length is 0 both for an absent field or value and for an empty one. The op determines which it is. */
   fieldOff = 0
   fieldLen = 0
   valueOff = 0
   valueLen = 0
-  /** Of the key, in records of parts (PART_TYPES); else 0. */
+  /** The key's type (PART_TYPES) in a record of parts. Otherwise 0. */
   type = 0
   /** Unix ms, or NO_EXPIRY if the record has none. */
   expireAt = NO_EXPIRY
-  /** The last record of its group: all since the one before it are applied now, or none. */
+  /** True for the last record of a group. The group's records can now be applied, all or none. */
   isGroupEnd = true
 
   readonly #typeMax: number
@@ -79,7 +79,7 @@ export class RecordCursor {
   #end = 0
   #left = -1
 
-  /** `typeMax`: the last type of keys with parts whose records are taken. */
+  /** `typeMax`: the highest of PART_TYPES whose records are accepted. */
   constructor(typeMax = PART_TYPE_KNOWN) {
     this.#typeMax = typeMax
   }
@@ -104,7 +104,7 @@ export class RecordCursor {
     this.open(buf, frame.recordsOff, frame.end, frame.count)
   }
 
-  /** Starts before the record at which the other one stands, and ends where that does. */
+  /** Starts before the current record of `other`, and ends where `other` ends. */
   openAt(other: RecordCursor): void {
     this.#view = other.#view
     this.open(other.buf, other.recordOff, other.#end)
@@ -117,8 +117,8 @@ export class RecordCursor {
   }
 
   /**
-   * Moves to the next record. False: there is none, or `fault` says what is wrong; the numeric fields then mean
-   * nothing.
+   * Moves to the next record. Returns false at the end, or on a fault (see `fault`). The numeric fields are then
+   * invalid.
    */
   next(): boolean {
     const off = this.#next
@@ -150,7 +150,7 @@ export class RecordCursor {
     return this.#readBody(off, end, flags, view.getUint32(at + 20, true))
   }
 
-  /** Lengths, expiry, and where the bytes lie. */
+  /** Reads the lengths and the expiry, and computes the offsets of key, field and value. */
   #readBody(off: number, end: number, flags: number, keyLen: number): boolean {
     const view = this.#view
     const base = this.#base
@@ -205,7 +205,7 @@ export class RecordCursor {
     return this.seq - this.changes + 1
   }
 
-  /** Of SET_RANGE: where in the string its bytes go. */
+  /** For SET_RANGE: the offset in the string at which the value is written. */
   get rangeOffset(): number {
     return this.buf.readUInt32LE(this.fieldOff)
   }
@@ -227,7 +227,7 @@ export class RecordCursor {
     return this.#fail('type', off, `it has a record of a key of type ${name}, which only a newer kv knows`)
   }
 
-  /** Nothing is read after a fault: the cursor stands at the end. */
+  /** Stores the fault and moves the cursor to the end, so that nothing more is read. */
   #fail(code: RecordFaultCode, offset: number, words: string): false {
     this.fault = {code, offset, words}
     this.#next = this.#end

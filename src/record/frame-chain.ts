@@ -9,7 +9,7 @@ import type {Fault} from './layout.ts'
 
 /**
  * Checks every record of a frame before any is applied: a batch with a right CRC can still come from a faulty or
- * hostile writer. Returns what is wrong, or null. Costs one pass of the cursor.
+ * hostile writer. Returns the fault, or null. Costs one pass of the cursor.
  */
 export function checkFrame(cursor: RecordCursor, buf: Buffer, frame: Frame): Fault | null {
   cursor.openFrame(buf, frame)
@@ -23,18 +23,18 @@ export function checkFrame(cursor: RecordCursor, buf: Buffer, frame: Frame): Fau
   return {code: 'group', offset: frame.start, words}
 }
 
-/** Follows a row of frames: each must name the one before it, and a group that was begun must be continued at once. */
+/** Checks a sequence of frames: each must name the one before it, and an open group must continue in the next frame. */
 export class FrameChain {
-  /** What the next frame must name as `previous`; null: frames of this row are not chained. */
+  /** The crc that the next frame must have as `previous`. Null if the frames are not chained. */
   previous: number | null
-  /** The last frame ended in the middle of a group; what there is of it must not be applied. */
+  /** True if the last frame ended in the middle of a group. The partial group must not be applied. */
   isGroupOpen = false
 
   constructor(previous: number | null) {
     this.previous = previous
   }
 
-  /** Takes the next frame of the row, or says why it cannot be that. */
+  /** Accepts the next frame of the sequence, or returns why it does not fit there. */
   accept(frame: Frame): Fault<FrameFaultCode> | null {
     if (frame.previous !== this.previous) {
       const words = 'the batch does not follow the one before it: batches are missing, swapped or of another file'

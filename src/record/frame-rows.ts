@@ -37,8 +37,8 @@ export function runsOf(rows: readonly Buffer[]): Buffer[][] {
 
 /**
  * Visits the changes in a run. A bucket's seqs have no gaps. So if a frame of n records begins at seq s, and the next
- * frame begins at s + n of the same bucket, all n records belong to that bucket and one call covers them. Returns what
- * is wrong, or null.
+ * frame begins at s + n of the same bucket, all n records belong to that bucket and one call covers them. Returns a
+ * description of the fault, or null.
  *
  * A record of PARTS takes several seqs, and could hide records of another bucket. So a group over several buckets never
  * has one (`RecordFeed.beginParts`).

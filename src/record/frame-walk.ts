@@ -8,8 +8,8 @@ import type {RecordCursor} from './cursor.ts'
 const GROUP_CUT = 'a group of records is incomplete'
 
 /**
- * Calls `visit` at each record, in order. Returns what is wrong with the body, in words, or null; what stands before
- * the fault was visited.
+ * Calls `visit` at each record, in order. Returns a description of the fault in the body, or null. The records before a
+ * fault have been visited.
  */
 export function walkFrames(body: Buffer, cursor: RecordCursor, visit: (cursor: RecordCursor) => void): string | null {
   let isGroupOpen = false
@@ -34,8 +34,8 @@ export function walkFrames(body: Buffer, cursor: RecordCursor, visit: (cursor: R
 }
 
 /**
- * As `walkFrames`, of frames `from` one place `to` another that this process sealed or has checked itself: their CRCs
- * are not looked at once more.
+ * As `walkFrames`, for the frames in `row[from, to)`, which this process has sealed or checked itself. Their CRCs are
+ * not checked again.
  */
 export function walkSealed(
   row: Buffer,

@@ -58,8 +58,8 @@ export const TYPE_MAX = 15
 const FLAGS_OF_TYPE = TYPE_MAX << TYPE_SHIFT
 
 /**
- * Stands for "has no expiry" where an expireAt is wanted. No safe integer, so every real time stays usable; later than
- * all.
+ * The expireAt that means "no expiry". It is not a safe integer, so every real time stays usable, and it compares as
+ * later than all of them.
  */
 export const NO_EXPIRY = Infinity
 
@@ -90,8 +90,8 @@ shape(OP_PARTS, FLAG_VALUE, FLAG_EXPIRE_AT | FLAGS_OF_TYPE)
 shape(OP_RECEIPT, FLAG_VALUE, 0)
 
 /**
- * What is wrong with bytes that came from outside: a value, never thrown. `offset` counts from the start of the buffer
- * that was read; `words` is the middle of a sentence a person can read, without the offset.
+ * A defect in bytes that came from outside. A fault is returned, never thrown. `offset` counts from the start of the
+ * buffer that was read. `words` is a clause for an error message, without the offset.
  */
 export interface Fault<Code extends string = string> {
   readonly code: Code

@@ -2,21 +2,20 @@
  * The entries of a data log, which are stored in the order in which the node received them. An entry is a kind and a
  * body:
  *
- *   RECORDS      frames (batch.ts) of complete groups: changes of any buckets, as their masters sent them
+ *   RECORDS         frames (batch.ts) of complete groups: changes of any buckets, as their masters sent them
  *   SNAPSHOT        frames of complete groups that are part of buckets' snapshots
  *   SNAPSHOT_BEGIN  lines: the bucket starts over here, empty, at this position; earlier entries are not continued.
- *                   `code`
- *                gives the reason
+ *                   `code` gives the reason
  *   SNAPSHOT_END    lines: the snapshot is complete, together with the bucket's RECORDS since it began
- *   EPOCH        lines: the bucket continues from this seq in this epoch, under a new master that has the same content
- *   NOTE         JSON about the writing process (start time, incarnation, version), or the libraries and users from
- *                here on (catalog.ts)
+ *   EPOCH           lines: the bucket continues from this seq in this epoch, under a new master with the same content
+ *   NOTE            JSON about the writing process (start time, incarnation, version), or the libraries and users from
+ *                   here on (catalog.ts)
  *
  * All lines are the same 15 bytes, little-endian: bucket u16, epoch u32, seq f64, code u8.
  *
- * A bucket is complete (*whole* in the code) from SNAPSHOT_END until its next SNAPSHOT_BEGIN. Once a bucket has had an
+ * A bucket is complete (*whole* in the code) from SNAPSHOT_END until its next SNAPSHOT_BEGIN. Once a bucket has had a
  * SNAPSHOT_BEGIN, each of its records in RECORDS has its epoch and begins at its seq + 1 (log-position.ts). To get a
- * bucket's content at any point of the log, start empty at the last SNAPSHOT_BEGIN that has an SNAPSHOT_END, and apply
+ * bucket's content at any point of the log, start empty at the last SNAPSHOT_BEGIN that has a SNAPSHOT_END, and apply
  * all its later records from SNAPSHOT and RECORDS in order.
  */
 import {BUCKET_COUNT} from '../constants.ts'
@@ -34,8 +33,8 @@ export function hasFrames(kind: number): boolean {
 }
 
 /**
- * Why a snapshot begins. The first: the log knew nothing of the bucket. A gap: it knew something that its master could
- * not go on from.
+ * Why a snapshot begins. FIRST: the log had nothing of the bucket. GAP: the log had a position from which the master
+ * could not continue.
  */
 export const SNAPSHOT_FIRST = 0
 export const SNAPSHOT_GAP = 1
@@ -43,7 +42,7 @@ export const SNAPSHOT_GAP = 1
 export const SNAPSHOT_COMPACTED = 2
 /** The log missed nothing, but the segment with the snapshot before this one is to be removed. */
 export const SNAPSHOT_RENEWED = 3
-/** None does: the bucket is not here any more. Only in a node's own log. */
+/** No snapshot follows: the node no longer holds the bucket. Only in a node's own log. */
 export const SNAPSHOT_DROPPED = 4
 
 export interface LogLine {
@@ -74,7 +73,7 @@ export function encodeLogLines(lines: readonly LogLine[]): Buffer {
   return body
 }
 
-/** Null: the bytes are no lines. */
+/** Returns null if the bytes are not valid lines. */
 export function decodeLogLines(body: Buffer): LogLine[] | null {
   if (body.length % LINE_BYTES !== 0) return null
   const lines: LogLine[] = []
@@ -93,7 +92,7 @@ export function decodeLogLines(body: Buffer): LogLine[] | null {
  */
 export const LARGE_BODY_BYTES = 8 * 1024 * 1024
 
-/** For a sink that cannot write the body at once. */
+/** Returns rows that a sink may keep if it cannot write the body at once. See LARGE_BODY_BYTES. */
 export function keptRows(body: Buffer | readonly Buffer[]): readonly Buffer[] {
   const rows = Buffer.isBuffer(body) ? [body] : body
   return bytesOf(rows) > LARGE_BODY_BYTES ? rows : rows.map((row) => Buffer.from(row))
@@ -102,18 +101,18 @@ export function keptRows(body: Buffer | readonly Buffer[]): readonly Buffer[] {
 /** Where a data log is kept. */
 export interface LogSink {
   /**
-   * Writes an entry (LOG_*) behind all others; returns its number, from 1, by which it is said to be durable
-   * (`Cluster.logged`).
+   * Appends an entry (LOG_*). Returns its number, counted from 1, which `Cluster.logged` reports once the entry is
+   * durable.
    */
   append(kind: number, body: Buffer): number
 }
 
 /** A node's own log. */
 export interface JournalSink extends LogSink {
-  /** Somebody waits for what was appended. */
+  /** Asks for the appended entries to be made durable without delay, because something is waiting for them. */
   hurry(): void
   /** Tries a failed disk again at once. The host reports the result, as after every try. */
   retry?(): void
-  /** As `append`, of a body that is a list of rows (frame-rows.ts). A sink without it gets them joined. */
+  /** As `append`, for a body that is a list of rows (frame-rows.ts). A sink without this method gets them joined. */
   appendRows?(kind: number, rows: readonly Buffer[]): number
 }

@@ -6,7 +6,7 @@ import {BUCKET_COUNT} from '../constants.ts'
 import {SNAPSHOT_DROPPED, SNAPSHOT_RENEWED, LOG_EPOCH, LOG_SNAPSHOT_BEGIN, LOG_SNAPSHOT_END} from './log-entry.ts'
 import type {LogLine} from './log-entry.ts'
 
-/** Nothing is known of the bucket; a snapshot of it has begun; it is whole. */
+/** A bucket's state: the log has nothing of it, a snapshot of it has begun, or it is complete. */
 export const LOG_NONE = 0
 export const LOG_BEGUN = 1
 export const LOG_WHOLE = 2
@@ -20,7 +20,8 @@ export class LogPositions {
   readonly seq = new Float64Array(BUCKET_COUNT)
 
   /**
-   * A record of RECORDS, or all from `seq` to `lastSeq`. False: it does not follow what is there, and changes nothing.
+   * Advances over one record of RECORDS, or over all from `seq` to `lastSeq`. Returns false, and changes nothing, if
+   * they do not follow the bucket's position.
    */
   record(bucket: number, epoch: number, seq: number, lastSeq = seq): boolean {
     if (this.state[bucket] === LOG_NONE || epoch !== this.epoch[bucket] || seq !== this.seq[bucket]! + 1) return false
@@ -28,12 +29,15 @@ export class LogPositions {
     return true
   }
 
-  /** A line of SNAPSHOT_BEGIN, SNAPSHOT_END or EPOCH. False: it does not follow what is there, and changes nothing. */
+  /**
+   * Applies a line of SNAPSHOT_BEGIN, SNAPSHOT_END or EPOCH. Returns false, and changes nothing, if it does not follow
+   * the bucket's position.
+   */
   line(kind: number, {bucket, epoch, seq, code}: LogLine): boolean {
     const state = this.state[bucket]
     const isHere = epoch === this.epoch[bucket] && seq === this.seq[bucket]
     if (kind === LOG_SNAPSHOT_BEGIN) {
-      // Until a new snapshot ends, the old one holds.
+      // The old snapshot stays valid until the new one ends.
       if (code === SNAPSHOT_RENEWED && state === LOG_WHOLE && isHere) return true
       if (code === SNAPSHOT_DROPPED) return this.#forget(bucket)
       this.state[bucket] = LOG_BEGUN
@@ -72,7 +76,7 @@ export class LogPositions {
     return bytes
   }
 
-  /** Null: the bytes are no table. */
+  /** Returns null if the bytes are not a valid table. */
   static decode(bytes: Buffer): LogPositions | null {
     if (bytes.length !== LOG_POSITION_BYTES) return null
     const table = new LogPositions()
@@ -99,7 +103,7 @@ export function formatPosition({bucket, epoch, seq}: RecordPosition): string {
   return `${bucket}:${epoch}.${seq}`
 }
 
-/** Null: the text is none. */
+/** Returns null if the text is not a position. */
 export function parsePosition(text: string): RecordPosition | null {
   const [bucket = BUCKET_COUNT, epoch = 0, seq = 0] = /^(\d+):(\d+)\.(\d+)$/.exec(text)?.slice(1).map(Number) ?? []
   return bucket < BUCKET_COUNT ? {bucket, epoch, seq} : null

@@ -14,10 +14,10 @@ export class LongFrame {
   readonly #buf: Buffer
   readonly #valueOff: number
   #end: number
-  /** Of the value, as far as it is there; then of the record. */
+  /** The CRC32 of the value bytes added so far. After `finish`, the CRC32 of the whole record. */
   #crc = 0
 
-  /** `emptyBytes`: of the frame with an empty value, as `finish` will be given it. */
+  /** `emptyBytes`: the length of the frame with an empty value, which will be passed to `finish`. */
   constructor(emptyBytes: number, valueBytes: number) {
     this.#buf = Buffer.allocUnsafeSlow(emptyBytes + valueBytes)
     this.#valueOff = emptyBytes
@@ -34,7 +34,7 @@ export class LongFrame {
     return this.#buf.length - this.#end
   }
 
-  /** The next bytes of the value. */
+  /** Appends the next bytes of the value. */
   add(bytes: Buffer): void {
     assert(bytes.length <= this.missing, 'the value is as long as was said')
     const from = this.#end
@@ -42,7 +42,7 @@ export class LongFrame {
     this.#crc = crc32(this.#buf.subarray(from, this.#end), this.#crc)
   }
 
-  /** All of the value is there. `frame`: the record alone, as it is with an empty value. */
+  /** Call this when the whole value has been added. `frame` is a frame with only this record, and an empty value. */
   finish(frame: Buffer): void {
     assert(this.missing === 0 && frame.length === this.#valueOff, 'the rest of the record has the length that was said')
     const valueBytes = this.#end - this.#valueOff
@@ -54,8 +54,8 @@ export class LongFrame {
   }
 
   /**
-   * The frame, when it is finished, behind the one with the crc `previous`, or in no chain (null); and its own crc.
-   * `flags`: FRAME_* of batch.ts.
+   * Seals the finished frame, and returns it with its crc. `previous`: the crc of the preceding frame, or null without
+   * a chain. `flags`: FRAME_* of batch.ts.
    */
   seal(previous: number | null, flags = 0): {readonly frame: Buffer; readonly crc: number} {
     return {frame: this.#buf, crc: sealFrame(this.#buf, 0, this.#end, 1, flags, previous, this.#crc)}

@@ -56,7 +56,7 @@ export const OP_MAX = OP_RECEIPT
 /** The type in a record of PARTS whose pairs are a hash's fields. */
 export const PARTS_OF_HASH = 0
 
-/** The offset of SET_RANGE stands in the place of a field: a u32, little-endian. */
+/** SET_RANGE stores its offset in place of a field, as a little-endian u32. */
 export const RANGE_OFFSET_BYTES = 4
 
 /** The record names a type (PART_TYPES). */
@@ -88,8 +88,5 @@ export const PART_TYPES: readonly string[] = ['none', 'list', 'set', 'sorted-set
 /** The parts of these types are described in json/text/pieces.ts and core/storage/types/bloom/bloom-parts.ts. */
 export const PART_OF_JSON = 5
 export const PART_OF_BLOOM = 6
-/**
- * The last of them that this version has: it knows the form of all their records, and refuses those of the others in
- * words.
- */
+/** The highest type that this version supports. Records of a higher type are refused with an error that says so. */
 export const PART_TYPE_KNOWN = PART_OF_BLOOM

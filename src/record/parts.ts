@@ -10,7 +10,7 @@ import {OP_EXPIRE_AT, OP_MAP_SET, OP_PARTS, OP_PART_SET, PARTS_OF_HASH} from './
 import {MORE, PAIRS_BYTES_MAX, PAIRS_MAX} from './pairs.ts'
 import type {RecordWriter} from './writer.ts'
 
-/** Of both lengths of a pair. */
+/** The most bytes that the two lengths of a pair take together. */
 const LENGTHS_BYTES_MAX = 4
 /** A larger pair gains little, and gets a record of its own. Its lengths would need a third byte from 16 KB on. */
 const PAIR_BYTES_MAX = 4096
@@ -28,8 +28,8 @@ export class PartsPacker {
   #count = 0
 
   /**
-   * As `writer.write(change)`, but the record may wait for `end`. Until then all changes are of one key, whose bytes
-   * stay, and for one writer.
+   * As `writer.write(change)`, but the record may be buffered until `end`. Until then, all changes must be for the same
+   * key and the same writer, and the key's bytes must not change.
    */
   write(writer: ChangeWriter, change: Change): void {
     const {op, partLen, valueLen} = change
@@ -57,14 +57,14 @@ export class PartsPacker {
     record.setKey(change.key, change.keyOff, change.keyLen)
   }
 
-  /** Forgets what waits. */
+  /** Discards the buffered pairs. */
   drop(): void {
     this.#used = this.#count = 0
   }
 
   /**
-   * Writes what waits. `at`: the key's expiry, for a snapshot. False: nothing waited, so the expiry was not written
-   * either.
+   * Writes the buffered pairs. `at`: the key's expiry, for a snapshot. Returns false if there were none; the expiry is
+   * then not written either.
    */
   end(at = NO_EXPIRY): boolean {
     if (this.#count === 0) return false
@@ -109,8 +109,8 @@ export class PartsReader {
   }
 
   /**
-   * Makes `change` the next one; its key and position stay. The key's expiry, if the record has one, comes last. False:
-   * there is none.
+   * Fills `change` with the next change, and leaves its key and position alone. The key's expiry, if the record has
+   * one, comes last. Returns false at the end.
    */
   next(change: Change): boolean {
     if (this.#next === this.#end) return this.#nextExpiry(change)

@@ -1,6 +1,6 @@
 /**
- * kv's own form of a dumped value. RESTORE takes it beside Redis' form (rdb/payload.ts). Frames of records (batch.ts),
- * then
+ * kv's own format of a dumped value, which RESTORE accepts as well as Redis' format (rdb/payload.ts). It consists of
+ * frames of records (batch.ts), followed by this footer:
  *
  *   2  version, 1
  *   4  CRC32 of all bytes before
@@ -14,12 +14,12 @@ export const PAYLOAD_VERSION = 1
 export const PAYLOAD_FOOT_BYTES = 6
 const CRC_BYTES = 4
 
-/** No type of RDB has the number of the K with which a frame begins. */
+/** A frame begins with `K`, which is not the number of any RDB type, so the two formats cannot be confused. */
 export function isRecordsPayload(payload: Buffer): boolean {
   return payload.toString('latin1', 0, 3) === 'KVB'
 }
 
-/** CRC32 of the bytes that follow what `before` is the CRC of. */
+/** Continues the CRC32 `before` over `bytes`. */
 export function payloadCrc(bytes: Buffer, before: number): number {
   return crc32(bytes, before)
 }

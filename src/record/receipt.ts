@@ -22,11 +22,11 @@ import {DEFAULT_USER} from '../base/user-names.ts'
 export const SESSION_ID_BYTES = 12
 export const RECEIPT_HEAD_BYTES = 12
 export const REPLY_LENGTH_BYTES = 4
-/** No sender has this session id: it is not an outside one, and no node counts its sessions so far. */
+/** No sender has this session id: it lacks the OUTSIDE bit, and no node creates that many sessions. */
 export const LOSS_KEY = 'kv:forgotten'
 /**
- * In the last byte of a session's id: its sender is no node. Such senders cannot name the sessions of nodes, nor use up
- * their share of the table.
+ * This bit is set in the last byte of a session id if the sender is not a node. Such senders can then neither name the
+ * sessions of nodes nor use up their share of the table.
  */
 const OUTSIDE = 0x80
 const GAP = 2 ** 31
@@ -41,7 +41,7 @@ export function markOutside(id: Buffer): void {
   id[SESSION_ID_BYTES - 1]! |= OUTSIDE
 }
 
-/** `id`: in Latin-1. It may go on with the user's name. */
+/** `id` is in Latin-1, and may be followed by the user's name. */
 export function isOutside(id: string): boolean {
   return (id.charCodeAt(SESSION_ID_BYTES - 1) & OUTSIDE) !== 0
 }
@@ -95,7 +95,7 @@ export function splitReplies(replies: string): string[] {
   return all
 }
 
-/** The beginning of `replies` that covers exactly so many positions. If they have fewer, a gap is added. */
+/** Returns the prefix of `replies` that covers exactly `positions` positions. If there are fewer, a gap is added. */
 export function firstReplies(replies: string, positions: number): string {
   const bytes = Buffer.from(replies, 'latin1')
   let [at, left] = [0, positions]

@@ -9,7 +9,7 @@ export class RecordPicker {
   readonly #writer = new RecordWriter()
   #isInGroup = false
 
-  /** Copies the record at the cursor behind those before it. `epoch`: it is to have this one. */
+  /** Appends the cursor's current record, with `epoch` as its epoch. */
   pick(cursor: RecordCursor, epoch = cursor.epoch): void {
     if (!this.#isInGroup && !cursor.isGroupEnd) {
       this.#isInGroup = true
@@ -22,7 +22,7 @@ export class RecordPicker {
     }
   }
 
-  /** What was picked since the last call, as frames; the bytes are the caller's. */
+  /** Returns the records picked since the last call, as frames. The caller owns the bytes. */
   take(): Buffer {
     return Buffer.from(this.#writer.frame())
   }

@@ -16,12 +16,12 @@ export interface Portion {
   readonly bucket: number
   readonly rows: readonly Buffer[]
   readonly records: number
-  /** Of a portion that is one large group: the epoch of its records. Null: it holds small groups. */
+  /** If the portion is one large group, the epoch of its records. Null if it holds small groups. */
   readonly largeEpoch: number | null
 }
 
 export interface SortedRecords {
-  /** Records that nothing is ahead of. They come before all portions. */
+  /** The records that were not set aside. They come before all portions. */
   readonly rest: readonly Buffer[]
   readonly restRecords: number
   /** The portions of each bucket are in order. */

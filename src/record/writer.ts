@@ -43,7 +43,7 @@ function checkBytes(buf: Buffer, off: number, len: number, lenMax: number): void
   assert(len <= lenMax, 'key, field or value exceeds its limit')
 }
 
-/** What the record has: what its op must have, and what it may have and is there. */
+/** The record's flags: those that its op requires, and the optional ones whose fields the change has. */
 function flagsOf({op, type, at, partLen, valueLen}: Change): number {
   let flags = OP_SHAPE_MUST[op]!
   if (at !== NO_EXPIRY) flags |= OP_SHAPE_MAY[op]! & FLAG_EXPIRE_AT
@@ -60,13 +60,14 @@ function isIntegerUpTo(n: number, max: number): boolean {
 export class RecordWriter {
   readonly #batch: BatchBuilder
 
-  /** `batchBytesMax`: limit of one batch's records, for tests; a reader takes no more than the default. */
+  /** `batchBytesMax`: the limit of one batch's records, for tests. Readers accept no more than the default. */
   constructor(batchBytesMax = RECORD_BATCH_BYTES_MAX) {
     this.#batch = new BatchBuilder(batchBytesMax)
   }
 
   /**
-   * Frames from now on name the one before them; the first names `previous` (a file header's CRC, the last frame's).
+   * Chains the frames from now on: each names the crc of the one before it. The first names `previous`, which is the
+   * CRC of a file header or of the last frame.
    */
   chain(previous: number): void {
     this.#batch.chain(previous)
@@ -83,7 +84,8 @@ export class RecordWriter {
   }
 
   /**
-   * Bytes that `frame()` would give now, 0 if nothing is pending. Past RECORD_BATCH_BYTES_MAX it is time to take them.
+   * The bytes that `frame()` would return now; 0 if nothing is pending. Above RECORD_BATCH_BYTES_MAX the caller should
+   * take them.
    */
   get pendingBytes(): number {
     return this.#batch.pendingBytes
@@ -101,7 +103,7 @@ export class RecordWriter {
     this.#batch.endGroup()
   }
 
-  /** Copies the open group into an empty writer, where it is open too. Not on a chain. */
+  /** Copies the open group into an empty writer, where it is open too. Not allowed on a chained writer. */
   copyGroup(to = new RecordWriter()): RecordWriter {
     this.#batch.copyGroup(to.#batch)
     return to
@@ -112,7 +114,7 @@ export class RecordWriter {
     this.#batch.dropGroup()
   }
 
-  /** In a group: the records from now until `release` are dropped, unless that keeps them. */
+  /** Only in a group. The records written from now on are tentative: `release` keeps or drops them. */
   hold(): void {
     this.#batch.hold()
   }
@@ -122,44 +124,43 @@ export class RecordWriter {
   }
 
   /**
-   * Seals what is pending and gives it: one frame, or several back to back if the limit was passed; empty if nothing is
-   * pending. The bytes are the caller's only until the next record is written: who keeps them longer (a socket that has
-   * not yet sent them, a queue) copies them.
+   * Seals and returns the pending records: one frame, or several back to back if they exceed the limit; empty if
+   * nothing is pending. The bytes are valid only until the next record is written. A caller that keeps them longer, in
+   * a queue or in a socket that has not yet sent them, must copy them.
    */
   frame(): Buffer {
     return this.#batch.take()
   }
 
-  /**
-   * As `frame()`, in several pieces if there is much: nothing large is copied, and the bytes are the caller's for good.
-   */
+  /** As `frame()`, but may return several buffers, so that nothing large is copied. The caller owns them. */
   frames(): Buffer[] {
     return this.#batch.takeAll()
   }
 
   /**
-   * Gives what is sealed already, in the middle of a group too, and forgets it. The caller's for good. Not on a chain.
+   * Removes and returns the sealed frames, even in the middle of a group. The caller owns the result. Not allowed on a
+   * chained writer.
    */
   takeSealed(): Buffer {
     return this.#batch.takeSealed()
   }
 
   /**
-   * Appends frames that an unchained writer sealed; on a chain they become links of it. Not within a group. They are
-   * ours now.
+   * Appends frames that an unchained writer has sealed, and takes ownership of them. A chained writer links them into
+   * its chain. Not allowed within a group.
    */
   adopt(frames: readonly Buffer[]): void {
     this.#batch.adopt(frames)
   }
 
-  /** As `adopt`, of a frame with one record that is too large to be written in one go. */
+  /** As `adopt`, for a frame with one record that is too large to be written in one step. */
   adoptLong(frame: LongFrame): void {
     this.#batch.adoptLong(frame)
   }
 
   /**
-   * As `write`, of a change whose value is already in `frame`. It may begin a group, and then another record must
-   * follow in that. Later in a group the frame is of no use, and the value is copied again.
+   * As `write`, for a change whose value is already in `frame`. The record may begin a group, and another record must
+   * then follow in that group. Later in a group the frame cannot be used, and the value is copied again.
    */
   writeLong(change: Change, frame: LongFrame): void {
     const {isInGroup, isAtGroupStart} = this.#batch
@@ -175,14 +176,13 @@ export class RecordWriter {
     this.adoptLong(frame)
   }
 
-  /** Forgets what was written since the last `frame()`, an unfinished group too. A chain stands where that left it. */
+  /** Discards everything written since the last `frame()`, including an unfinished group. The chain is rewound too. */
   reset(): void {
     this.#batch.reset()
   }
 
   /**
-   * Appends the record of a change: its op says which of its fields are read. Of a cut, an end without bytes is left
-   * out.
+   * Appends the record of a change. The op determines which fields are read. For PART_CUT, an empty bound is left out.
    */
   write(change: Change): void {
     const {op, at} = change
@@ -224,7 +224,7 @@ export class RecordWriter {
     if (valueLen > 0) copyBytes(buf, view, p + keyLen + partLen, change.value, change.valueOff, valueLen)
   }
 
-  /** Appends the record that the bucket is empty. */
+  /** Appends a CLEAR record, which empties the bucket. */
   clear(bucket: number, epoch: number, seq: number, time: number): void {
     const change = new Change()
     change.op = OP_CLEAR
@@ -236,15 +236,15 @@ export class RecordWriter {
   }
 
   /**
-   * Appends the record at which a cursor stands, as it is but for its epoch. Whether it is part of a group is decided
-   * here, not there.
+   * Appends the cursor's current record, with `epoch` as its epoch. Whether it is part of a group depends on this
+   * writer's open group, not on the source.
    */
   copy(cursor: RecordCursor, epoch = cursor.epoch): void {
     const at = this.append(cursor.buf, cursor.recordOff, cursor.recordEnd)
     this.#batch.view.setUint32(at + 4, epoch, true)
   }
 
-  /** Appends a record that is written already: the bytes at `off..end`. Returns where it lies now. */
+  /** Appends the encoded record at `off..end`. Returns its offset in the writer's buffer. */
   append(bytes: Buffer, off = 0, end = bytes.length): number {
     const size = end - off
     const at = this.#batch.reserve(size)

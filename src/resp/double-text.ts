@@ -1,6 +1,6 @@
 /** Doubles as text. */
 
-/** Below this an integer is written as one. */
+/** An integer below this is written as plain digits. */
 export const PLAIN_MAX = 2 ** 52
 
 /** As Redis 7.2 writes a double: the fewest digits that read back the same. */

@@ -8,7 +8,7 @@
 import {REQUEST_BYTES_MAX, SHARED_READ_BYTES} from '../constants.ts'
 
 const BYTES_MIN = 1024
-/** Fewer bytes move at once. */
+/** A buffer with at most this many bytes is moved at once. */
 const MOVE_NOW_BYTES_MAX = 1024 * 1024
 /** Bytes that move for each byte that arrives. */
 const MOVE_FACTOR = 2
@@ -46,7 +46,7 @@ export class HeldBytes {
     if (this.#unmoved.length > 0) this.#move(Infinity)
   }
 
-  /** Leaves the buffer to whoever still reads from it. */
+  /** Gives up the buffer without reusing it, because a request may still refer to it. */
   drop(): void {
     this.buf = this.#unmoved = NOTHING
     this.length = 0

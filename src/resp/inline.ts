@@ -98,7 +98,7 @@ function isSpace(byte: number): boolean {
   return byte === 32 || (byte >= 9 && byte <= 13)
 }
 
-/** What ends a word that is not quoted. */
+/** True for a byte that ends an unquoted word. */
 function isBlank(byte: number): boolean {
   return byte === 32 || byte === 10 || byte === 13 || byte === 9
 }

@@ -1,6 +1,6 @@
 /**
- * A queue of bytes that wait to be sent, copied together. Its room never exceeds twice what is in it, but for the first
- * chunk.
+ * A queue of bytes that wait to be sent, copied together into chunks. Except for the first chunk, its capacity never
+ * exceeds twice its content.
  */
 
 const CHUNK_BYTES_MIN = 4 * 1024
@@ -24,7 +24,7 @@ export class Outbox {
     this.bytes += bytes.length
   }
 
-  /** Adds bytes as they are. */
+  /** Adds the pieces without copying them. */
   append(pieces: readonly Buffer[]): void {
     this.#end()
     for (const piece of pieces) {
@@ -33,7 +33,7 @@ export class Outbox {
     }
   }
 
-  /** All that is in it, in order; it is empty then. */
+  /** Removes and returns all chunks, in order. */
   take(): Buffer[] {
     this.#end()
     const chunks = this.#full

@@ -2,7 +2,7 @@
 
 export const NAMED: Readonly<Record<string, string>> = {n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07'}
 
-/** In double quotes; text of any language stays what it is. */
+/** Puts the bytes in double quotes. Printable UTF-8 text in any language is not escaped. */
 export function quoteBytes(bytes: Buffer): string {
   const text = bytes.toString()
   const isText = Buffer.from(text).equals(bytes)

@@ -3,7 +3,7 @@ import {ReplyScanner} from './reply-scanner.ts'
 
 const MINUS = 45
 const LF = 10
-/** It is given only whole replies, so it keeps nothing between calls. */
+/** The scanner gets only complete replies, so it has no state between calls and can be shared. */
 const SCANNER = new ReplyScanner()
 
 export function isErrorReply(reply: Buffer): boolean {

@@ -10,8 +10,8 @@ const MINUS = 45
 const ZERO = 48
 const ATTRIBUTE = 124
 /**
- * By the first byte of a line: how many values follow it for each that its number counts; BULK: so many bytes do. `&`
- * begins a note in a tunnel.
+ * Indexed by the first byte of a line: how many values follow for each unit of the line's number. BULK: the number
+ * counts bytes instead. `&` begins a note in a tunnel.
  */
 const FOLLOWERS = new Uint8Array(256)
 const BULK = 3
@@ -21,7 +21,10 @@ for (const [types, followers] of Object.entries({'*~>': 1, '%|': 2, '$=!&': BULK
 export interface LineWatcher {
   /** A part of the text of a simple error, perhaps with its CR. */
   errorText(bytes: Buffer, from: number, to: number): void
-  /** A line has ended. `type`: its first byte. `size`: of a bulk string or an aggregate, -1 if that is null; else 0. */
+  /**
+   * A line has ended. `type`: its first byte. `size`: the size of a bulk string or aggregate, -1 for a null one, and 0
+   * for other types.
+   */
   line(type: number, size: number): void
 }
 
@@ -30,7 +33,7 @@ export class ReplyScanner {
   /** Values that the current reply still lacks, and bytes of a bulk string. */
   #values = 1
   #skip = 0
-  /** Of the line that is being read: its first byte, 0 = none yet, and its size so far. */
+  /** The first byte of the current line (0 = none yet), and the size parsed from it so far. */
   #type = 0
   #size = 0
 
@@ -38,7 +41,7 @@ export class ReplyScanner {
     this.#watcher = watcher
   }
 
-  /** Where the current reply ends; -1: after `to`, and the next call goes on with it. */
+  /** Returns where the current reply ends, or -1 if it extends beyond `to`. The next call then continues it. */
   endOfReply(bytes: Buffer, from: number, to: number): number {
     let at = from + this.#skip
     while (at < to && this.#values > 0) {
@@ -60,7 +63,7 @@ export class ReplyScanner {
       at++
       this.#type = this.#size = 0
       this.#watcher?.line(type, size)
-      // An attribute comes before a value and is none itself.
+      // An attribute precedes a value, and does not count as one.
       if (type !== ATTRIBUTE) this.#values--
       if (size < 0) continue
       if (followers === BULK) at += size + 2

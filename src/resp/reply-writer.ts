@@ -28,17 +28,17 @@ const NULL_ARRAY = Buffer.from('*-1\r\n')
 const NULL_RESP3 = Buffer.from('_\r\n')
 const TRUE_RESP3 = Buffer.from('#t\r\n')
 const FALSE_RESP3 = Buffer.from('#f\r\n')
-/** Most of what comes here is as short as `$-1`: a loop of its own takes 11 ns for that, `copyBytes` 19. */
+/** Most copied bytes are as short as `$-1`. An inline loop takes 11 ns for that, and `copyBytes` takes 19 ns. */
 const LOOP_MAX = 80
 
-/** A reply would pass REPLY_BYTES_MAX, or the memory that there is. What was written is worthless then. */
+/** A reply would exceed REPLY_BYTES_MAX or the available memory. The bytes written so far are then unusable. */
 export class ReplyTooLargeError extends Error {
   override readonly name = 'ReplyTooLargeError'
 }
 
 export class ReplyWriter {
   buf: Buffer
-  /** Of all of `buf`. */
+  /** A view of the whole of `buf`. */
   #view: DataView
   /** Bytes written: the replies are `buf[0, pos)`. */
   pos = 0
@@ -61,20 +61,20 @@ export class ReplyWriter {
     if (this.buf.length > KEEP_BYTES_MAX) this.#use(Buffer.allocUnsafeSlow(INITIAL_BYTES))
   }
 
-  /** Leaves the buffer to whoever still reads from it and goes on with a new one. */
+  /** Continues with a new buffer, because the old one is still being read. */
   abandon(): void {
     this.pos = 0
     this.#use(Buffer.allocUnsafeSlow(INITIAL_BYTES))
   }
 
-  /** Gives away what was written, with its buffer; goes on with a new one. */
+  /** Returns the written bytes, which the caller then owns, and continues with a new buffer. */
   take(): Buffer {
     const written = this.buf.subarray(0, this.pos)
     this.abandon()
     return written
   }
 
-  /** Takes back what was written after `pos`, for a reply that turned out to be another. */
+  /** Discards the bytes written after `pos`, so that a different reply can replace them. */
   rewind(pos: number): void {
     assert(pos <= this.pos, 'a writer rewinds only')
     this.pos = pos
@@ -117,13 +117,14 @@ export class ReplyWriter {
     this.raw(QUEUED)
   }
 
-  /** A simple string, as `error` writes it. */
+  /** A simple string. The text is sanitized as in `error`. */
   simple(text: string): void {
     this.#line('+', oneLine(text))
   }
 
   /**
-   * An error, in Latin-1: its first word is its code. Line breaks become spaces, what Latin-1 lacks a question mark.
+   * An error, in Latin-1. Its first word is its code. Line breaks become spaces, and characters outside Latin-1 become
+   * question marks.
    */
   error(text: string): void {
     this.#line('-', oneLine(text))
@@ -242,7 +243,7 @@ export class ReplyWriter {
     this.#head(44, value)
   }
 
-  /** A double that is written out already. */
+  /** A double that is already formatted as text. */
   doubleText(text: string): void {
     if (this.proto === 3) this.#line(',', text)
     else this.bulkString(text)
@@ -319,12 +320,15 @@ function allocate(bytes: number): Buffer {
   }
 }
 
-/** The text's low bytes are what is written: U+010A would become a line feed and break the protocol. */
+/** Only the low byte of each character is written, so U+010A would become a line feed and break the protocol. */
 function oneLine(text: string): string {
   return text.replace(/[\r\n]/g, ' ').replace(/[^\0-\xff]/gu, '?')
 }
 
-/** As Redis 7.2 writes a double: the shortest that reads back the same. */
+/**
+ * The fewest digits that read back as the same double, with Redis' `inf` and `nan`. Exponents are used where JavaScript
+ * uses them; `scoreText` (double-text.ts) follows Redis 7.2 in that too.
+ */
 export function formatDouble(value: number): string {
   if (value === Number.POSITIVE_INFINITY) return 'inf'
   if (value === Number.NEGATIVE_INFINITY) return '-inf'

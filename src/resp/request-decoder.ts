@@ -23,29 +23,29 @@ const DOLLAR = 36
 const MINUS = 45
 const ZERO = 48
 
-/** Behind the argument that is being read, so much is appended to a held request at first. */
+/** The bytes beyond the current argument that are appended to a held request in the first attempt to complete it. */
 const HELD_PIECE_BYTES = 256
 
 export const NEED_MORE = 0
 export const COMPLETE = 1
 export const BAD = 2
 
-/** Neither is above its constant. */
+/** Neither limit may exceed its constant, BULK_BYTES_MAX or REQUEST_BYTES_MAX. */
 export interface RequestLimits {
   readonly bulkBytesMax: number
   readonly requestBytesMax: number
 }
 
 const WIDEST: RequestLimits = {bulkBytesMax: BULK_BYTES_MAX, requestBytesMax: REQUEST_BYTES_MAX}
-/** The commands of `kv` send data in these, in pieces of their own choice. */
+/** The `kv` tools send data with these commands and choose the piece size, so the configured limits do not apply. */
 const OWN_COMMAND = /^\*\d+\r\n\$\d\r\nKV(APPLY|LOAD|FILL)\r\n/
 const OWN_HEAD_BYTES = 32
 
 export class RequestDecoder {
   request = new Request()
-  /** Why `next` said BAD, without the leading `ERR`. */
+  /** Why `next` returned BAD, without the leading `ERR`. */
   error = ''
-  /** After `next`: where the bytes that were not used begin in the buffer that was given. */
+  /** After `next`: the offset of the first unconsumed byte in the caller's buffer. */
   used = 0
   /** Before AUTH: larger requests are refused, as Redis does. */
   isRestricted = false
@@ -58,9 +58,9 @@ export class RequestDecoder {
   #at = 0
   /** Length announced by `$N` of the argument that is being read, or -1. */
   #bulk = -1
-  /** How far the line that is not all there was searched for its end, from the request's start. */
+  /** How far an incomplete line has been searched for its end, from the request's start. */
   #scanned = 0
-  /** The request is an OWN_COMMAND. It is looked at only if a large argument comes early, as it does in those. */
+  /** True for an OWN_COMMAND. This is checked only if a large argument comes early, as it does in those commands. */
   #isOwn = false
   readonly #held = new HeldBytes()
 
@@ -86,8 +86,8 @@ export class RequestDecoder {
   }
 
   /**
-   * Most requests are all there, with fewer than 100 arguments of less than 1,000 bytes: each head is one word then.
-   * False: it is another.
+   * Fast path for a complete request with fewer than 100 arguments of less than 1,000 bytes each. Each header can then
+   * be read as one word. Returns false for any other request.
    */
   #readShort(bytes: Buffer, from: number, end: number): boolean {
     if (from + 4 > end) return false
@@ -132,7 +132,7 @@ export class RequestDecoder {
     return true
   }
 
-  /** Continues a request whose beginning is held: appends, and gives back what lies behind its end. */
+  /** Continues a request whose beginning is held. Bytes beyond the request's end are left unconsumed. */
   #nextHeld(bytes: Buffer, from: number, end: number): number {
     // A read may bring many requests. To copy them all would make 128 KB of garbage for each read of a busy pipeline.
     const missing = this.#bulk >= 0 ? this.#at + this.#bulk + 2 - this.#held.length : 0
@@ -143,9 +143,9 @@ export class RequestDecoder {
       const result = this.#read(this.#held.buf, 0, this.#held.length)
       if (result === COMPLETE) {
         this.#held.settle()
-        // What was appended behind the request still lies in `bytes`.
+        // The bytes that were appended beyond the request are still in `bytes`.
         this.used = at + (this.used - before)
-        // The request is a view of the held buffer, and may be executed after the next one was read: leave it to it.
+        // The request is a view of the held buffer and may run after the next one is read, so never reuse that buffer.
         this.dropHeld()
         return COMPLETE
       }
@@ -161,7 +161,7 @@ export class RequestDecoder {
     this.#reset()
   }
 
-  /** Gives the request that was read and goes on with `spare`: so several can be read before the first is executed. */
+  /** Returns the decoded request and continues with `spare`, so that several can be read before the first runs. */
   swap(spare: Request): Request {
     const read = this.request
     this.request = spare
@@ -174,7 +174,7 @@ export class RequestDecoder {
     return this.#append(bytes, from, end)
   }
 
-  /** Keeps bytes; false if the request has too many, for us or for the memory that there is. */
+  /** Holds the bytes. Returns false if the request exceeds the limit or the available memory. */
   #append(bytes: Buffer, from: number, end: number): boolean {
     const held = this.#held
     if (held.length + end - from > this.limits.requestBytesMax && !this.#isOwn) return false
@@ -297,11 +297,11 @@ export class RequestDecoder {
   }
 
   #readInline(bytes: Buffer, start: number, end: number): number {
-    // Its sender would wait for an answer, and we for the end of a line.
+    // A TLS handshake: the client would wait for an answer, and the decoder for the end of a line.
     if (bytes[start] === TLS_HANDSHAKE_BYTE && start + 1 < end && bytes[start + 1] === 3) return this.#fail(NO_TLS)
     const found = bytes.indexOf(LF, start + this.#scanned)
     const newline = found < 0 || found >= end ? -1 : found
-    // However the line was cut: one that is too long is refused, its end in sight or not.
+    // A line that is too long is refused whether or not its end has arrived, so packet boundaries do not matter.
     if ((newline < 0 ? end : newline) - start > INLINE_BYTES_MAX) {
       return this.#fail('Protocol error: too big inline request')
     }
@@ -319,7 +319,7 @@ export class RequestDecoder {
     return COMPLETE
   }
 
-  /** The CR that ends the line at `from`, or -1; looks at no byte a second time when more have come. */
+  /** Returns the offset of the CR that ends the line at `from`, or -1. Bytes scanned by an earlier call are skipped. */
   #findCr(bytes: Buffer, start: number, from: number, end: number): number {
     const limit = Math.min(end, from + INLINE_BYTES_MAX + 1)
     for (let i = Math.max(from, start + this.#scanned); i < limit; i++) if (bytes[i] === CR) return i
@@ -338,8 +338,8 @@ function isDigit(byte: number): boolean {
 }
 
 /**
- * A decimal integer as Redis' string2ll takes it: 64 bits, no sign but `-`, no leading zero, no blank. NaN = not one.
- * Beyond 2^53 it is not exact, and as a length out of any range.
+ * Parses a decimal integer as Redis' string2ll does: 64 bits, no sign but `-`, no leading zero, no blank. Returns NaN
+ * if it is malformed. Above 2^53 the result is inexact, but too large for any length anyway.
  */
 function parseLength(bytes: Buffer, from: number, to: number): number {
   let i = from

@@ -11,18 +11,18 @@ export class Request {
   argc = 0
   off: number[] = [0, 0, 0, 0]
   len: number[] = [0, 0, 0, 0]
-  /** Bucket and hash of argument 1, if someone formed them already (the engine's look-ahead); bucket -1 = not yet. */
+  /** The bucket and hash of argument 1, if the engine's look-ahead has computed them. Otherwise `bucket` is -1. */
   bucket = -1
   hash = 0
-  /** For a session that has a database: the tag with which they were formed. */
+  /** For a session that has a database: the tag with which `bucket` and `hash` were computed. */
   tag = -1
-  /** Its keys have the prefix of a database before them. */
+  /** True if the keys have been prefixed with a database's tag. */
   isTagged = false
 }
 
 /**
- * The request was executed: lets go of its bytes, and of the room that very many arguments took. The object goes on to
- * the next connection that reads something, which may then be silent for days.
+ * Releases the bytes of an executed request, and its arrays if it had very many arguments. The object is reused by the
+ * next connection that reads, which may then be idle for days.
  */
 export function releaseRequest(request: Request): void {
   request.buf = NO_BYTES

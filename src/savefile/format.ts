@@ -16,7 +16,7 @@
  *    24   20   node id                           32    8   batches
  *    44   20   cluster id, zero = none           40    4   previous: crc of the last batch
  *    64   32   kv version, ASCII, zero-padded    44    4   crc of the header of the savefile that
- *                                                          it succeeds; zero = it does not say
+ *                                                          it succeeds; zero = unknown
  *    96    4   bytes of the catalog              48    8   'KVSAVEND'
  *   100    4   its CRC32
  *   104   20   zero
@@ -59,7 +59,8 @@ export const SAVEFILE_HEADER_BYTES = 128
 export const SAVEFILE_FOOTER_BYTES = 56
 
 /**
- * `final`: the content of a cluster that ended with this node. `snapshot`: what one node had, and its cluster went on.
+ * `final`: the content of a cluster that ended with this node. `snapshot`: the data of one node, whose cluster kept
+ * running.
  */
 export type SavefileKind = 'final' | 'snapshot'
 
@@ -67,23 +68,24 @@ export interface SavefileMeta {
   readonly kind: SavefileKind
   readonly nodeId: NodeId
   readonly createdUnixMs: number
-  /** 40 lower-case hex digits; absent: written by a node that was in none, or by an older kv. */
+  /** 40 lower-case hex digits. Absent if the node was in no cluster, or if an older kv wrote the file. */
   readonly clusterId?: string
-  /** Each bucket that it has begins with a CLEAR. */
+  /** True if each bucket in the file begins with a CLEAR. */
   readonly listsBuckets?: boolean
   /**
-   * A snapshot that was written when the node stopped: it changed nothing any more. After SAVE and BGSAVE it may have.
+   * True for a snapshot that was written when the node stopped, so the node changed nothing afterwards. After SAVE and
+   * BGSAVE it may have.
    */
   readonly isOfStop?: boolean
-  /** That of its cluster: one that begins again from the file does not rise by itself. Absent: the first. */
+  /** The cluster's feature level, which a cluster that restarts from the file keeps. Absent: the first level. */
   readonly level?: number
   /** The nodes of its cluster were started with a password. kv 0.6 and older neither write nor read this. */
   readonly needsPassword?: boolean
-  /** Absent: it has no scripts, functions or users. */
+  /** Absent if the file has no scripts, functions or users. */
   readonly catalog?: CatalogContent
 }
 
-/** Nothing can have been changed after it was written. */
+/** True if the node cannot have changed any data after it wrote the file. */
 export function isComplete({kind, isOfStop}: SavefileMeta): boolean {
   return kind === 'final' || isOfStop === true
 }
@@ -91,9 +93,9 @@ export function isComplete({kind, isOfStop}: SavefileMeta): boolean {
 export interface SavefileHeader extends SavefileMeta {
   /** The version of kv that wrote it. */
   readonly kvVersion: string
-  /** Known before its catalog is read. */
+  /** Taken from the header, so it is known before the catalog is read. */
   readonly hasUsers?: true
-  /** What the first batch names as the one before it. */
+  /** The header's CRC, which the first batch names as its predecessor. */
   readonly crc: number
 }
 
@@ -101,7 +103,7 @@ export interface SavefileTotals {
   readonly records: number
   readonly keys: number
   readonly batches: number
-  /** The CRC of the header of an older savefile all of whose content it goes on with. */
+  /** The header CRC of an older savefile whose whole content this file continues. */
   readonly succeeds?: number
 }
 
@@ -137,14 +139,14 @@ function writeUInt64(buf: Buffer, n: number, off: number): void {
   buf.writeUInt32LE(Math.floor(n / 2 ** 32), off + 4)
 }
 
-/** The oldest that can hold the file, so that as many versions as possible read it. */
+/** The oldest format that can hold the file, so that as many versions as possible can read it. */
 function formatOf({level = 0, catalog}: SavefileMeta): number {
   if (level >= LEVEL_RECEIPTS) return FORMAT_WITH_RECEIPTS
   if (level >= LEVEL_PACKED_PARTS) return FORMAT_WITH_PARTS
   return catalog?.users ? FORMAT_WITH_USERS : catalog ? FORMAT_WITH_CATALOG : SAVEFILE_FORMAT
 }
 
-/** With the catalog behind it. */
+/** Returns the header, followed by the catalog. */
 export function encodeHeader(meta: SavefileMeta): Buffer {
   assert(ID_DIGITS.test(meta.nodeId), 'a node id has 40 hex digits')
   assert(meta.clusterId === undefined || ID_DIGITS.test(meta.clusterId), 'a cluster id has 40 hex digits')
@@ -170,14 +172,17 @@ export function encodeHeader(meta: SavefileMeta): Buffer {
   return Buffer.concat([header, catalog])
 }
 
-/** What the good header at `off` says of the catalog behind it; null: there is none. */
+/** The length and CRC of the catalog that follows the valid header at `off`. Null if there is no catalog. */
 export function catalogOfHeader(buf: Buffer, off: number): {readonly bytes: number; readonly crc: number} | null {
   const [format, bytes] = [buf.readUInt16LE(off + 6), buf.readUInt32LE(off + CATALOG_OFF)]
   if (format < FORMAT_WITH_CATALOG || (format >= FORMAT_WITH_PARTS && bytes === 0)) return null
   return {bytes, crc: buf.readUInt32LE(off + CATALOG_OFF + 4)}
 }
 
-/** What the file is, if it is not ours, by its first bytes; null if they may be ours (as far as there are any). */
+/**
+ * Returns a fault that names the kind of file, if its first bytes are not those of a savefile. Returns null if the
+ * bytes available so far match.
+ */
 export function checkForeign(buf: Buffer, off: number, end: number): Fault<SavefileFaultCode> | null {
   const start = buf.subarray(off, Math.min(off + MAGIC.length, end))
   if (start.equals(MAGIC.subarray(0, start.length))) return null
@@ -222,8 +227,8 @@ export function decodeHeader(buf: Buffer, off: number): SavefileHeader | Fault<S
 }
 
 /**
- * `offset`: where in the file the footer will lie. `previous`: crc of the last batch, or of the header if there is
- * none.
+ * `offset`: the footer's position in the file. `previous`: the crc of the last batch, or of the header if there is no
+ * batch.
  */
 export function encodeFooter(totals: SavefileTotals, offset: number, previous: number): Buffer {
   const footer = Buffer.alloc(SAVEFILE_FOOTER_BYTES)
@@ -239,14 +244,14 @@ export function encodeFooter(totals: SavefileTotals, offset: number, previous: n
   return footer
 }
 
-/** Does a footer begin here, as far as there are bytes? At least three must be there. */
+/** True if a footer begins at `off`. At least three bytes must be available. */
 export function isFooter(buf: Buffer, off: number): boolean {
   return buf[off] === FOOTER_MAGIC[0] && buf[off + 1] === FOOTER_MAGIC[1] && buf[off + 2] === FOOTER_MAGIC[2]
 }
 
 /**
- * Reads the footer at `off`, all of whose bytes must be there, and holds it against what was read before it. `offset`
- * is that of the footer in the file.
+ * Reads the footer at `off`, all of whose bytes must be available, and checks it against the batches that were read.
+ * `offset` is the footer's position in the file.
  */
 export function decodeFooter(
   buf: Buffer,

@@ -46,17 +46,20 @@ export const SAVEFILE_READ_BYTES = 1024 * 1024
 export type {SavefileKind, SavefileMeta} from './format.ts'
 export type {SavefileSummary} from './scan.ts'
 
-/** Called for each batch, in order. The bytes are valid until it returns (resolves). `share` of the file is read. */
+/**
+ * Called for each batch, in order. The bytes are valid until the call returns or resolves. `share` is the fraction of
+ * the file that has been read.
+ */
 export type ApplyFrame = (buf: Buffer, frame: Frame, share: number) => void | Promise<void>
 
-/** What a savefile is read from; a buffer in tests. */
+/** The source from which a savefile is read: a file, or a buffer in tests. */
 export interface ByteSource {
   readonly size: number
   /** Reads up to `length` bytes at `position` into `target` at `at`; 0 at the end. */
   read(target: Buffer, at: number, length: number, position: number): Promise<number>
 }
 
-/** Cures by the code of the operating system. */
+/** Suggests a fix, based on the operating system's error code. */
 function hintFor(error: unknown, path: string): string {
   switch (errnoCode(error)) {
     case 'ENOSPC':
@@ -111,7 +114,7 @@ export class SavefileWriter {
     }
   }
 
-  /** What the next frame must name as the one before it: `recordWriter.chain(savefile.previous)` once, at the start. */
+  /** The crc that the next frame must name. Call `recordWriter.chain(savefile.previous)` once, at the start. */
   get previous(): number {
     const {previous} = this.#chain
     assert(previous !== null, 'the batches of a savefile are chained')
@@ -124,8 +127,8 @@ export class SavefileWriter {
   }
 
   /**
-   * Appends what `RecordWriter.frame()` gave: whole frames, chained on from `previous`. The bytes are the caller's
-   * again when it resolves; memory stays bounded as long as each call is awaited, and one that is not is a bug.
+   * Appends the result of `RecordWriter.frame()`: complete frames, chained from `previous`. The caller may reuse the
+   * bytes once the call resolves. Each call must be awaited, which keeps memory bounded.
    */
   async append(frames: Buffer): Promise<void> {
     await this.#exclusive(async () => {
@@ -137,8 +140,8 @@ export class SavefileWriter {
   }
 
   /**
-   * Writes the footer, makes all of it durable and puts it in the place of the old file. `keys`: how many it holds;
-   * `succeeds`: see the footer, 0 = none.
+   * Writes the footer, makes the file durable and replaces the old file. `keys`: the number of keys in the file.
+   * `succeeds`: see `SavefileTotals`; 0 = none.
    */
   async commit(keys: number, succeeds = 0): Promise<SavefileSummary> {
     assert(!this.#chain.isGroupOpen, 'a savefile ends with a whole group')
@@ -159,8 +162,8 @@ export class SavefileWriter {
   }
 
   /**
-   * A frame that a reader would refuse must not reach the disk: it is our bug, and better met while the data still
-   * exists.
+   * Keeps a frame that a reader would refuse from reaching the disk. Such a frame is a bug in kv, and is better found
+   * while the data is still in memory.
    */
   async #accept(frames: Buffer): Promise<void> {
     for (let off = 0; off < frames.length;) {
@@ -179,7 +182,7 @@ export class SavefileWriter {
     this.#buffered = 0
   }
 
-  /** One piece of work at a time; the first failure ends the savefile and is what all later calls report. */
+  /** Allows one operation at a time. The first failure ends the savefile, and all later calls throw it again. */
   async #exclusive(work: () => Promise<void>): Promise<void> {
     if (this.#failure !== null) throw this.#failure
     assert(!this.#isBusy, 'calls of a savefile writer are awaited one by one')
@@ -200,7 +203,7 @@ export class SavefileWriter {
   }
 }
 
-/** CRC32 of the records of a large frame, with turns of the loop between its pieces; null: it is small. */
+/** Computes the CRC32 of a large frame's records, yielding to the event loop between pieces. Null for a small frame. */
 async function longCrc(frames: Buffer, off: number): Promise<number | null> {
   if (frames.length - off <= SAVEFILE_READ_BYTES) return null
   const records = frames.subarray(off + FRAME_HEAD_BYTES, off + FRAME_HEAD_BYTES + frames.readUInt32LE(off + 4))
@@ -224,7 +227,9 @@ export async function savefileExists(path: string): Promise<boolean> {
   }
 }
 
-/** What a savefile says of itself; null: there is none, or its beginning is damaged, which who loads it will say. */
+/**
+ * Reads a savefile's header. Returns null if the file is missing or its header is damaged; loading reports the damage.
+ */
 export async function savefileHeader(path: string, fs: FileSystem = nodeFileSystem): Promise<SavefileHeader | null> {
   if (!(await savefileExists(path))) return null
   return withSource(path, fs, async (source) => {
@@ -253,7 +258,8 @@ export function readSavefile(
 }
 
 /**
- * Verifies all of it, then reads it, through one open file: what is applied is what was verified, whatever is renamed.
+ * Verifies the whole file and then reads it, through one file descriptor. So the verified data is applied even if the
+ * file is renamed meanwhile.
  */
 export function loadSavefile(
   path: string,
@@ -267,13 +273,13 @@ export function loadSavefile(
 }
 
 /**
- * Renames a savefile that was loaded to `<path>.used`, where it lies (an older one is replaced) and returns that name:
- * a later crash cannot bring its data back.
+ * Renames a loaded savefile to `<path>.used` in its own folder, replacing an older one, and returns that name. A later
+ * crash then cannot bring its data back.
  */
 export async function markUsed(path: string, fs: FileSystem = nodeFileSystem): Promise<string> {
   let used = `${path}.used`
   try {
-    // A link stays, so that the next savefile comes to the same place.
+    // Rename a symlink's target and keep the link, so that the next savefile goes to the same place.
     const file = await linkTarget(path)
     used = `${file}.used`
     await renameDurably(file, used, fs)
@@ -320,7 +326,7 @@ async function scanOrThrow(path: string, source: ByteSource, apply: ApplyFrame |
   throw new KvError('E_SAVEFILE', `savefile ${path} is refused, byte ${result.offset}: ${result.words}`, hint)
 }
 
-/** Runs the scanner over a source, in bounded memory: one buffer, larger only for a batch that really is. */
+/** Runs the scanner over a source in bounded memory. The single buffer grows only for a batch that needs it. */
 export async function scanSavefile(source: ByteSource, apply: ApplyFrame | null): Promise<SavefileSummary | Fault> {
   const scanner = new SavefileScanner(source.size)
   let buf = Buffer.allocUnsafe(Math.min(source.size, SAVEFILE_READ_BYTES))

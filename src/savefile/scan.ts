@@ -25,7 +25,7 @@ import {
   type SavefileTotals,
 } from './format.ts'
 
-/** What a savefile says about itself; all of it checked, except `keys`, which the writer counted. */
+/** A savefile's header and totals. All are verified, except `keys`, which the writer counted. */
 export interface SavefileSummary extends SavefileHeader, SavefileTotals {
   readonly bytes: number
 }
@@ -33,22 +33,22 @@ export interface SavefileSummary extends SavefileHeader, SavefileTotals {
 export type ScanStep =
   | {readonly kind: 'header'; readonly header: SavefileHeader}
   | {readonly kind: 'catalog'}
-  /** The frame and all of its records are good; offsets count in the window. */
+  /** The frame and all its records are valid. Offsets are relative to the window. */
   | {readonly kind: 'batch'; readonly frame: Frame}
   | {readonly kind: 'done'; readonly summary: SavefileSummary}
-  /** Bytes that the window must have from `offset` on; the file has them. */
+  /** The window must have this many bytes from `offset` on. The file is long enough for that. */
   | {readonly kind: 'need'; readonly bytes: number}
-  /** `fault.offset` counts in the file. */
+  /** `fault.offset` is relative to the file. */
   | {readonly kind: 'bad'; readonly fault: Fault}
 
 export class SavefileScanner {
-  /** Where in the file the next step reads: what lies before it is done with. */
+  /** The file offset at which the next step reads. Earlier bytes are no longer needed. */
   offset = 0
   readonly #size: number
   readonly #cursor = new RecordCursor()
   readonly #chain = new FrameChain(0)
   #header: SavefileHeader | null = null
-  /** Null: none is to come. */
+  /** The length and CRC of the catalog that is still to be read, or null. */
   #catalog: ReturnType<typeof catalogOfHeader> = null
   #records = 0
   #batches = 0
@@ -59,8 +59,8 @@ export class SavefileScanner {
   }
 
   /**
-   * Takes the next piece; the window `off..end` of `buf` must begin at `this.offset` in the file. Never throws on
-   * bytes.
+   * Checks the next piece. The window `off..end` of `buf` must begin at `this.offset` in the file. Never throws on
+   * invalid bytes.
    */
   step(buf: Buffer, off: number, end: number): ScanStep {
     assert(end - off <= this.#size - this.offset, 'a window cannot be longer than the file')
@@ -70,7 +70,7 @@ export class SavefileScanner {
   }
 
   #bad(fault: Fault, off: number): ScanStep {
-    // Faults of frames and records count in the window.
+    // The offsets of frame and record faults are relative to the window.
     return {kind: 'bad', fault: {...fault, offset: this.offset + fault.offset - off}}
   }
 
@@ -78,10 +78,10 @@ export class SavefileScanner {
     return {kind: 'bad', fault: {code, offset, words}}
   }
 
-  /** More bytes are fine if the file has them; else it was cut. */
+  /** Asks for more bytes if the file has them. Otherwise reports that the file is truncated. */
   #checkNeed(bytes: number, given: number): ScanStep {
     if (this.offset + bytes <= this.#size) return {kind: 'need', bytes}
-    // Look at what there is before calling it cut: ten foreign bytes are not a savefile that was cut at byte ten.
+    // Check the available bytes first, so that a short foreign file is not reported as a truncated savefile.
     const look = Math.min(this.#size - this.offset, SAVEFILE_HEADER_BYTES)
     if (given < look) return {kind: 'need', bytes: look}
     if (this.#size === 0) return this.#badHere('cut', 0, 'it is empty')
@@ -119,7 +119,7 @@ export class SavefileScanner {
   #readNext(buf: Buffer, off: number, end: number, header: SavefileHeader): ScanStep {
     if (this.#catalog !== null) return this.#readCatalog(buf.subarray(off, end), header)
     if (end - off >= 3 && isFooter(buf, off)) return this.#readFooter(buf, off, end, header)
-    // Three bytes tell a footer from a batch; the shortest good rest of a file is a footer.
+    // Three bytes distinguish a footer from a batch. A valid file has at least a footer left.
     if (end - off < 3) return {kind: 'need', bytes: SAVEFILE_FOOTER_BYTES}
     const verdict = readFrame(buf, off, end)
     if (verdict.kind === 'need') return {kind: 'need', bytes: end - off + verdict.bytes}

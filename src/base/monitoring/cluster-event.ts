@@ -33,12 +33,12 @@ export type EventKind = keyof typeof EVENT_KINDS
 /** The kinds that a client may add, with CLUSTER REPORT. Only nodes report the others. */
 export const CLIENT_EVENT_KINDS = ['backup'] as const satisfies readonly EventKind[]
 
-/** What happened. */
+/** The description of an event, without its time and id. */
 export interface EventFacts {
   readonly kind: EventKind
   /** The whole event as a sentence, without `by`. */
   readonly text: string
-  /** The node that it is about: its client address and its id. */
+  /** The client address and the id of the node that the event is about. */
   readonly node?: string
   readonly nodeId?: string
   /** One word for scripts; monitoring.md lists them. */
@@ -46,14 +46,14 @@ export interface EventFacts {
   readonly bucketCount?: number
   /** As ranges. Absent if they would be long. */
   readonly buckets?: string
-  /** Of a flush: the database, and the position of the first record that empties it (record/log-position.ts). */
+  /** For a flush: the database, and the position of the first record that empties it (record/log-position.ts). */
   readonly database?: number
   readonly position?: string
-  /** The events of one FLUSHALL share it. Without a position, it names the marks of record/flush-mark.ts. */
+  /** Shared by the events of one FLUSHALL. Without a position, this id names the marks of record/flush-mark.ts. */
   readonly flushId?: string
   /** Whether a data-log node was running at a flush. */
   readonly isLogged?: boolean
-  /** How long it had lasted at the event's time. */
+  /** How long the condition had lasted at the event's time. */
   readonly durationMs?: number
   /** The client that made the change: `user@host:port`. */
   readonly by?: string

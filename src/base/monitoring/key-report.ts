@@ -1,11 +1,11 @@
-/** What `kv keys` asks of a node or a file, and what it gets. Names and prefixes have one character for each byte. */
+/** The queries and reports of `kv keys`, for a node or a file. Names and prefixes have one character for each byte. */
 
 export const TOP_MAX = 1_000
 export const DEPTH_MAX = 16
 export const SAMPLE_MS_MAX = 60_000
 
 export interface KeyQuery {
-  /** Only keys whose name begins with it. Their prefixes are counted from its end. */
+  /** Only keys whose name begins with this. Their reported prefixes are counted from its end. */
   readonly prefix: string
   /** Only keys of this database; null: all keys. */
   readonly db: number | null
@@ -19,7 +19,7 @@ export interface KeyQuery {
 
 export interface KeySum {
   keys: number
-  /** Of memory: name, value, and a share of the bucket's index. */
+  /** The memory of the names and values, and a share of the bucket's index. */
   bytes: number
   keysWithoutTtl: number
   bytesWithoutTtl: number
@@ -47,7 +47,7 @@ export interface PrefixSum extends KeySum {
 
 export const NO_PREFIX = '*'
 
-/** Of some buckets. */
+/** The report for a set of buckets. */
 export interface KeyReport {
   readonly prefixes: readonly PrefixSum[]
   readonly types: readonly (KeySum & {readonly type: string})[]

@@ -1,6 +1,6 @@
 /** The answer to `CLUSTER STATE ROOM`, which a node writes and the command line reads. */
 
-/** What would find no room if a node were gone. The cores of one supervisor go together. */
+/** The copies that would not fit on the other nodes if a node were lost. The cores of one supervisor fail together. */
 export interface LossForecast {
   readonly nodes: readonly string[]
   /** Buckets that would have too few copies, and the estimated bytes of those copies. */

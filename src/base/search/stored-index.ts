@@ -30,7 +30,7 @@ export function isIndexList(value: unknown): value is readonly StoredIndex[] {
   return Array.isArray(value) && value.every(isIndex)
 }
 
-/** Whose keys the index covers, as `ownerOf` in base/spread.ts names it. */
+/** The tag of the database whose keys the index covers, as `ownerOf` in base/spread.ts returns it. */
 export function ownerOfIndex(spread: DatabaseLayout['spread'], {tag}: Pick<StoredIndex, 'tag'>): number {
   return isLive(spread) && (tag === spread.tag || tag === NO_TAG) ? SPREAD_TAG : tag
 }

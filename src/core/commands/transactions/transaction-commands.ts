@@ -15,7 +15,7 @@ import {ERR_OUT_OF_MEMORY} from '../../execution/context.ts'
 import {NO_DATABASE} from '../../execution/command/database-indexes.ts'
 import type {Context} from '../../execution/context.ts'
 
-/** A value with more parts is not looked through for some that have expired. */
+/** WATCH and EXEC do not scan a value with more parts than this for expired ones. */
 const WATCHED_PARTS_MAX = 1000
 
 function multi(c: Context): void {
@@ -41,7 +41,7 @@ function exec(c: Context): void {
     endTransaction(c)
     return c.fail('EXECABORT Transaction discarded because of previous errors.')
   }
-  // There was room when the commands were queued; now nothing of the transaction may be applied.
+  // Memory may have filled up since the commands were queued. Check now, before any of them is applied.
   session.isOutOfMemory = session.queue.some(({command}) => mayAddData(command)) && !engine.eviction.makeRoom()
   if (session.isOutOfMemory && session.queue.some(({command}) => (command.bits & IS_DENY_OOM) !== 0)) {
     return abortTransaction(c, ERR_OUT_OF_MEMORY)
@@ -60,8 +60,8 @@ function exec(c: Context): void {
 }
 
 /**
- * Rules may have changed since the commands were queued. Redis then runs those that are still allowed; here a
- * transaction is whole or nothing.
+ * Returns why the user may no longer run a queued command, or null. ACL rules may have changed since the commands were
+ * queued. Redis then runs those that are still allowed; kv runs all or none.
  */
 function deniedNow(c: Context): string | null {
   const {session, engine} = c
@@ -74,8 +74,8 @@ function deniedNow(c: Context): string | null {
 }
 
 /**
- * A watched key whose time has come has changed, even if nobody has come across it since; so has a hash, with one of
- * its fields.
+ * Treats a watched key that has expired as changed, even if no command has accessed it since. The same goes for a hash
+ * with an expired field.
  */
 function expireWatched(c: Context): void {
   const {keyspace, engine} = c
@@ -84,7 +84,7 @@ function expireWatched(c: Context): void {
     const bucket = keyBucket(bytes, 0, bytes.length)
     const node = keyspace.find(bucket, keyspace.hash(bytes, 0, bytes.length), bytes, 0, bytes.length)
     if (node === 0) continue
-    // A job is at work on a parked key, and a copy is its master's: there the key stays for now.
+    // Leave the key in place if a job has locked it, if it is fenced, or if this node does not serve its bucket.
     const isOurs = engine.roles.mayChange(bucket, node)
     const isExpired = keyspace.isExpired(node, c.now)
     if (isExpired || expireParts(c, bucket, node, isOurs)) c.session.isDirty = true
@@ -92,13 +92,13 @@ function expireWatched(c: Context): void {
   }
 }
 
-/** Deletes the parts of a watched key whose time has come, unless `mayDelete` forbids that; true if there were any. */
+/** Deletes the expired parts of a watched key, if `mayDelete` allows it. Returns true if there were any. */
 function expireParts(c: Context, bucket: number, node: number, mayDelete: boolean): boolean {
   const type = c.types.of(node)
   const {parts} = type
   if (parts === null || parts.expiring(node) === 0) return false
   if (parts.count(node) > WATCHED_PARTS_MAX) {
-    // Too many to look at: those that are due anywhere go first, and who watches them is told as ever.
+    // Too many parts to scan. Run a step of active expiry instead, which marks watchers dirty as any write does.
     c.engine.expiry.work(c.now, WATCHED_PARTS_MAX)
     return false
   }
@@ -122,7 +122,7 @@ function watch(c: Context): void {
   for (let i = 1; i < c.argc; i++) if (isKeyTooLong(c, i)) return
   for (let i = 1; i < c.argc; i++) {
     const node = c.peek(i)
-    // What has expired before is no change.
+    // Delete the parts that have already expired, so that they do not count as a change later.
     if (node !== 0) expireParts(c, c.bucket, node, c.engine.roles.mayChange(c.bucket, node))
     c.effects.watches.watch(c.session, c.latin1(i))
   }
