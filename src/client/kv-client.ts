@@ -265,8 +265,8 @@ export class KvClient implements AsyncDisposable {
   }
 
   /**
-   * Runs a check-and-set transaction. The body's writes are applied atomically, and only if the watched `keys` are
-   * unchanged. If another client has changed them, the body runs again. Other keys that the body reads are not watched.
+   * Runs a check-and-set transaction. The body's writes are applied atomically, and only if `keys` and any other
+   * keys that it reads through `tx` are unchanged. If another client has changed them, the body runs again.
    *
    *     const {value} = await client.transaction(['stock'], async (tx) => {
    *       const left = Number(await tx.get('stock'))

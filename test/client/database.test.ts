@@ -36,6 +36,17 @@ test('any keys of a database go together, on every kind of connection', async ()
   expect((await failure(client(node, {db: 16}))).message).toContain('Database 16 cannot be selected')
 })
 
+test('a transaction watches every key of the database that its body reads', async () => {
+  const db = await client(closeLater(await startKv({standalonePort: 0})), {db: 3})
+  let runs = 0
+  await db.transaction(['order'], async (tx) => {
+    const sold = Number(await tx.get('sold'))
+    if (runs++ === 0) await db.increment('sold')
+    tx.set('sold', sold + 1)
+  })
+  expect([runs, await db.get('sold')]).toEqual([2, '2'])
+})
+
 test('a cluster without a standalone port, and a number that is none', async () => {
   const node = closeLater(await startKv())
   expect((await failure(client(node, {db: 0}))).hint).toContain('--standalone-port')

@@ -1,6 +1,6 @@
 /** The methods of the client library against a real node. */
 import {describe, expect, test} from 'vitest'
-import {connect, type ClientError} from '../../src/client/index.ts'
+import {connect, type ClientError, type Transaction} from '../../src/client/index.ts'
 import {failure} from './library.ts'
 import {withNode} from './with-node.ts'
 
@@ -119,6 +119,10 @@ test('a pipeline: one write, results in order, a failure hides nothing', async (
   expect((await failure(kv.pipeline().set('a', 1).increment('m').runAll())).message).toContain('WRONGTYPE')
 })
 
+test('a command with the name of a property of every object reaches the node', async () => {
+  expect(await failure(kv.send(['constructor']))).toMatchObject({code: 'E_REPLY'})
+})
+
 describe('transactions', () => {
   test('all or nothing, with the answers', async () => {
     const {value, replies} = await kv.transaction(['{t}a'], async (tx) => {
@@ -140,6 +144,20 @@ describe('transactions', () => {
       })
     await Promise.all(Array.from({length: 20}, add))
     expect(await kv.get('contended')).toBe('20')
+  })
+
+  test.each([
+    ['get', (tx: Transaction) => tx.get('{w}stock')],
+    ['read', async (tx: Transaction) => ((await tx.read(['MGET', '{w}order', '{w}stock'])) as string[])[1]],
+  ])('a key that the body reads with %s is watched, even if the call does not name it', async (_, read) => {
+    await kv.set('{w}stock', 5)
+    let runs = 0
+    await kv.transaction(['{w}order'], async (tx) => {
+      const left = Number(await read(tx))
+      if (runs++ === 0) await kv.decrement('{w}stock')
+      tx.set('{w}stock', left - 1)
+    })
+    expect([runs, await kv.get('{w}stock')]).toEqual([2, '3'])
   })
 
   test('who always loses is told so after as many tries as he wanted', async () => {

@@ -9,6 +9,8 @@
  *     |                                                     '-> no answer: in doubt
  *     '---- pause, and the body once more <--- connection lost before EXEC: nothing was applied
  *
+ * The body may read other keys than those named. Each is watched just before it is read.
+ *
  * EXEC is a batch of its own (routing/attempts.ts). While it is in doubt, each try sends the same writes again from
  * MULTI on, without WATCH or the body. The master answers from the receipt, or with null because the watch is lost. On
  * a node without batches a lost EXEC fails with `maybe`.
@@ -17,7 +19,7 @@
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {KvError} from '../../errors.ts'
-import {commonBucket, crossSlot, MANY_BUCKETS, usage, type Command} from '../commands/command.ts'
+import {commonBucket, crossSlot, keysIn, MANY_BUCKETS, usage, type Command} from '../commands/command.ts'
 import {Attempts} from '../routing/attempts.ts'
 import {Deadline} from '../routing/deadline.ts'
 import {ClientError, isOutcomeUnknown, ReplyError} from '../errors.ts'
@@ -142,7 +144,7 @@ class Pauses {
 /** One try. */
 class Run {
   readonly #router: Router
-  readonly #keys: readonly Key[]
+  readonly #keys: ReadonlySet<Key>
   readonly #bucket: number
   readonly #deadline: Deadline
   #connection: Connection | undefined
@@ -153,7 +155,7 @@ class Run {
 
   constructor(router: Router, keys: readonly Key[], bucket: number, deadline: Deadline) {
     this.#router = router
-    this.#keys = keys
+    this.#keys = new Set(keys)
     this.#bucket = bucket
     this.#deadline = deadline
   }
@@ -170,7 +172,7 @@ class Run {
     if (!link) throw new Void(noNodeServes(this.#bucket))
     const connection = await this.#lease(link)
     this.#connection = connection
-    const tx = new Transaction(this.#bucket, async (command) => command.convert(await this.#ask(command), connection))
+    const tx = new Transaction(this.#bucket, (command) => this.#read(command))
     const cut = (): void => connection.close()
     signal.addEventListener('abort', cut, {once: true})
     try {
@@ -280,6 +282,14 @@ class Run {
       if (setback) throw new Void(setback.error, setback.isResolved)
     }
     batch.end()
+  }
+
+  /** Runs a read of the body. A key that the call did not name is watched first, in the same round trip. */
+  async #read<T>(command: Command<T>): Promise<T> {
+    const unnamed = keysIn(command.args).filter((key) => !this.#keys.has(key))
+    const watching = unnamed.length > 0 ? this.#ask({args: ['WATCH', ...unnamed], isText: true}) : undefined
+    const [reply] = await Promise.all([this.#ask(command), watching])
+    return command.convert(reply, this.#connection!)
   }
 
   /** Sends a read or WATCH. Neither changes data, so a lost reply has the outcome `none`. */

@@ -49,21 +49,18 @@ export const ANY_BUCKET = -1
 /** The keys are in different buckets. Only a standalone server accepts them in one command. */
 export const MANY_BUCKETS = -2
 
+const OWN_CONNECTION = 'a connection of its own'
 /** Commands that would change the state of a connection that all calls share, each with the alternative to suggest. */
-const REFUSED: Readonly<Record<string, string>> = {
-  ...Object.fromEntries(['multi', 'exec', 'discard', 'watch', 'unwatch'].map((name) => [name, 'client.transaction()'])),
-  ...Object.fromEntries(
-    ['', 'p', 's'].flatMap((kind) =>
-      ['subscribe', 'unsubscribe'].map((name) => [`${kind}${name}`, 'client.subscribe()']),
-    ),
-  ),
-  ...Object.fromEntries(['quit', 'goodbye'].map((name) => [name, 'client.close()'])),
-  ...Object.fromEntries(['auth', 'hello'].map((name) => [name, 'the options of connect()'])),
-  ...Object.fromEntries(
-    ['asking', 'kvbatch', 'monitor', 'readonly', 'readwrite', 'reset'].map((name) => [name, 'a connection of its own']),
-  ),
-  select: 'the option db of connect()',
-}
+const REFUSED: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    'multi exec discard watch unwatch': 'client.transaction()',
+    'subscribe unsubscribe psubscribe punsubscribe ssubscribe sunsubscribe': 'client.subscribe()',
+    'quit goodbye': 'client.close()',
+    'auth hello': 'the options of connect()',
+    'asking kvbatch monitor readonly readwrite reset': OWN_CONNECTION,
+    select: 'the option db of connect()',
+  }).flatMap(([names, instead]) => names.split(' ').map((name) => [name, instead] as const)),
+)
 
 /**
  * Builds a command from a caller's raw arguments. Errors: E_USAGE, before anything is sent, if the list is empty or the
@@ -75,14 +72,13 @@ export function typedCommand(args: readonly Argument[], isText: boolean): Comman
   const [first] = args
   if (first === undefined) throw usage('There is no command.', 'Give its name and its arguments: ["GET", "key"].')
   const name = textOf(first).toLowerCase()
-  const instead =
-    name === 'client' && textOf(args[1] ?? '').toLowerCase() === 'reply' ? 'a connection of its own' : REFUSED[name]
+  const isReplyMode = name === 'client' && textOf(args[1] ?? '').toLowerCase() === 'reply'
+  const instead = isReplyMode ? OWN_CONNECTION : REFUSED.get(name)
   if (instead !== undefined) {
     throw usage(`${name.toUpperCase()} would change a connection that all calls share.`, `Use ${instead}.`)
   }
   const places = keyPlaces(name)
-  const keys = keysAt(places, args.length, (place) => textOf(args[place]!)).map((place) => keyOf(args[place]!))
-  const bucket = commonBucket(keys)
+  const bucket = commonBucket(keysIn(args, places))
   const command: Command<KvReply> = {args: [...args], bucket, isRead: places.isRead, isText, convert: plainReply}
   if (leavesNoReceipt(name, args)) return {...command, leavesNoReceipt: true}
   const wait = places.hasStreams
@@ -91,6 +87,11 @@ export function typedCommand(args: readonly Argument[], isText: boolean): Comman
       ? undefined
       : typedWait(args, places.secondsAt)
   return wait ? {...command, wait} : command
+}
+
+/** Returns the keys among a command's arguments. */
+export function keysIn(args: readonly Argument[], places = keyPlaces(nameOf({args}).toLowerCase())): Key[] {
+  return keysAt(places, args.length, (place) => textOf(args[place]!)).map((place) => keyOf(args[place]!))
 }
 
 function leavesNoReceipt(name: string, args: readonly Argument[]): boolean {
