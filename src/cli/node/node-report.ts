@@ -93,7 +93,7 @@ export function nodeFacts(state: ClusterState, member: MemberState, figures: Fig
     ['up', formatUptime(numberOf(figures, 'uptime_in_seconds'))],
     ['role', roleText(state, member)],
     ['leader', leader ? memberName(leader) : '-'],
-    ['buckets', `master of ${formatCount(member.masters)}, replica of ${formatCount(member.copies)}`],
+    ['buckets', `master of ${formatCount(member.masters)}, replica of ${formatCount(member.copies - member.masters)}`],
     ['keys', formatCount(keysOf(figures))],
     ['memory', `${formatBytes(numberOf(figures, 'used_memory'))} (${limit})`],
     ['process', `${formatBytes(numberOf(figures, 'used_memory_rss'))} resident`],

@@ -185,7 +185,7 @@ function nodeBody({model, ui}: Frame): Line[] {
     ['node', `${address} (${id.slice(0, 8)})`],
     ['state', problem === null ? status : `${status}: ${problem}`],
     ['role', role],
-    ['buckets', `master of ${formatCount(node.masters)}, replica of ${formatCount(node.copies)}`],
+    ['buckets', `master of ${formatCount(node.masters)}, replica of ${formatCount(node.copies - node.masters)}`],
     ['requests', `${count(node.opsPerSecond)}/s, p50 ${durationText(node.p50Us)}, p99 ${durationText(node.p99Us)}`],
     ['memory', `${bytesText(node.memoryBytes)} (${limit}), ${count(node.keys)} keys`],
     ['clients', count(node.clients)],

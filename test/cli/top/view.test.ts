@@ -95,6 +95,7 @@ describe('lines', () => {
 
   test('a node looked into: its words, its commands; buckets; nobody answers', () => {
     const node = texts({ui: {...FIRST_UI, screen: 'node', selected: '1'.repeat(40)}}).join('\n')
+    expect(node).toContain('master of 5,000, replica of 5,000')
     expect(node).toContain('requests  300/s, p50 -, p99 -')
     expect(node).toMatch(/COMMANDS\nget +300\/s +1\.0 us/)
     expect(texts({ui: {...FIRST_UI, screen: 'node', selected: '3'.repeat(40)}}).join('\n')).toContain(
