@@ -28,15 +28,18 @@ const LOCK_TRIES = 5
 const RENEW_MS = 1_000
 /** A lock from another pid scope that is not renewed for this long counts as abandoned. */
 const SILENT_MS = 10_000
-/** A lock that already looks abandoned is still watched for this long, because the clocks of two machines differ. */
-const WATCH_MS = 3_000
+/**
+ * A lock that already looks abandoned is still watched for this long, because the clocks of two machines differ. Its
+ * owner may have renewed it a moment ago, so the watch must outlast SURE_MS.
+ */
+const WATCH_MS = 6_000
 const POLL_MS = 100
 /** An owner that has not renewed its lock for this long confirms that it still holds it before it writes. */
 const SURE_MS = 5_000
 
 assert(
-  RENEW_MS < WATCH_MS && WATCH_MS < SURE_MS && SURE_MS < SILENT_MS,
-  'a lock is renewed before anybody takes it over',
+  RENEW_MS < SURE_MS && SURE_MS < WATCH_MS && WATCH_MS < SILENT_MS,
+  'an owner stops writing before another process takes its lock over',
 )
 
 export interface FolderLock {
@@ -78,7 +81,7 @@ export class FolderInUse extends Error {
   readonly host: string
 
   constructor(path: string, pid: number | null, host = '') {
-    super(pid === null ? `${path} is taken by one starting process after the other` : `${path} is in use by pid ${pid}`)
+    super(pid === null ? `${path} is wanted by several processes that are starting` : `${path} is in use by pid ${pid}`)
     this.pid = pid
     this.host = host
   }
@@ -208,7 +211,7 @@ async function isRenewed(file: string, host: string, {note}: LockNotices): Promi
   const silentMs = Date.now() - first
   const watchMs = silentMs >= SILENT_MS ? WATCH_MS : SILENT_MS
   note?.(
-    `its lock is of a process on ${host} that cannot be seen from here: watching for up to ${watchMs / 1000} s to see whether it is alive`,
+    `its lock belongs to a process on ${host} that cannot be seen from here: watching for up to ${watchMs / 1000} s to see whether it is alive`,
   )
   for (const until = performance.now() + watchMs; performance.now() < until;) {
     await sleep(POLL_MS)

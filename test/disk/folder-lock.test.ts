@@ -6,7 +6,7 @@
  */
 import {mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
-import {describe, expect, onTestFinished, test} from 'vitest'
+import {describe, expect, onTestFinished, test, vi} from 'vitest'
 import {FolderInUse, lockFolder, type FolderLost} from '../../src/disk/folder-lock.ts'
 import {verifySavefile} from '../../src/savefile/savefile.ts'
 import {makeFolder} from '../node/folder.ts'
@@ -40,7 +40,7 @@ describe('the lock of a process that cannot be seen from here', () => {
   })
 
   test.each([
-    {what: 'long silent', agoMs: 60_000, fromMs: 2_900, toMs: 8_000},
+    {what: 'long silent', agoMs: 60_000, fromMs: 5_900, toMs: 9_900},
     {what: 'renewed a moment ago', agoMs: 0, fromMs: 9_900, toMs: 20_000},
   ])('is taken over when it was $what, and that is said', {timeout: 30_000}, async ({agoMs, fromMs, toMs}) => {
     const folder = makeFolder()
@@ -55,6 +55,20 @@ describe('the lock of a process that cannot be seen from here', () => {
     await lock.release()
     expect(readdirSync(folder)).toEqual([])
   })
+})
+
+test('a paused owner has stopped writing before a process whose clock is ahead takes over', async () => {
+  const folder = makeFolder()
+  lockedElsewhere(folder, 60_000)
+  const began = performance.now()
+  const lock = await lockFolder(folder, 'lock')
+  const watchedMs = performance.now() - began
+  // Now play the owner, which renewed its lock just before the watch began and was paused until the takeover.
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + watchedMs)
+  const isSure = lock.isSure()
+  clock.mockRestore()
+  await lock.release()
+  expect(isSure).toBe(false)
 })
 
 test('after a crash in the same place nobody waits', async () => {
