@@ -107,7 +107,7 @@ export class RedisData {
     for (const steps = engine.giveKeys(reader); !steps.next().done;) yield 0
     const {findings} = reader
     for (const [what, found] of this.#replayed!.findings.unsupported) findings.unsupported.set(what, found)
-    for (const note of plan.notes) findings.notes.add(note)
+    for (const note of [...plan.notes, ...this.#replayed!.findings.notes]) findings.notes.add(note)
     findings.libraries = engine.libraries
   }
 

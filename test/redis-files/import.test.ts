@@ -147,6 +147,17 @@ describe('append-only files', () => {
   })
 })
 
+test('an import says that it has skipped FUNCTION commands of a release candidate', async () => {
+  const path = newPath('appendonly.aof')
+  const commands = [
+    ['FUNCTION', 'LOAD', 'LUA', 'lib', 'return 1'],
+    ['SET', 'a', '1'],
+  ]
+  writeFileSync(path, Buffer.concat(commands.map((command) => encodeCommand(command))))
+  const {remarks} = await importInto(await nodeWithDatabases(), path)
+  expect(remarks).toEqual([expect.stringMatching(/^FUNCTION commands .* were skipped/)])
+})
+
 describe('nothing is written', () => {
   const good = fileOf('REDIS0009', strings(2000))
   const array = fileOf('REDIS0014', 0, text('plain'), text('v'), 28, text('arr'), 0, 0)
