@@ -2,7 +2,7 @@
 import {promisify} from 'node:util'
 import {zstdDecompress} from 'node:zlib'
 import {BUCKET_COUNT, REPLY_BYTES_MAX} from '../constants.ts'
-import {describeErrno, nodeFileSystem, openToRead, type OpenFile} from '../disk/durable-file.ts'
+import {describeErrno, errnoCode, nodeFileSystem, openToRead, type OpenFile} from '../disk/durable-file.ts'
 import {KvError} from '../errors.ts'
 import {RecordCursor} from '../record/codec.ts'
 import {OP_CLEAR} from '../record/op.ts'
@@ -104,7 +104,9 @@ async function withFile<T>(path: string, work: (file: OpenFile) => Promise<T>): 
     return await work((file = await openToRead(path, nodeFileSystem)))
   } catch (error) {
     if (!(error instanceof Error && 'errno' in error)) throw error
-    const hint = 'A backup is readable only by the user who made it.'
+    const hint = ['EACCES', 'EPERM'].includes(errnoCode(error))
+      ? 'A backup is readable only by the user who made it.'
+      : 'Check the path, and the disk that it is on.'
     throw new KvError('E_BACKUP', `${path} cannot be read: ${describeErrno(error)}.`, hint)
   } finally {
     await file?.close()
