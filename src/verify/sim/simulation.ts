@@ -361,8 +361,7 @@ export class Simulation implements SimCluster {
     const {problem: unlogged, seqs} = unloggedIn(this, this.#seqs)
     this.#seqs = seqs
     if (unlogged !== null) return unlogged
-    const waiting = nodes.find(({cluster}) => cluster.gate.waitingCount > 0)
-    return waiting && this.schedule.now % 1000 < 1 ? 'replies wait' : null
+    return nodes.some(({cluster}) => cluster.gate.waitingCount > 0) ? 'replies wait' : null
   }
 
   /** Reads every key, runs the final checks and judges the history. */

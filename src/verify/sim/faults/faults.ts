@@ -146,7 +146,7 @@ export class Faults {
       case 'long-pause':
         return this.#pause(node, LEASE_MS_MAX * 3)
       case 'partition':
-        return this.#cut((id) => this.#sim.ids.indexOf(id) % 2 === this.#random.below(1), true)
+        return this.#cut(() => this.#random.below(2) === 0, true)
       case 'one-way':
         return this.#cut((id) => id === node.id, false)
       case 'isolate-leader':
@@ -268,6 +268,7 @@ export class Faults {
       .running()
       .map(({id}) => id)
       .filter(isOn)
+    if (inside.length === 0 || inside.length === sim.running().length) return false
     const heal = cutOff(sim, inside, isBothWays)
     sim.schedule.after(200 + this.#random.below(4_000), heal)
     return true
