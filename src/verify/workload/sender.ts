@@ -38,7 +38,7 @@ export class Sender {
   /** Sends the requests. `take` records the result. */
   run(actor: Actor, kind: Kind, key: string, requests: readonly Request[], then: Then, take: Take): void {
     const begun = this.recorder.begin(actor.id)
-    const isRead = READS.test(requests.at(-1)![0]!)
+    const isRead = requests.every(([name]) => READS.test(name!) || name === 'MULTI' || name === 'EXEC')
     const isWait = requests[0]!.includes('BLOCK')
     actor.client.send(key, requests, (outcome, replies, node) => {
       this.finish({kind, key, isRead, isWait}, begun, outcome, node, (span) => take(span, replies))

@@ -102,6 +102,16 @@ test('every kind has keys, and every rule comes about', () => {
   expect(new Set(trial.sink.operations.map(({kind}) => kind)).size).toBe(14)
 })
 
+test('a transaction that only reads counts as a read', () => {
+  const trial = start({keys: {pair: 2}})
+  run(trial, 1_000)
+  trial.workload.stop()
+  trial.schedule.run(2_000, () => true)
+  const gets = trial.clients.flatMap(({sent}) => sent.filter(([name]) => name === 'GET'))
+  expect(gets.length).toBeGreaterThan(0)
+  expect(trial.workload.counts.reads).toBe(gets.length / 2)
+})
+
 test('a ledger key is written once', () => {
   const trial = start({keys: {ledger: 4}})
   run(trial, 5_000)
