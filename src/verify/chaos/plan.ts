@@ -139,6 +139,9 @@ function targetOf(flags: ChaosFlags): Target {
       `--${flags.proxy ? 'proxy' : flags.spread ? 'spread' : 'standalone'} is for kv processes that the tester starts.`,
       'Leave out --driver and --attach.',
     )
+  if (server !== undefined && driver !== 'redis') throw new KvError('E_USAGE', '--server is for --driver redis.')
+  if (seeds !== undefined && driver !== 'sim')
+    throw new KvError('E_USAGE', '--seeds is for --driver sim.', 'A run of processes has one seed: --seed.')
   if (attach !== undefined) {
     if (onFault === undefined) {
       throw new KvError(
@@ -157,9 +160,6 @@ function targetOf(flags: ChaosFlags): Target {
   if (flags.proxy && wantsTls(flags))
     throw new KvError('E_USAGE', 'The tester starts its proxies without TLS.', 'Leave out --proxy, or the TLS flags.')
   if (wantsTls(flags)) return {kind: 'kv', tls: tlsFilesOf(flags)}
-  if (server !== undefined && driver !== 'redis') throw new KvError('E_USAGE', '--server is for --driver redis.')
-  if (seeds !== undefined && driver !== 'sim')
-    throw new KvError('E_USAGE', '--seeds is for --driver sim.', 'A run of processes has one seed: --seed.')
   if (driver === 'redis') return {kind: 'redis', server: server ?? 'redis-server'}
   return driver === 'sim' ? {kind: 'sim', seeds: seeds ?? Infinity, seedSeconds: flags['seed-seconds']} : {kind: 'kv'}
 }

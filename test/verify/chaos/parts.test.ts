@@ -129,6 +129,8 @@ describe('a plan', () => {
     ['--attach and another driver', {attach: 'h:1', 'on-fault': 'x', driver: 'redis'}, /exclude each other/],
     ['--server for kv', {server: 'redis-server'}, /--driver redis/],
     ['--seeds for kv', {seeds: 5}, /--driver sim/],
+    ['--seeds with TLS', {seeds: 5, ca: 'ca.pem', cert: 'a.pem', 'cert-key': 'a.key'}, /--driver sim/],
+    ['--seeds with --attach', {seeds: 5, attach: '127.0.0.1:1', 'on-fault': 'true'}, /--driver sim/],
     ['a time that is none', {minutes: 'x'}, /--minutes needs a number/],
     ['no time', {seconds: '0'}, /at least one second/],
     ['faults too often', {every: '1ms'}, /--every must be/],

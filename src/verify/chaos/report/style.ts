@@ -96,10 +96,5 @@ svg.solid .band { opacity: 0.9; }
 .finding { border-left: 4px solid var(--bad); }
 details > summary { cursor: pointer; color: var(--soft); font-size: 13.5px; margin: 8px 0 4px; }
 @media (max-width: 640px) { main { padding: 20px 14px 60px; } h1 { font-size: 22px; } }
-@media print { body { background: none; } .panel, .card { break-inside: avoid; } /* A long history is shown from its end, which is where it went wrong. */
-.history { display: flex; }
-.history > svg { flex: none; }
-.scroll.latest { direction: rtl; flex: 1; min-width: 0; }
-.scroll.latest svg { direction: ltr; margin-right: auto; }
-.tall { max-height: none; } }
+@media print { body { background: none; } .panel, .card { break-inside: avoid; } .tall { max-height: none; } }
 `

@@ -45,7 +45,7 @@ function storedKeys({rule, key}: Finding): string[] {
 }
 
 async function valuesOf(places: readonly Place[], key: string): Promise<Record<string, string>> {
-  const running = places.filter(({pid}) => pid !== null)
+  const running = places.filter(({state}) => state !== 'off' && state !== 'down')
   const pairs = await Promise.all(running.map(async (place) => [place.name, await valueAt(place, key)] as const))
   return Object.fromEntries(pairs)
 }
