@@ -24,7 +24,7 @@ export function noLog(dir: string): KvError {
 
 export function logInUse(dir: string, {pid, owner}: FolderInUse): KvError {
   const words =
-    pid === null ? 'is taken by one starting process after the other' : `is written by a running process (${owner})`
+    pid === null ? 'is wanted by several processes that are starting' : `is written by a running process (${owner})`
   // Copying a folder copies its lock too, and we cannot tell which of the two folders the process writes.
   const hint = `stop that one first, or use another folder; if this is a copy of its folder, remove ${dir}/log-lock`
   return new KvError('E_LOG_IN_USE', `the data log ${dir} ${words}`, hint)
@@ -57,7 +57,7 @@ export function missing(dir: string, first: number, last: number): KvError {
 export function removedMeanwhile(what: string): KvError {
   return new KvError(
     'E_LOG_MISSING',
-    `${what} removed while the log was read: its node keeps no more`,
+    `${what} removed while the log was read: its node deletes segments beyond --keep-days and --keep-bytes`,
     'run the same command again, or read a copy of the folder',
   )
 }

@@ -85,7 +85,8 @@ class CborReader {
   #typedArray(tag: number): Work {
     const [width, read] = ELEMENTS[tag] ?? damaged(`a document in CBOR has the tag ${tag}`)
     const [major, length] = this.#head()
-    if (major !== BYTES || Number(length) % width !== 0) damaged('a typed array in CBOR has no whole elements')
+    if (major !== BYTES || Number(length) % width !== 0)
+      damaged('a typed array in CBOR ends in the middle of an element')
     const bytes = this.#take(Number(length))
     return this.#builder.container('array', bytes.length / width, (place) =>
       this.#builder.number(read(bytes, place * width)),

@@ -176,7 +176,7 @@ export function readFrame(buf: Buffer, off: number, end: number, recordsCrc: num
   const named = buf.readUInt32LE(off + 12)
   const isChained = (flags & FRAME_CHAINED) !== 0
   // The head's CRC is correct, so invalid fields come from a foreign or hostile writer, not from damage.
-  if ((flags & ~FRAME_FLAGS) !== 0) return bad('head', off + 16, 'the batch has flags of no meaning')
+  if ((flags & ~FRAME_FLAGS) !== 0) return bad('head', off + 16, 'the batch has unknown flags')
   if (!isChained && named !== 0) return bad('head', off + 12, 'the batch is not chained but names one before it')
   const lengthMax = count === 1 ? RECORD_BYTES_MAX : RECORD_BATCH_BYTES_MAX
   if (count === 0 || length < count * RECORD_HEAD_BYTES || length > lengthMax) {

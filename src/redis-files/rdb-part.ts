@@ -11,7 +11,7 @@ const WORDS: Readonly<Record<RdbFault, readonly [verdict: string, hint: string]>
   damaged: ['is damaged', AGAIN],
   checksum: ['is damaged', AGAIN],
   version: ['is too new', 'Use a newer kv.'],
-  unsupported: ['cannot be loaded', 'Delete that on its server, and have it write a new file.'],
+  unsupported: ['cannot be loaded', 'Delete that data on the server that wrote the file, and save a new one.'],
 }
 
 /**

@@ -109,7 +109,8 @@ export class SavefileScanner {
     if (window.length < bytes && bytes <= RAFT_ENTRY_BYTES_MAX) return {kind: 'need', bytes}
     const json = window.subarray(0, bytes)
     const catalog = json.length === bytes && crc32(json) === crc ? decodeCatalog(json) : null
-    if (catalog === null) return this.#badHere('catalog', this.offset, 'its scripts and functions are damaged')
+    if (catalog === null)
+      return this.#badHere('catalog', this.offset, 'its catalog of scripts, functions, users and indexes is damaged')
     this.#header = {...header, catalog}
     this.#catalog = null
     this.offset += bytes

@@ -52,7 +52,7 @@ export async function clearAway(folder: string, log: NodeLog): Promise<void> {
  */
 export function makeScratchDir(): Promise<string> {
   return mkdtemp(join(tmpdir(), 'kv-cores-')).catch((error: unknown) => {
-    const text = `The cores need a folder for their ids, and ${tmpdir()} takes none: ${describeErrno(error)}.`
+    const text = `The cores need a folder for their ids, but cannot create one in ${tmpdir()}: ${describeErrno(error)}.`
     throw new KvError('E_TEMP_FILE', text, 'Add --data-dir, or name another place with TMPDIR.')
   })
 }

@@ -42,7 +42,7 @@ export function requireFitFlags(options: NodeOptions, count: number): void {
   const {saveFile, isVoterOnly, port, peerPort, tlsPort, standalonePort, sentinelPort, replicaPort, adminPort} = options
   if (saveFile !== undefined) {
     const hint = `Keep the data with --data-dir instead; to begin with what the file has, add --load ${saveFile} once.`
-    throw new KvError('E_USAGE', '--save-file does not go with --cores: no core has all keys to write it.', hint)
+    throw new KvError('E_USAGE', '--save-file does not go with --cores: each core holds only a part of the keys.', hint)
   }
   if (isVoterOnly) throw new KvError('E_USAGE', 'A node that only votes needs one core.', 'Leave --cores out.')
   const ranges = Object.entries({'--port': port, '--peer-port': peerPort, '--tls-port': tlsPort})

@@ -95,7 +95,7 @@ ${valueCases.join('\n')}
     words=$("\${COMP_WORDS[0]/#\~/$HOME}" __names "$names" "\${typed[@]}" 2> /dev/null)
   fi
   COMPREPLY=($(compgen -W "$words" -- "$cur"))
-  # What stands before the colon is there already.
+  # Bash replaces only the text after the last colon.
   [[ $cur == *:* && \${COMP_WORDBREAKS-} == *:* ]] && COMPREPLY=("\${COMPREPLY[@]#"\${cur%:*}:"}")
   return 0
 }

@@ -118,7 +118,7 @@ export function streamAdd(key: Key, fields: Entries, options: StreamAddOptions =
 
 export function streamTrim(key: Key, options: TrimOptions): Command<number> {
   const words = trimWords(options)
-  if (words.length === 0) throw usage('Nothing says which entries stay.', 'Give maxSize or minId.')
+  if (words.length === 0) throw usage('A trim needs a limit.', 'Give maxSize or minId.')
   return write(['XTRIM', key, ...words], toInteger)
 }
 

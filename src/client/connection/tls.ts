@@ -14,7 +14,7 @@ export function secureContextOf(options: TlsOptions): SecureContext {
   const [ca, cert, key] = [options.ca, options.cert, options.key].map((pem) => pem && Buffer.from(pem))
   const refuse = (why: string, hint: string): ClientError => new ClientError('E_TLS', 'none', why, hint)
   if ([ca, cert, key].some((pem) => pem !== undefined && !pem.includes('-----BEGIN ')))
-    throw refuse('A certificate or key is not in PEM.', 'Give what is in its file, not the name of that.')
+    throw refuse('A certificate or key is not in PEM.', 'Pass the contents of the file, not its path.')
   if ((cert === undefined) !== (key === undefined))
     throw refuse('A certificate and its key go together.', 'Give both, or neither.')
   try {

@@ -36,7 +36,7 @@ import type {Routes} from './routes.ts'
 
 /** A longer time limit is treated as none, to stay within the range of timers. */
 const FOR_EVER_MS = 2 ** 30
-const LOST_HINT = 'Something may have been taken for it on the way. With `idempotent: true` the call keeps waiting.'
+const LOST_HINT = 'The node may have popped a value for this call. With `idempotent: true` the call keeps waiting.'
 const nothing = (): void => undefined
 
 /** Thrown by a try that may be repeated: it popped nothing, or repeating it is harmless. */

@@ -51,7 +51,12 @@ export async function openLogReader(
     let identity: LogIdentity | null = null
     for (const name of names) identity = (await identityOf(dir, name, fs, identity)) ?? identity
     if (identity !== null) return new FolderReader(dir, fs, identity)
-    throw damaged({segment: names[0]!.number, file: names[0]!.file, offset: 0, words: 'nothing says whose log it is'})
+    throw damaged({
+      segment: names[0]!.number,
+      file: names[0]!.file,
+      offset: 0,
+      words: 'no segment has a readable cluster id',
+    })
   } catch (error) {
     throw errnoCode(error) === 'ENOENT' ? noLog(dir) : logError(dir, error)
   }
@@ -345,7 +350,7 @@ class SegmentReader {
   #check({kind, body, offset}: Block): void {
     if (kind !== BLOCK_HEAD && kind !== BLOCK_FOOT) return
     if (checkIdentity(this.#source.name.file, body, this.#folder.identity) === null) {
-      this.#tell(offset, 'the block does not say whose log it is')
+      this.#tell(offset, 'the block has no readable cluster id')
     }
   }
 }

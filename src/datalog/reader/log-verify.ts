@@ -204,8 +204,8 @@ class Verification {
       )
     // In a damaged segment the footer is bound to count more than is left, so that is not a new finding.
     if (!isRight && this.#segmentFindings === 0)
-      this.#find({...this.#place, words: 'the footer counts other entries than are there', end})
+      this.#find({...this.#place, words: 'the counts in the footer do not match the entries', end})
     if (source.foot !== null && source.foot.crc !== crc)
-      this.#find({...this.#place, words: 'the copy of the footer is another one', end})
+      this.#find({...this.#place, words: 'the footer differs from its copy', end})
   }
 }

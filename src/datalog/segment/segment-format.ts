@@ -274,7 +274,7 @@ export interface IdentityFault {
 
 /** Reads the beginning of a HEAD's or FOOT's body. */
 export function readIdentity(body: Buffer): SegmentIdentity | IdentityFault {
-  if (body.length < HEAD_ROWS_OFF) return {words: 'the block is too short to say whose log it is', isFormat: false}
+  if (body.length < HEAD_ROWS_OFF) return {words: 'the block is too short to hold a cluster id', isFormat: false}
   const text = body.toString('latin1', VERSION_OFF, HEAD_ROWS_OFF - 4)
   const kvVersion = text.replace(/[^\x20-\x7e].*$/s, '')
   const format = body.readUInt16LE(0)

@@ -117,7 +117,7 @@ class OpenSegment {
       else ({offset: size, torn} = item)
     }
     const last = this.#last!
-    if (last.kind === BLOCK_FOOT) throw refusal(name, last.offset, 'the footer does not end as footers do')
+    if (last.kind === BLOCK_FOOT) throw refusal(name, last.offset, 'the footer has no valid trailer')
     const cut = torn === null ? null : await this.#putAside(size, torn)
     await this.#fs.settle(name.file, size, last.synced)
     const open = {file: name.file, size, isMarked: last.kind !== BLOCK_HEAD ? last.kind === BLOCK_MARK : true}

@@ -126,7 +126,10 @@ async function sourceFindings(
     findings.push(blocker('databases', new KvError('E_UNSUPPORTED', 'The old cluster has keys outside database 0.')))
   if (!hasPsync)
     findings.push(
-      warning('no-psync', 'It forbids PSYNC. kv can copy it by SCAN and DUMP, but writes must stop for that.'),
+      warning(
+        'no-psync',
+        'The old server forbids PSYNC. kv can copy it by SCAN and DUMP, but writes must stop for that.',
+      ),
     )
   if (hasPsync && major < 5)
     findings.push(
@@ -134,7 +137,9 @@ async function sourceFindings(
     )
   const minReplicas = await source.setting(shard.master, 'min-replicas-to-write')
   if (minReplicas === null)
-    findings.push(warning('no-config', 'It forbids CONFIG, so a cutover cannot fence it and needs --no-fence.'))
+    findings.push(
+      warning('no-config', 'The old server forbids CONFIG, so a cutover cannot fence it and needs --no-fence.'),
+    )
   if (hasPsync && Number(minReplicas) > 0) findings.push(warning('min-replicas', COUNTS_AS_REPLICA))
   const hint = 'Drop or redefine the index there, or give the login +ft._list and +ft.info.'
   for (const problem of (await indexesOfSource(source, shard.master, databases))?.problems ?? [])

@@ -98,7 +98,8 @@ export class CounterChecker implements RuleChecker {
     const isIncrement = operation.kind === 'increment'
     const result = operation.value === null ? 0 : Number(operation.value)
     const said = `${operation.kind} answered ${show(operation.value)}${by(operation)}`
-    if (!Number.isSafeInteger(result) || result < 0) return trail.report(`${said}, which is no count`, [operation])
+    if (!Number.isSafeInteger(result) || result < 0)
+      return trail.report(`${said}, which is not a valid count`, [operation])
     if (result < settled + (isIncrement ? 1 : 0)) {
       return trail.report(`${said}, long after ${settled} had been answered`, [settledBy, operation])
     }
@@ -186,7 +187,7 @@ function contradiction(
   }
   if (below !== undefined && below.s > end) {
     const other = levels.slice(0, at).findLast(({last}) => last.start > end)!.last
-    return {why: `though ${show(other.value)} was answered by what began after its end`, other}
+    return {why: `though ${show(other.value)} was the answer to an operation that began after it had ended`, other}
   }
   if (level === null) return null
   if (kind === 'increment') {

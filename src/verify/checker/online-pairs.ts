@@ -27,7 +27,7 @@ export class PairChecker implements RuleChecker {
     if (saysNothing(operation) || operation.end === Infinity || !Array.isArray(value)) return
     const [a, b] = value as unknown as readonly [number, number]
     if (a + b === 0) return
-    trail.report(`a transaction saw ${a} and ${b}${by(operation)}, which is half of another`, [operation])
+    trail.report(`a transaction saw ${a} and ${b}${by(operation)}, which is half of another transaction`, [operation])
   }
 
   readonly held = 0

@@ -281,7 +281,7 @@ function judgeRead(queue: Queue, operation: Operation, values: readonly string[]
       : job.takenBy < operation.start
         ? 'is there again, though it was gone'
         : push!.isInOrder && latest !== null && push!.end < latest.push!.start
-          ? `stands behind ${latest.value}, which was pushed later`
+          ? `comes after ${latest.value}, which was pushed later`
           : null
     if (fault !== null) {
       queue.report(`${value} ${fault}${by(operation)}`, [push, taker, latest?.push ?? null, operation])

@@ -103,7 +103,7 @@ function finish(): void {
   const missing = values['all-faults']
     ? [...FAULTS, ...FENCES, 'clock-step'].filter((kind) => !totals.faults[kind])
     : []
-  if (missing.length > 0) console.log(`never came about: ${missing.join(', ')}`)
+  if (missing.length > 0) console.log(`these faults never happened: ${missing.join(', ')}`)
   process.exitCode = totals.found > 0 ? 8 : missing.length > 0 ? 3 : 0
 }
 

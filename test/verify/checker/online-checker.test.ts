@@ -9,7 +9,9 @@ import type {Operation} from '../../../src/verify/checker/history.ts'
 describe('pairs', () => {
   test('the sum of both is 0', () => {
     expect(faultOf('pair', ['read', [5, -5], 1, 2], ['read', [0, 0], 3, 4])).toBe('')
-    expect(faultOf('pair', ['read', [5, -4], 1, 2])).toBe('a transaction saw 5 and -4, which is half of another')
+    expect(faultOf('pair', ['read', [5, -4], 1, 2])).toBe(
+      'a transaction saw 5 and -4, which is half of another transaction',
+    )
     expect(faultOf('pair', ['read', [5, -4], 1, Infinity])).toBe('')
   })
 })

@@ -57,7 +57,8 @@ describe('counters', () => {
   })
 
   test('what is no count', () => {
-    for (const value of [-1, 1.5, 'x']) expect(faultOf('counter', ['read', value, 1, 2])).toContain('which is no count')
+    for (const value of [-1, 1.5, 'x'])
+      expect(faultOf('counter', ['read', value, 1, 2])).toContain('which is not a valid count')
     expect(faultOf('counter', ['read', 2 ** 40, 1, 2])).toContain('no more than 0')
   })
 })

@@ -86,7 +86,7 @@ describe('wrong', () => {
       ['push', 'v2', 3, 4, inOrder],
     ]
     expect(queue(...pushes, ['take', 'v2', 5, 6], ['take', 'v1', 7, 8])).toContain('v1 was passed over')
-    expect(queue(...pushes, ['read', ['v2', 'v1'], 5, 6])).toContain('v1 stands behind v2')
+    expect(queue(...pushes, ['read', ['v2', 'v1'], 5, 6])).toContain('v1 comes after v2')
   })
 
   test('a job is gone from the list to which it had been moved', () => {

@@ -27,7 +27,7 @@ function read(c: Context): void {
     bytes = c.integer(5)
   }
   const isPlace = segment >= 0 && offset >= 0 && bytes >= 0
-  if (!isPlace) return c.fail('ERR segment, offset and COUNT are not negative integers')
+  if (!isPlace) return c.fail('ERR segment, offset and COUNT must be integers of 0 or more')
   c.deferOrFail((reply) =>
     c.engine.host.readLog({segment, offset}, Math.min(bytes, LOG_PAGE_BYTES_MAX), (page) =>
       reply((out) => (typeof page === 'string' ? out.error(page) : writePage(out, page))),

@@ -43,7 +43,7 @@ export const CONNECTION_SPECS: readonly CommandSpec[] = [
     ],
   }),
   spec('select', 2, ['loading', 'stale', 'fast'], '1.0.0', {
-    summary: 'Selects the database: there is only 0.',
+    summary: 'Selects a database. The cluster port accepts only 0.',
     complexity: 'O(1)',
     args: [integer('index')],
   }),

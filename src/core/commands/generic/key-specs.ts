@@ -74,7 +74,7 @@ function flushSpec(name: string, summary: string): CommandSpec {
 
 export const OBJECT_SPECS: readonly CommandSpec[] = [
   objectSpec('encoding', '2.2.3', 'Says how the value of a key is kept.'),
-  objectSpec('freq', '4.0.0', 'Refused: access frequencies are not tracked.'),
+  objectSpec('freq', '4.0.0', 'Returns the access frequency of a key, under an LFU eviction policy.'),
   objectSpec('idletime', '2.2.3', 'Returns the seconds since a key was last used.'),
   objectSpec('refcount', '2.2.3', 'Returns the number of references to the value of a key.'),
   spec('help', 2, ANY_STATE, '6.2.0', {summary: 'Returns helpful text about the subcommands.', complexity: 'O(1)'}),

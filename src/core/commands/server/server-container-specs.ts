@@ -46,7 +46,7 @@ export const CONFIG_SPEC = spec('config', -2, [], '2.0.0', {
     spec('get', -3, ADMIN, '2.0.0', {summary: 'Returns settings by pattern.', args: [many(text('parameter'))]}),
     spec('set', -4, ADMIN, '2.0.0', {summary: 'Changes settings.', args: [text('parameter'), VALUE]}),
     spec('resetstat', 2, ADMIN, '2.0.0', {summary: 'Sets the counters of INFO to zero.'}),
-    spec('rewrite', 2, ADMIN, '2.0.0', {summary: 'Writes the settings to a file; there is none.'}),
+    spec('rewrite', 2, ADMIN, '2.0.0', {summary: 'Refused: kv never rewrites a configuration file.'}),
     spec('help', 2, ANY_STATE, '5.0.0', {summary: 'Shows the subcommands.'}),
   ],
 })

@@ -17,7 +17,7 @@ import type {Consumer, Group, Pending} from '../../storage/types/stream/part-val
 import type {Id} from '../../storage/types/stream/id.ts'
 
 export const ERR_ID = 'ERR Invalid stream ID specified as stream command argument'
-export const ERR_NO_NUMBER = 'ERR too many names of this kind'
+export const ERR_NO_NUMBER = 'ERR too many groups or consumers have names with the same hash; use another name'
 const OPEN = 40
 
 const name = new PartName()

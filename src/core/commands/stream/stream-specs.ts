@@ -115,7 +115,7 @@ export const XGROUP_SPEC = spec('xgroup', -2, [], '5.0.0', {
 })
 
 export const XINFO_SPEC = spec('xinfo', -2, [], '5.0.0', {
-  summary: 'A container for commands that tell of streams.',
+  summary: 'A container for commands that describe streams.',
   complexity: 'Depends on subcommand.',
   subcommands: [
     sub('consumers', 4, READ, ['RO', 'access'], '5.0.0', 'Describes the consumers of a group.', [GROUP], {
@@ -168,7 +168,7 @@ export const STREAM_SPECS: readonly CommandSpec[] = [
   }),
   keyed('xdel', -3, WRITE_FAST, oneKey('RW', 'delete'), '5.0.0', {summary: 'Deletes entries.', args: [KEY, IDS]}),
   keyed('xdelex', -5, WRITE_FAST, oneKey('RW', 'delete'), '8.2.0', {
-    summary: 'Deletes entries, and minds what is pending of them.',
+    summary: 'Deletes entries, with a choice of what happens to pending ones.',
     args: [KEY, REFERENCES, COUNTED_IDS],
   }),
   keyed('xlen', 2, READ_FAST, oneKey('RO'), '5.0.0', {

@@ -47,7 +47,8 @@ export function unloggedIn(
   const seqs = new Map<number, number>()
   let problem: string | null = null
   for (const {id, engine, cluster} of sim.running()) {
-    if (cluster.self.log === 'sync' && !cluster.map.member(id)?.isLogOn) problem ??= 'the data log is not counted on'
+    if (cluster.self.log === 'sync' && !cluster.map.member(id)?.isLogOn)
+      problem ??= 'the masters do not wait for the data log'
     if (sim.logs.has(id)) continue
     for (const bucket of sim.workload.buckets) {
       if (cluster.roles.role[bucket] !== ROLE_SERVING) continue

@@ -72,7 +72,7 @@ function nextSpread(catalog: Catalog, index: number, phase: SpreadPhase | 'none'
   const reached = SPREAD_PHASES.indexOf(spread.phase)
   if (phase === 'none') {
     if (reached < SPREAD_PHASES.indexOf('moving')) return null
-    throw new Refusal('ERR its old keys may be gone, so there is no way back')
+    throw new Refusal('ERR the conversion may already have deleted old keys, so there is no way back')
   }
   if (SPREAD_PHASES.indexOf(phase) > reached + 1)
     throw new Refusal(`ERR the database is still in the phase ${spread.phase}`)
@@ -89,7 +89,8 @@ function isInPhase(c: Context, first: SpreadPhase, last: SpreadPhase): boolean {
   else if (!requireAllKeys(c, 'write')) return false
   else if (reached < SPREAD_PHASES.indexOf(first))
     c.fail('TRYAGAIN This node has not heard of that phase of kv database spread')
-  else if (reached > SPREAD_PHASES.indexOf(last)) c.fail('ERR another process has gone on with spreading this database')
+  else if (reached > SPREAD_PHASES.indexOf(last))
+    c.fail('ERR another process has already taken this conversion to a later phase')
   return !c.hasFailed
 }
 

@@ -25,7 +25,7 @@ const WITH_VALUES: readonly (readonly [why: string, values: Values])[] = [
   ['the savefile is written by SAVE, BGSAVE and a graceful stop, not on a schedule', {save: ''}],
   ['a save that failed does not stop writes', {'stop-writes-on-bgsave-error': 'no'}],
   ['savefiles always have checksums and are not compressed', {rdbchecksum: 'yes', rdbcompression: 'no'}],
-  ['a cluster has one database', {databases: 1}],
+  ['the cluster port has one database', {databases: 1}],
   ['every node is a cluster, if only of one', {'cluster-enabled': 'yes'}],
   [
     'buckets that have a master are served, whatever became of others',
