@@ -75,13 +75,16 @@ export class Leader {
 
   /**
    * Sends heartbeats and cancels an overdue leadership transfer. Returns false if no majority was heard within the
-   * election timeout.
+   * election timeout, or within twice that time after the election.
    */
   tick(now: number): boolean {
     if (this.#transfer !== null && now >= this.#transfer.until) this.#transfer = null
     const {electionTimeoutMs, heartbeatMs, ago} = this.#options
     const silentAt = ago(electionTimeoutMs, now)
-    if (this.#reached(now, (peer) => peer.heardAt) <= silentAt) return false
+    // The first answers take a whole round trip, and the election has shown only that one fits into two timeouts. With
+    // less patience, a slow network would elect one leader after another, and none would commit an entry.
+    const givesUpAt = this.quorumAt === -Infinity ? ago(2 * electionTimeoutMs, now) : silentAt
+    if (this.#reached(now, (peer) => peer.heardAt) <= givesUpAt) return false
     for (const [id, peer] of this.#peers) {
       if (peer.leavesAt !== null && peer.heardAt <= silentAt) this.#peers.delete(id)
     }

@@ -110,6 +110,18 @@ describe('a group', () => {
     expect(leader.raft).toMatchObject({role: 'follower', leader: null})
   })
 
+  test('a new leader waits two timeouts for its first answers, as a candidate may for its votes', () => {
+    const node = new TestNode('a', stateWith(ABC, [], 3))
+    node.tickToElection()
+    node.step('b', {type: 'preVoteReply', term: 4, granted: true})
+    node.sync()
+    node.step('b', {type: 'voteReply', term: 4, granted: true})
+    node.tick(2 * TIMEOUT_MS - 10)
+    expect(node.raft.role).toBe('leader')
+    node.tick(10)
+    expect(node.raft).toMatchObject({role: 'follower', leader: null})
+  })
+
   test('a leader stays while half of five answers, and itself', () => {
     const group = new TestGroup(['a', 'b', 'c', 'd', 'e'])
     const leader = group.elect('a')

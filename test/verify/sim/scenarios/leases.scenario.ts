@@ -3,7 +3,7 @@
  * lease lets two nodes serve a bucket.
  */
 import {FEATURE_LEVEL, LEVEL_FIRST, levelOf} from '../../../../src/base/feature-level.ts'
-import {FAILURE_TIMEOUT_MS, LEASE_MS_DEFAULT, LEASE_MS_MAX} from '../../../../src/constants.ts'
+import {ELECTION_TIMEOUT_MS, FAILURE_TIMEOUT_MS, LEASE_MS_DEFAULT, LEASE_MS_MAX} from '../../../../src/constants.ts'
 import {SLOW_TRIP_KEPT_MS} from '../../../../src/core/cluster/membership/leases.ts'
 import {makeBusy} from '../../../../src/verify/sim/faults/busy.ts'
 import {rejectPeers} from '../../../../src/verify/sim/faults/leases.ts'
@@ -255,6 +255,22 @@ export const leases: readonly Scenario[] = [
       network.faults = faults
       yield stage.wait(SLOW_TRIP_KEPT_MS)
       yield terms(stage, LEASE_MS_DEFAULT)
+    },
+  },
+  {
+    name: 'the leader is killed while round trips outlast the election timeout, and its buckets fail over',
+    options: {nodes: 3},
+    *script(stage) {
+      const {delays} = stage.sim.network
+      const master = masterIn(stage, 'the leader')
+      for (const id of stage.sim.ids) delays.set(id, {fromMs: 0.6 * ELECTION_TIMEOUT_MS, toMs: 0})
+      stage.lose(master.i, 'kill')
+      const isServed = (): boolean => stage.isServedWithout(master.bucket, [master.i])
+      yield stage.must('another node is the master of its bucket', isServed, 10_000)
+      const {leader} = stage
+      yield* holds(stage, 'the new leader stays', () => leader >= 0 && stage.leader === leader, 4 * LEASE_MS_MAX)
+      yield failsOver(stage, master, SERVED_MS)
+      delays.clear()
     },
   },
   {
