@@ -373,6 +373,9 @@ export class Raft {
     if (this.#isLoyal()) return
     const granted = term > this.#term && this.#log.isCoveredBy(lastIndex, lastTerm)
     if (granted) this.#timer.endTurns()
+    // Two pre-votes have crossed, which is common on a slow network. Both would succeed, and the candidates would then
+    // split the vote. So the node with the higher id withdraws.
+    if (granted && this.#ballot?.kind === 'preVote' && from < this.id) this.#becomeFollower(this.#term, null)
     this.#output.send(from, {type: 'preVoteReply', term: granted ? term : this.#term, granted}, 'nothing')
   }
 

@@ -122,6 +122,15 @@ describe('a group', () => {
     expect(node.raft).toMatchObject({role: 'follower', leader: null})
   })
 
+  test('two voters whose pre-votes cross do not split the vote', () => {
+    const group = new TestGroup(ABC)
+    const [a, b] = [group.node('a'), group.node('b')]
+    group.cut('c')
+    for (const node of [a, b]) node.tickToElection()
+    group.settle()
+    expect([a.raft.role, b.raft.leader]).toEqual(['leader', 'a'])
+  })
+
   test('a leader stays while half of five answers, and itself', () => {
     const group = new TestGroup(['a', 'b', 'c', 'd', 'e'])
     const leader = group.elect('a')
