@@ -360,8 +360,7 @@ export class Simulation implements SimCluster {
     if (problem !== null) return problem
     const {problem: unlogged, seqs} = unloggedIn(this, this.#seqs)
     this.#seqs = seqs
-    if (unlogged !== null) return unlogged
-    return nodes.some(({cluster}) => cluster.gate.waitingCount > 0) ? 'replies wait' : null
+    return unlogged
   }
 
   /** Reads every key, runs the final checks and judges the history. */
@@ -375,6 +374,8 @@ export class Simulation implements SimCluster {
     // A value may expire before its writer gets the reply, so its expiry is recorded a whole TTL after the reply.
     this.advance(this.workload.expiryNotedMs)
     this.#standalone?.awaitReplies((problem) => this.heal(problem))
+    // Check this only now. While clients write quickly, some reply is always waiting for a replica.
+    this.heal(() => (this.running().some(({cluster}) => cluster.gate.waitingCount > 0) ? 'replies wait' : null))
     const map = this.newestMap()
     const lost = this.workload.buckets.some((bucket) => map?.master[bucket] === NO_NODE)
     if (unread === null) this.violated('the last reads were not answered')

@@ -11,13 +11,13 @@ test('partitions separate different groups of nodes', () => {
   expect(cuts.size).toBeGreaterThan(1)
 })
 
-test('a cluster has not healed while a reply waits for ever', () => {
+test('a reply that waits for ever is a violation', () => {
   const sim = new Simulation({...SMALL, seconds: 0, faults: []})
   sim.beginAll()
   sim.advance(2_100)
   sim.heal()
   expect(sim.violations).toEqual([])
   vi.spyOn(sim.running()[0]!.cluster.gate, 'waitingCount', 'get').mockReturnValue(1)
-  sim.heal()
+  sim.finish()
   expect(sim.violations).toEqual([expect.stringContaining('replies wait')])
 })
