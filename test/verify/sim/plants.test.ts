@@ -59,17 +59,17 @@ const ON_LANES: Hunt = {
 const HUNTS: Readonly<Record<string, Hunt>> = {
   'ack-before-replica': {},
   'ack-majority': {replicas: 2},
-  'dirty-read': {start: 4},
-  'read-without-lease': {start: 77},
+  'dirty-read': {start: 8},
+  'read-without-lease': {start: 85},
   'lease-before-read': {faults: ['stall'], start: 96, pace: 20, clients: 30},
   'promote-on-reset': {faults: ['firewall'], seconds: 10, finds: /R7/},
   'sleep-unnoticed': {faults: ['sleep']},
   'skip-epoch-check': {},
-  'forget-epoch': {start: 6},
+  'forget-epoch': {start: 37},
   'keep-seat': {start: 33},
   'drop-tail': {start: 2},
-  'early-shrink': {start: 3},
-  'early-join': {start: 6},
+  'early-shrink': {start: 4},
+  'early-join': {start: 7},
   'copy-ignores-delete': {
     faults: ['move', 'leave'],
     kinds: ['cell'],
@@ -102,7 +102,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
     kinds: ['counter'],
     pace: 10,
     seconds: 15,
-    start: 3,
+    start: 6,
     finds: /counter:/,
   },
   'forward-rereads': {isStandalone: true, isMixed: false, faults: ['loss'], pace: 10, seconds: 15, finds: /behind it/},
@@ -110,7 +110,7 @@ const HUNTS: Readonly<Record<string, Hunt>> = {
   'lane-wrong-client': {...ON_LANES, faults: []},
   'first-part-only': {kinds: ['queue'], seconds: 5},
   'pop-unrecorded': {kinds: ['queue'], seconds: 15},
-  'entry-unrecorded': {...BY_STREAMS, finds: /is lost/},
+  'entry-unrecorded': {...BY_STREAMS, start: 2, finds: /is lost/},
   'group-unrecorded': {...BY_STREAMS, finds: /delivered twice/},
   'pending-unrecorded': {...BY_STREAMS, finds: /neither pending nor acknowledged/},
   'xack-unrecorded': {...BY_STREAMS, finds: /pending again|acknowledged twice/},
@@ -158,7 +158,7 @@ const WITH_QUEUES = {'ack-before-replica': 1, 'dirty-read': 31, 'drop-tail': 1}
 /** The same for streams alone. */
 const WITH_STREAMS: Readonly<Record<string, Hunt>> = {
   'ack-before-replica': {start: 2},
-  'dirty-read': {faults: ['one-way', 'partition', 'kill'], pace: 10, start: 10},
+  'dirty-read': {faults: ['one-way', 'partition', 'kill'], pace: 10, start: 11},
   'give-twice': {start: 8},
 }
 
@@ -219,7 +219,7 @@ describe('injected bugs are found', () => {
   }
 
   test('ack-before-replica, by scripts', {tags: ['ci'], timeout: HUNT_MS}, () => {
-    expect(hunt('ack-before-replica', {kinds: ['cas'], seconds: 10, start: 7, finds: /cas:/})).toMatch(
+    expect(hunt('ack-before-replica', {kinds: ['cas'], seconds: 10, start: 12, finds: /cas:/})).toMatch(
       /^seed \d+: at [\d.]+ ms: /,
     )
   })
