@@ -73,7 +73,7 @@ test('a property that is no option is ignored, and a near miss gets one warning'
 test('a wrong value is refused before anything is sent', async () => {
   const {a} = await pair()
   const kv = await client(a.address)
-  expect(said(await failure(connect(a.address, {tls: {ca: 'ca.pem'}})))).toContain('not the name of that')
+  expect(said(await failure(connect(a.address, {tls: {ca: 'ca.pem'}})))).toContain('not its path')
   expect(said(await failure(kv.set(FOO, Number.NaN)))).toContain('Argument 2 of SET is NaN.')
   expect(said(await failure(kv.expire(FOO, Number.NaN)))).toContain('Argument 2 of PEXPIRE is NaN.')
   expect(said(await failure(kv.send('GET a' as never)))).toBe(

@@ -44,8 +44,7 @@ const PERCENTILES: Setting = {
 const ZONE: Setting = {
   scope: 'fixed',
   get: (c) => ownZone(c.engine) ?? '',
-  set: (value, c) =>
-    value === ZONE.get(c) ? null : 'the zone decides where replicas go: restart the node with --zone',
+  set: (value, c) => (value === ZONE.get(c) ? null : 'the zone decides where replicas go: restart with --zone'),
 }
 
 /** kv has no such encoding. It keeps the value, because scripts and test suites that set it restore it afterwards. */
