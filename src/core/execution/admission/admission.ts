@@ -83,8 +83,7 @@ function findsRoom(c: Context, isQueued: boolean): boolean {
   const {command, session} = c
   const {eviction} = c.engine
   if (isQueued && isForwardedTransaction(c)) return true
-  // Queueing a command takes memory too, so any queued command needs room.
-  if (((command.bits & IS_DENY_OOM) !== 0 || isQueued) && !eviction.makeRoom()) return refuse(c, ERR_OUT_OF_MEMORY)
+  if ((command.bits & IS_DENY_OOM) !== 0 && !eviction.makeRoom()) return refuse(c, ERR_OUT_OF_MEMORY)
   const isAdding =
     command.fullName === 'exec' ? session.queue.some((one) => mayAddData(one.command)) : mayAddData(command)
   if (isQueued || !isAdding || !eviction.isOver || !eviction.isShared || !eviction.helpers!.parks(session)) return true

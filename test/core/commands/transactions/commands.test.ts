@@ -16,13 +16,32 @@ describe('EXEC', () => {
     expect(client.call('EXEC')).toBe(`-EXECABORT Transaction discarded because of: ${OOM}`)
     expect(client.call('EXEC')).toBe('-ERR EXEC without MULTI')
     expect(client.call('GET', 'k')).toBe(null)
-    // Queueing takes memory, whatever is queued.
-    client.call('MULTI')
-    expect(client.call('GET', 'k')).toBe(`-${OOM}`)
-    expect(client.call('EXEC')).toMatch(/^-EXECABORT/)
     client.call('MULTI')
     expect(client.call('SET', 'k', 'v')).toBe(`-${OOM}`)
     expect(client.call('EXEC')).toBe(SPOILT)
+  })
+
+  it('reads, pops and deletes when memory is full, as in Valkey', () => {
+    const client = new Stage().connect()
+    client.call('RPUSH', '{q}jobs', 'a', 'b')
+    client.call('SET', '{q}lock', 'mine')
+    client.call('CONFIG', 'SET', 'maxmemory', '1')
+    client.call('MULTI')
+    expect(client.call('GET', '{q}lock')).toBe('QUEUED')
+    expect(client.call('LPOP', '{q}jobs')).toBe('QUEUED')
+    expect(client.call('DEL', '{q}lock')).toBe('QUEUED')
+    expect(client.call('EXEC')).toEqual(['mine', 'a', 1])
+  })
+
+  it('runs a queued script when memory is full, but lets it add no data', () => {
+    const client = new Stage().connect()
+    client.call('SET', '{q}lock', 'mine')
+    client.call('CONFIG', 'SET', 'maxmemory', '1')
+    client.call('MULTI')
+    client.call('EVAL', "return redis.call('SET', KEYS[1], 'new')", '1', '{q}other')
+    client.call('EVAL', "return redis.call('DEL', KEYS[1])", '1', '{q}lock')
+    expect(client.call('EXEC')).toEqual([expect.stringContaining(OOM), 1])
+    expect(client.call('DBSIZE')).toBe(0)
   })
 
   it('forgets everything: queue, bucket, watches', () => {
