@@ -25,7 +25,7 @@ import {leavesReceiptKey} from '../older/older-attempts.ts'
 import {putBackOf} from './put-back.ts'
 import {SessionStreams} from '../outgoing/session-streams.ts'
 import {Listening} from '../spread/listening.ts'
-import {withNewScripts} from '../spread/new-scripts.ts'
+import {withNewScript, withNewScripts} from '../spread/new-scripts.ts'
 import {reroute} from '../spread/reroute.ts'
 import {Scatter} from '../spread/scatter.ts'
 import {IS_EXCLUSIVE, type ExclusiveRequest, type Outgoing} from '../outgoing/attempts.ts'
@@ -184,7 +184,7 @@ export class Forwarder implements Router, Addressee {
       return DONE
     }
     if (kind === 'unrepeatable') sender.unanswered.add(request)
-    else this.#add(lastCommand, request)
+    else this.#add(lastCommand, withNewScript(this.#engine, session.database, lastCommand, request))
     return this.#send(session.database, bucket, kind, isExcepted)
   }
 
@@ -227,7 +227,7 @@ export class Forwarder implements Router, Addressee {
     endTransaction({session, effects})
     this.#engine.uncountLast()
     if (tracking !== null) tracking.isExcepted = false
-    const sent = bucket === NO_BUCKET ? queue : withNewScripts(this.#engine, queue)
+    const sent = withNewScripts(this.#engine, database, queue)
     if (bucket === MANY_BUCKETS) {
       this.beginScatter(database, isExcepted).addTransaction(sent)
       return DONE

@@ -14,8 +14,9 @@ import type {QueuedCommand} from '../../execution/session/session.ts'
 import type {ForwardingEngine} from '../host.ts'
 
 /** The request to forward in place of this one. Its keys are at the same positions. */
-export function withNewScript(engine: ForwardingEngine, {bits, fullName}: Command, request: Request): Request {
-  if ((bits & RUNS_SCRIPT) === 0 || !fullName.startsWith('eval')) return request
+export function withNewScript(engine: ForwardingEngine, database: number, command: Command, request: Request): Request {
+  const {bits, fullName} = command
+  if ((bits & RUNS_SCRIPT) === 0 || !fullName.startsWith('eval') || !hasManyMasters(engine, database)) return request
   const {buf, argc, off, len} = request
   const argument = (i: number): Buffer => buf.subarray(off[i], off[i]! + len[i]!)
   if (!fullName.startsWith('evalsha')) {
@@ -29,8 +30,14 @@ export function withNewScript(engine: ForwardingEngine, {bits, fullName}: Comman
   return requestOfList([fullName.replace('sha', ''), Buffer.from(source, 'latin1'), ...rest])
 }
 
-export function withNewScripts(engine: ForwardingEngine, queue: readonly QueuedCommand[]): QueuedCommand[] {
-  return queue.map(({command, request}) => ({command, request: withNewScript(engine, command, request)}))
+export function withNewScripts(engine: ForwardingEngine, database: number, queue: QueuedCommand[]): QueuedCommand[] {
+  if (!hasManyMasters(engine, database)) return queue
+  return queue.map(({command, request}) => ({command, request: withNewScript(engine, database, command, request)}))
+}
+
+/** True if the database is spread, and its requests are not passed to the old server of a migration. */
+function hasManyMasters({databases, roles}: ForwardingEngine, database: number): boolean {
+  return databases.of(database).isSpread && !roles.isPassing
 }
 
 function keep({scripting}: ForwardingEngine, source: Buffer): void {
