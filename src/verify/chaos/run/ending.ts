@@ -7,7 +7,7 @@
 import {formatAddress, type Address} from '../../../base/address.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {operationCount} from '../../checker/totals.ts'
-import {formatCount} from '../../../tools/text/units.ts'
+import {counted, formatCount} from '../../../tools/text/units.ts'
 import {bucketKeys, writeAll} from './writable-buckets.ts'
 import {endsWithin, pause} from '../deadline.ts'
 import {workAddresses} from '../driver.ts'
@@ -154,7 +154,8 @@ export function decided(totals: CheckerTotals): Check {
   const {undecided} = totals
   const what = 'the history of every key is checked completely'
   if (undecided === 0) return {what, result: 'ok', detail: `${formatCount(operationCount(totals))} operations`}
-  return {what, result: 'skipped', detail: `${undecided} keys took too long to check, so their result is unknown`}
+  const detail = `${counted(undecided, 'key')} had too many concurrent operations, so part of the history is unchecked`
+  return {what, result: 'skipped', detail}
 }
 
 function stateOf({epoch, seq, hash}: CopyHash): string {
