@@ -286,7 +286,7 @@ describe('signals and the end', () => {
 
   test('close answers what was sent, ends what waits, and says GOODBYE', async () => {
     const {a, b, script} = await pair()
-    script.a = (_, socket) => void setTimeout(() => socket.write('+late\r\n'), 100)
+    script.a = () => sleep(100).then(() => '+late\r\n')
     script.b = () => '-CLUSTERDOWN no\r\n'
     const kv = await connect(a.address)
     const sent = kv.send(['SET', BAR, 1])

@@ -8,8 +8,11 @@ import type {Reply} from '../../src/client/protocol/reply.ts'
 
 export type Request = readonly string[]
 
-/** Answers a request with wire text; undefined answers nothing. It may also use the socket itself. */
-export type Script = (request: Request, socket: Socket) => string | undefined
+/** Wire text. A promise also holds back the later answers on its connection. Undefined answers nothing. */
+type Answer = string | Promise<string> | undefined
+
+/** Answers a request. It may also use the socket itself. */
+export type Script = (request: Request, socket: Socket) => Answer
 
 export interface ScriptedServer {
   readonly address: Address
@@ -23,7 +26,7 @@ export interface ScriptedServer {
 export const HELLO_OK = '%1\r\n$5\r\nproto\r\n:3\r\n'
 
 export async function startScriptedServer(
-  script: (request: Request, socket: Socket, bytes: readonly Buffer[]) => string | undefined,
+  script: (request: Request, socket: Socket, bytes: readonly Buffer[]) => Answer,
 ): Promise<ScriptedServer> {
   const requests: Request[] = []
   const sockets = new Set<Socket>()
@@ -31,18 +34,32 @@ export async function startScriptedServer(
   const server = createServer({noDelay: true}, (socket) => {
     sockets.add(socket)
     socket.on('close', () => sockets.delete(socket)).on('error', () => {})
+    const send = inOrder((text) => socket.writable && socket.write(text, 'latin1'))
     const decoder = new ReplyDecoder({
       onReply: (reply) => {
         const request = (reply as readonly Reply[]).map(String)
         requests.push(request)
         const answer = script(request, socket, reply as Buffer[]) ?? (request[0] === 'HELLO' ? HELLO_OK : undefined)
-        if (answer !== undefined && socket.writable) socket.write(answer, 'latin1')
+        if (answer !== undefined) send(answer)
       },
       onPush: () => {},
     })
     socket.on('data', (chunk) => decoder.write(chunk))
   })
   return {address: await listen(server), requests, sockets, stop: () => stop(server, sockets)}
+}
+
+/** Writes each answer at once, unless it or an earlier one is not ready. */
+function inOrder(write: (text: string) => unknown): (answer: string | Promise<string>) => void {
+  let last: Promise<void> | null = null
+  return (answer) => {
+    if (last === null && typeof answer === 'string') return void write(answer)
+    const own: Promise<void> = Promise.all([answer, last]).then(([text]) => {
+      write(text)
+      if (last === own) last = null
+    })
+    last = own
+  }
 }
 
 async function listen(server: Server): Promise<Address> {
