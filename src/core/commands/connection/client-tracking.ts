@@ -1,7 +1,7 @@
 /** CLIENT TRACKING and related subcommands. Client-side caching itself is in core/execution/tracking/. */
 import {ERR_NOT_INTEGER, ERR_SYNTAX} from '../../execution/context.ts'
 import {trackingProblem} from '../../execution/session/tracking-state.ts'
-import {RemoteTarget, type Invalidations} from '../../execution/tracking/remote-target.ts'
+import {RemoteTarget, REPORT_CLOSED, type Invalidations} from '../../execution/tracking/remote-target.ts'
 import {askPeers, mayWait, procedure} from '../../execution/cluster-wide/whole-cluster.ts'
 import {localClient, nodesOfClient} from './find-client.ts'
 import {redirectOf} from '../../execution/admission/client-info.ts'
@@ -11,15 +11,22 @@ import type {TrackingOptions} from '../../execution/session/tracking-state.ts'
 
 const NO_CLIENT = 'ERR The client ID you want redirect to does not exist'
 
-const EXISTS = procedure('client-exists', (c, id: number) => localClient(c, id) !== null)
+const EXISTS = procedure('client-exists', (c, id: number) => targetOfPeer(c, id) !== null)
 const INVALIDATE = procedure('invalidate', (c, {id, messages}: Invalidations) => {
-  const target = localClient(c, id)
+  const target = targetOfPeer(c, id)
   if (target === null) return false
   for (const keys of messages) c.engine.tracking.deliver(target, keys === null ? null : Buffer.from(keys, 'latin1'))
   return true
 })
 
-export const TRACKING_PROCEDURES = [EXISTS, INVALIDATE]
+export const TRACKING_PROCEDURES = [EXISTS, INVALIDATE, REPORT_CLOSED]
+
+/** Finds the client to which a client of another node redirects, and marks it so that its close is reported. */
+function targetOfPeer(c: Context, id: number): Session | null {
+  const target = localClient(c, id)
+  if (target !== null) target.isRedirectTarget = true
+  return target
+}
 
 export function tracking(c: Context): void {
   const {session, engine} = c

@@ -2,6 +2,8 @@
  * A proxy for a client on another node, to which a tracking client redirects its invalidations. One call is in flight
  * at a time, and carries all pending invalidations. If a call gets no answer, or too many are pending, the next call
  * invalidates all keys, and is repeated until it arrives.
+ *
+ * The client's node reports when it closes. If that report is lost, the next invalidation finds the client gone.
  */
 import {ReplyWriter} from '../../../resp/reply-writer.ts'
 import {Session} from '../session/session.ts'
@@ -15,6 +17,15 @@ export interface Invalidations {
   readonly id: number
   /** Each message is an array of keys in RESP, as Latin-1. Null invalidates all keys. */
   readonly messages: readonly (string | null)[]
+}
+
+/** Tells a node that the client with this id, to which some client redirects its invalidations, has closed. */
+export const REPORT_CLOSED: Procedure<{engine: {tracking: {remoteTargetClosed(id: number): void}}}, number, null> = {
+  name: 'redirect-closed',
+  run({engine}, id, answer) {
+    engine.tracking.remoteTargetClosed(id)
+    answer(null)
+  },
 }
 
 export interface Route {
@@ -54,8 +65,15 @@ export class RemoteTarget extends Session {
     if (!this.#isCalling) this.#call()
   }
 
+  /** Notes that the client has closed, and tells the tracking client once. */
+  closed(): void {
+    if (this.isGone) return
+    this.isGone = true
+    this.#route.broken()
+  }
+
   #call(): void {
-    const {calls, procedure, source, broken} = this.#route
+    const {calls, procedure, source} = this.#route
     const nodes = this.#route.nodes.filter((node) => calls.current(node) !== null)
     const messages = this.#gathered.splice(0)
     this.#bytes = 0
@@ -65,8 +83,7 @@ export class RemoteTarget extends Session {
       if (results.includes(true)) return this.#gathered.length > 0 ? this.#call() : undefined
       if (source.tracking?.options.redirect !== this) return
       if (results.length < nodes.length) return this.send(null)
-      this.isGone = true
-      broken()
+      this.closed()
     })
   }
 }

@@ -16,11 +16,12 @@ import {TRACKED_KEYS_MAX} from '../../../constants.ts'
 import {keyBucket} from '../../../base/crc16.ts'
 import {NO_TAG} from '../../../base/database-tag.ts'
 import {hiddenBytes, ownerOf} from '../../../base/spread.ts'
-import {RemoteTarget} from './remote-target.ts'
+import {RemoteTarget, REPORT_CLOSED} from './remote-target.ts'
 import {TrackedKeys} from './tracked-keys.ts'
 import {TrackingState} from '../session/tracking-state.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
 import type {Databases} from '../database/databases.ts'
+import type {PeerCalls} from '../../cluster/peer/calls.ts'
 import type {Roles} from '../../cluster/replication/roles.ts'
 import type {Host} from '../host.ts'
 import type {ReplyWriter} from '../../../resp/reply-writer.ts'
@@ -42,12 +43,14 @@ interface TrackingPort {
   readonly host: Pick<Host, 'push'>
   readonly roles: Roles
   readonly databases: Databases
+  readonly calls: PeerCalls
 }
 
 export class Tracking implements KeyListener {
   readonly #host: Pick<Host, 'push'>
   readonly #roles: Roles
   readonly #databases: Databases
+  readonly #calls: PeerCalls
   readonly #watches: Watches
   /**
    * The tracking sessions by id. The table stores only ids, so that a key read long ago does not keep a closed session
@@ -69,10 +72,11 @@ export class Tracking implements KeyListener {
   /** The session whose command is running, if it has tracking on. Used for NOLOOP. */
   current: Session | null = null
 
-  constructor({host, roles, databases}: TrackingPort, watches: Watches) {
+  constructor({host, roles, databases, calls}: TrackingPort, watches: Watches) {
     this.#host = host
     this.#roles = roles
     this.#databases = databases
+    this.#calls = calls
     this.#watches = watches
   }
 
@@ -145,6 +149,16 @@ export class Tracking implements KeyListener {
     if (!session.isRedirectTarget) return
     for (const other of this.#sessions.values()) {
       if (other.tracking!.options.redirect === session) this.tellBroken(other, session.id)
+    }
+    const {peers} = this.#calls
+    if (peers.length > 0) this.#calls.call(peers, REPORT_CLOSED, session.id)
+  }
+
+  /** Notifies the sessions that redirect their invalidations to this client of another node, which has closed. */
+  remoteTargetClosed(id: number): void {
+    for (const {tracking} of this.#sessions.values()) {
+      const {redirect} = tracking!.options
+      if (redirect instanceof RemoteTarget && redirect.id === id) redirect.closed()
     }
   }
 

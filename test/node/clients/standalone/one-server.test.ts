@@ -149,9 +149,26 @@ describe('on three nodes', () => {
       await waitFor('it is lost', () => dropped.count > 0)
     }
     expect((await target.reply()).toString()).toBe('>2\r\n$10\r\ninvalidate\r\n_\r\n')
+    // The tracker's node misses the news of the close, and learns of it from the next invalidation.
+    using dropped = dropPackets(entry, '"redirect-closed"')
     await target.call('QUIT')
+    await waitFor('it is lost', () => dropped.count > 0)
     await change()
     expect((await tracker.reply()).toString()).toContain('tracking-redir-broken')
+  })
+
+  test('a tracker is told once that its target on another node has closed, although no key changes', async () => {
+    const [tracker, target] = [await connectTo(entry.standalone!.port), await connectTo(third.standalone!.port)]
+    for (const client of [tracker, target]) await client.call('HELLO', 3)
+    const id = (await target.call('CLIENT', 'ID')).slice(1, -2)
+    await tracker.call('CLIENT', 'TRACKING', 'ON', 'REDIRECT', id)
+    await tracker.call('GET', 'cached')
+    target.close()
+    expect((await tracker.reply()).toString()).toBe(`>2\r\n$21\r\ntracking-redir-broken\r\n:${id}\r\n`)
+    expect(await tracker.call('INCR', 'cached')).toMatch(/^:/)
+    // CLIENT LIST asks the target's node, so a second push would come before its reply.
+    expect(await tracker.call('CLIENT', 'LIST')).toMatch(/^=/)
+    expect(await tracker.call('CLIENT', 'TRACKINGINFO')).toContain('broken_redirect')
   })
 
   test('a script without writes runs on a replica', async () => {
