@@ -4,8 +4,9 @@ import {printable} from '../base/monitoring/printable.ts'
 type Fields = Readonly<Record<string, unknown>>
 
 const SENTENCE_CHARS_MAX = 2_000
-/** Messages that are hidden on a terminal, because the events of the cluster's history already cover them. */
-const DETAILS = /^(cluster: (leader|admitted|removed|cluster-stop)|peer (dis)?connected|tunnel (opened|closed))$/
+/** Messages that are hidden on a terminal, which shows the events of the cluster's history instead. */
+const DETAILS =
+  /^(cluster: (leader|admitted|(replica-)?removed|cluster-stop)|peer (dis)?connected|tunnel (opened|closed))$/
 const SENTENCES: Readonly<Record<string, (fields: Fields) => string>> = {
   serving: ({host, port}) => `listening on ${shown(host)}:${shown(port)}`,
   'shutting down': ({cause}) => `stopping (${shown(cause)})`,

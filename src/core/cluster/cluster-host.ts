@@ -42,6 +42,8 @@ export type ClusterEvent =
   | 'leader'
   | 'entry'
   | 'link-broken'
+  /** A peer is no longer an in-sync replica of some buckets that this node is master of. */
+  | 'replica-removed'
   /** A peer's watchdog reports a stall. */
   | 'peer-busy'
   | 'entry-refused'

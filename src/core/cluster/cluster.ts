@@ -394,6 +394,8 @@ export class Cluster {
       this.#engine.followMap(this.map, this.self)
       if (change && result?.changed) {
         this.#host.event('entry', {index: entry.index, change})
+        if (change.type === 'out-of-sync' && change.incarnation === this.self.incarnation)
+          this.#host.event('replica-removed', {peer: change.remove, bucketCount: result.buckets?.length})
         this.#changed(result.buckets, change.type, result.membersChanged)
       } else if (result?.error) this.#host.event('entry-refused', {error: result.error})
       else if (!change) this.#host.event('entry-unknown', {index: entry.index, entry: entry.data.slice(0, 200)})

@@ -5,6 +5,7 @@ import {CHAOS_RECORD_KEPT_MS} from '../../limits.ts'
 import {cached} from '../../outages/cached.ts'
 import {processorWaits, Stalls} from '../../outages/stalls.ts'
 import {eventsOf, stateOf} from './kv-states.ts'
+import {ReplicaRemovals} from './replica-removals.ts'
 import type {ClusterState} from '../../../../tools/cluster/cluster-state.ts'
 import type {Moment, Period} from '../../outages/moments.ts'
 import type {KvCluster} from './kv-cluster.ts'
@@ -25,6 +26,7 @@ export class MomentLog {
   readonly #now: () => number
   /** By starting node: since when it has answered without LOADING. */
   readonly #loadedMs = new Map<string, number>()
+  readonly #removalsOf = cached((name: string) => new ReplicaRemovals(this.#cluster.processes.logFile(name)))
   #leaderHeardMs = -Infinity
   #revision = -1
   #term = -1
@@ -62,8 +64,22 @@ export class MomentLog {
     if (place.state !== 'starting' || !state) this.#loadedMs.delete(place.name)
     else if (!this.#loadedMs.has(place.name)) this.#loadedMs.set(place.name, this.#now())
     if (!state?.isAdmitted || place.state === 'starting' || state.revision < this.#revision) return
+    const isNew = state.revision > this.#revision
     this.#learn(state, place)
+    if (isNew) this.#dateRemovals()
     void this.#dateLosses(state, place, askedMs)
+  }
+
+  /** A master may remove a replica whose node is still up. The master's log has the true time of that. */
+  #dateRemovals(): void {
+    const endedMs = this.#now()
+    const startTime = Date.now() - endedMs
+    for (const {name: master} of this.#cluster.places) {
+      for (const {time, peer} of this.#removalsOf(master).since(startTime + this.#mapSeen.atMs)) {
+        const replica = this.#cluster.placeOf(peer)
+        if (replica) dateLoss(this.moments, replica.name, {beganMs: time - startTime, endedMs}, this.#copiesOf, master)
+      }
+    }
   }
 
   /** The tester sees a new map up to ASK_MS late. The cluster's history has the true time of a node's loss. */
@@ -116,18 +132,27 @@ export class MomentLog {
 
 /**
  * Corrects the record for the period between a node's loss and the tester's look at the map, which found `later`. Only
- * that node's copies are removed. Other changes of the map keep the time of the look.
+ * that node's copies are removed, and with `master` only those of that master's buckets. Other changes of the map keep
+ * the time of the look.
  */
-export function dateLoss(moments: Moment[], name: string, {beganMs, endedMs}: Period, later: Moment['copiesOf']): void {
+export function dateLoss(
+  moments: Moment[],
+  name: string,
+  {beganMs, endedMs}: Period,
+  later: Moment['copiesOf'],
+  master?: string,
+): void {
   const first = moments.findLastIndex(({atMs}) => atMs <= beganMs) + 1
   if (first === 0 || beganMs >= endedMs) return
   moments.splice(first, 0, {...moments[first - 1]!, atMs: beganMs})
   const without = cached((copies: readonly string[]) => copies.filter((other) => other !== name))
+  const isLost = (copies: readonly string[]): boolean =>
+    !copies.includes(name) && (master === undefined || copies[0] === master)
   for (let i = first; i < moments.length && moments[i]!.atMs < endedMs; i++) {
     const {copiesOf} = moments[i]!
     moments[i] = {
       ...moments[i]!,
-      copiesOf: (bucket) => (later(bucket).includes(name) ? copiesOf(bucket) : without(copiesOf(bucket))),
+      copiesOf: (bucket) => (isLost(later(bucket)) ? without(copiesOf(bucket)) : copiesOf(bucket)),
     }
   }
 }

@@ -21,3 +21,15 @@ test('a lost node has its copies until the time of its loss, and keeps those tha
     excusesFrom(moments, [])({...refusal, bucket, beganMs: NOW_MS - agoMs, endedMs: NOW_MS - agoMs})
   expect([judge(7, 201), judge(7, 200), judge(8, 100)]).toEqual([null, 'no copy has room on its disk', null])
 })
+
+test('a replica that one master has removed keeps its copies of other masters until the look at the map', () => {
+  const before = (bucket: number): string[] => [bucket === 7 ? 'n1' : 'n3', 'n2']
+  const later = (bucket: number): string[] => before(bucket).slice(0, 1)
+  const moments = [since(5_000, {copiesOf: before}), since(0, {copiesOf: later})]
+  dateLoss(moments, 'n2', {beganMs: NOW_MS - 200, endedMs: NOW_MS}, later, 'n1')
+  expect(moments.map(({atMs, copiesOf}) => [NOW_MS - atMs, copiesOf(7).join(), copiesOf(8).join()])).toEqual([
+    [5_000, 'n1,n2', 'n3,n2'],
+    [200, 'n1', 'n3,n2'],
+    [0, 'n1', 'n3'],
+  ])
+})
