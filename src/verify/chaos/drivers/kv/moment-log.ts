@@ -66,6 +66,7 @@ export class MomentLog {
     if (!state?.isAdmitted || place.state === 'starting' || state.revision < this.#revision) return
     const isNew = state.revision > this.#revision
     this.#learn(state, place)
+    // Date the removals first: they need the time of the previous map, which `#dateLosses` overwrites.
     if (isNew) this.#dateRemovals()
     void this.#dateLosses(state, place, askedMs)
   }
