@@ -11,15 +11,18 @@
  *
  * A call and a result each have at most CALL_BYTES_MAX. A larger one, or a procedure that throws, gives an error
  * instead.
+ *
+ * A node that has left the cluster serves its last clients for a moment. Until it disconnects, it can call and answer.
  */
 import {formatAddress} from '../../../base/address.ts'
-import {levelOf} from '../../../base/feature-level.ts'
+import {LEVEL_NOTICES, levelOf} from '../../../base/feature-level.ts'
 import {CALL_BYTES_MAX} from '../../../constants.ts'
 import {MESSAGE_CALL, MESSAGE_RESULT} from './message.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
 import type {Member} from '../map/member.ts'
 import type {Boundary} from '../boundary.ts'
 import type {Link} from './link.ts'
+import type {Links} from './links.ts'
 
 /** From this feature level on all nodes answer calls. */
 const LEVEL_CALLS = 7
@@ -43,6 +46,8 @@ export interface Procedure<Caller, Argument, Result> {
   readonly name: string
   /** True if a second run is harmless. The call is then resent while its result is missing, in case it was lost. */
   readonly isRepeatable?: boolean
+  /** True if the call also waits for a peer that has left the cluster, as long as that peer stays connected. */
+  readonly awaitsFormer?: boolean
   /** Runs the procedure, which must call `answer` exactly once, now or later. */
   run(c: Caller, argument: Argument, answer: (result: Result) => void): void
 }
@@ -61,9 +66,11 @@ interface CallingNode {
   readonly faults: Boundary
   readonly cluster: {
     readonly map: ClusterMap
+    readonly self: {readonly id: string}
     readonly selfIndex: number
     readonly isAdmitted: boolean
-    readonly links: {ofMember(index: number): Link | null}
+    readonly isGone: boolean
+    readonly links: Pick<Links, 'connectedTo' | 'former'>
   } | null
 }
 
@@ -77,7 +84,7 @@ interface Call {
   readonly results: unknown[]
   readonly done: (outcome: Outcome<never>) => void
   readonly isAwaited: (peer: Member) => boolean
-  readonly isRepeatable: boolean
+  readonly procedure: Procedure<never, never, unknown>
   ticks: number
   error: string | null
 }
@@ -118,6 +125,17 @@ export class PeerCalls {
     return map.members.filter((member): member is Member => !!member && !member.isDown && member.index !== selfIndex)
   }
 
+  /** Like `peers`, but with the former members that are still connected, and also after this node has left. */
+  get peersAndFormer(): Member[] {
+    const {cluster} = this.#node
+    // An older node ignores the calls of a former member.
+    if (cluster === null || cluster.map.level < LEVEL_NOTICES || !(cluster.isAdmitted || cluster.isGone))
+      return this.peers
+    const {map, self, links} = cluster
+    const members = map.members.flatMap((member) => (member && !member.isDown && member.id !== self.id ? [member] : []))
+    return [...members, ...links.former(map)]
+  }
+
   /** Returns the member's current state in the cluster map, or null if that incarnation was replaced or removed. */
   current({id, incarnation}: Member): Member | null {
     const member = this.#node.cluster?.map.member(id)
@@ -130,16 +148,16 @@ export class PeerCalls {
    */
   call<Argument, Result>(
     peers: readonly Member[],
-    {name, isRepeatable = false}: Procedure<never, Argument, Result>,
+    procedure: Procedure<never, Argument, Result>,
     argument: Argument,
     done: (outcome: Outcome<Result>) => void = () => undefined,
     isAwaited: Call['isAwaited'] = () => true,
   ): void {
     const number = ++this.#lastNumber
-    const body = encode([number, name, argument])
+    const body = encode([number, procedure.name, argument])
     if (body === null) return this.#soon(() => done({results: [], silent: [], error: ERR_LARGE_CALL}))
     const [owing, unsent] = [new Set(peers), new Set(peers)]
-    const call: Call = {body, owing, unsent, results: [], done, isAwaited, isRepeatable, ticks: 0, error: null}
+    const call: Call = {body, owing, unsent, results: [], done, isAwaited, procedure, ticks: 0, error: null}
     this.#calls.set(number, call)
     this.#send(call)
     if (peers.length === 0) this.#end(number, call)
@@ -147,8 +165,8 @@ export class PeerCalls {
 
   #send({unsent, body}: Call): void {
     for (const peer of unsent) {
-      const link = this.#node.cluster?.links.ofMember(peer.index)
-      if (!link?.isConnected || link.incarnation !== peer.incarnation) continue
+      const link = this.#node.cluster?.links.connectedTo(peer.id)
+      if (link?.incarnation !== peer.incarnation) continue
       unsent.delete(peer)
       link.sendLoose(MESSAGE_CALL, body)
     }
@@ -166,7 +184,7 @@ export class PeerCalls {
 
   /** Handles CALL and RESULT. Ignores a damaged message, and one from a process that does not soon become a member. */
   receive(link: Link, type: number, body: Buffer): void {
-    if (this.#isMember(link)) {
+    if (this.#isMember(link) || this.#isFormer(link.peerId, link.incarnation)) {
       this.#takeEarly()
       this.#take(link, type, body)
     } else if (type === MESSAGE_CALL && this.#early.length < EARLY_CALLS_MAX) {
@@ -177,6 +195,11 @@ export class PeerCalls {
 
   #isMember({peerId, incarnation}: Link): boolean {
     return this.#node.cluster?.map.member(peerId)?.incarnation === incarnation
+  }
+
+  #isFormer(id: string, incarnation: string): boolean {
+    const {cluster} = this.#node
+    return cluster?.links.former(cluster.map).some((one) => one.id === id && one.incarnation === incarnation) ?? false
   }
 
   #takeEarly(): void {
@@ -217,12 +240,17 @@ export class PeerCalls {
     this.#takeEarly()
     for (const [number, call] of this.#calls) {
       call.ticks++
-      if (call.isRepeatable && call.ticks % REPEAT_TICKS === 0) for (const peer of call.owing) call.unsent.add(peer)
+      if (call.procedure.isRepeatable && call.ticks % REPEAT_TICKS === 0)
+        for (const peer of call.owing) call.unsent.add(peer)
       this.#send(call)
-      for (const peer of call.owing)
-        if (this.current(peer)?.isDown !== false || !call.isAwaited(peer)) call.owing.delete(peer)
+      for (const peer of call.owing) if (!this.#awaits(call, peer)) call.owing.delete(peer)
       if (call.owing.size === 0 || call.ticks > TIMEOUT_TICKS) this.#end(number, call)
     }
+  }
+
+  #awaits({procedure, isAwaited}: Call, peer: Member): boolean {
+    const isUp = this.current(peer)?.isDown === false
+    return (isUp || (procedure.awaitsFormer === true && this.#isFormer(peer.id, peer.incarnation))) && isAwaited(peer)
   }
 
   work(): void {

@@ -4,6 +4,7 @@
  * has removed it.
  */
 import type {ClusterMap} from '../map/cluster-map.ts'
+import type {Member} from '../map/member.ts'
 import type {PeerAddress} from '../cluster-host.ts'
 import type {Link} from './link.ts'
 
@@ -23,8 +24,8 @@ export class Links {
   released = 0
   /** The total size of the packets received from all peers. */
   receivedBytes = 0
-  /** The last result of `peers`. */
-  #peers: readonly PeerAddress[] = []
+  /** The nodes in the last result of `peers`. */
+  #peers: readonly Member[] = []
 
   constructor(make: (id: string, incarnation: string) => Link) {
     this.#make = make
@@ -113,13 +114,14 @@ export class Links {
    * disconnects once it knows.
    */
   peers(map: ClusterMap, selfId: string): readonly PeerAddress[] {
-    const members = map.members.filter((member) => member !== null && member.id !== selfId)
-    const former = this.#peers.filter(({id}) => map.member(id) === null && this.connectedTo(id) !== null)
-    this.#peers = [
-      ...members.map((member) => ({id: member!.id, host: member!.peerHost, port: member!.peerPort})),
-      ...former,
-    ]
-    return this.#peers
+    const members = map.members.flatMap((member) => (member && member.id !== selfId ? [member] : []))
+    this.#peers = [...members, ...this.former(map)]
+    return this.#peers.map(({id, peerHost, peerPort}) => ({id, host: peerHost, port: peerPort}))
+  }
+
+  /** The former members that are still connected, as the cluster map last listed them. */
+  former(map: ClusterMap): Member[] {
+    return this.#peers.filter(({id}) => map.member(id) === null && this.connectedTo(id) !== null)
   }
 
   /** True if the node is a former member whose connection has been kept. */

@@ -2,16 +2,22 @@
  * Waits until the messages that a node has published so far have reached the other nodes. Calls travel behind messages
  * on the same connections, so one round trip from that node to each of its peers is enough. A peer that has gone silent
  * is given up at the next tick.
+ *
+ * A node that has left the cluster takes part until it disconnects, because it still has publishers and subscribers.
  */
 import {procedure, type NodeProcedure} from './whole-cluster.ts'
 import {hasSubscribers} from '../pubsub/roster.ts'
 import type {Member} from '../../cluster/map/member.ts'
 import type {ClusterPort} from '../ports.ts'
 
-const PING = {...procedure('ping', () => null), isRepeatable: true}
+/** Stands for this node among the member indexes. A node that has left the cluster has no index. */
+export const THIS_NODE = -2
+
+const PING = {...procedure('ping', () => null), isRepeatable: true, awaitsFormer: true}
 const DELIVER: NodeProcedure<null, null> = {
   name: 'deliver-messages',
   isRepeatable: true,
+  awaitsFormer: true,
   run: ({engine}, _, answer) => deliverOwn(engine, () => answer(null)),
 }
 
@@ -20,22 +26,23 @@ export const MESSAGE_PROCEDURES = [PING, DELIVER]
 function deliverOwn(engine: ClusterPort, done: () => void): void {
   const {cluster, calls} = engine
   cluster?.relay.flush()
-  calls.call(calls.peers.filter(hasSubscribers), PING, null, done, (peer) => isListening(engine, peer))
+  calls.call(calls.peersAndFormer.filter(hasSubscribers), PING, null, done, (peer) => isListening(engine, peer))
 }
 
-function isListening({cluster}: ClusterPort, {index}: Member): boolean {
-  const link = cluster!.links.ofMember(index)
-  return link !== null && cluster!.relay.roster.isListening(link)
+function isListening({cluster, calls}: ClusterPort, peer: Member): boolean {
+  const {links, relay} = cluster!
+  const link = calls.current(peer) === null ? links.connectedTo(peer.id) : links.ofMember(peer.index)
+  return link !== null && relay.roster.isListening(link)
 }
 
 /**
- * Calls `done` later, when a node's messages so far are delivered. `publisher` is that node's member index, and may be
- * this node's.
+ * Calls `done` later, when a node's messages so far are delivered. `publisher` is that node's member index, or
+ * THIS_NODE.
  */
 export function awaitDelivery(engine: ClusterPort, publisher: number, done: () => void): void {
-  const {cluster, calls} = engine
-  if (publisher === cluster?.selfIndex) return deliverOwn(engine, done)
-  const peers = calls.peers.filter(({index}) => index === publisher)
+  const {calls} = engine
+  if (publisher === THIS_NODE) return deliverOwn(engine, done)
+  const peers = calls.peersAndFormer.filter(({index}) => index === publisher)
   calls.call(peers, DELIVER, null, done, (peer) => isListening(engine, peer))
 }
 
@@ -44,5 +51,5 @@ export function awaitAllDeliveries(engine: ClusterPort, done: () => void): void 
   let left = 2
   const ended = (): void => void (--left === 0 && done())
   deliverOwn(engine, ended)
-  engine.calls.call(engine.calls.peers, DELIVER, null, ended, (peer) => isListening(engine, peer))
+  engine.calls.call(engine.calls.peersAndFormer, DELIVER, null, ended, (peer) => isListening(engine, peer))
 }

@@ -142,8 +142,7 @@ export class Forwarder implements Router, Addressee {
     const isExcepted = session.tracking !== null && session.tracking.isExcepted
     const verdict = this.#engine.execute(session, request, out)
     if (verdict === ELSEWHERE) return this.#begin(request, isExcepted)
-    if (mayPublish && mayHavePublished(this.#engine, session, messages, verdict === WAITING))
-      this.published(this.#engine.cluster!.selfIndex)
+    if (mayPublish && mayHavePublished(this.#engine, session, messages, verdict === WAITING)) this.#order.published()
     if (watchesElsewhere && !session.watchesElsewhere) this.unwatch()
     // A command with keys does not change its session.
     if (command === null || command.firstKey === 0) this.changed()

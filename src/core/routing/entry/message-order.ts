@@ -19,7 +19,7 @@ import {
 } from '../../execution/command/command.ts'
 import {NO_DATABASE} from '../../execution/command/database-indexes.ts'
 import {transactionDatabase} from '../../execution/admission/enter-database.ts'
-import {awaitDelivery} from '../../execution/cluster-wide/delivery.ts'
+import {THIS_NODE, awaitDelivery} from '../../execution/cluster-wide/delivery.ts'
 import {notifiesOfWrites} from '../waking.ts'
 import {spreadBucketOf, transactionBucketOf} from '../../execution/database/spread-buckets.ts'
 import type {Request} from '../../../resp/request.ts'
@@ -37,7 +37,7 @@ export interface OrderDispatch extends Dispatch {
 export class MessageOrder {
   readonly #dispatch: OrderDispatch
   readonly #connection: ClientConnection
-  /** The indexes of the nodes from which this connection's messages may still be in flight. */
+  /** The nodes from which this connection's messages may still be in flight: their indexes, or THIS_NODE. */
   #publishers: number[] = []
   #awaitedCount = 0
   /** The first round that covers the messages of the client's previous connection. */
@@ -60,9 +60,10 @@ export class MessageOrder {
     return command.fullName === 'exec' && queue.some((queued) => publishes(queued.command, notifies))
   }
 
-  /** Records that a request of the connection has published on the node with this index. */
-  published(index: number): void {
-    if (!this.#publishers.includes(index)) this.#publishers.push(index)
+  /** Records that a request of the connection has published on the node with this index, or else on this node. */
+  published(index = THIS_NODE): void {
+    const publisher = this.#nodeOf(index)
+    if (!this.#publishers.includes(publisher)) this.#publishers.push(publisher)
   }
 
   /**
@@ -109,19 +110,23 @@ export class MessageOrder {
     if (--this.#awaitedCount === 0) this.#connection.wake()
   }
 
-  /** The index of the node on which the request would publish, or NO_NODE if there may be several. */
+  #nodeOf(index: number): number {
+    return index !== NO_NODE && index === this.#dispatch.engine.cluster!.selfIndex ? THIS_NODE : index
+  }
+
+  /** The node on which the request would publish: its index, THIS_NODE, or NO_NODE if there may be several. */
   #publisherOf(command: Command, request: Request): number {
     const {session} = this.#connection
     const {cluster, databases} = this.#dispatch.engine
     let index = (command.bits & USES_DATABASE) === 0 ? NO_DATABASE : session.database
     if (session.inTransaction) index = transactionDatabase(session, databases.count)
     // Without a single database the request runs on this node: a transaction over several is never forwarded.
-    if (index < 0 || !command.acceptsArity(request.argc)) return cluster!.selfIndex
+    if (index < 0 || !command.acceptsArity(request.argc)) return THIS_NODE
     const database = databases.of(index)
     let {bucket} = database
     if (database.isSpread)
       bucket = session.inTransaction ? transactionBucketOf(session) : spreadBucketOf(command, request)
-    return cluster!.map.master[bucket] ?? NO_NODE
+    return this.#nodeOf(cluster!.map.master[bucket] ?? NO_NODE)
   }
 }
 

@@ -5,6 +5,7 @@ import {PeerCalls} from '../../../../src/core/cluster/peer/calls.ts'
 import {MESSAGE_CALL} from '../../../../src/core/cluster/peer/message.ts'
 import {memberInfo} from '../../commands/cluster/cluster-support.ts'
 import {Stage} from '../../server-support.ts'
+import type {Member} from '../../../../src/core/cluster/map/member.ts'
 import type {Link} from '../../../../src/core/cluster/peer/link.ts'
 
 const PEER = memberInfo(2, makeIncarnation('2'.repeat(16)))
@@ -13,6 +14,7 @@ const PEER = memberInfo(2, makeIncarnation('2'.repeat(16)))
 class Caller {
   readonly map = new ClusterMap()
   readonly sent: string[] = []
+  readonly former: Member[] = []
   readonly link = {
     peerId: PEER.id,
     incarnation: PEER.incarnation,
@@ -23,7 +25,8 @@ class Caller {
 
   constructor() {
     const {faults, host} = new Stage().engine
-    const cluster = {map: this.map, selfIndex: 0, isAdmitted: true, links: {ofMember: () => this.link}}
+    const links = {connectedTo: () => this.link, former: () => this.former}
+    const cluster = {map: this.map, self: memberInfo(1), selfIndex: 0, isAdmitted: true, isGone: false, links}
     this.calls = new PeerCalls({faults, host, cluster}, (_, argument, answer) => answer(argument))
     this.map.apply({type: 'genesis', clusterId: 'c', replicas: 0, member: memberInfo(1)})
   }
@@ -90,4 +93,16 @@ test.each([
   node.calls.call([node.map.member(PEER.id)!], {name: 'echo', isRepeatable, run: () => undefined}, 0)
   node.tick(5)
   expect(node.sent).toEqual(Array(count).fill('[1,"echo",0]'))
+})
+
+test.each([true, false])('a call waits for a former member only if its procedure says so: %s', (awaitsFormer) => {
+  const node = new Caller()
+  let isDone = false
+  node.former.push(PEER as Member)
+  node.calls.call(node.former, {name: 'echo', awaitsFormer, run: () => undefined}, 0, () => (isDone = true))
+  node.tick(5)
+  expect([node.sent, isDone]).toEqual([['[1,"echo",0]'], !awaitsFormer])
+  node.former.pop()
+  node.tick()
+  expect(isDone).toBe(true)
 })
