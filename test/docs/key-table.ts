@@ -27,12 +27,34 @@ export function keyTableFile(): string {
 export const KEY_TABLE = [
 ${rows.map(({names, fields}) => lineOf(names, fields)).join('\n')}
 ]
+
+/** The commands that have no keys. */
+export const WITHOUT_KEYS = [
+${keylessLines().join('\n')}
+]
 `
+}
+
+function keylessLines(): string[] {
+  const lineOf = (names: string): string => `  '${names}',`
+  const keyless = ALL_COMMANDS.filter((spec) => keyedOf(spec).length === 0).map(({name}) => name)
+  const rows: string[] = []
+  for (const name of keyless.sort()) {
+    const longer = `${rows.at(-1)} ${name}`
+    if (rows.length > 0 && lineOf(longer).length <= LINE_CHARS_MAX) rows[rows.length - 1] = longer
+    else rows.push(name)
+  }
+  return rows.map(lineOf)
+}
+
+/** The command and its subcommands, as far as they have keys. */
+function keyedOf(command: CommandSpec): CommandSpec[] {
+  return [command, ...(command.subcommands ?? [])].filter(({keys}) => keys !== undefined)
 }
 
 /** Empty for a command without keys, and for one that needs no row. */
 function fieldsOf(command: CommandSpec): string {
-  const keyed = [command, ...(command.subcommands ?? [])].filter(({keys}) => keys !== undefined)
+  const keyed = keyedOf(command)
   if (keyed.length === 0) return ''
   const [where, ...others] = keyed.map(({keys}) => whereOf(keys!))
   if (others.some((other) => JSON.stringify(other) !== JSON.stringify(where)))

@@ -29,9 +29,12 @@ test.each<[string[], string[]]>([
   [['c WATCH a', 'c GET a', 'c MULTI', 'c SET b 1', 'c EXEC'], ['refused: WATCH and MULTI over several buckets x1']],
   [['c WATCH a', 'c UNWATCH', 'c MULTI', 'c SET b 1', 'c EXEC'], []],
   [['c MULTI', 'c DBSIZE', 'c EXEC'], ['refused: DBSIZE in a transaction or script x1']],
-  [['lua GET {t}b', 'c EVAL x 1 {t}a'], []],
-  [['lua GET b', 'c EVALSHA x 1 a', 'c EVALSHA x 1 a'], ['refused: EVALSHA over several buckets x1']],
-  [['lua GET b', 'c EVAL x 0'], ['refused: EVAL that uses keys and declares none x1']],
+  [['c EVAL x 1 {t}a', '+lua GET {t}b'], []],
+  [
+    ['c EVALSHA x 1 a', '+lua GET b', '+lua GET c', '+c EVALSHA x 1 a', '+lua GET a'],
+    ['refused: EVALSHA over several buckets x1'],
+  ],
+  [['c EVAL x 0', '+lua GET b'], ['refused: EVAL that uses keys and declares none x1']],
   [
     ['c KEYS *', 'c FLUSHDB'],
     ['not-atomic: KEYS over all buckets x1', 'not-atomic: FLUSHDB over all buckets x1'],
@@ -45,7 +48,10 @@ test.each<[string[], string[]]>([
   ],
   [['c MULTI', 'c SET a 1', 'c SET b 1', 'c INFO', 'c EXEC'], ['refused: MULTI over several buckets with INFO x1']],
   [['c MOVE a 1', 'c MULTI', 'c COPY a a DB 1', 'c EXEC'], ['refused: MULTI over several databases x1']],
-  [['lua MOVE a 1', 'c EVAL x 1 a'], ['refused: EVAL over several databases x1']],
+  [['c EVAL x 1 a', '+lua MOVE a 1'], ['refused: EVAL over several databases x1']],
+  [['c EVAL x 1 a', '+lua GET a', '+d EVAL x 1 b', '+lua GET b'], []],
+  [['lua GET b', 'c EVAL x 1 a', 'lua GET c'], []],
+  [['c HELLO 3', '+c SELECT 0', '+c GET a'], []],
   [['c SSUBSCRIBE a b', 'c MULTI', 'c SET a 1', 'c SPUBLISH b m', 'c EXEC'], []],
 ])('%j', (lines, wanted) => expect(findingsOf(...lines)).toEqual(wanted))
 
@@ -56,4 +62,13 @@ test('it reads escaped bytes, and skips other databases', () => {
   traffic.take('OK')
   expect(traffic.requests).toBe(1)
   expect(traffic.findings).toMatchObject([{keys: ['a"\xff', 'b\n'], client: '[::1]:5'}])
+})
+
+test('a script whose keys MONITOR has left out is judged by the keys that it uses', () => {
+  const traffic = new Traffic(0, 16)
+  traffic.take('1.1 [0 c] "EVAL" "x"... (70000 more bytes) ... (2 more arguments)')
+  traffic.take('1.1 [0 lua] "GET" "a"')
+  expect(traffic.findings).toEqual([])
+  traffic.take('1.1 [0 lua] "GET" "b"')
+  expect(traffic.findings).toMatchObject([{what: 'EVAL over several buckets', keys: ['a', 'b']}])
 })

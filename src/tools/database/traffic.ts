@@ -4,13 +4,13 @@
  */
 import {keyBucket} from '../../base/crc16.ts'
 import {NO_TAG, tagOf} from '../../base/database-tag.ts'
-import {keyPlaces, keysAt} from '../../client/commands/key-positions.ts'
 import {
   SPLIT_ARGUMENTS_MAX,
   SPLIT_COMMANDS,
   WAKING_COMMANDS,
   WHOLE_DATABASE_COMMANDS,
 } from '../../protocol/spread-rules.ts'
+import {parseMonitorLine, type Seen} from './monitor-line.ts'
 
 /**
  *   needs-setting   refused, unless `spread-transactions` is `split`, and then not atomic
@@ -30,19 +30,15 @@ export interface TrafficFinding {
   readonly client: string
 }
 
-interface Seen {
-  readonly name: string
-  readonly keys: readonly string[]
-  readonly argumentCount: number
-  /** The request has keys in another database, or moves one there. */
-  readonly leavesDatabase: boolean
-  /** For a script: the commands that it has called. */
-  readonly calls: readonly Seen[]
+/** MONITOR shows a script first, and then the commands that it calls. */
+interface Script {
+  readonly seen: Seen
+  /** A key of the script's bucket. Undefined until the script has declared or used one. */
+  key: string | undefined
+  /** True once a finding has counted this run. */
+  isRefused: boolean
 }
 
-const LINE = /^([\d.]+) \[(\d+) (.+?)\] (".*)$/s
-const WORD = /"((?:[^"\\]|\\.)*)"/gs
-const ESCAPES: Readonly<Record<string, string>> = {n: '\n', r: '\r', t: '\t', a: '\x07', b: '\b'}
 const SCRIPTS = /^(eval|evalsha|fcall)(_ro)?$/
 /** The commands without keys that a split transaction may have. */
 const SPLIT_WITHOUT_KEYS = /^(s?publish|ping|echo|time|lolwut|wait|waitaof)$/
@@ -61,10 +57,10 @@ export class Traffic {
   readonly #databases: number
   readonly #findings = new Map<string, TrafficFinding>()
   readonly #open = new Map<string, {watched: string[]; queue: Seen[] | null}>()
-  /** kv shows the calls of a script before the script. */
-  readonly #calls: Seen[] = []
-  /** The last request with keys. A node gives all requests of one socket read the same time. */
-  #last: {readonly time: string; readonly client: string; readonly seen: Seen} | null = null
+  /** The last script of each database, the latest last. */
+  readonly #scripts = new Map<number, Script>()
+  /** The last request with keys. */
+  #last: Seen | null = null
 
   /** `databases`: how many the cluster has. */
   constructor(database: number, databases: number) {
@@ -80,22 +76,19 @@ export class Traffic {
   }
 
   take(line: string): void {
-    const [, time, database, client, rest] = LINE.exec(line) ?? []
-    if (client === undefined) return
-    const isHere = Number(database) === this.#database
-    const words = Array.from(rest!.matchAll(WORD), ([, text]) => unescaped(text!))
-    const name = words[0]!.toLowerCase()
-    const keys = keysOf(name, words)
-    const movesKey = name === 'move' || (name === 'copy' && words.slice(3).some((word) => /^db$/i.test(word)))
-    const leavesDatabase = isHere ? movesKey : keys.length > 0
-    const calls = SCRIPTS.test(name) ? this.#calls.splice(0) : []
-    const seen = {name, keys: isHere ? keys : [], argumentCount: words.length, leavesDatabase, calls}
-    if (client === 'lua') return void this.#calls.push(seen)
-    const isQueued = this.#followTransaction(client, seen)
-    if (!isHere) return
+    const seen = parseMonitorLine(line)
+    if (seen === null) return
+    if (seen.client === 'lua') return this.#scriptCall(seen)
+    const {database, name, keys} = seen
+    const isQueued = this.#followTransaction(seen)
+    const isRefused = database === this.#database ? this.#command(seen, isQueued) : this.#foreignCommand(seen)
+    if (SCRIPTS.test(name)) {
+      this.#scripts.delete(database)
+      this.#scripts.set(database, {seen, key: keys[0], isRefused})
+    }
+    if (database !== this.#database) return
     this.requests++
-    this.#command(client, seen, isQueued)
-    if (!isQueued && keys.length > 0 && name !== 'watch') this.#pipelined(time!, client, seen)
+    if (!isQueued && keys.length > 0 && name !== 'watch') this.#pipelined(seen)
     else this.#last = null
   }
 
@@ -105,11 +98,11 @@ export class Traffic {
   }
 
   /** True if the request is part of a transaction. */
-  #followTransaction(client: string, seen: Seen): boolean {
-    const {name, keys} = seen
+  #followTransaction(seen: Seen): boolean {
+    const {client, name, keys, database} = seen
     if (this.#open.size > CLIENTS_MAX) this.#open.clear()
     const open = this.#open.get(client) ?? {watched: [], queue: null}
-    if (name === 'watch') open.watched.push(...keys)
+    if (name === 'watch' && database === this.#database) for (const key of keys) open.watched.push(key)
     if (name === 'watch' || name === 'multi') this.#open.set(client, {...open, queue: name === 'multi' ? [] : null})
     else if (name === 'exec' && open.queue) this.#transaction(client, open.queue, open.watched)
     else open.queue?.push(seen)
@@ -117,43 +110,81 @@ export class Traffic {
     return open.queue !== null
   }
 
-  #pipelined(time: string, client: string, seen: Seen): void {
+  #pipelined(seen: Seen): void {
     const last = this.#last
-    this.#last = {time, client, seen}
-    if (last?.time !== time || last.client !== client) return
-    const keys = crossing([last.seen.keys[0]!, seen.keys[0]!])
+    this.#last = seen
+    if (last?.time !== seen.time || last.client !== seen.client) return
+    const keys = crossing([last.keys[0]!, seen.keys[0]!])
     if (keys === null) return
     const what = `${seen.name.toUpperCase()} right behind a request for another bucket`
-    this.#note(WAKING_COMMANDS.has(seen.name) ? 'slower' : 'reordered', what, keys, client)
+    this.#note(WAKING_COMMANDS.has(seen.name) ? 'slower' : 'reordered', what, keys, seen.client)
   }
 
-  #command(client: string, {name, keys, calls}: Seen, isQueued: boolean): void {
-    const used = [...keys, ...calls.flatMap((call) => call.keys)]
-    const reserved = used.find((key) => ![NO_TAG, this.#database].includes(this.#tagOf(key)))
-    const whole = [...(isQueued ? [name] : []), ...calls.map((call) => call.name)].find((one) =>
-      WHOLE_DATABASE_COMMANDS.has(one),
-    )
+  /** Judges a request in the watched database. Returns true if it would be refused. */
+  #command(seen: Seen, isQueued: boolean): boolean {
+    const {client, name, keys} = seen
     const what = name.toUpperCase()
-    if (reserved !== undefined)
-      this.#note('refused', `${what} of a key that begins with another database's tag`, [reserved], client)
-    else if (whole !== undefined) this.#note('refused', `${whole.toUpperCase()} in a transaction or script`, [], client)
-    else if (calls.some((call) => call.leavesDatabase))
-      this.#note('refused', `${what} over several databases`, used, client)
-    else if (NOT_AT_ONCE.test(name)) this.#note('not-atomic', `${what} over all buckets`, [], client)
-    else if (keys.length === 0 && used.length > 0)
-      this.#note('refused', `${what} that uses keys and declares none`, used, client)
-    else if (crossing(used) !== null)
-      this.#note(
-        SPLIT_COMMANDS.has(name) ? 'not-atomic' : 'refused',
-        `${what} over several buckets`,
-        crossing(used)!,
-        client,
-      )
+    if (this.#refusesName(seen, keys)) return true
+    if (isQueued && WHOLE_DATABASE_COMMANDS.has(name) && name !== 'swapdb')
+      return this.#refuse(`${what} in a transaction or script`, [], client)
+    if (NOT_AT_ONCE.test(name)) this.#note('not-atomic', `${what} over all buckets`, [], client)
+    const apart = keysApart(keys[0], seen)
+    if (apart === null) return false
+    if (!SPLIT_COMMANDS.has(name)) return this.#refuse(`${what} over several buckets`, apart, client)
+    this.#note('not-atomic', `${what} over several buckets`, apart, client)
+    return false
+  }
+
+  /** Judges a request in another database, which may put a key into the watched one. */
+  #foreignCommand(seen: Seen): boolean {
+    return seen.target?.database === this.#database && this.#refusesName(seen, [seen.target.key])
+  }
+
+  #refusesName({name, client}: Seen, keys: readonly string[]): boolean {
+    const reserved = keys.find((key) => ![NO_TAG, this.#database].includes(this.#tagOf(key)))
+    const what = `${name.toUpperCase()} of a key that begins with another database's tag`
+    return reserved !== undefined && this.#refuse(what, [reserved], client)
+  }
+
+  #scriptCall(call: Seen): void {
+    const own = this.#scripts.get(call.database)
+    // After SELECT, a script's commands appear under another database than the script.
+    const script =
+      own?.seen.time === call.time ? own : [...this.#scripts.values()].findLast(({seen}) => seen.time === call.time)
+    if (script !== undefined) script.isRefused ||= this.#refusesCall(script, call)
+  }
+
+  #refusesCall(script: Script, call: Seen): boolean {
+    const {client, name, database, keys, isCut} = script.seen
+    const what = name.toUpperCase()
+    if (database !== this.#database)
+      return this.#uses(call) && this.#refuse(`${what} over several databases`, call.keys, client)
+    if (WHOLE_DATABASE_COMMANDS.has(call.name))
+      return this.#refuse(`${call.name.toUpperCase()} in a transaction or script`, [], client)
+    if (this.#usesOther(call)) return this.#refuse(`${what} over several databases`, call.keys, client)
+    if (this.#refusesName(script.seen, call.keys)) return true
+    if (keys.length === 0 && !isCut && call.keys.length > 0)
+      return this.#refuse(`${what} that uses keys and declares none`, call.keys, client)
+    const apart = keysApart((script.key ??= call.keys[0]), call)
+    return apart !== null && this.#refuse(`${what} over several buckets`, apart, client)
+  }
+
+  /** True if the command uses keys of the watched database. */
+  #uses({name, database, keys, target, swapped}: Seen): boolean {
+    if (name === 'flushall' || target?.database === this.#database) return true
+    if (name === 'swapdb') return swapped.includes(this.#database)
+    return database === this.#database && (keys.length > 0 || WHOLE_DATABASE_COMMANDS.has(name))
+  }
+
+  /** True if the command uses keys of another database. */
+  #usesOther({name, database, keys, target}: Seen): boolean {
+    if (name === 'flushall' || name === 'swapdb' || (target !== null && target.database !== this.#database)) return true
+    return database !== this.#database && (keys.length > 0 || WHOLE_DATABASE_COMMANDS.has(name))
   }
 
   #transaction(client: string, queue: readonly Seen[], watched: readonly string[]): void {
-    const used = queue.flatMap((seen) => seen.keys)
-    if (used.length > 0 && queue.some((seen) => seen.leavesDatabase))
+    const used = queue.flatMap(({database, keys}) => (database === this.#database ? keys : []))
+    if (queue.some((seen) => this.#uses(seen)) && queue.some((seen) => this.#usesOther(seen)))
       return this.#note('refused', 'MULTI over several databases', used, client)
     const keys = crossing([...watched, ...used])
     if (keys === null) return
@@ -183,6 +214,11 @@ export class Traffic {
     return tag < this.#databases ? tag : NO_TAG
   }
 
+  #refuse(what: string, keys: readonly string[], client: string): true {
+    this.#note('refused', what, keys, client)
+    return true
+  }
+
   #note(effect: Effect, what: string, keys: readonly string[], client: string): void {
     const known = this.#findings.get(what)
     if (known) known.count++
@@ -190,11 +226,10 @@ export class Traffic {
   }
 }
 
-function keysOf(name: string, words: readonly string[]): string[] {
-  // On the standalone port a sharded channel belongs to no bucket.
-  if (/^s(publish|(un)?subscribe)$/.test(name)) return []
-  const keys = keysAt(keyPlaces(name), words.length, (i) => words[i]!).flatMap((i) => words[i] ?? [])
-  return /^(sort|georadius)/.test(name) ? [...keys, ...namedByOptions(words)] : keys
+/** Two keys that show that the command leaves the bucket of `home`; null: it stays there. */
+function keysApart(home: string | undefined, {keys, loosePattern}: Seen): string[] | null {
+  if (home === undefined) return null
+  return loosePattern === undefined ? crossing([home, ...keys]) : [home, loosePattern]
 }
 
 /** Two of the keys that are in different buckets; null: there are none. */
@@ -203,17 +238,4 @@ function crossing(keys: readonly string[]): string[] | null {
   const first = keys.length > 1 ? bucketOf(keys[0]!) : 0
   const other = keys.slice(1).find((key) => bucketOf(key) !== first)
   return other === undefined ? null : [keys[0]!, other]
-}
-
-/** The destination of STORE, and the patterns of SORT. */
-function namedByOptions(words: readonly string[]): string[] {
-  const isKey = (word: string, option: string): boolean =>
-    /^store/i.test(option) || (/^(by|get)$/i.test(option) && word.includes('*'))
-  return words.filter((word, i) => i > 2 && isKey(word, words[i - 1]!))
-}
-
-function unescaped(text: string): string {
-  return text.replace(/\\(?:x(..)|(.))/gs, (_, hex: string | undefined, one: string) =>
-    hex === undefined ? (ESCAPES[one] ?? one) : String.fromCharCode(Number.parseInt(hex, 16)),
-  )
 }
