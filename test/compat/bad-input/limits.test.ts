@@ -5,6 +5,7 @@
  */
 import {afterEach, describe, expect, it} from 'vitest'
 import {startKvChild} from '../../support/kv.ts'
+import {CACHED_VALKEY} from '../../support/paths.ts'
 import {needsPrograms} from '../../support/programs.ts'
 import {rawConnection, withConnection} from '../../support/raw-connection.ts'
 import {startRedis} from '../../support/redis.ts'
@@ -20,10 +21,14 @@ afterEach(async () => {
   await Promise.all(running.splice(0).map((server) => server.stop()))
 })
 
-async function both(options: Partial<NodeOptions>, config: Record<string, string>): Promise<[TestServer, TestServer]> {
-  needsPrograms('redis-server')
-  const subject = SUBJECT === 'kv' ? startKvChild(options) : startRedis({config})
-  const servers = await Promise.all([startRedis({config}), subject])
+async function both(
+  options: Partial<NodeOptions>,
+  config: Record<string, string>,
+  program?: string,
+): Promise<[TestServer, TestServer]> {
+  needsPrograms(program ? 'the Valkey of .ci/valkey' : 'redis-server')
+  const subject = SUBJECT === 'kv' ? startKvChild(options) : startRedis({config, program})
+  const servers = await Promise.all([startRedis({config, program}), subject])
   running.push(...servers)
   return servers
 }
@@ -76,8 +81,9 @@ describe('idle clients', () => {
 
 describe('out of memory', () => {
   it('refuses what needs memory before anything is applied, and goes on serving the rest', async () => {
+    // Redis 7.0 also refuses to queue a read. Valkey and kv refuse only commands that add data.
     await expectSame(
-      await both({}, {}),
+      await both({}, {}, process.env['VALKEY_SERVER'] || CACHED_VALKEY),
       `
       == noeviction
       SET k v
