@@ -130,7 +130,7 @@ test('the life that is cut short seals, compresses and removes', async () => {
 test('killed at any call, in front of it or in the middle, what was acknowledged is there and the next writer goes on', async () => {
   let cuts = 0
   for (let at = 1; at <= whole.calls.length; at++) {
-    for (const share of at % 2 === 0 ? [0.6] : [0, 1]) {
+    for (const share of [0, 0.6, 1]) {
       const {disk, durable} = await liveUntil(at, share)
       if (!disk.isDead) continue
       if ((await checkNext(disk.afterKill(), durable)) !== null) cuts++
