@@ -10,7 +10,7 @@ const LOOK_MS = 1_000
 export class FolderMeter {
   /** The total size of the folder's files. */
   bytes = 0
-  /** The folder's size when it was opened, or when old segments were last deleted. */
+  /** The folder's size when it was opened, was last rewritten, or last shrank. */
   baseBytes = 0
 
   readonly #dir: string
@@ -49,6 +49,12 @@ export class FolderMeter {
     while (this.#looking) await this.#looking
     this.#looking = this.#measure()
     await this.#looking
+  }
+
+  /** Called after a rewrite. The folder need not be smaller than at the last measurement, which may be a second old. */
+  async rewritten(): Promise<void> {
+    await this.look()
+    this.baseBytes = this.bytes
   }
 
   async #measure(): Promise<void> {

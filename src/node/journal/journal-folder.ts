@@ -161,7 +161,7 @@ export class JournalFolder implements JournalSink {
       if (host.mode() === 'no') return 'the cluster no longer writes to disk'
       return this.#isUpkeepOk ? '' : 'old segments could not be removed'
     }
-    const rewritten = rewriteJournal(this.dir, writer, {...host, problem}).then(() => this.#meter.look())
+    const rewritten = rewriteJournal(this.dir, writer, {...host, problem}).then(() => this.#meter.rewritten())
     this.#rewrites.of(rewritten).then(
       () => this.#log.info({dir: this.dir, bytes: this.#meter.bytes}, 'the journal was rewritten'),
       (error: unknown) => {
