@@ -13,6 +13,7 @@ import {busy} from './scenarios/busy.scenario.ts'
 import {disks} from './scenarios/disks.scenario.ts'
 import {failover} from './scenarios/failover.scenario.ts'
 import {fences} from './scenarios/fences.scenario.ts'
+import {freedDisk} from './scenarios/freed-disk.scenario.ts'
 import {handoff} from './scenarios/handoff.scenario.ts'
 import {heavy} from './scenarios/heavy.scenario.ts'
 import {history} from './scenarios/history.scenario.ts'
@@ -53,6 +54,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   unsynced,
   'planned stops': stops,
   'the last working disk': lastDisk,
+  'a freed disk': freedDisk,
   'forwarded batches': batches,
   'batches of outside senders': outside,
   'the spread database': spread,

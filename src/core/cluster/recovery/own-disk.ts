@@ -11,7 +11,7 @@
  * When the disk works again, the log catches up. Once everything is on disk, the node reports that in the map, and its
  * buckets come back.
  */
-import {PROPOSAL_RETRY_MS} from '../../../constants.ts'
+import {DISK_RETRY_MS, PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {Journal} from '../replication/journal.ts'
 import {levelNeeded} from '../map/entry.ts'
 import {isSound} from '../map/map-state.ts'
@@ -62,6 +62,8 @@ export class OwnDisk {
   #relievedAt = 0
   #retriedAt = 0
   #proposedAt = Number.NEGATIVE_INFINITY
+  /** When the Raft log was last unwritable. A later failure of the journal resets it. */
+  #muteAt = Number.NEGATIVE_INFINITY
 
   constructor(engine: ClusterEngine, {sink, whole, incarnations}: JournalOptions, replica: Replica, sets: ReplicaSets) {
     this.#engine = engine
@@ -141,6 +143,7 @@ export class OwnDisk {
   fail(problem: string, now: number): void {
     if (this.problem === '') this.#failedAt = this.#relievedAt = now
     this.problem = problem
+    this.#muteAt = Number.NEGATIVE_INFINITY
     this.#awaitRelief(now)
     this.journal.fail()
     this.#setRetry('none')
@@ -182,7 +185,8 @@ export class OwnDisk {
    * Proposes the entry `disk` until the map shows this disk's state. A node that no other could relieve proposes no
    * failure, because the entry would have to be written to the same disk. `isMute` is true if the Raft log cannot be
    * written either, so each step of a move would reach this node late. With `everysec` the node then keeps its buckets,
-   * since other nodes have its changes on their disks.
+   * since other nodes have its changes on their disks. When the Raft log works again, the node waits for the journal's
+   * next try, which will probably succeed. Marking a working disk as bad would move buckets and prevent a cluster stop.
    */
   tick(
     map: ClusterMap,
@@ -196,7 +200,8 @@ export class OwnDisk {
     if (this.#retry === 'awaited' && now - this.#retriedAt > RETRY_WAIT_MS) this.#setRetry('overdue')
     const wasBad = map.member(node)?.hasBadDisk ?? false
     const isFailing = this.problem === '' ? wasBad && !this.journal.isComplete : this.#isOverdue(now)
-    const mayStay = isMute && this.journal.mode === 'everysec'
+    if (isMute) this.#muteAt = now
+    const mayStay = now - this.#muteAt < DISK_RETRY_MS + RETRY_WAIT_MS && this.journal.mode === 'everysec'
     const isBad = isFailing && this.journal.isOn && !mayStay
     if (isBad === wasBad || map.level < levelNeeded('disk') || now - this.#proposedAt < PROPOSAL_RETRY_MS) return
     if (isBad && !map.members.some((other) => other !== null && other.id !== node && !other.isVoterOnly)) return

@@ -76,7 +76,7 @@ function* rolls(stage: Stage): Script {
   check(stage, counts.failed + counts.unknown === failed + unknown, 'clients saw errors')
 }
 
-function* stopsAll(stage: Stage, begin: () => Script): Script {
+export function* stopsAll(stage: Stage, begin: () => Script): Script {
   const copies = (): string[] => stage.sim.bucketsInPlay.map((bucket) => stage.map.copies(bucket).sort().join())
   const before = copies().join(' ')
   yield* begin()
@@ -86,7 +86,7 @@ function* stopsAll(stage: Stage, begin: () => Script): Script {
   check(stage, after.join(' ') === before, 'the in-sync sets have changed')
 }
 
-function* signals(stage: Stage, mode: StopWish['mode']): Script {
+export function* signals(stage: Stage, mode: StopWish['mode']): Script {
   for (const i of everyNode(stage)) {
     stop(stage, i, {mode, isForced: true})
     yield stage.wait(i < 2 ? 500 : 0)
