@@ -9,7 +9,7 @@
  *    16    4   attempt           34    2   writeEnd
  *    20    6   stamp             36    2   spentEnd
  *    26    2   tag               38    4   waitedMs
- *    28    2   database          42    1   flags     1 isWatchLost, 2 isRecalled
+ *    28    2   database          42    1   flags     1 isWatchLost, 2 isRecalled, 4 mayRunOnceMore
  *                                43    2   bucket
  *
  * It names no user and no node. The master adds the user that it knows for the connection, so one user cannot read
@@ -24,6 +24,7 @@ import {SESSION_ID_BYTES} from '../record/receipt.ts'
 export const BATCH_HEADER_BYTES = 45
 const WATCH_LOST = 1
 const RECALLED = 2
+const ONCE_MORE = 4
 const STAMP_BYTES = 6
 const WAITED_MS_MAX = 0xffff_ffff
 
@@ -52,6 +53,8 @@ export class BatchHeader {
   writeEnd = 0
   /** Requests before this position may have killed their masters. They are answered from the receipt or refused. */
   spentEnd = 0
+  /** The master may run those requests if one of their lost masters is back. A node of 0.8 ignores this. */
+  mayRunOnceMore = false
   /** How long a blocking request has waited at other masters. */
   waitedMs = 0
   /** For a transaction: its WATCH ran on another master, so EXEC must fail as if a watched key had changed. */
@@ -71,7 +74,8 @@ export class BatchHeader {
     bytes.writeUInt16LE(this.writeEnd, at + 34)
     bytes.writeUInt16LE(this.spentEnd, at + 36)
     bytes.writeUInt32LE(Math.min(this.waitedMs, WAITED_MS_MAX), at + 38)
-    bytes[at + 42] = (this.isWatchLost ? WATCH_LOST : 0) | (this.isRecalled ? RECALLED : 0)
+    bytes[at + 42] =
+      (this.isWatchLost ? WATCH_LOST : 0) | (this.isRecalled ? RECALLED : 0) | (this.mayRunOnceMore ? ONCE_MORE : 0)
     bytes.writeUInt16LE(this.bucket, at + 43)
   }
 
@@ -91,6 +95,7 @@ export class BatchHeader {
     this.waitedMs = bytes.readUInt32LE(at + 38)
     this.isWatchLost = (bytes[at + 42]! & WATCH_LOST) !== 0
     this.isRecalled = (bytes[at + 42]! & RECALLED) !== 0
+    this.mayRunOnceMore = (bytes[at + 42]! & ONCE_MORE) !== 0
     this.bucket = bytes.readUInt16LE(at + 43)
     return (
       this.first < this.end && this.tag <= SPREAD_TAG && this.database < DATABASES_MAX && this.bucket < BUCKET_COUNT

@@ -33,6 +33,7 @@ test('a reason that a later version adds leaves the batch in doubt', () => {
 test('RUN carries every field of the header', () => {
   const fields = {session: SESSION, batch: 7, attempt: 3, stamp: 2 ** 40, tag: 5, database: 2, first: 1, end: 9}
   const header = Object.assign(new BatchHeader(), fields, {writeEnd: 8, spentEnd: 2, waitedMs: 70, isRecalled: true})
+  header.mayRunOnceMore = true
   const request = runRequest(header)
   const read = new BatchHeader()
   expect(read.read(request, request.length - BATCH_HEADER_BYTES - 2, BATCH_HEADER_BYTES)).toBe(true)

@@ -8,12 +8,12 @@
  * later write.
  *
  * A batch that may have run is *in doubt*. It is sent again under its number, with its tag and its stamp. Requests that
- * are known not to have run begin a new batch. A request may be what kills its masters, so one that has outlived two is
- * *spent*: the next master only looks for its receipt.
+ * are known not to have run begin a new batch. protocol/lost-masters.ts says when a request is not run again.
  */
 import {RECEIPT_MS} from '../../constants.ts'
 import {BatchHeader} from '../../protocol/batch-header.ts'
 import {parseHandBack, runRequest, type HandBack} from '../../protocol/kvbatch.ts'
+import {LostMasters} from '../../protocol/lost-masters.ts'
 import type {BorrowedSession, RetrySessions} from '../../protocol/retry-sessions.ts'
 
 /** The positions of a batch are 16 bits, and a node keeps no more than this in flight. */
@@ -66,13 +66,9 @@ export class SentBatch {
   #isBlocking = false
   #isInDoubt = false
   #wasCut = false
-  /**
-   * These count unanswered requests from the front: those of the last loss, those that have outlived a master, and
-   * those that must not run again.
-   */
+  /** The number of unanswered requests, from the front, that were in flight at the last loss. */
   #lossCount = 0
-  #outlivedCount = 0
-  #spentCount = 0
+  readonly #lostMasters = new LostMasters()
 
   constructor(sessions: RetrySessions) {
     this.#sessions = sessions
@@ -132,7 +128,7 @@ export class SentBatch {
     HEADER.first = this.#first
     HEADER.end = this.#end
     HEADER.writeEnd = this.#writeEnd
-    HEADER.spentEnd = this.#first + this.#spentCount
+    this.#lostMasters.mark(HEADER)
     HEADER.waitedMs = Math.floor(flags?.waitedMs ?? 0)
     HEADER.isWatchLost = flags?.isWatchLost ?? false
     HEADER.isRecalled = flags?.isRecalled ?? false
@@ -148,8 +144,7 @@ export class SentBatch {
   answered(count: number): void {
     this.#first += count
     this.#lossCount = Math.max(0, this.#lossCount - count)
-    this.#outlivedCount = Math.max(0, this.#outlivedCount - count)
-    this.#spentCount = Math.max(0, this.#spentCount - count)
+    this.#lostMasters.answered(count)
     if (this.#first < this.#end) return
     if (this.#session !== null && !this.#wasCut) this.countMax = Math.min(BATCH_REQUESTS_MAX, this.countMax + this.#end)
     this.#release()
@@ -173,8 +168,7 @@ export class SentBatch {
     else if (reason === 'unserved') this.#isInDoubt = false
     else if (reason === 'stale') {
       this.#stamp = stamp
-      this.#spentCount = Math.max(this.#spentCount, Math.min(this.#lossCount, this.#outlivedCount))
-      this.#outlivedCount = Math.max(this.#outlivedCount, this.#lossCount)
+      this.#lostMasters.add(this.#lossCount)
       this.#lossCount = 0
     }
   }

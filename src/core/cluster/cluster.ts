@@ -18,6 +18,7 @@ import {Raft} from './consensus/raft.ts'
 import {MESSAGE_PROPOSE} from './peer/message.ts'
 import {DiskSyncs} from './replication/disk-syncs.ts'
 import {SharedEviction} from './reclaim/shared-eviction.ts'
+import {FailedMasters} from './map/failed-masters.ts'
 import {Inbox} from './inbox.ts'
 import {Master} from './replication/master.ts'
 import {Recorder} from './replication/recorder.ts'
@@ -72,6 +73,7 @@ export class Cluster {
   readonly membership: Membership
   readonly stop: StopDuty = new StopDuty(this, () => this.#host.event('cluster-stop', {}))
   readonly stalls: Stalls
+  readonly failedMasters = new FailedMasters((incarnation) => this.stalls.isBusy(incarnation, this.#now))
   readonly #inbox: Inbox
   readonly bucketRoles: BucketRoles
   #now: number
@@ -428,6 +430,7 @@ export class Cluster {
     this.disk?.retryBeforeRefusing(membersChanged ? null : buckets, this.map, this.#selfIndex, this.#now)
     this.bucketRoles.changed(isEverything ? null : buckets, kind)
     if (membersChanged && !isEverything) this.bucketRoles.membersChanged()
+    this.failedMasters.follow(this.map, wasReplaying ? null : buckets)
     this.#notices.note(this.map, wasReplaying ? null : buckets)
     this.gate.progress(this.#now)
     this.#engine.host.requestWork()

@@ -90,6 +90,8 @@ export class BatchRunner implements RunningBatch {
   #recorded = NO_REPLIES
   #recordedFrom = 0
   #recordedEnd = 0
+  /** Requests before this position are refused unless the receipt has them. It is decided once for each attempt. */
+  #spentEnd = 0
   /** The positions in the batch of the current request and of the next. */
   #position = 0
   #next = 0
@@ -222,7 +224,7 @@ export class BatchRunner implements RunningBatch {
     if (this.isUnserved) return ELSEWHERE
     const isChange = this.#session.inTransaction || (command !== null && mayWrite(command))
     if (conversionVerdict(databases, header.tag, isChange, this.#engine.now) === 'waits') return ELSEWHERE
-    if (position < header.spentEnd) return this.#refuse(out, isWrite ? ERR_SPENT : ERR_OUTCOME_UNKNOWN)
+    if (position < this.#spentEnd) return this.#refuse(out, isWrite ? ERR_SPENT : ERR_OUTCOME_UNKNOWN)
     if (isWrite && this.#keptBytes > KEPT_BYTES_MAX) return this.#split(out)
     this.isWrite = isWrite
     this.#session.isDirty ||= header.isWatchLost
@@ -257,8 +259,14 @@ export class BatchRunner implements RunningBatch {
     this.#recordedEnd = 0
     this.#recorded = NO_REPLIES
     if (attempt > 1) this.#readReceipt(known)
+    this.#spentEnd = this.#mayRunOnceMore() ? 0 : this.#header.spentEnd
     this.#log.begin(known.key, batch)
     return RUNS
+  }
+
+  #mayRunOnceMore(): boolean {
+    const {cluster} = this.#engine
+    return this.#header.mayRunOnceMore && cluster !== null && cluster.failedMasters.isOneBack(cluster.map, this.bucket)
   }
 
   #readReceipt(session: RetrySession): void {

@@ -8,13 +8,13 @@
  * When a stream is lost, the batch is *in doubt* and is sent again under its number. It keeps its tag too, so that
  * SWAPDB cannot lead it away from its receipt. Requests that are known not to have run begin a new batch.
  *
- * A request may be what kills its masters. So after it has outlived two masters, or one that was declared down for
- * being busy, it is *spent*: the next master only looks for its receipt. All connections that are lost in one epoch of
- * the bucket count as one master, and blocked clients keep waiting.
+ * A request that has outlived too many masters is not run again (protocol/lost-masters.ts). All connections that are
+ * lost in one epoch of the bucket count as one master, and blocked clients keep waiting.
  */
 import {RECEIPT_MS} from '../../../constants.ts'
 import {BatchHeader} from '../../../protocol/batch-header.ts'
 import {ERR_NO_MASTER, ERR_OUTCOME_UNKNOWN} from '../../../protocol/kvbatch.ts'
+import {LostMasters} from '../../../protocol/lost-masters.ts'
 import {SPREAD_TAG} from '../../../base/spread.ts'
 import type {Attempts, Outgoing} from '../outgoing/attempts.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
@@ -62,13 +62,9 @@ export class BatchAttempts implements Attempts {
   #writeEnd = 0
   /** Monotonic ms. */
   #beganAt = 0
-  /**
-   * Three counts of unanswered requests, from the front: those that may have run, those that have outlived a master,
-   * and those that must not run again.
-   */
+  /** The number of unanswered requests, from the front, that may have run. */
   #doubtCount = 0
-  #lostCount = 0
-  #spentCount = 0
+  readonly #lostMasters = new LostMasters()
   /** The bucket's epoch when the last attempt was sent. */
   #epoch = 0
   /** The streams lost in `#epoch`, merged. They count as one lost master once the bucket has a new epoch. */
@@ -113,7 +109,7 @@ export class BatchAttempts implements Attempts {
     this.#outgoing.tellState(master)
     if (!this.isInDoubt) {
       this.#endBatch()
-      if (unanswered.writeCount === 0 && this.#spentCount === 0 && exclusive?.kind !== 'blocking') return
+      if (unanswered.writeCount === 0 && !this.#lostMasters.isAnySpent && exclusive?.kind !== 'blocking') return
       this.#beginBatch()
     }
     master.beginBatch(this.#fillHeader(isWatchLost))
@@ -121,8 +117,7 @@ export class BatchAttempts implements Attempts {
 
   #countLoss({count, isTooBusy}: Loss): void {
     this.#loss = null
-    this.#spentCount = Math.max(this.#spentCount, isTooBusy ? count : Math.min(count, this.#lostCount))
-    this.#lostCount = Math.max(this.#lostCount, count)
+    this.#lostMasters.add(count, isTooBusy)
   }
 
   #beginBatch(): void {
@@ -154,7 +149,7 @@ export class BatchAttempts implements Attempts {
     HEADER.first = this.#first
     HEADER.end = this.#end
     HEADER.writeEnd = this.#writeEnd
-    HEADER.spentEnd = this.#first + this.#spentCount
+    this.#lostMasters.mark(HEADER)
     HEADER.waitedMs = exclusive?.kind === 'blocking' ? Math.floor(loop.now() - exclusive.since) : 0
     HEADER.isWatchLost = isWatchLost
     HEADER.isRecalled = recalled !== null
@@ -176,8 +171,7 @@ export class BatchAttempts implements Attempts {
     this.#first += count
     if (this.#first >= this.#end) this.#endBatch()
     this.#doubtCount = Math.max(0, this.#doubtCount - count)
-    this.#lostCount = Math.max(0, this.#lostCount - count)
-    this.#spentCount = Math.max(0, this.#spentCount - count)
+    this.#lostMasters.answered(count)
     if (this.#loss !== null && (this.#loss.count -= count) <= 0) this.#loss = null
   }
 

@@ -246,6 +246,25 @@ function* twoMastersDie(stage: Stage): Script {
   yield* route.client.call('GET n', '1')
 }
 
+/** Two masters in a row are lost with the requests in flight, and the first is back before the second is lost. */
+function* firstMasterReturns(stage: Stage, loss: Loss, replies: readonly Reply[]): Script {
+  const route = yield* Route.open(stage)
+  const {bucket, entry, master, replica} = route
+  route.requests.isMute = true
+  route.client.send('GET open', 'INCR n')
+  yield stage.wait(SETTLE_MS)
+  const {links} = route.node(entry)
+  const restore = stage.lose(master, loss)
+  const toReplica = () => [...links].find(({expectedId}) => expectedId === route.node(replica).id)
+  yield stage.until('the replica has a tunnel', () => toReplica() !== undefined && route.node(replica).links.size > 0)
+  toReplica()!.isMute = true
+  restore()
+  yield stage.until('the first master is back', () => stage.member(master)?.isDown === false)
+  yield stage.until('there is a new replica', () => stage.map.copyCount(bucket) === 2)
+  stage.lose(replica, 'cut')
+  yield* route.client.expect(...replies)
+}
+
 /** The new process gets the second attempt before the old one is declared down, and never answers it. */
 function* restartAtOnce(stage: Stage): Script {
   const route = yield* Route.open(stage)
@@ -293,6 +312,12 @@ export const batches: readonly Scenario[] = [
   {name: 'resets of a tunnel do not count as lost masters', options: OPTIONS, script: resetAgainAndAgain},
   {name: 'a master that restarts at once counts as one lost master', options: OPTIONS, script: restartAtOnce},
   {name: 'a third master answers from the receipt, and runs nothing', options: OPTIONS, script: twoMastersDie},
+  ...LOSSES.map((loss) => ({
+    name: `a master that ${VERBS[loss]} and returns ${loss === 'kill' ? 'counts' : 'does not count'} as a lost master`,
+    options: OPTIONS,
+    script: (stage: Stage) =>
+      firstMasterReturns(stage, loss, loss === 'kill' ? [ERR_OUTCOME_UNKNOWN, ERR_SPENT] : ['1', 1]),
+  })),
   {
     name: 'a request finishes in the protocol in which it began',
     options: {...OPTIONS, level: LEVEL_RECEIPTS - 1},

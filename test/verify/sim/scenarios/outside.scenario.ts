@@ -11,6 +11,7 @@ import {AWAY_MS} from './words.ts'
 import type {StandaloneNode} from '../../../../src/verify/sim/standalone/standalone-node.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
+import type {Reply} from '../../../../src/verify/workload/types.ts'
 
 /** The node that the sender is connected to at first. */
 type Place = 'master' | 'entry'
@@ -188,6 +189,28 @@ function* twoMastersDie(stage: Stage): Script {
   yield* route.client.call('GET n', null)
 }
 
+/** Like `twoMastersDie`, but each master is only cut off and comes back. No attempt arrives until the last is lost. */
+function* mastersReturn(stage: Stage, lossCount: number, reply: Reply): Script {
+  const [route, sender] = yield* open(stage, 'master')
+  const {bucket} = route
+  sender.take(['INCR n'])
+  for (let losses = 1; losses <= lossCount; losses++) {
+    const master = stage.nodeOf(stage.map.master[bucket]!)
+    sender.attempt()
+    const heal = stage.lose(master, 'cut')
+    yield stage.until('another node serves', () => stage.isServedWithout(bucket, [master]))
+    heal()
+    yield stage.until('the master is back', () => !stage.member(master)!.isDown)
+    yield stage.wait(AWAY_MS)
+    yield stage.until('there is a new replica', () => stage.map.copyCount(bucket) === 2)
+    yield* sender.connect(route.entry)
+    sender.send()
+    if (losses < lossCount) yield* sender.readAttempt()
+  }
+  yield* sender.expect(reply)
+  yield* route.client.call('GET n', reply === ERR_SPENT ? null : '1')
+}
+
 function* scriptAtStop(stage: Stage, place: Place): Script {
   const [route, sender] = yield* open(stage, place)
   const node = route.node(route.master)
@@ -251,6 +274,16 @@ function* helloBeforeJoin(stage: Stage): Script {
 export const outside: readonly Scenario[] = [
   {name: 'a transaction that only publishes is not sent twice', options: OPTIONS, script: publishInDoubt},
   {name: 'the request of a sender does not run at a third master', options: OPTIONS, script: twoMastersDie},
+  {
+    name: 'the request of a sender runs at a third master if a lost one is back',
+    options: OPTIONS,
+    script: (stage) => mastersReturn(stage, 2, 1),
+  },
+  {
+    name: 'the request of a sender never runs at a fourth master',
+    options: OPTIONS,
+    script: (stage) => mastersReturn(stage, 3, ERR_SPENT),
+  },
   {
     name: 'a node that is about to exit hands back a transaction in doubt',
     options: OPTIONS,

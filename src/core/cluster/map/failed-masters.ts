@@ -1,0 +1,60 @@
+/**
+ * The last two masters of each bucket that failed. A request that has outlived two masters may have killed them
+ * (protocol/lost-masters.ts). But if one of them was not busy, and is up again without a restart, then it was only cut
+ * off or suspended, and the request may run once more.
+ *
+ * Each node notes these failures itself as it applies the cluster map. If it has missed them, it refuses the request.
+ */
+import {BUCKET_COUNT} from '../../../constants.ts'
+import type {ClusterMap} from './cluster-map.ts'
+import type {MemberInfo} from './member.ts'
+
+type Process = Pick<MemberInfo, 'id' | 'incarnation'> | null
+
+export class FailedMasters {
+  readonly #current = new Array<Process>(BUCKET_COUNT).fill(null)
+  /** A master that was busy when it failed is null here, because its return proves nothing. */
+  readonly #last = new Array<Process>(BUCKET_COUNT).fill(null)
+  readonly #beforeLast = new Array<Process>(BUCKET_COUNT).fill(null)
+  readonly #isBusy: (incarnation: string) => boolean
+
+  constructor(isBusy: (incarnation: string) => boolean) {
+    this.#isBusy = isBusy
+  }
+
+  /** Called after each change of the map. `buckets` is null if this node may have missed changes. */
+  follow(map: ClusterMap, buckets: readonly number[] | null): void {
+    if (buckets === null) return this.#forget(map)
+    for (const bucket of buckets) {
+      const former = this.#current[bucket]!
+      const master = (this.#current[bucket] = masterOf(map, bucket))
+      if (former === null || isSame(former, master) || isUp(map, former)) continue
+      this.#beforeLast[bucket] = this.#last[bucket]!
+      this.#last[bucket] = this.#isBusy(former.incarnation) ? null : former
+    }
+  }
+
+  #forget(map: ClusterMap): void {
+    for (let bucket = 0; bucket < BUCKET_COUNT; bucket++) this.#current[bucket] = masterOf(map, bucket)
+    this.#last.fill(null)
+    this.#beforeLast.fill(null)
+  }
+
+  /** True if one of the bucket's last two failed masters is up again, as the same process. */
+  isOneBack(map: ClusterMap, bucket: number): boolean {
+    return isUp(map, this.#last[bucket]!) || isUp(map, this.#beforeLast[bucket]!)
+  }
+}
+
+function masterOf(map: ClusterMap, bucket: number): Process {
+  return map.members[map.master[bucket]!] ?? null
+}
+
+function isUp(map: ClusterMap, process: Process): boolean {
+  const member = process && map.member(process.id)
+  return member?.isDown === false && isSame(member, process)
+}
+
+function isSame(a: Process, b: Process): boolean {
+  return a?.id === b?.id && a?.incarnation === b?.incarnation
+}

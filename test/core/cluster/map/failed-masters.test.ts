@@ -1,0 +1,53 @@
+import {expect, test} from 'vitest'
+import {FailedMasters} from '../../../../src/core/cluster/map/failed-masters.ts'
+import {addCopies, down, makeMap, makeMember, moveMaster, must, up} from '../make.ts'
+import type {MapEntry} from '../../../../src/core/cluster/map/entry.ts'
+
+/** Node 0 is master of bucket 0, and nodes 1, 2 and 3 take over in that order. */
+function watch(isBusy = false) {
+  const map = makeMap(4, 3)
+  addCopies(map, '0', 1, 2, 3)
+  const failed = new FailedMasters(() => isBusy)
+  failed.follow(map, null)
+  const isOneBackAfter = (...entries: readonly MapEntry[]): boolean => {
+    for (const entry of entries) failed.follow(map, must(map.apply(entry)).buckets)
+    return failed.isOneBack(map, 0)
+  }
+  return {map, failed, isOneBackAfter}
+}
+
+test.each([0, 1])('failed master %i is back once it is up again', (n) => {
+  const {isOneBackAfter} = watch()
+  expect(isOneBackAfter(down(0), down(1))).toBe(false)
+  expect(isOneBackAfter(up(n))).toBe(true)
+})
+
+test('only the last two failed masters count', () => {
+  const {isOneBackAfter} = watch()
+  expect(isOneBackAfter(down(0), up(0), down(1), down(2))).toBe(false)
+})
+
+test('a master that has restarted is not back', () => {
+  const {isOneBackAfter} = watch()
+  expect(isOneBackAfter(down(0), down(1), {type: 'joined', member: makeMember(0, 2)})).toBe(false)
+})
+
+test('a master that was busy is not back', () => {
+  const {isOneBackAfter} = watch(true)
+  expect(isOneBackAfter(down(0), down(1), up(0), up(1))).toBe(false)
+})
+
+test('a master that has handed its bucket over has not failed', () => {
+  const {map, failed, isOneBackAfter} = watch()
+  expect(isOneBackAfter(down(0), down(1))).toBe(false)
+  moveMaster(map, '0', 3)
+  failed.follow(map, [0])
+  expect(isOneBackAfter()).toBe(false)
+})
+
+test('a node that may have missed failures forgets the earlier ones', () => {
+  const {map, failed, isOneBackAfter} = watch()
+  expect(isOneBackAfter(down(0), up(0))).toBe(true)
+  failed.follow(map, null)
+  expect(isOneBackAfter()).toBe(false)
+})

@@ -1,0 +1,39 @@
+import {expect, test} from 'vitest'
+import {BatchHeader} from '../../src/protocol/batch-header.ts'
+import {LostMasters} from '../../src/protocol/lost-masters.ts'
+
+/** The header's `spentEnd` and `mayRunOnceMore`, if its first position is 10. */
+function marksOf(lost: LostMasters): [number, boolean] {
+  const header = Object.assign(new BatchHeader(), {first: 10})
+  lost.mark(header)
+  return [header.spentEnd, header.mayRunOnceMore]
+}
+
+test('the master may decide about a request only after its second loss', () => {
+  const lost = new LostMasters()
+  const marks = [1, 2, 3].map(() => {
+    lost.add(2)
+    return marksOf(lost)
+  })
+  expect(marks).toEqual([
+    [10, false],
+    [12, true],
+    [12, false],
+  ])
+})
+
+test('a request whose master was too busy never runs again', () => {
+  const lost = new LostMasters()
+  lost.add(2, true)
+  expect(marksOf(lost)).toEqual([12, false])
+})
+
+test('a later request does not inherit the losses of those that are answered', () => {
+  const lost = new LostMasters()
+  for (const count of [1, 2, 3]) lost.add(count)
+  expect(marksOf(lost)).toEqual([12, false])
+  lost.answered(1)
+  expect(marksOf(lost)).toEqual([11, true])
+  lost.answered(1)
+  expect([lost.isAnySpent, ...marksOf(lost)]).toEqual([false, 10, false])
+})
