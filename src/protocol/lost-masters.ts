@@ -3,7 +3,8 @@
  * so after two of them it is *spent*: the next master only looks for its receipt.
  *
  * The sender cannot tell a crash from a broken network. So after exactly two losses it lets the next master decide
- * (core/cluster/map/failed-masters.ts). After a third loss, or a master that was too busy, the request never runs again.
+ * (core/cluster/map/failed-masters.ts). After a third loss, or a master that was too busy, the request never runs
+ * again.
  */
 import type {BatchHeader} from './batch-header.ts'
 
