@@ -60,6 +60,11 @@ export class Leader {
     return this.#peers.get(peer)?.heardAt
   }
 
+  /** The index up to which the peer is known to have stored our log. Undefined if the node is not a peer. */
+  matchOf(peer: string): number | undefined {
+    return this.#peers.get(peer)?.match
+  }
+
   /** When the peer last sent any reply, or -Infinity if it never has. Undefined if the node is not a peer. */
   reachedAt(peer: string): number | undefined {
     return this.#peers.get(peer)?.reachedAt
@@ -167,8 +172,7 @@ export class Leader {
    */
   bequeath(): void {
     const successors = this.#log.config.voters.filter((id) => this.#peers.has(id))
-    const matchOf = (id: string): number => this.#peers.get(id)!.match
-    const successor = successors.sort((a, b) => matchOf(b) - matchOf(a))[0]
+    const successor = successors.sort((a, b) => this.matchOf(b)! - this.matchOf(a)!)[0]
     if (successor !== undefined) this.#send(successor, {type: 'timeoutNow', term: this.#term})
   }
 

@@ -143,6 +143,11 @@ export class Raft {
     return (this.#leading?.reachedAt(peer) ?? Infinity) < since
   }
 
+  /** True if we lead and send to this peer, and it has not confirmed every committed entry. */
+  isBehind(peer: string): boolean {
+    return (this.#leading?.matchOf(peer) ?? Infinity) < this.#log.commitIndex
+  }
+
   /** Handles a message from the peer `from`, whose identity the link has checked. */
   step(from: string, message: RaftMessage, now: number): void {
     this.#run(now, () => this.#receive(from, message))

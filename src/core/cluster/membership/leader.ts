@@ -256,10 +256,12 @@ export class Leader {
   nextConfig(now: number): RaftConfig | null {
     const {raft, selfId} = this.#c
     const hasAsked = (id: string): boolean => now - (this.#heardAt.get(id) ?? Number.NEGATIVE_INFINITY) <= HEARD_MS
+    // A learner that has just died was heard recently too. But it cannot confirm the entry that calls for a new voter.
+    const isLateLearner = (id: string): boolean => raft.config.learners.includes(id) && raft.isBehind(id)
     return nextConfig(
       this.#c.map(),
       raft.config,
-      (id) => id === selfId || (hasAsked(id) && this.#deafMs(id) <= HEARD_MS),
+      (id) => id === selfId || (hasAsked(id) && this.#deafMs(id) <= HEARD_MS && !isLateLearner(id)),
     )
   }
 

@@ -31,7 +31,7 @@ class Office {
     Object.defineProperty(raft, 'lastIndex', {get: () => this.log.length})
     Object.defineProperty(raft, 'quorumAt', {get: () => this.now})
     Object.defineProperty(raft, 'config', {get: () => this.config})
-    Object.assign(raft, {lastHeardAt: () => 0, isUnreached: () => false})
+    Object.assign(raft, {lastHeardAt: () => 0, isUnreached: () => false, isBehind: () => false})
     const context = {
       raft: raft as unknown as Raft,
       stalls: this.stalls,

@@ -55,7 +55,28 @@ function demandShare(stage: Stage): string | null {
   return masters.length === 0 ? 'the joiner is master of nothing' : null
 }
 
-export const join: readonly Scenario[] = (Object.keys(STEPS) as JoinStep[]).flatMap((step) =>
+/** Of two nodes only one votes. If the dead one became the second voter, the cluster would have no majority. */
+function* loseSecondOfTwo(stage: Stage, loss: Loss): Script {
+  const lost = 1 - stage.leader
+  stage.begin(2)
+  yield stage.until('the joiner has asked', () => stage.hasAsked(2))
+  stage.lose(lost, loss)
+  const {buckets} = stage.sim.workload
+  yield stage.must(
+    'the others serve',
+    () => buckets.every((bucket) => stage.isServedWithout(bucket, [lost])),
+    SERVED_MS,
+  )
+  yield stage.wait(AWAY_MS)
+}
+
+const ofTwo = LOSSES.map((loss) => ({
+  name: `the second of two nodes ${VERBS[loss]} just before a third is admitted`,
+  options: {nodes: 2},
+  script: (stage: Stage) => loseSecondOfTwo(stage, loss),
+}))
+
+const ofThree = (Object.keys(STEPS) as JoinStep[]).flatMap((step) =>
   VICTIMS.flatMap((victim) =>
     LOSSES.map((loss) => ({
       name: `the ${victim} ${VERBS[loss]} when ${step}`,
@@ -65,3 +86,5 @@ export const join: readonly Scenario[] = (Object.keys(STEPS) as JoinStep[]).flat
     })),
   ),
 )
+
+export const join: readonly Scenario[] = [...ofThree, ...ofTwo]
