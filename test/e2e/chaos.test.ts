@@ -45,6 +45,13 @@ function recordOf({folder}: Run): RunRecord {
   return JSON.parse(readFileSync(join(folder, 'report.json'), 'utf8')) as RunRecord
 }
 
+/** A failure shows the report's incidents and faults, because the report is deleted when the test ends. */
+async function expectPass(run: Run): Promise<void> {
+  const exitCode = await run.child.exited
+  const {incidents, faults}: Partial<RunRecord> = existsSync(join(run.folder, 'report.json')) ? recordOf(run) : {}
+  expect(exitCode, run.child.stdout() + JSON.stringify({incidents, faults}, null, 1)).toBe(0)
+}
+
 test('a right cluster passes, and all that is looked at is in order', {timeout: 600_000}, async () => {
   const faults = ['kill', 'stop', 'pause', 'partition', 'move', 'log-kill']
   const run = startSlowed(
@@ -59,7 +66,7 @@ test('a right cluster passes, and all that is looked at is in order', {timeout: 
     '--faults',
     faults.join(','),
   )
-  expect(await run.child.exited, run.child.stdout()).toBe(0)
+  await expectPass(run)
   const record = recordOf(run)
   expect(record).toMatchObject({verdict: 'pass', reasons: [], system: 'kv'})
   expect(new Set(record.faults.map(({kind}) => kind))).toEqual(new Set(faults))
@@ -82,7 +89,7 @@ test('clients that know no cluster pass while the masters of their databases are
     'kill,move,partition',
     ...load,
   )
-  expect(await run.child.exited, run.child.stdout()).toBe(0)
+  await expectPass(run)
   expect(recordOf(run).command).toContain('--standalone')
   expect(run.child.stdout()).toMatch(/ok +no client gets a MOVED or CROSSSLOT error/)
 })
@@ -90,7 +97,7 @@ test('clients that know no cluster pass while the masters of their databases are
 test('clients of a proxy see no error while nodes are killed and cut off', async () => {
   const faults = ['--faults', 'kill,bounce,isolate-leader', '--every', '5s']
   const run = startSlowed({}, '--proxy', '--seconds', '20', '--nodes', '3', ...faults, ...LIGHT)
-  expect(await run.child.exited, run.child.stdout()).toBe(0)
+  await expectPass(run)
   expect(run.child.stdout()).toMatch(/ok +the tester's faults explain every error/)
   expect(run.child.stdout()).toMatch(/ok +subscribers get only published messages/)
 })
@@ -100,7 +107,7 @@ test('a machine whose wall clock is set forward again and again is no violation:
   const source = 'const now = Date.now; Date.now = () => now() + 200 * Math.floor((now() % 1e7) / 2e3)'
   const env = {NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(source)}`}
   const run = startSlowed(env, '--seconds', '20', '--every', '5s', '--nodes', '3', '--faults', 'pause', ...LIGHT)
-  expect(await run.child.exited, run.child.stdout()).toBe(0)
+  await expectPass(run)
   // The machine's own clock may be slewed meanwhile: by 10 ms between two steps was seen.
   const steps = recordOf(run).events.map(({text}) =>
     Number(/^the wall clock was set forward by (\d+) ms$/.exec(text)?.[1] ?? 0),
