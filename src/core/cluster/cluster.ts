@@ -48,7 +48,7 @@ import type {RaftEntry, RaftSnapshot} from './consensus/types.ts'
 import type {Link} from './peer/link.ts'
 import type {Journal} from './replication/journal.ts'
 import type {Roles} from './replication/roles.ts'
-import type {MemberInfo} from './map/member.ts'
+import type {Member, MemberInfo} from './map/member.ts'
 import type {ClusterEngine, MessageRelay, MoveListener} from './engine-port.ts'
 
 export class Cluster {
@@ -66,6 +66,7 @@ export class Cluster {
   readonly master: Master
   map = new ClusterMap()
   leader: Leader | null = null
+  #formerLeader: string | null = null
   readonly #engine: ClusterEngine
   readonly #host: ClusterHost
   readonly links: Links
@@ -374,6 +375,7 @@ export class Cluster {
   #roleChanged(role: string, term: number, leader: string | null): void {
     this.#host.event('leader', {role, term, leader})
     if (role !== 'leader') this.leader = null
+    if (role !== 'leader' && leader !== null) this.#formerLeader = leader
     if (role !== 'leader' || this.leader) return
     const {raft, stalls, self} = this
     const applied = {
@@ -382,7 +384,10 @@ export class Cluster {
       unixMs: () => this.#engine.effects.time,
       wantedLeaseMs: () => this.#engine.leaseMs,
       memory: this.memory.reports,
+      formerLeader: this.#formerLeader,
+      packetAt: ({index}: Member) => this.links.ofMember(index)?.heardAt ?? Number.NEGATIVE_INFINITY,
     }
+    this.#formerLeader = null
     const context = {raft, stalls, selfId: self.id, incarnation: self.incarnation, ...applied, propose: this.#append}
     // A new cluster has no earlier leases, so backdate the election to skip the wait for them.
     this.leader = new Leader(context, this.#genesis ? this.#now - 2 * FAILURE_TIMEOUT_MS : this.#now)

@@ -5,8 +5,8 @@
  * takes anything away (rule R7). It need not wait if every member has restarted, because a lease ends with its process
  * (restarts.ts).
  *
- * A silent member is declared down after the failure timeout. A member whose port refuses connections is declared down
- * as soon as its lease has run out.
+ * A silent member is declared down after the failure timeout. For the former leader, that time began before the
+ * election. A member whose port refuses connections is declared down as soon as its lease has run out.
  *
  * It grants no lease to a member that is down, or that it has proposed as down, because the promoted replicas do not
  * wait for that member's lease.
@@ -47,6 +47,10 @@ export interface JoinVerdict {
 export interface LeaderContext extends PlanningContext {
   readonly stalls: Stalls
   readonly incarnation: string
+  /** The id of the leader that this node followed until its election, or null. */
+  readonly formerLeader: string | null
+  /** When the last packet of any kind arrived from the member, in monotonic ms. */
+  packetAt(member: Member): number
   unixMs(): number
   /** The setting `lease-ms`. */
   wantedLeaseMs(): number
@@ -301,7 +305,7 @@ export class Leader {
     const members = this.#c.map().members.filter((member) => member !== null)
     const {selfId, incarnation: ours} = this.#c
     const up = members.filter(({id, isDown, incarnation}) => !isDown && (id !== selfId || incarnation !== ours))
-    if (this.#declareRefusing(up, now)) return
+    if (this.#declareRefusing(up, now) || this.#declareFormerLeader(up, now)) return
     if (!this.isReady(now)) return this.#declareRestarted(up)
     const silent = up.filter((member) => this.#isSilentFor(member, DOWN_MS, now))
     const [first, ...rest] = silent.filter(({id}) => !this.leases.isRunning(id, now))
@@ -331,6 +335,24 @@ export class Leader {
     for (const {id} of refusing) this.#heardAt.delete(id)
     this.#planning.pausedUntil = now + DOWN_MS - map.lease.grantMs
     this.#proposeDown(refusing[0]!, refusing.slice(1))
+    return true
+  }
+
+  /**
+   * Declares the former leader down before this leader is ready, and returns true if that is proposed. A leader sends
+   * heartbeats to every node, so this node knows since when it has been silent. Every other member must have been heard
+   * since the election, so that none that died with it is promoted.
+   */
+  #declareFormerLeader(up: readonly Member[], now: number): boolean {
+    const {formerLeader, stalls} = this.#c
+    const former = up.find(({id}) => id === formerLeader)
+    if (!former || this.isReady(now) || this.#heardAt.has(former.id)) return false
+    if (this.#isEnding(former.id)) return true
+    const isSilent = stalls.aliveAt(former.incarnation, this.#c.packetAt(former)) < stalls.ago(DOWN_MS, now)
+    const since = Math.max(this.#since, now - SUSPECT_MS)
+    const isClear = up.every((member) => member === former || this.#aliveAt(member) > since)
+    if (!isSilent || !isClear || !this.leases.hasOutwaitedEarlier(this.#c.map(), now)) return false
+    this.#proposeDown(former, [])
     return true
   }
 

@@ -52,6 +52,8 @@ test('a process without one is refused, member or not; one that is in already st
         map: () => map,
         unixMs: () => 0,
         wantedLeaseMs: () => LEASE_MS_MAX,
+        formerLeader: null,
+        packetAt: () => Number.NEGATIVE_INFINITY,
         appliedIndex: () => 0,
       },
       propose: (entry) => void proposed.push(entry),

@@ -41,6 +41,8 @@ class Office {
       map: () => this.map,
       unixMs: () => 0,
       wantedLeaseMs: () => LEASE_MS_MAX,
+      formerLeader: null,
+      packetAt: () => Number.NEGATIVE_INFINITY,
       appliedIndex: () => this.applied,
       // The planner's orders are not what this is about.
       propose: (entry: MapEntry) => void (OF_MEMBERS.has(entry.type) && this.log.push(entry)),

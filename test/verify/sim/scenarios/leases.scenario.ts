@@ -106,6 +106,34 @@ const crashes: readonly Scenario[] = [3, 5].flatMap((nodes) =>
   })),
 )
 
+const silentLeaders: readonly Scenario[] = [
+  ...(['pause', 'cut'] as const).map((loss) => ({
+    name: `the leader falls silent (${loss}), and the election does not restart its failure timeout`,
+    *script(stage: Stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      const master = masterIn(stage, 'the leader')
+      const lostAt = stage.now
+      stage.lose(master.i, loss)
+      yield stage.until('another node leads', () => stage.leader >= 0 && stage.leader !== master.i)
+      const dueAt = Math.max(lostAt + FAILURE_TIMEOUT_MS, stage.now + LEASE_MS_DEFAULT)
+      yield failsOver(stage, master, dueAt + 100 - stage.now)
+    },
+  })),
+  {
+    name: 'the machine of the leader dies just before that of its replica, and the replica is not promoted',
+    options: {nodes: 5, fsync: 'always'},
+    *script(stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      const {i, bucket} = masterIn(stage, 'the leader')
+      const replica = stage.nodeOf(stage.map.copies(bucket)[1]!)
+      stage.cutPower(i)
+      yield stage.wait(60)
+      stage.cutPower(replica)
+      yield* holds(stage, 'the replica is not promoted', () => !stage.isMaster(bucket, replica), 3 * LEASE_MS_MAX)
+    },
+  },
+]
+
 const changes: readonly Scenario[] = [
   {
     name: 'the leader is rejected while the lease gets shorter, and the next one outwaits the long lease',
@@ -156,6 +184,7 @@ const changes: readonly Scenario[] = [
 export const leases: readonly Scenario[] = [
   ...firewalls,
   ...crashes,
+  ...silentLeaders,
   ...changes,
   ...ROLES.map((role) => ({
     name: `the machine of ${role} dies, and it is declared down only after the failure timeout`,
