@@ -244,12 +244,6 @@ export class ClusterMap extends MapState {
     return null
   }
 
-  /** Returns a list with the member if the map has this incarnation, and an empty list otherwise. */
-  #process({node, incarnation}: {readonly node: string; readonly incarnation: string}): Member[] {
-    const member = this.member(node)
-    return member?.incarnation === incarnation ? [member] : []
-  }
-
   #reachable(entry: Entry<'down'> | Entry<'up'>): string | null {
     const {type, node, incarnation} = entry
     const also = entry.type === 'down' ? entry.also : undefined
@@ -258,7 +252,7 @@ export class ClusterMap extends MapState {
     if (member.isDown === (type === 'down')) return 'it is so already'
     if (member.isRecovering) return 'its buckets need a new master first'
     if (type === 'down') {
-      const members = [member, ...(also ?? []).flatMap((one) => this.#process(one))]
+      const members = [member, ...(also ?? []).flatMap((one) => this.process(one.node, one.incarnation) ?? [])]
       members.forEach(setDown)
       noteDown(this, members, entry)
     } else {

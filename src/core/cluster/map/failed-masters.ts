@@ -51,8 +51,7 @@ function masterOf(map: ClusterMap, bucket: number): Process {
 }
 
 function isUp(map: ClusterMap, process: Process): boolean {
-  const member = process && map.member(process.id)
-  return member?.isDown === false && isSame(member, process)
+  return process !== null && map.process(process.id, process.incarnation)?.isDown === false
 }
 
 function isSame(a: Process, b: Process): boolean {

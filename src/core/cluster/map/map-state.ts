@@ -69,6 +69,12 @@ export class MapState {
     return null
   }
 
+  /** Returns the member, or null unless the map has this incarnation of it. */
+  process(id: string, incarnation: string): Member | null {
+    const member = this.member(id)
+    return member?.incarnation === incarnation ? member : null
+  }
+
   isInSync(bucket: number, index: number): boolean {
     const end = (bucket + 1) * COPIES_MAX
     for (let i = bucket * COPIES_MAX; i < end; i++) if (this.inSync[i] === index) return true

@@ -22,7 +22,6 @@ import {parseBuckets} from '../../../base/bucket-ranges.ts'
 import {newcomer} from './member.ts'
 import {absenceAfterReturn} from './stops.ts'
 import type {MapEntry} from './entry.ts'
-import type {Member} from './member.ts'
 import type {MapState} from './map-state.ts'
 
 type Returned = Extract<MapEntry, {type: 'returned'}>
@@ -60,7 +59,7 @@ function takeOutsider(map: MapState, index: number, buckets: ReadonlySet<number>
 /** Applies a `recovered` entry. Returns the reason if it is refused, and null otherwise. */
 export function recover(map: MapState, {revision, nodes, masters, behind = []}: Recovered): string | null {
   if (revision !== map.revision) return 'the map has changed since'
-  const back = nodes.map(({node, incarnation}) => memberIn(map, node, incarnation))
+  const back = nodes.map(({node, incarnation}) => map.process(node, incarnation))
   if (!back.every((member) => member?.isRecovering)) return 'no such process is recovering any more'
   const successors = successorsOf(map, masters)
   const isBack = new Set(back.map((member) => member!.index))
@@ -96,11 +95,6 @@ function takeOutBehind(map: MapState, behind: Recovered['masters']): void {
       map.isRestoring = true
     }
   }
-}
-
-function memberIn(map: MapState, id: string, incarnation: string): Member | null {
-  const member = map.member(id)
-  return member?.incarnation === incarnation ? member : null
 }
 
 /** Returns the member index of each bucket's new master, or NO_NODE where the entry names none. */
