@@ -8,16 +8,18 @@ export interface WaitOptions {
   readonly intervalMs?: number
 }
 
+type NotYet = false | null | undefined
+
 /** Polls until `condition` gives a truthy value, and returns it; throws naming `what` when time is up. */
 export async function waitFor<T>(
   what: string,
-  condition: () => Promise<T | false | undefined> | T | false | undefined,
+  condition: () => Promise<T | NotYet> | T | NotYet,
   {timeoutMs = 30_000, intervalMs = 20}: WaitOptions = {},
 ): Promise<T> {
   const deadline = performance.now() + timeoutMs
   for (;;) {
     const value = await condition()
-    if (value !== false && value !== undefined) return value
+    if (value) return value
     if (performance.now() > deadline) throw new Error(`not within ${timeoutMs} ms: ${what}`)
     await sleep(intervalMs)
   }
