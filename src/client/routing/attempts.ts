@@ -124,7 +124,7 @@ export class Attempts {
   #sendHeader(connection: Connection, content: BatchContent, nowMs: number, flags?: AttemptFlags): void {
     if (!this.isInDoubt) this.#sender.begin(this.#batch, content, nowMs)
     this.#isSetBack = this.#hasProgressed = false
-    connection.announce(this.#batch.header(flags))
+    connection.announce(this.#batch.header(nowMs, flags))
   }
 
   /** Interprets an error reply to a request of the batch. Undefined if the error is the command's real result. */

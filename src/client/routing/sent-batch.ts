@@ -68,6 +68,8 @@ export class SentBatch {
   #wasCut = false
   /** The number of unanswered requests, from the front, that were in flight at the last loss. */
   #lossCount = 0
+  /** When the first batch with those requests began. */
+  #lossBeganAt = 0
   readonly #lostMasters = new LostMasters()
 
   constructor(sessions: RetrySessions) {
@@ -113,12 +115,12 @@ export class SentBatch {
   }
 
   /** `KVBATCH RUN` for the next attempt, which has `count` requests. The result is overwritten by the next call. */
-  header(flags?: AttemptFlags): Buffer {
-    return runRequest(this.nextAttempt(flags))
+  header(nowMs: number, flags?: AttemptFlags): Buffer {
+    return runRequest(this.nextAttempt(nowMs, flags))
   }
 
   /** The fields of that header, which the next call overwrites too. */
-  nextAttempt(flags?: AttemptFlags): BatchHeader {
+  nextAttempt(nowMs: number, flags?: AttemptFlags): BatchHeader {
     const session = this.#session!
     HEADER.session = session.id
     HEADER.batch = session.batch
@@ -128,8 +130,8 @@ export class SentBatch {
     HEADER.first = this.#first
     HEADER.end = this.#end
     HEADER.writeEnd = this.#writeEnd
-    this.#lostMasters.mark(HEADER)
     HEADER.waitedMs = Math.floor(flags?.waitedMs ?? 0)
+    this.#lostMasters.mark(HEADER, nowMs)
     HEADER.isWatchLost = flags?.isWatchLost ?? false
     HEADER.isRecalled = flags?.isRecalled ?? false
     return HEADER
@@ -153,6 +155,7 @@ export class SentBatch {
   /** The connection was lost with an attempt under way. */
   lost(): void {
     this.#isInDoubt = this.#session !== null
+    if (this.#lossCount === 0) this.#lossBeganAt = this.#beganAt
     this.#lossCount = this.#isBlocking ? 0 : this.count
   }
 
@@ -168,7 +171,7 @@ export class SentBatch {
     else if (reason === 'unserved') this.#isInDoubt = false
     else if (reason === 'stale') {
       this.#stamp = stamp
-      this.#lostMasters.add(this.#lossCount)
+      this.#lostMasters.add(this.#lossCount, this.#lossBeganAt)
       this.#lossCount = 0
     }
   }

@@ -435,7 +435,7 @@ export class Cluster {
     this.disk?.retryBeforeRefusing(membersChanged ? null : buckets, this.map, this.#selfIndex, this.#now)
     this.bucketRoles.changed(isEverything ? null : buckets, kind)
     if (membersChanged && !isEverything) this.bucketRoles.membersChanged()
-    this.failedMasters.follow(this.map, wasReplaying ? null : buckets)
+    this.failedMasters.follow(this.map, wasReplaying ? null : buckets, this.#now)
     this.#notices.note(this.map, wasReplaying ? null : buckets)
     this.gate.progress(this.#now)
     this.#engine.host.requestWork()

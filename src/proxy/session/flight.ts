@@ -113,7 +113,7 @@ export class Flight {
     this.mode = 'batch'
     if (writeCount === 0) return null
     this.#batch.begin({count, writeCount, stamp, tag: SPREAD_TAG}, this.#host.clock.realMs)
-    return this.#batch.nextAttempt()
+    return this.#batch.nextAttempt(this.#host.clock.realMs)
   }
 
   lostOnLanes(): void {
@@ -237,7 +237,7 @@ export class Flight {
   }
 
   #writeHeader(channel: Channel, flags: AttemptFlags | undefined): void {
-    const header = this.#batch.header(flags)
+    const header = this.#batch.header(this.#host.clock.realMs, flags)
     channel.write(header, 0, header.length)
   }
 

@@ -14,7 +14,7 @@ function begun(content = CONTENT, sessions = new RetrySessions('0123456789abcdef
 }
 
 function headerOf(batch: SentBatch, flags?: AttemptFlags): BatchHeader {
-  const request = batch.header(flags)
+  const request = batch.header(0, flags)
   const header = new BatchHeader()
   header.read(request, request.length - BATCH_HEADER_BYTES - 2, BATCH_HEADER_BYTES)
   return header

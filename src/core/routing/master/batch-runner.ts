@@ -92,6 +92,8 @@ export class BatchRunner implements RunningBatch {
   #recordedEnd = 0
   /** Requests before this position are refused unless the receipt has them. It is decided once for each attempt. */
   #spentEnd = 0
+  /** When the spent requests were first sent, on this node's clock. Set only if they may run once more. */
+  #spentSentAt = 0
   /** The positions in the batch of the current request and of the next. */
   #position = 0
   #next = 0
@@ -144,6 +146,7 @@ export class BatchRunner implements RunningBatch {
     this.#next = header.first
     this.#keptBytes = 0
     this.#isSplit = false
+    if (header.mayRunOnceMore) this.#spentSentAt = (this.#engine.cluster?.now ?? 0) - header.waitedMs
     this.#session.batch = this
   }
 
@@ -266,7 +269,9 @@ export class BatchRunner implements RunningBatch {
 
   #mayRunOnceMore(): boolean {
     const {cluster} = this.#engine
-    return this.#header.mayRunOnceMore && cluster !== null && cluster.failedMasters.isOneBack(cluster.map, this.bucket)
+    if (!this.#header.mayRunOnceMore || cluster === null) return false
+    const {failedMasters, map} = cluster
+    return failedMasters.isOneBack(map, this.bucket) || failedMasters.isAtMostOneSince(this.bucket, this.#spentSentAt)
   }
 
   #readReceipt(session: RetrySession): void {

@@ -34,6 +34,8 @@ interface Loss {
   /** The number of unanswered requests, from the front, that were in flight. */
   count: number
   readonly isTooBusy: boolean
+  /** When the first of the lost attempts was sent, in monotonic ms. */
+  readonly sentAt: number
 }
 
 /** A first attempt on a lane (spread/lane-sender.ts). */
@@ -65,7 +67,8 @@ export class BatchAttempts implements Attempts {
   /** The number of unanswered requests, from the front, that may have run. */
   #doubtCount = 0
   readonly #lostMasters = new LostMasters()
-  /** The bucket's epoch when the last attempt was sent. */
+  /** When the last attempt was sent, in monotonic ms, and the bucket's epoch then. */
+  #sentAt = 0
   #epoch = 0
   /** The streams lost in `#epoch`, merged. They count as one lost master once the bucket has a new epoch. */
   #loss: Loss | null = null
@@ -105,6 +108,7 @@ export class BatchAttempts implements Attempts {
     const {exclusive, unanswered} = this.#outgoing
     const epoch = this.#dispatch.engine.cluster?.map.epoch[this.bucket] ?? 0
     if (this.#loss !== null && epoch !== this.#epoch) this.#countLoss(this.#loss)
+    this.#sentAt = this.#dispatch.loop.now()
     this.#epoch = epoch
     this.#outgoing.tellState(master)
     if (!this.isInDoubt) {
@@ -115,13 +119,13 @@ export class BatchAttempts implements Attempts {
     master.beginBatch(this.#fillHeader(isWatchLost))
   }
 
-  #countLoss({count, isTooBusy}: Loss): void {
+  #countLoss({count, sentAt, isTooBusy}: Loss): void {
     this.#loss = null
-    this.#lostMasters.add(count, isTooBusy)
+    this.#lostMasters.add(count, sentAt, isTooBusy)
   }
 
   #beginBatch(): void {
-    const {engine, loop} = this.#dispatch
+    const {engine} = this.#dispatch
     const {unanswered, database, streams} = this.#outgoing
     const {tag, isSpread} = engine.databases.of(database)
     this.#session = streams.borrow(isSpread)
@@ -130,11 +134,11 @@ export class BatchAttempts implements Attempts {
     this.#attempt = this.#first = 0
     this.#end = unanswered.count
     this.#writeEnd = unanswered.writeCount
-    this.#beganAt = loop.now()
+    this.#beganAt = this.#sentAt
   }
 
   #fillHeader(isWatchLost: boolean): BatchHeader {
-    const {stamps, engine, loop} = this.#dispatch
+    const {stamps, engine} = this.#dispatch
     const {database, exclusive, recalled} = this.#outgoing
     const session = this.#session!
     const bucket = this.#bucket
@@ -149,8 +153,8 @@ export class BatchAttempts implements Attempts {
     HEADER.first = this.#first
     HEADER.end = this.#end
     HEADER.writeEnd = this.#writeEnd
-    this.#lostMasters.mark(HEADER)
-    HEADER.waitedMs = exclusive?.kind === 'blocking' ? Math.floor(loop.now() - exclusive.since) : 0
+    HEADER.waitedMs = exclusive?.kind === 'blocking' ? Math.floor(this.#sentAt - exclusive.since) : 0
+    this.#lostMasters.mark(HEADER, this.#sentAt)
     HEADER.isWatchLost = isWatchLost
     HEADER.isRecalled = recalled !== null
     return HEADER
@@ -178,6 +182,7 @@ export class BatchAttempts implements Attempts {
   /** Takes over requests that were in flight on a lost lane. The next attempt continues that lane's batch. */
   lostOnLane({session, stamp, sentAt, first, epoch, tunnel}: LaneAttempt): void {
     const {unanswered, keyBucket} = this.#outgoing
+    this.#sentAt = sentAt
     this.#epoch = epoch
     if (session !== null && unanswered.writeCount > 0) {
       session.buckets++
@@ -200,8 +205,9 @@ export class BatchAttempts implements Attempts {
     if (this.#dispatch.engine.cluster?.map.injectedBugs.has('forward-twice')) return
     const count = Math.max(sentCount, this.#loss?.count ?? 0)
     const isTooBusy = this.#loss?.isTooBusy || this.#dispatch.wasTooBusy(tunnel)
+    const sentAt = this.#loss?.sentAt ?? this.#sentAt
     // A node without a lease counts no loss: it may be replaying failovers from long before the request.
-    if (exclusive?.kind !== 'blocking' && !this.#dispatch.engine.roles.isCutOff) this.#loss = {count, isTooBusy}
+    if (exclusive?.kind !== 'blocking' && !this.#dispatch.engine.roles.isCutOff) this.#loss = {count, sentAt, isTooBusy}
     if (this.#session !== null) this.#doubtCount = Math.max(0, this.#writeEnd - this.#first)
     else if (exclusive?.kind === 'unrepeatable') this.#doubtCount = 1
   }

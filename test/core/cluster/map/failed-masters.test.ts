@@ -8,9 +8,9 @@ function watch(isBusy = false) {
   const map = makeMap(4, 3)
   addCopies(map, '0', 1, 2, 3)
   const failed = new FailedMasters(() => isBusy)
-  failed.follow(map, null)
+  failed.follow(map, null, 0)
   const isOneBackAfter = (...entries: readonly MapEntry[]): boolean => {
-    for (const entry of entries) failed.follow(map, must(map.apply(entry)).buckets)
+    for (const entry of entries) failed.follow(map, must(map.apply(entry)).buckets, 0)
     return failed.isOneBack(map, 0)
   }
   return {map, failed, isOneBackAfter}
@@ -41,13 +41,24 @@ test('a master that has handed its bucket over has not failed', () => {
   const {map, failed, isOneBackAfter} = watch()
   expect(isOneBackAfter(down(0), down(1))).toBe(false)
   moveMaster(map, '0', 3)
-  failed.follow(map, [0])
+  failed.follow(map, [0], 0)
   expect(isOneBackAfter()).toBe(false)
 })
 
 test('a node that may have missed failures forgets the earlier ones', () => {
   const {map, failed, isOneBackAfter} = watch()
   expect(isOneBackAfter(down(0), up(0))).toBe(true)
-  failed.follow(map, null)
+  failed.follow(map, null, 0)
   expect(isOneBackAfter()).toBe(false)
+})
+
+test('only failures since a time count, and a node vouches for no time that it has missed', () => {
+  const {map, failed} = watch()
+  const answers = (...times: number[]): boolean[] => times.map((since) => failed.isAtMostOneSince(0, since))
+  failed.follow(map, must(map.apply(down(0))).buckets, 100)
+  expect(answers(-1, 50)).toEqual([false, true])
+  failed.follow(map, must(map.apply(down(1))).buckets, 200)
+  expect(answers(50, 150)).toEqual([false, true])
+  failed.follow(map, null, 300)
+  expect(answers(250, 350)).toEqual([false, true])
 })

@@ -211,6 +211,33 @@ function* mastersReturn(stage: Stage, lossCount: number, reply: Reply): Script {
   yield* route.client.call('GET n', reply === ERR_SPENT ? null : '1')
 }
 
+/**
+ * The sender's stamp is older than the master, so after a lost connection that master looks like a successor. Then it
+ * dies, which is the only failure that the request outlives.
+ */
+function* oldStamp(stage: Stage, isEarlierKilled: boolean): Script {
+  const [route, sender] = yield* open(stage, 'entry')
+  const {bucket, master, replica} = route
+  if (isEarlierKilled) {
+    stage.lose(master, 'kill')
+    yield stage.until('the replica serves', () => stage.isServedWithout(bucket, [master]))
+  } else yield* route.moveTo(replica)
+  yield stage.wait(AWAY_MS)
+  yield stage.until('there is a new replica', () => stage.map.copyCount(bucket) === 2)
+  sender.take(['INCR n'])
+  sender.attempt()
+  yield* sender.connect(route.entry)
+  sender.send()
+  yield* sender.readAttempt()
+  yield stage.must('the stamp was stale', () => sender.reasons.join() === 'stale', 0)
+  sender.attempt()
+  stage.lose(replica, 'kill')
+  yield stage.until('a third node serves', () => stage.isServedWithout(bucket, [replica]))
+  yield* sender.connect(route.entry)
+  sender.send()
+  yield* sender.expect(1)
+}
+
 function* scriptAtStop(stage: Stage, place: Place): Script {
   const [route, sender] = yield* open(stage, place)
   const node = route.node(route.master)
@@ -279,6 +306,11 @@ export const outside: readonly Scenario[] = [
     options: OPTIONS,
     script: (stage) => mastersReturn(stage, 2, 1),
   },
+  ...[false, true].map((isKilled) => ({
+    name: `a master that ${isKilled ? 'died' : 'handed over'} before the request was sent does not count as lost`,
+    options: OPTIONS,
+    script: (stage: Stage) => oldStamp(stage, isKilled),
+  })),
   {
     name: 'the request of a sender never runs at a fourth master',
     options: OPTIONS,

@@ -91,8 +91,9 @@ export class Sender {
     const batch = this.#batch
     const count = this.#requests.length
     const content = {count, writeCount: count, stamp: this.#stamp, tag: this.#tag, isBlocking: this.#isBlocking}
-    if (batch.doubtCount === 0) batch.begin(content, 0)
-    return Buffer.concat([...this.#queued, batch.header(this.flags), ...this.#requests])
+    const {now} = this.#route.stage
+    if (batch.doubtCount === 0) batch.begin(content, now)
+    return Buffer.concat([...this.#queued, batch.header(now, this.flags), ...this.#requests])
   }
 
   send(...lines: Lines): void {
