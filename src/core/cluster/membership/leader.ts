@@ -132,7 +132,7 @@ export class Leader {
     const {quorumAt, commitIndex} = this.#c.raft
     const map = this.#c.map()
     const deafMs = this.#deafMs(id)
-    const isDeaf = isLate && deafMs > REFUSAL_MS && isToBlame(map, id, quorumAt, now)
+    const isDeaf = isLate && deafMs > REFUSAL_MS && isToBlame(map, id, this.#c.raft, now)
     const isHopeless = this.leases.isHopeless(id, isLate, quorumAt, map, now)
     // A node that sends requests but receives nothing counts as silent since its last Raft answer.
     if (isDeaf && this.#silence({id}, now) < deafMs) this.#heardAt.set(id, now - deafMs)

@@ -13,6 +13,7 @@
 import {LEASE_MARGIN_MS, LEASE_MS_MAX} from '../../../constants.ts'
 import {LEVEL_SHORT_LEASE, type LeaseTerms} from '../map/lease-terms.ts'
 import type {ClusterMap} from '../map/cluster-map.ts'
+import type {Raft} from '../consensus/raft.ts'
 
 /** Leases keep their maximum length for this long after a node has reported a slow round trip. */
 export const SLOW_TRIP_KEPT_MS = 10_000
@@ -106,9 +107,19 @@ export class Leases {
   }
 }
 
-/** True if a bad link is the node's and not the leader's, and the node has buckets to lose or is down already. */
-export function isToBlame(map: ClusterMap, id: string, quorumAt: number, now: number): boolean {
-  return now - quorumAt <= QUORUM_FRESH_MS && (map.member(id)?.isDown === true || isMaster(map, id))
+/**
+ * True if a node that no longer confirms the Raft log should count as silent. The bad link must be the node's and not
+ * the leader's. A node without buckets stays up while it receives messages, for example if only its disk is slow. If it
+ * receives nothing, it would delay every call to all nodes.
+ */
+export function isToBlame(
+  map: ClusterMap,
+  id: string,
+  raft: Pick<Raft, 'quorumAt' | 'isUnreached'>,
+  now: number,
+): boolean {
+  if (now - raft.quorumAt > QUORUM_FRESH_MS) return false
+  return map.member(id)?.isDown === true || isMaster(map, id) || raft.isUnreached(id, now - REFUSAL_MS)
 }
 
 function isMaster(map: ClusterMap, id: string): boolean {

@@ -339,6 +339,22 @@ export const leases: readonly Scenario[] = [
       delays.clear()
     },
   })),
+  ...(['sync', 'async'] as const).map((log) => ({
+    name: `a data-log node (${log}) hears no other node, and is declared down as soon as a silent one`,
+    options: {log},
+    *script(stage: Stage) {
+      yield terms(stage, LEASE_MS_DEFAULT)
+      const {delays} = stage.sim.network
+      const deaf = stage.sim.options.nodes
+      const isDown = (): boolean => stage.member(deaf)!.isDown
+      delays.set(stage.node(deaf).id, {fromMs: 0, toMs: QUEUED_MS})
+      yield stage.until('another node leads', () => stage.leader >= 0 && stage.leader !== deaf)
+      yield stage.must('it is down', isDown, FAILURE_TIMEOUT_MS + 200)
+      yield* holds(stage, 'it stays down', isDown, 2 * LEASE_MS_MAX)
+      delays.clear()
+      yield stage.must('it is back', () => !isDown(), QUEUED_MS + SERVED_MS)
+    },
+  })),
   {
     name: 'a node that is down and hears nothing stays down under a slow leader, and under the next one',
     *script(stage) {
