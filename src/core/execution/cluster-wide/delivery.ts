@@ -46,10 +46,14 @@ export function awaitDelivery(engine: ClusterPort, publisher: number, done: () =
   calls.call(peers, DELIVER, null, done, (peer) => isListening(engine, peer))
 }
 
-/** Like `awaitDelivery`, for the messages of all nodes. */
+/**
+ * Like `awaitDelivery`, for the messages of all nodes. A node with neither buckets nor a standalone port publishes
+ * nothing for a proxy's client. It is not asked, because a data log that is catching up answers late.
+ */
 export function awaitAllDeliveries(engine: ClusterPort, done: () => void): void {
   let left = 2
   const ended = (): void => void (--left === 0 && done())
   deliverOwn(engine, ended)
-  engine.calls.call(engine.calls.peersAndFormer, DELIVER, null, ended, (peer) => isListening(engine, peer))
+  const publishers = engine.calls.peersAndFormer.filter(hasSubscribers)
+  engine.calls.call(publishers, DELIVER, null, ended, (peer) => isListening(engine, peer))
 }
