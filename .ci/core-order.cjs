@@ -9,7 +9,7 @@ const ORDERS = {
     'cluster-host.ts events/ planner/',
     'peer/',
     'replication/',
-    'catalog/ log-duty.ts reclaim/ stale-copies.ts',
+    'catalog/ cut-off.ts log-duty.ts reclaim/ stale-copies.ts',
     'bucket-roles.ts engine-port.ts',
     'injected-bugs.ts memory/ recovery/',
     'inbox.ts membership/',
@@ -33,7 +33,7 @@ const ORDERS = {
     'script-runner/',
   ],
   'src/core/routing/': [
-    'cut-off.ts plain.ts stream-protocol.ts waking.ts',
+    'plain.ts stream-protocol.ts waking.ts',
     'host.ts',
     'outgoing/ proxy-notes.ts tunnel-pool.ts',
     'older/',

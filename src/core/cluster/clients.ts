@@ -6,6 +6,7 @@ import type {Request} from '../../resp/request.ts'
 
 /** A client session. The cluster layer only holds it for a while and passes it back unchanged. */
 export interface Client {
+  /** Negative on the cluster port. */
   readonly database: number
 }
 

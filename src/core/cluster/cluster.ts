@@ -25,6 +25,7 @@ import {Recorder} from './replication/recorder.ts'
 import {Replica} from './replication/replica.ts'
 import {ReplicaSets} from './replication/replica-sets.ts'
 import {BucketRoles} from './bucket-roles.ts'
+import {CutOffWatch} from './cut-off.ts'
 import {genesisOf, type Founding} from './map/bootstrap.ts'
 import {CatalogDuty} from './catalog/catalog-duty.ts'
 import {ClusterMap, NO_NODE} from './map/cluster-map.ts'
@@ -77,6 +78,7 @@ export class Cluster {
   readonly failedMasters = new FailedMasters((incarnation) => this.stalls.isBusy(incarnation, this.#now))
   readonly #inbox: Inbox
   readonly bucketRoles: BucketRoles
+  readonly #cutOff = new CutOffWatch()
   #now: number
   #selfIndex = NO_NODE
   #wasAdmitted = false
@@ -308,7 +310,11 @@ export class Cluster {
   tick(now: number): void {
     this.#advance(now)
     this.stalls.tick(this.#now)
-    if (this.isGone) return
+    if (!this.isGone) this.#tickMember()
+    this.#cutOff.tick(this, this.#engine.parking)
+  }
+
+  #tickMember(): void {
     this.raft.tick(this.#now)
     if (this.#genesis && this.raft.role === 'leader' && this.map.revision === 0) {
       this.propose(this.#genesis)

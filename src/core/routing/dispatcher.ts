@@ -12,7 +12,6 @@
  */
 import {LEVEL_NOTICES, LEVEL_RECEIPTS} from '../../base/feature-level.ts'
 import {RetrySessions} from '../../protocol/retry-sessions.ts'
-import {lookAtLease} from './cut-off.ts'
 import {requestOf} from '../../resp/request.ts'
 import {awaitAllDeliveries} from '../execution/cluster-wide/delivery.ts'
 import {isElsewhere} from '../execution/database/reach.ts'
@@ -125,7 +124,6 @@ export class Dispatcher implements Forwarding, ForwarderDispatch {
   tick(): void {
     const {cluster} = this.engine
     if (cluster === null) return
-    lookAtLease(cluster)
     this.tunnels.tick(cluster)
     for (const listener of this.listeners) listener.listen()
   }

@@ -10,6 +10,7 @@ import {runScenario} from '../../../src/verify/sim/scenario.ts'
 import {backup} from './scenarios/backup.scenario.ts'
 import {batches} from './scenarios/batches.scenario.ts'
 import {busy} from './scenarios/busy.scenario.ts'
+import {cutOff} from './scenarios/cut-off.scenario.ts'
 import {disks} from './scenarios/disks.scenario.ts'
 import {failover} from './scenarios/failover.scenario.ts'
 import {fences} from './scenarios/fences.scenario.ts'
@@ -48,6 +49,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   backup,
   busy,
   leases,
+  'cut-off masters': cutOff,
   'two versions': versions,
   orders,
   disks,
@@ -69,7 +71,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
 }
 
 /** `.ci/run` has time for a sample of these families. */
-const SAMPLED = [knownBugs, stops, lastDisk, memory, leases, batches, outside, spread, lanes, search, fences]
+const SAMPLED = [knownBugs, stops, lastDisk, memory, leases, cutOff, batches, outside, spread, lanes, search, fences]
 const SAMPLE_ONE_IN = 8
 
 const wanted = process.env['SCENARIO']

@@ -123,20 +123,20 @@ export class Stalls {
     return Math.max(heardAt, Math.min(this.#noticeAt.get(incarnation) ?? heardAt, heardAt + busyMsMax))
   }
 
-  /** True if a database client that has waited for a master or a lease since `since` should get an error now. */
-  hasWaitedTooLong(since: number, now: number): boolean {
-    return since < this.ago(DATABASE_PATIENCE_MS, now) && since < this.ago(this.patienceMs(now), now)
+  /** True if a client that has waited for a master or a lease since `since` should get an error now. */
+  hasWaitedTooLong(since: number, now: number, usualMs = DATABASE_PATIENCE_MS): boolean {
+    return since < this.ago(usualMs, now) && since < this.ago(this.patienceMs(now, usualMs), now)
   }
 
   /**
-   * How long database clients wait. It is longer while any peer is busy, because that may be their master, or a voter
-   * that leases depend on.
+   * How long clients wait. It is longer than `usualMs` while any peer is busy, because that may be their master, or a
+   * voter that leases depend on.
    */
-  patienceMs(now: number): number {
+  patienceMs(now: number, usualMs = DATABASE_PATIENCE_MS): number {
     // Count recently busy peers too, because an election and a new lease may still be needed after a peer resumes.
     const recently = this.ago(DATABASE_PATIENCE_MS / 2, now)
     const wasAnyBusy = [...this.#noticeAt.values()].some((at) => at >= recently)
-    return DATABASE_PATIENCE_MS + (wasAnyBusy ? BUSY_MS_MAX : 0)
+    return usualMs + (wasAnyBusy ? BUSY_MS_MAX : 0)
   }
 
   /** The length of a stall that no tick has recorded yet. */

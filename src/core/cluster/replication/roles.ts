@@ -32,8 +32,10 @@ export interface RoleListener {
 export class Roles {
   readonly role = new Uint8Array(BUCKET_COUNT)
   servingCount = BUCKET_COUNT
-  /** True if this node has had no lease for a while (routing/cut-off.ts). */
+  /** True if this node has had no lease for a while (cluster/cut-off.ts). */
   isCutOff = false
+  /** True if this master has had no lease for longer than a failover takes. */
+  isStranded = false
   /**
    * `isFollowing` is true while a migration or restore fills some buckets (execution/database/following.ts).
    * `isPassing` is true while the standalone port passes its commands to the old server.

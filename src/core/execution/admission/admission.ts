@@ -14,6 +14,7 @@ import {
   IS_NO_AUTH,
   IS_NO_MULTI,
   IS_READ_ONLY,
+  IS_SEARCH,
   IS_TRANSACTION_CONTROL,
   IS_WRITE,
   RUNS_SCRIPT,
@@ -37,6 +38,7 @@ import {WAITS_FOR_CLUSTER} from '../../../constants.ts'
 import {bucketOfKeys, namesReceipt} from '../database/key-buckets.ts'
 import {isPassedWithoutKeys} from '../database/following.ts'
 import {clusterPortText, namesClusterPort} from '../../../protocol/cluster-port.ts'
+import {ERR_NO_MASTER} from '../../../protocol/kvbatch.ts'
 import {ERR_LOADING} from '../../../protocol/proxy-talk.ts'
 import {fenceError, hasFence, waitsAtFence} from './fences.ts'
 import type {Command} from '../command/command.ts'
@@ -150,6 +152,7 @@ function route(c: Context, command: Command): boolean {
   const bucket = bucketOfKeys(command, c.request)
   if (bucket === MANY_BUCKETS) return refuse(c, "CROSSSLOT Keys in request don't hash to the same slot")
   c.bucket = bucket
+  if (c.engine.roles.isCutOff && needsLease(c, command) && waitsForLease(c)) return false
   if (bucket === NO_BUCKET) return !walksIntoHold(c, command)
   if (namesReceipt(command, c.request, bucket)) return refuse(c, ERR_RECEIPT_KEY)
   const {engine} = c
@@ -162,6 +165,23 @@ function route(c: Context, command: Command): boolean {
   return !parkOrRefuse(c, bucket)
 }
 
+/** True if the reply to this request on the cluster port depends on data that this node serves. */
+function needsLease({engine, bucket}: Context, {bits}: Command): boolean {
+  if (bucket !== NO_BUCKET) return engine.roles.isServing(bucket)
+  return (bits & (IS_WRITE | IS_READ_ONLY)) !== 0 && (bits & (RUNS_SCRIPT | IS_SEARCH)) === 0
+}
+
+/**
+ * Called while this node is cut off (cluster/cut-off.ts). Returns true if the request was parked or refused. A batch
+ * runs as usual, because its sender notices a master that does not answer, and sends the batch to the next one.
+ */
+function waitsForLease(c: Context): boolean {
+  const {session, engine} = c
+  // Inside MULTI the command is only queued. EXEC does the waiting.
+  if (engine.cluster!.hasLease || session.batch !== null || session.inTransaction) return false
+  return engine.roles.isStranded ? !refuse(c, ERR_NO_MASTER) : parkUntilWoken(c)
+}
+
 /**
  * Returns false if the request was refused or parked, or if it has no key but must go to the old server of a migration.
  */
@@ -171,7 +191,7 @@ function passesFences(c: Context, command: Command): boolean {
   if (error !== null && !waitsAtFence(engine, c)) return refuse(c, error)
   // Inside MULTI the command is only queued. EXEC does the waiting.
   if (session.inTransaction) return true
-  if (error !== null) return !parkAtFence(c)
+  if (error !== null) return !parkUntilWoken(c)
   const isSubscriber = session.subscriptions !== null && session.proto === 2
   if (!engine.roles.isPassing || session.database === NO_DATABASE || isSubscriber || !isPassedWithoutKeys(command))
     return true
@@ -179,7 +199,8 @@ function passesFences(c: Context, command: Command): boolean {
   return false
 }
 
-function parkAtFence(c: Context): true {
+/** Parks the request among the paused ones, which try again at each tick at the latest. */
+function parkUntilWoken(c: Context): true {
   c.engine.parking.waitForUnpause(c.session)
   c.verdict = PARKED
   return true
@@ -250,7 +271,7 @@ function isPaused(c: Context): boolean {
   if (verdict === REFUSE) {
     // In a transaction only EXEC gets here. Its client assumes that the transaction is over, so end it.
     if (c.session.inTransaction) endTransaction(c)
-    reject(c, 'CLUSTERDOWN The cluster is down')
+    reject(c, ERR_NO_MASTER)
   } else {
     parking.waitForUnpause(c.session)
     c.verdict = PARKED
@@ -287,7 +308,8 @@ export function transactionWaits(c: Context): boolean {
   const {session} = c
   const {queue, transactionBucket: bucket} = session
   const {parking} = c.engine
-  if (queueFenceError(c) !== null && queue.every((queued) => waitsAtFence(c.engine, queued))) return parkAtFence(c)
+  if (queueFenceError(c) !== null && queue.every((queued) => waitsAtFence(c.engine, queued))) return parkUntilWoken(c)
+  if (transactionLacksLease(c) && !c.engine.roles.isStranded) return parkUntilWoken(c)
   if (queue.some(({command}) => command.spec.group === 'scripting') && c.engine.scripting.runner.turns.mustWait(c))
     return true
   if (usesAllBuckets(session)) {
@@ -298,11 +320,18 @@ export function transactionWaits(c: Context): boolean {
   return queue.some(({command, request}) => parking.mustWait(bucket, command, request)) && parkOrRefuse(c, bucket)
 }
 
+/** For EXEC on the cluster port: true if this node serves the transaction's bucket, but is cut off. */
+function transactionLacksLease({engine: {roles, cluster}, session}: Context): boolean {
+  if (!roles.isCutOff || cluster!.hasLease || session.database !== NO_DATABASE || session.batch !== null) return false
+  return session.transactionBucket >= 0 && roles.isServing(session.transactionBucket)
+}
+
 /** For EXEC: why the transaction cannot run here, or null. */
 export function transactionProblem(c: Context): string | null {
   const {engine, session} = c
   const bucket = session.transactionBucket
   if (bucket >= 0 && engine.roles.role[bucket] !== ROLE_SERVING) return movedError(engine, bucket, session)
+  if (transactionLacksLease(c)) return ERR_NO_MASTER
   const isWrite = session.queue.some(({command}) => (command.bits & IS_WRITE) !== 0)
   return queueFenceError(c) ?? (isWrite ? writeRefusal(engine, bucket) : null)
 }

@@ -2,9 +2,7 @@
 import {expect, test} from 'vitest'
 import {DATABASE_PATIENCE_MS, BUSY_MS_MAX} from '../../../../src/constants.ts'
 import {Stalls} from '../../../../src/core/cluster/peer/stalls.ts'
-import {lookAtLease} from '../../../../src/core/routing/cut-off.ts'
 import {down, incarnation, makeMap, mustApply, nodeId} from '../make.ts'
-import type {Cluster} from '../../../../src/core/cluster/cluster.ts'
 
 function run(stalls: Stalls, from: number, to: number): void {
   for (let now = from; now <= to; now += 25) stalls.tick(now)
@@ -30,20 +28,6 @@ test('a node whose every turn is slow still times out', () => {
   const stalls = new Stalls(0)
   for (let now = 0; now <= 20_000; now += 500) stalls.tick(now)
   expect(stalls.ago(1_000, 20_000)).toBeGreaterThanOrEqual(14_500)
-})
-
-test('after a stall a master takes no new requests, but keeps the clients that wait for its lease', () => {
-  const stalls = new Stalls(0)
-  const roles = {isCutOff: false}
-  let aborts = 0
-  const gate = {leaseUntil: 0, abortWhere: () => aborts++}
-  const look = (now: number): void => lookAtLease({now, gate, roles, stalls} as unknown as Cluster)
-  stalls.tick(8_000)
-  look(8_000)
-  expect([roles.isCutOff, aborts]).toEqual([true, 0])
-  run(stalls, 8_000, 8_000 + DATABASE_PATIENCE_MS)
-  look(8_000 + DATABASE_PATIENCE_MS)
-  expect(aborts).toBe(1)
 })
 
 test('notices count only from the process that the map has, and while it is up', () => {
