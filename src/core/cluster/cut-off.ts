@@ -18,7 +18,7 @@ const STRANDED_MS = 2_000
 
 interface CutOffContext {
   readonly gate: Pick<Gate, 'leaseUntil' | 'isLeaseIgnored' | 'abortWhere'>
-  readonly roles: Pick<Roles, 'isCutOff' | 'isStranded' | 'servingCount'>
+  readonly roles: Pick<Roles, 'isCutOff' | 'clusterRequests' | 'servingCount'>
   readonly stalls: Stalls
   /** Monotonic ms. */
   readonly now: number
@@ -26,8 +26,8 @@ interface CutOffContext {
 
 export class CutOffWatch {
   /**
-   * The last tick at which this node had a lease or served no bucket. The end of the lease would not do: it is long ago
-   * for a node that has just started, or whose wall clock was set forward.
+   * The last tick at which this node had a lease or served no bucket. For cluster clients the end of the lease would
+   * not do: it is long ago for a node that has just started, or whose wall clock was set forward.
    */
   #leasedAt: number | null = null
 
@@ -35,13 +35,13 @@ export class CutOffWatch {
     const leaseUntil = gate.isLeaseIgnored ? Number.POSITIVE_INFINITY : gate.leaseUntil
     if (this.#leasedAt === null || now < leaseUntil || roles.servingCount === 0) this.#leasedAt = now
     // This uses real time, including stalls, because a master that was stalled may have been replaced.
-    const isCutOff = now - leaseUntil > CUT_OFF_MS
+    roles.isCutOff = now - leaseUntil > CUT_OFF_MS
+    const isUnsure = now - this.#leasedAt > CUT_OFF_MS
     // The rest excludes the node's own stalls: a request that stalled it is answered as soon as the lease is renewed.
     const isStranded = stalls.hasWaitedTooLong(this.#leasedAt, now, STRANDED_MS)
-    const hasChanged = isCutOff !== roles.isCutOff || isStranded !== roles.isStranded
-    roles.isCutOff = isCutOff
-    roles.isStranded = isStranded
-    if (hasChanged) parking.wakePaused()
+    const before = roles.clusterRequests
+    roles.clusterRequests = isStranded ? 'refuse' : isUnsure ? 'park' : 'run'
+    if (before === 'park' && roles.clusterRequests !== 'park') parking.wakePaused()
     if (stalls.hasWaitedTooLong(this.#leasedAt, now)) gate.abortWhere(() => true)
     // Standalone clients have no other node to ask, so they are also released by a node that serves no bucket.
     if (stalls.hasWaitedTooLong(leaseUntil, now)) gate.abortWhere(({database}) => database >= 0)

@@ -5,6 +5,7 @@ import {CutOffWatch} from '../../../src/core/cluster/cut-off.ts'
 import {Stalls} from '../../../src/core/cluster/peer/stalls.ts'
 import {incarnation, makeMap, nodeId} from './make.ts'
 import type {Client} from '../../../src/core/cluster/clients.ts'
+import type {Roles} from '../../../src/core/cluster/replication/roles.ts'
 
 const CLUSTER_CLIENT: Client = {database: -1}
 const STANDALONE_CLIENT: Client = {database: 0}
@@ -12,7 +13,11 @@ const STANDALONE_CLIENT: Client = {database: 0}
 /** A master whose lease ends at time 0, with a delayed reply for a client of each port. */
 class Master {
   readonly stalls = new Stalls(0)
-  readonly roles = {isCutOff: false, isStranded: false, servingCount: 1}
+  readonly roles: Pick<Roles, 'isCutOff' | 'clusterRequests' | 'servingCount'> = {
+    isCutOff: false,
+    clusterRequests: 'run',
+    servingCount: 1,
+  }
   waiting = [CLUSTER_CLIENT, STANDALONE_CLIENT]
   readonly gate = {
     leaseUntil: 0,
@@ -35,20 +40,20 @@ test('after a stall a master takes no new requests, but keeps the clients that w
   const master = new Master()
   master.run(0)
   master.run(8_000)
-  expect(master.roles).toMatchObject({isCutOff: true, isStranded: false})
+  expect(master.roles).toMatchObject({isCutOff: true, clusterRequests: 'park'})
   expect(master.waiting).toHaveLength(2)
   master.run(8_000, 8_000 + DATABASE_PATIENCE_MS)
-  expect([master.roles.isStranded, master.waiting]).toEqual([true, []])
+  expect([master.roles.clusterRequests, master.waiting]).toEqual(['refuse', []])
 })
 
-test('a node that gets its buckets before its first lease refuses no cluster client', () => {
+test('a node that gets its buckets before its first lease runs the requests of cluster clients', () => {
   const master = new Master()
   master.gate.leaseUntil = Number.NEGATIVE_INFINITY
   master.roles.servingCount = 0
   master.run(0, 60_000)
   master.roles.servingCount = 1
-  master.run(60_000, 61_000)
-  expect([master.roles.isStranded, master.waiting]).toEqual([false, [CLUSTER_CLIENT]])
+  master.run(60_000, 60_100)
+  expect([master.roles.clusterRequests, master.waiting]).toEqual(['run', [CLUSTER_CLIENT]])
 })
 
 test('a master refuses no cluster client because its wall clock was set forward', () => {
@@ -57,7 +62,7 @@ test('a master refuses no cluster client because its wall clock was set forward'
   master.run(0, 10_000)
   master.gate.leaseUntil -= 3_600_000
   master.run(10_025)
-  expect(master.roles).toMatchObject({isCutOff: true, isStranded: false})
+  expect(master.roles).toMatchObject({isCutOff: true, clusterRequests: 'run'})
   expect(master.waiting).toContain(CLUSTER_CLIENT)
 })
 
@@ -68,7 +73,7 @@ test('cluster clients wait longer while another node is busy', () => {
   for (let now = 0; now <= 3_000 + BUSY_MS_MAX; now += 100) {
     master.stalls.noticed(map, nodeId(1), incarnation(1), now)
     master.run(now)
-    if (master.roles.isStranded) strandedAt.push(now)
+    if (master.roles.clusterRequests === 'refuse') strandedAt.push(now)
   }
   expect(strandedAt[0]).toBe(2_100 + BUSY_MS_MAX)
 })

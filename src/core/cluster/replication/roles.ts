@@ -34,8 +34,8 @@ export class Roles {
   servingCount = BUCKET_COUNT
   /** True if this node has had no lease for a while (cluster/cut-off.ts). */
   isCutOff = false
-  /** True if this master has had no lease for longer than a failover takes. */
-  isStranded = false
+  /** What happens to the requests on the cluster port that need a lease (cluster/cut-off.ts). */
+  clusterRequests: 'run' | 'park' | 'refuse' = 'run'
   /**
    * `isFollowing` is true while a migration or restore fills some buckets (execution/database/following.ts).
    * `isPassing` is true while the standalone port passes its commands to the old server.

@@ -152,7 +152,7 @@ function route(c: Context, command: Command): boolean {
   const bucket = bucketOfKeys(command, c.request)
   if (bucket === MANY_BUCKETS) return refuse(c, "CROSSSLOT Keys in request don't hash to the same slot")
   c.bucket = bucket
-  if (c.engine.roles.isCutOff && needsLease(c, command) && waitsForLease(c)) return false
+  if (c.engine.roles.clusterRequests !== 'run' && needsLease(c, command) && waitsForLease(c)) return false
   if (bucket === NO_BUCKET) return !walksIntoHold(c, command)
   if (namesReceipt(command, c.request, bucket)) return refuse(c, ERR_RECEIPT_KEY)
   const {engine} = c
@@ -179,7 +179,7 @@ function waitsForLease(c: Context): boolean {
   const {session, engine} = c
   // Inside MULTI the command is only queued. EXEC does the waiting.
   if (engine.cluster!.hasLease || session.batch !== null || session.inTransaction) return false
-  return engine.roles.isStranded ? !refuse(c, ERR_NO_MASTER) : parkUntilWoken(c)
+  return engine.roles.clusterRequests === 'refuse' ? !refuse(c, ERR_NO_MASTER) : parkUntilWoken(c)
 }
 
 /**
@@ -309,7 +309,7 @@ export function transactionWaits(c: Context): boolean {
   const {queue, transactionBucket: bucket} = session
   const {parking} = c.engine
   if (queueFenceError(c) !== null && queue.every((queued) => waitsAtFence(c.engine, queued))) return parkUntilWoken(c)
-  if (transactionLacksLease(c) && !c.engine.roles.isStranded) return parkUntilWoken(c)
+  if (c.engine.roles.clusterRequests === 'park' && transactionLacksLease(c)) return parkUntilWoken(c)
   if (queue.some(({command}) => command.spec.group === 'scripting') && c.engine.scripting.runner.turns.mustWait(c))
     return true
   if (usesAllBuckets(session)) {
@@ -322,7 +322,8 @@ export function transactionWaits(c: Context): boolean {
 
 /** For EXEC on the cluster port: true if this node serves the transaction's bucket, but is cut off. */
 function transactionLacksLease({engine: {roles, cluster}, session}: Context): boolean {
-  if (!roles.isCutOff || cluster!.hasLease || session.database !== NO_DATABASE || session.batch !== null) return false
+  if (roles.clusterRequests === 'run' || cluster!.hasLease) return false
+  if (session.database !== NO_DATABASE || session.batch !== null) return false
   return session.transactionBucket >= 0 && roles.isServing(session.transactionBucket)
 }
 
