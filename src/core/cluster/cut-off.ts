@@ -26,14 +26,15 @@ interface CutOffContext {
 
 export class CutOffWatch {
   /**
-   * The last tick at which this node had a lease or served no bucket. For cluster clients the end of the lease would
-   * not do: it is long ago for a node that has just started, or whose wall clock was set forward.
+   * When this node last had a lease or served no bucket. For cluster clients the end of the lease alone would not do:
+   * it is long ago for a node that has just started, or whose wall clock was set forward.
    */
   #leasedAt: number | null = null
 
   tick({gate, roles, stalls, now}: CutOffContext, parking: Pick<ParkedWork, 'wakePaused'>): void {
     const leaseUntil = gate.isLeaseIgnored ? Number.POSITIVE_INFINITY : gate.leaseUntil
-    if (this.#leasedAt === null || now < leaseUntil || roles.servingCount === 0) this.#leasedAt = now
+    if (this.#leasedAt === null || roles.servingCount === 0) this.#leasedAt = now
+    else this.#leasedAt = Math.max(this.#leasedAt, Math.min(now, leaseUntil))
     // This uses real time, including stalls, because a master that was stalled may have been replaced.
     roles.isCutOff = now - leaseUntil > CUT_OFF_MS
     const isUnsure = now - this.#leasedAt > CUT_OFF_MS

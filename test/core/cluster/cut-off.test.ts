@@ -66,6 +66,15 @@ test('a master refuses no cluster client because its wall clock was set forward'
   expect(master.waiting).toContain(CLUSTER_CLIENT)
 })
 
+test('a slow master keeps its clients if it has a lease between its ticks', () => {
+  const master = new Master()
+  for (let now = 0; now <= 60_000; now += 500) {
+    master.gate.leaseUntil = now - 100
+    master.run(now)
+  }
+  expect([master.roles.clusterRequests, master.waiting.length]).toEqual(['run', 2])
+})
+
 test('cluster clients wait longer while another node is busy', () => {
   const master = new Master()
   const map = makeMap(3)
