@@ -9,7 +9,7 @@
  * If two processes have two connections, the node with the smaller id decides which one stays:
  * - If both dialled at once, the one that came up first stays.
  * - If a new one arrives beside an older one, the new one replaces it. A node dials only a peer that it has no
- *   connection to, so the dialler must have lost the older one.
+ *   connection to or that has a new address, so the dialler has lost the older one or no longer wants it.
  *
  * The accepting node presents a certificate for its address. The connecting node authenticates with the cluster secret,
  * or with a node's certificate if there is no secret.
@@ -274,7 +274,8 @@ export class PeerNet {
       this.#dial(address),
     )
     this.#dialers.set(peer.id, dialer)
-    if (!this.#open.has(peer.id)) dialer.begin()
+    const link = this.#open.get(peer.id)
+    if (!link || link.expectedId !== null) dialer.begin()
   }
 
   #drop(id: string, dialer: Dialer): void {
@@ -283,13 +284,13 @@ export class PeerNet {
     this.#open.get(id)?.sayGoodbye()
   }
 
+  /**
+   * Dials the peer's new address, and keeps the open connection until a new one replaces it. The address may be
+   * outdated: the cluster map has a restarted peer's old address until that peer is admitted again.
+   */
   #move(peer: PeerAddress, dialer: Dialer): void {
-    this.#dialers.delete(peer.id)
     dialer.stop()
-    const link = this.#open.get(peer.id)
-    if (link && link.expectedId !== null) link.sayGoodbye()
-    // The `disconnected` callback may already have added the peer again through `setPeers`.
-    if (!this.#dialers.has(peer.id)) this.#addPeer(peer)
+    this.#addPeer(peer)
   }
 
   #accept(socket: Socket): void {

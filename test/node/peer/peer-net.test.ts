@@ -1,11 +1,11 @@
 /** Nodes find each other, keep one connection a pair, and come back together after whatever happened to it. */
-import {createServer, connect, type AddressInfo, type Socket} from 'node:net'
 import {describe, expect, onTestFinished, test} from 'vitest'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import {PeerNet, type PeerAddress, type PeerNetOptions} from '../../../src/node/peer/peer-net.ts'
 import {seededRandom} from '../../support/random.ts'
 import {sleep, waitFor} from '../../support/wait.ts'
 import {PEER_QUEUE_BYTES_MAX} from '../../../src/node/peer/limits.ts'
+import {Relay} from './relay.ts'
 
 const HOST = '127.0.0.1'
 
@@ -64,51 +64,6 @@ async function startPair(options: Partial<PeerNetOptions> = {}): Promise<[TestNo
   b.net.setPeers([a.address])
   await connected(a, b)
   return [a, b]
-}
-
-/** A relay in front of a port, which can do to a connection what networks do. */
-class Relay {
-  readonly pairs: {readonly near: Socket; readonly far: Socket}[] = []
-  port = 0
-  /** The end of one half is kept from the other. */
-  isSilent = false
-  /** Changes what goes to the port. */
-  onBytes: (bytes: Buffer) => Buffer | null = (bytes) => bytes
-
-  static async start(target: number): Promise<Relay> {
-    const relay = new Relay()
-    const server = createServer((near) => {
-      const far = connect(target, HOST)
-      relay.pairs.push({near, far})
-      near.on('data', (bytes: Buffer) => {
-        const passed = relay.onBytes(bytes)
-        if (passed) far.write(passed)
-      })
-      far.on('data', (bytes: Buffer) => near.write(bytes))
-      for (const [one, other] of [
-        [near, far],
-        [far, near],
-      ] as const) {
-        one.on('error', () => one.destroy())
-        one.on('end', () => other.end())
-        one.on('close', () => !relay.isSilent && other.destroy())
-      }
-    })
-    await new Promise<void>((resolve) => server.listen(0, HOST, resolve))
-    relay.port = (server.address() as AddressInfo).port
-    onTestFinished(() => {
-      server.close()
-      relay.cut()
-    })
-    return relay
-  }
-
-  cut(): void {
-    for (const {near, far} of this.pairs.splice(0)) {
-      near.destroy()
-      far.destroy()
-    }
-  }
 }
 
 describe('two nodes', () => {
@@ -245,9 +200,21 @@ describe('a peer', () => {
     await connected(a, old)
     const moved = await startNode('b', {incarnation: 'b2'})
     a.net.setPeers([moved.address])
-    expect(a.events).toEqual(['+b b1', '-b'])
+    await waitFor('a has the new one', () => a.events.includes('+b b2'))
     await connected(a, moved)
     expect(a.events).toEqual(['+b b1', '-b', '+b b2'])
+  })
+
+  test('stays connected if it does not answer at its new address, which may come from an outdated map', async () => {
+    const [a, b] = [await startNode('a'), await startNode('b')]
+    a.net.setPeers([b.address])
+    await connected(a, b)
+    const other = await startNode('c')
+    a.net.setPeers([{...b.address, port: other.port}])
+    await waitFor('a has called the new address', () => a.refusals.length > 0)
+    expect(a.net.send(b.id, Buffer.from('still here'))).toBe(true)
+    await waitFor('b has the packet', () => b.packets.length === 1)
+    expect(a.events).toEqual(['+b b1'])
   })
 
   test('that nobody named may stay, and is not dialled when it is named', async () => {
