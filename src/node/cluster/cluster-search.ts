@@ -63,18 +63,24 @@ export class ClusterSearch {
     return hint === '' && (keptJoin(facts) === undefined || !namesOthers(join, facts))
   }
 
-  /** Searches again, and asks each node for its peer port: it may have restarted on a port that no cluster map has. */
+  /**
+   * Searches again, and asks each node for its own peer port. It may have restarted on a port that is in no cluster map
+   * yet, or in only some nodes' maps.
+   */
   async tick(): Promise<void> {
     if (performance.now() - this.#soughtAt < SEEK_MS) return
     const {rejoin, asker} = this.#host.seeker()
     this.#soughtAt = Number.POSITIVE_INFINITY
     const {answers, silent} = await askOthers(rejoin, asker)
     this.silent = silent
-    await this.ask(answers.flatMap(({waitsAt}) => waitsAt ?? []))
+    await this.ask(answers.flatMap(({ownAddress}) => ownAddress ?? []))
   }
 
-  /** Asks for the cluster's peers once, and dials them. Resolves to null if a node supplied them. */
-  async ask(waiting: readonly PeerAddress[] = []): Promise<NoneFound | null> {
+  /**
+   * Asks for the cluster's peers once, and dials them. Resolves to null if a node supplied them. `reported` has the
+   * addresses that nodes gave for themselves, which override those in the answer.
+   */
+  async ask(reported: readonly PeerAddress[] = []): Promise<NoneFound | null> {
     const host = this.#host
     const {cluster, clusterId, stored, asker, join, rejoin} = host.seeker()
     const isFree = hasLeft(stored.facts)
@@ -82,9 +88,9 @@ export class ClusterSearch {
     const found = await findPeers(rejoin, {...asker, isFree, clusterId: isFree ? '' : clusterId})
     this.#soughtAt = performance.now()
     const isSought = cluster?.isAdmitted === false && cluster === host.seeker().cluster
-    const located = (peer: PeerAddress): PeerAddress => waiting.find(({id}) => id === peer.id) ?? peer
+    const located = (peer: PeerAddress): PeerAddress => reported.find(({id}) => id === peer.id) ?? peer
     if ('problems' in found) {
-      if (isSought && waiting.length > 0) host.dial(this.#knownPeers.map(located))
+      if (isSought && reported.length > 0) host.dial(this.#knownPeers.map(located))
       return found
     }
     if (!isSought) return null

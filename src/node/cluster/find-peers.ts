@@ -29,8 +29,8 @@ export interface Answer extends Found {
   /** The asking node's address in the answering node's map, or null if that map has no such member. */
   readonly askerAt: Address | null
   readonly isAdmitted: boolean
-  /** The answering node's peer address. Present only while that node waits to be admitted. */
-  readonly waitsAt: PeerAddress | undefined
+  /** The answering node's current peer address, if it gave one. */
+  readonly ownAddress: PeerAddress | undefined
   /** True if the answering node's cluster has given up the asking node. */
   readonly knowsUsGone: boolean
   /** Present if the answering node runs with --bootstrap-expect and has no cluster yet. */
@@ -219,17 +219,19 @@ function parsePeers(text: string, asker: string): (Answer & {readonly ownHost: s
   if (!Array.isArray(said?.members)) return null
   const peers = said.members.flatMap(peerIn)
   const clusterId = typeof said.clusterId === 'string' ? said.clusterId : ''
-  const ownHost = peers.find(({id}) => id === said.self)?.host ?? ''
+  const inMap = peers.find(({id}) => id === said.self)
+  const isAdmitted = said.isAdmitted === true
   const line = said.members.find((member: {id?: unknown} | null) => member?.id === asker) as Address | undefined
   const known = {self: String(said.self), askerAt: line ? {host: line.host, port: line.port} : null}
   const knowsUsGone = Array.isArray(said.givenUp) && said.givenUp.includes(asker)
   return {
     clusterId,
     peers,
-    isAdmitted: said.isAdmitted === true,
-    ownHost,
+    isAdmitted,
+    ownHost: inMap?.host ?? '',
     knowsUsGone,
-    waitsAt: peerIn(said.waitsAt)[0],
+    // Until a node is admitted, the map has the address of its previous incarnation.
+    ownAddress: isAdmitted ? inMap : peerIn(said.waitsAt)[0],
     waiter: isWaiter(said.waiter) ? said.waiter : undefined,
     ...known,
   }
