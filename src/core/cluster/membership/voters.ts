@@ -65,6 +65,8 @@ function sameIds(a: readonly string[], b: readonly string[]): boolean {
 
 function chooseVoters(map: ClusterMap, members: readonly Member[], voters: readonly string[]): string[] {
   const live = members.filter(({isDown}) => !isDown)
+  // After a restart of all nodes, every member is down for a moment. That says nothing about which of them should vote.
+  if (live.length === 0) return [...voters]
   // If all members are leaving, one stays usable: it keeps the buckets and ends as the only voter.
   const staying = live.filter(({isLeaving, index}) => !isLeaving || map.isUsable(index))
   const pool = staying.length > 0 ? staying : live

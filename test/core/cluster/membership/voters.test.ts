@@ -41,6 +41,12 @@ test('a voter that is down is kept to make an odd number', () => {
   expect(wanted(map, 0, 2, 3)).toContain(3)
 })
 
+test('the voters stay while every member is down, as after a restart of all nodes', () => {
+  const map = makeZoned('aaa')
+  for (const n of [0, 1, 2]) mustApply(map, down(n))
+  expect(wanted(map, 0, 1, 2)).toEqual([0, 1, 2])
+})
+
 test('one change after the other leads to an end, wherever it begins', () => {
   const random = seededRandom(1)
   for (let i = 0; i < 200; i++) {
