@@ -4,7 +4,12 @@ import {Change} from '../../../record/codec.ts'
 import {mayAddData, transactionProblem, transactionWaits} from '../../execution/admission/admission.ts'
 import {isRefusal} from '../../execution/admission/redirects.ts'
 import {executeQueue} from '../../execution/running/transaction.ts'
-import {abortTransaction, endTransaction, endWatches} from '../../execution/admission/transaction-queue.ts'
+import {
+  abortTransaction,
+  endTransaction,
+  endWatches,
+  failsWithoutBucket,
+} from '../../execution/admission/transaction-queue.ts'
 import {denial, userOf} from '../../execution/admission/guard.ts'
 import {eachQueued, enterTransaction} from '../../execution/admission/enter-database.ts'
 import {MANY_BUCKETS} from '../../execution/session/session.ts'
@@ -42,7 +47,8 @@ function exec(c: Context): void {
     return c.fail('EXECABORT Transaction discarded because of previous errors.')
   }
   // Memory may have filled up since the commands were queued. Check now, before any of them is applied.
-  session.isOutOfMemory = session.queue.some(({command}) => mayAddData(command)) && !engine.eviction.makeRoom()
+  const addsData = !failsWithoutBucket(session) && session.queue.some(({command}) => mayAddData(command))
+  session.isOutOfMemory = addsData && !engine.eviction.makeRoom()
   if (session.isOutOfMemory && session.queue.some(({command}) => (command.bits & IS_DENY_OOM) !== 0)) {
     return abortTransaction(c, ERR_OUT_OF_MEMORY)
   }

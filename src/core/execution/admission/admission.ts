@@ -30,7 +30,13 @@ import {declaresNoWrites} from '../script/no-writes.ts'
 import {REFUSE, RUN} from '../waiting/pause.ts'
 import {ROLE_SERVING} from '../../cluster/replication/roles.ts'
 import {MANY_BUCKETS, NO_BUCKET, type Session} from '../session/session.ts'
-import {abortTransaction, endTransaction, queueCommand, usesAllBuckets} from './transaction-queue.ts'
+import {
+  abortTransaction,
+  endTransaction,
+  failsWithoutBucket,
+  queueCommand,
+  usesAllBuckets,
+} from './transaction-queue.ts'
 import {ERR_IN_USE} from '../database/forwarding.ts'
 import {NO_DATABASE} from '../command/database-indexes.ts'
 import {ERR_RECEIPT_KEY} from '../../../base/receipt-key.ts'
@@ -333,7 +339,7 @@ export function transactionProblem(c: Context): string | null {
   const bucket = session.transactionBucket
   if (bucket >= 0 && engine.roles.role[bucket] !== ROLE_SERVING) return movedError(engine, bucket, session)
   if (transactionLacksLease(c)) return ERR_NO_MASTER
-  const isWrite = session.queue.some(({command}) => (command.bits & IS_WRITE) !== 0)
+  const isWrite = !failsWithoutBucket(session) && session.queue.some(({command}) => (command.bits & IS_WRITE) !== 0)
   return queueFenceError(c) ?? (isWrite ? writeRefusal(engine, bucket) : null)
 }
 

@@ -46,6 +46,14 @@ export function usesAllBuckets({database, queue}: Session, access = IS_WRITE | I
 }
 
 /**
+ * For EXEC: true if the transaction will not run, and has no bucket for that reason. This node's limits on writes must
+ * not decide its reply, because they may apply only to other buckets.
+ */
+export function failsWithoutBucket({transactionBucket, isDirty, isTransactionBad}: Session): boolean {
+  return transactionBucket === MANY_BUCKETS || (transactionBucket === NO_BUCKET && (isDirty || isTransactionBad))
+}
+
+/**
  * Ends the transaction when EXEC itself is refused, and replies EXECABORT. `error` is the reason, with its error code.
  */
 export function abortTransaction(context: Context, error: string): void {
