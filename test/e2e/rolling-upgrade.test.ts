@@ -21,7 +21,7 @@ import {TYPE_READS, TYPE_WRITES} from '../released/types.ts'
 import {unpackProgram, VersionedNode} from '../released/program.ts'
 import {ProcessCluster} from './support/processes.ts'
 import {StockLoad} from './support/stock-load.ts'
-import {LATEST, RELEASES} from '../released/releases.ts'
+import {LATEST, RELEASES, WITH_MIXED_ROLES} from '../released/releases.ts'
 import {FEATURE_LEVEL} from '../../src/base/feature-level.ts'
 import type {RunRecord} from '../../src/verify/chaos/run-record.ts'
 
@@ -94,7 +94,8 @@ async function upgrade(release: string): Promise<void> {
   const report = join(folder, 'report')
   const flags = ['--faults', 'none', '--seconds', `${LOAD_SECONDS}`, '--rate', '1k', '--clients', '30', '--seed', '1']
   const attached = ['--attach', `127.0.0.1:${nodes.ports[0]}`, '--on-fault', 'true', '--report', report]
-  const load = await StockLoad.start(data.map(({port}) => port))
+  const dataPorts = data.map(({port}) => port)
+  const load = await StockLoad.start(dataPorts, {hasMixedRoles: WITH_MIXED_ROLES.includes(release)})
   const tester = startChild(NOW, ['chaos', ...attached, ...flags])
   const change = async (node: VersionedNode, kv: string): Promise<void> => {
     await load.progress(STEP_OPERATIONS)

@@ -60,7 +60,7 @@ test('a cluster of 0.5 is upgraded, encrypted and given users under load', async
     expect(done, done.stderr).toMatchObject({exit: 0})
   }
 
-  const plain = await StockLoad.start(ports)
+  const plain = await StockLoad.start(ports, {hasMixedRoles: true})
   await roll(plain, tlsFlags(tls))
   const file = join(folder, 'password')
   writeFileSync(file, 'a-password\n')
@@ -87,7 +87,7 @@ test('a cluster of 0.5 is upgraded, encrypted and given users under load', async
       ])
   }
   await empty()
-  const secure = await StockLoad.start(ports, {...login, resp: 3})
+  const secure = await StockLoad.start(ports, {secure: {...login, resp: 3}})
   await operate('user', 'set', 'default', 'off')
   cluster.access = {ca: tls.ca, user: 'admin', 'password-file': file}
   await roll(secure, [...tlsFlags(tls), '--tls-only'])
@@ -98,7 +98,7 @@ test('a cluster of 0.5 is upgraded, encrypted and given users under load', async
   await expectNoError(secure)
 
   await empty()
-  await expectNoError(await StockLoad.start(ports, {...login, resp: 2}))
+  await expectNoError(await StockLoad.start(ports, {secure: {...login, resp: 2}}))
   const asApp = ['--tls', '--cacert', tls.ca, '--user', 'app', '--pass', 'a-password', '--no-auth-warning']
   for (const [resp, port] of [
     ['-2', ports[1]!],

@@ -8,6 +8,9 @@ export const RELEASES = readdirSync(import.meta.dirname, {withFileTypes: true}).
   entry.isDirectory() ? [entry.name] : [],
 )
 
+/** The releases up to 0.6. Their CLUSTER SLOTS lists a master as a replica of other buckets. */
+export const WITH_MIXED_ROLES = ['41c8c0f', 'db74d29', '3075ddd', 'c5efe25', 'a4b0b8b', '67e6455']
+
 /** Returns the promised items that the present list lacks. */
 export function missingOf(promised: readonly string[], present: readonly string[]): string[] {
   const has = new Set(present)

@@ -14,6 +14,9 @@ export const APPLICATION_TOOLS = join(CACHE, 'kv-application-tools')
 /** Where .ci/valkey installs Valkey. */
 export const CACHED_VALKEY = join(CACHE, 'kv-valkey-9.1/bin/valkey-server')
 
+/** Where .ci/redis-py installs redis-py 4.4.2. */
+export const CACHED_REDIS_PY = join(CACHE, 'kv-redis-py-4.4.2')
+
 /** The pinned runtime; tests may be started by another node. */
 export function nodeBinary(): string {
   const pinned = `${REPO_ROOT}/node_modules/.bin/node`

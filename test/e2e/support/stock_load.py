@@ -14,6 +14,7 @@ import os
 import signal
 import sys
 import time
+import traceback
 
 from redis.cluster import ClusterNode, RedisCluster
 
@@ -72,14 +73,15 @@ def read(name, reply):
 
 
 def attempt(run):
-    """One operation; its error is counted by its text."""
+    """One operation; its error is counted by its text and the function that raised it."""
     global ok
     try:
         run()
         ok += 1
         return True
     except Exception as error:
-        text = f"{type(error).__name__}: {error}"
+        origin = traceback.extract_tb(error.__traceback__)[-1]
+        text = f"{type(error).__name__}: {error} (in {origin.name}, {os.path.basename(origin.filename)}:{origin.lineno})"
         errors[text] = errors.get(text, 0) + 1
         return False
 
