@@ -275,6 +275,7 @@ export class PeerNet {
     )
     this.#dialers.set(peer.id, dialer)
     const link = this.#open.get(peer.id)
+    // A link has an expected id if this node dialled it. If the peer dialled the open link, that link is enough.
     if (!link || link.expectedId !== null) dialer.begin()
   }
 

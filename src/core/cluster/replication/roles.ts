@@ -34,7 +34,7 @@ export class Roles {
   servingCount = BUCKET_COUNT
   /** True if this node has had no lease for a while (cluster/cut-off.ts). */
   isCutOff = false
-  /** What happens to the requests on the cluster port that need a lease (cluster/cut-off.ts). */
+  /** Whether this master runs, parks or refuses cluster-port requests that need a lease (cluster/cut-off.ts). */
   clusterRequests: 'run' | 'park' | 'refuse' = 'run'
   /**
    * `isFollowing` is true while a migration or restore fills some buckets (execution/database/following.ts).
