@@ -237,7 +237,7 @@ export class BatchReceiver implements Router, BatchSource {
   #chooseWay(target: number, command: Command, request: Request): void {
     const header = this.#header
     const attempt = this.#attempt
-    const {cluster, roles, databases, pause, isLoading} = this.#engine
+    const {cluster, roles, databases, isLoading} = this.#engine
     const forwarder = this.#forwarder
     this.#target = target
     if (forwarder === null) header.tag = databases.of(header.database).tag
@@ -245,8 +245,6 @@ export class BatchReceiver implements Router, BatchSource {
     if (!this.#dispatch.sendsBatches) return attempt.end('off')
     // Hand back instead of waiting: the stamp may come from another cluster, or from before a forced recovery.
     if (isLoading || (cluster !== null && cluster.appliedIndex < header.stamp)) return attempt.end('back')
-    // This node is about to exit, and would refuse a transaction that an earlier attempt may have run.
-    if (pause.isRefusing) return attempt.end('back')
     if (header.attempt === 1 && header.tag !== databases.of(header.database).tag) return attempt.end('unserved')
     this.#isInBatch = true
     header.bucket = forwarder === null ? target : bucketOfBatch(databases, header, this.#session, command, request)
@@ -299,6 +297,9 @@ export class BatchReceiver implements Router, BatchSource {
   #passOn(command: Command, request: Request, out: ReplyWriter): number {
     const session = this.#session
     const attempt = this.#attempt
+    // This node is about to exit, and would refuse a transaction that an earlier attempt may have run. The check is not
+    // in `#chooseWay`, because the stop may pause the transaction first, and refuse it only after the final save.
+    if (this.#engine.pause.isRefusing && !this.isWaiting) return this.#handBack('back', out)
     const start = out.pos
     attempt.mayBeRephrased = readsFromNow(command, request)
     session.isPassingOn = true

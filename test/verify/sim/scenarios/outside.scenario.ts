@@ -250,15 +250,21 @@ function* scriptAtStop(stage: Stage, place: Place): Script {
   yield* sender.expect(1)
 }
 
-function* transactionThroughStoppingNode(stage: Stage): Script {
+/** If `isPausedFirst`, the transaction arrives while the node still saves its data, and waits until the save ends. */
+function* transactionThroughStoppingNode(stage: Stage, isPausedFirst: boolean): Script {
   const [route, sender] = yield* open(stage, 'master')
   sender.send('MULTI', 'INCR n', 'EXEC')
   yield* settle(route)
   yield* sender.connect(route.entry)
   const node = route.node(route.entry)
-  node.turn(() => node.engine.release(true))
+  node.turn(() => (isPausedFirst ? node.engine.pause.forStop() : node.engine.release(true)))
   sender.send()
+  if (isPausedFirst) {
+    yield stage.wait(SETTLE_MS)
+    node.turn(() => node.engine.release(true))
+  }
   yield* sender.readAttempt()
+  yield stage.must('it is handed back', () => sender.reasons.join() === 'back', 0)
   stage.lose(route.entry, 'kill')
   yield* sender.connect(route.master)
   sender.send()
@@ -316,11 +322,11 @@ export const outside: readonly Scenario[] = [
     options: OPTIONS,
     script: (stage) => mastersReturn(stage, 3, ERR_SPENT),
   },
-  {
-    name: 'a node that is about to exit hands back a transaction in doubt',
+  ...[false, true].map((isPausedFirst) => ({
+    name: `a node that is about to exit hands back a transaction in doubt${isPausedFirst ? ' that it has paused' : ''}`,
     options: OPTIONS,
-    script: transactionThroughStoppingNode,
-  },
+    script: (stage: Stage) => transactionThroughStoppingNode(stage, isPausedFirst),
+  })),
   {name: 'a node without a cluster map does not call its cluster older', options: OPTIONS, script: helloBeforeJoin},
   {name: 'below level 8 no batch runs', options: {...OPTIONS, level: LEVEL_RECEIPTS - 1}, script: belowLevel},
   ...Object.entries(OF_PLACE).flatMap(([name, script]) =>
