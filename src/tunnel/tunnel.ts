@@ -87,6 +87,11 @@ export class Tunnel {
     return this.#silentBeats > 1
   }
 
+  /** How long the other end has been known to be busy since it last sent anything, up to BUSY_MS_MAX. */
+  get busyMs(): number {
+    return this.#busyBeats * TUNNEL_HEARTBEAT_MS
+  }
+
   get streamCount(): number {
     return this.#streams.size
   }
@@ -194,7 +199,7 @@ export class Tunnel {
    * this process does not count against the other end.
    */
   beat(isPeerBusy = false): void {
-    if (isPeerBusy && this.#busyBeats * TUNNEL_HEARTBEAT_MS < BUSY_MS_MAX) this.#busyBeats++
+    if (isPeerBusy && this.busyMs < BUSY_MS_MAX) this.#busyBeats++
     else this.#silentBeats++
     if (this.#silentBeats * TUNNEL_HEARTBEAT_MS > TUNNEL_SILENCE_MS) this.destroy()
     else this.giveCredit()

@@ -4,7 +4,7 @@
  * large reply would delay leases. Requests that were in flight when this node became their master reach it through a
  * tunnel to itself.
  */
-import {FAILURE_TIMEOUT_MS, PEER_BACKOFF_MS_MIN} from '../../constants.ts'
+import {BUSY_MS_MAX, FAILURE_TIMEOUT_MS, PEER_BACKOFF_MS_MIN} from '../../constants.ts'
 import {Tunnel, loopTunnel} from '../../tunnel/tunnel.ts'
 import {TUNNEL_HEARTBEAT_MS} from '../../tunnel/limits.ts'
 import type {Cluster} from '../cluster/cluster.ts'
@@ -18,11 +18,17 @@ import type {Member} from '../cluster/map/member.ts'
  * down by then.
  */
 const MISSED_MS = FAILURE_TIMEOUT_MS + TUNNEL_HEARTBEAT_MS
+/**
+ * A master that is declared down after a stall of this length was too busy. After a shorter stall it was declared down
+ * for another reason, such as a late lease. The value is far below BUSY_MS_MAX, because this node counts less of the
+ * stall than the leader if it misses notices or stalls itself.
+ */
+const TOO_BUSY_MS = BUSY_MS_MAX / 2
 
 type Accept = (stream: Stream, entryNode: string, address: string) => void
 
 export class TunnelPool {
-  /** Tunnels that ended because their master was declared down while it was busy. */
+  /** Tunnels that ended because their master was declared down for being busy too long. */
   readonly tooBusy = new WeakSet<Carrier>()
   tooBusyCount = 0
   readonly #selfId: string
@@ -85,7 +91,7 @@ export class TunnelPool {
       else if (tunnel) this.#miss(id)
       else if (this.#missedSince.has(id)) this.to(member)
       if (member?.isDown) {
-        if (tunnel && stalls.isBusy(member.incarnation, now)) {
+        if (tunnel && tunnel.busyMs >= TOO_BUSY_MS && stalls.isBusy(member.incarnation, now)) {
           this.tooBusy.add(tunnel)
           this.tooBusyCount++
         }

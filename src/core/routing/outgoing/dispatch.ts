@@ -26,7 +26,7 @@ export interface Dispatch {
   tunnelTo(bucket: number): Tunnel | null
   /** The open tunnels to all other nodes that hold data. */
   tunnelsToOthers(): Tunnel[]
-  /** True if the tunnel ended because its master was declared down while it was busy. */
+  /** True if the tunnel ended because its master was declared down for being busy too long. */
   wasTooBusy(tunnel: Carrier): boolean
   /** `soon` calls the sender's `send` at the end of the turn, and `later` in a few ms. */
   soon(sender: Pick<Sender, 'send'>): void

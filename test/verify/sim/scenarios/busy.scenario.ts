@@ -6,7 +6,9 @@ import {makeBusy, sendFalseNotices} from '../../../../src/verify/sim/faults/busy
 import {OPTIONS} from './batches.scenario.ts'
 import {Route} from './route.ts'
 import {VERBS} from './words.ts'
-import {BUSY_MS_MAX} from '../../../../src/constants.ts'
+import {BUSY_MS_MAX, HEARTBEAT_MS} from '../../../../src/constants.ts'
+import {BUSY_NOTICE} from '../../../../src/core/cluster/peer/stalls.ts'
+import {ERR_OUTCOME_UNKNOWN, ERR_SPENT} from '../../../../src/protocol/kvbatch.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
 
@@ -43,7 +45,34 @@ function* busyAndBack(stage: Stage, i: number, ms: number, isMidTurn = false): S
   yield stage.must('it has a lease', () => stage.node(i).cluster.hasLease, 0)
 }
 
+/**
+ * A slow master can be declared down just as a short stall begins. Here only the entry node gets the notices, so that
+ * the leader does not wait.
+ */
+function* downInShortStall(stage: Stage): Script {
+  const route = yield* Route.open(stage)
+  const [master, entry] = [route.node(route.master), route.node(route.entry)]
+  route.requests.isMute = true
+  route.client.send('GET open', 'INCR n')
+  stage.lose(route.master, 'pause')
+  for (let ms = 0; ms < 2 * FAILOVER_MS; ms += HEARTBEAT_MS) {
+    entry.receive(master.id, master.incarnation, BUSY_NOTICE)
+    yield stage.wait(HEARTBEAT_MS)
+  }
+  yield* route.client.expect('1', 1)
+}
+
+function* downInLongStall(stage: Stage): Script {
+  const route = yield* Route.open(stage)
+  makeBusy(stage.sim, route.node(route.master))
+  route.client.send('GET open', 'INCR n')
+  yield* allStayUp(stage, BUSY_MS_MAX)
+  yield* route.client.expect(ERR_OUTCOME_UNKNOWN, ERR_SPENT)
+}
+
 export const busy: readonly Scenario[] = [
+  {name: 'requests run again if their master is down after a short stall', options: OPTIONS, script: downInShortStall},
+  {name: 'requests do not run again if their master was busy for 10 s', options: OPTIONS, script: downInLongStall},
   {
     name: 'a node is busy for 2.5 s in a request, and the cluster map does not change',
     options: {nodes: 3},
