@@ -70,12 +70,15 @@ async function open(driver: Pick<Driver, 'addresses' | 'access'>): Promise<Route
 async function writeOnce(client: Router, keys: readonly string[]): Promise<string[]> {
   const refused: string[] = []
   const left = keys.values()
+  let hasFailed = false
   const write = async (): Promise<void> => {
     for (const key of left) {
       const reply = await client.send(['SET', key, '1'], key).catch(() => null)
       if (reply === null || isError(reply)) refused.push(key)
-      // A node that hangs would cost a timeout for each further key.
-      if (reply === null) return
+      // A node that hangs would cost a timeout for each further key. All writers stop, because the few that were left
+      // would take minutes for the remaining keys.
+      hasFailed ||= reply === null
+      if (hasFailed) return
     }
   }
   await Promise.all(Array.from({length: IN_FLIGHT_MAX}, write))
