@@ -14,6 +14,7 @@
 import {DISK_RETRY_MS, PROPOSAL_RETRY_MS} from '../../../constants.ts'
 import {Journal} from '../replication/journal.ts'
 import {levelNeeded} from '../map/entry.ts'
+import {NO_NODE} from '../map/layout.ts'
 import {isSound} from '../map/map-state.ts'
 import {bucketsWhere, formatBuckets} from '../../../base/bucket-ranges.ts'
 import type {JournalSink} from '../../../record/log-entry.ts'
@@ -35,12 +36,13 @@ import type {ClusterEngine} from '../engine-port.ts'
  */
 export const DISK_GRACE_MS = 1_000
 /**
- * With `always`, writes wait while other nodes take over the buckets. They are refused if no bucket has moved for this
- * long.
+ * Waiting writes are refused after this long without progress. With `always`, progress is a bucket that another node
+ * takes over. With `everysec`, it is the result of retrying the disk: a full disk fails at once, but one that works may
+ * need seconds on a busy node, and a broken one may hang.
  */
-const RELIEF_MS = 5_000
-/** Writes wait at most this long for the result of retrying the disk, because a disk may hang. */
-const RETRY_WAIT_MS = 2_000
+const WRITE_WAIT_MS = 5_000
+/** After the Raft log works again, the node waits this long for the journal before it reports its disk as bad. */
+const JOURNAL_WAIT_MS = DISK_RETRY_MS + 2_000
 
 export class OwnDisk {
   readonly journal: Journal
@@ -98,12 +100,24 @@ export class OwnDisk {
    */
   retryBeforeRefusing(buckets: readonly number[] | null, map: ClusterMap, selfIndex: number, now: number): void {
     if (this.problem === '' || this.journal.mode !== 'everysec' || this.#retry !== 'none' || !this.#sink.retry) return
-    const isRefused = (bucket: number): boolean =>
-      map.master[bucket] === selfIndex && this.refuses(bucket, map, selfIndex, now)
-    if (!(buckets ?? [...map.master.keys()]).some(isRefused)) return
+    if (!this.#refusesAny(buckets, map, selfIndex, now)) return
     this.#retriedAt = now
     this.#setRetry('awaited')
     this.#sink.retry()
+  }
+
+  /** True if this node is the master of one of `buckets` (null means all), and would refuse writes to it. */
+  #refusesAny(buckets: readonly number[] | null, map: ClusterMap, selfIndex: number, now: number): boolean {
+    const isRefused = (bucket: number): boolean =>
+      map.master[bucket] === selfIndex && this.refuses(bucket, map, selfIndex, now)
+    return buckets === null ? map.master.some((_, bucket) => isRefused(bucket)) : buckets.some(isRefused)
+  }
+
+  /** Ends the wait for the retry if it has lasted too long, or if every bucket has a copy on another disk again. */
+  #awaitRetry(map: ClusterMap, selfIndex: number, now: number): void {
+    if (this.#retry !== 'awaited') return
+    if (now - this.#retriedAt > WRITE_WAIT_MS) this.#setRetry('overdue')
+    else if (!this.#refusesAny(null, map, selfIndex, now)) this.#setRetry('none')
   }
 
   #setRetry(retry: 'none' | 'awaited' | 'overdue'): void {
@@ -157,7 +171,7 @@ export class OwnDisk {
     }
     this.#servingCount = servingCount
     const isFailing = this.problem !== '' && this.journal.mode === 'always'
-    const awaits = isFailing && this.#hasRelief && servingCount > 0 && now - this.#relievedAt < RELIEF_MS
+    const awaits = isFailing && this.#hasRelief && servingCount > 0 && now - this.#relievedAt < WRITE_WAIT_MS
     if (awaits === this.#awaitsRelief) return
     this.#awaitsRelief = awaits
     this.#pauseWrites()
@@ -197,11 +211,11 @@ export class OwnDisk {
   ): void {
     this.#hasRelief = map.members.some((other) => other !== null && other.id !== node && isSound(other))
     this.#awaitRelief(now)
-    if (this.#retry === 'awaited' && now - this.#retriedAt > RETRY_WAIT_MS) this.#setRetry('overdue')
+    this.#awaitRetry(map, map.member(node)?.index ?? NO_NODE, now)
     const wasBad = map.member(node)?.hasBadDisk ?? false
     const isFailing = this.problem === '' ? wasBad && !this.journal.isComplete : this.#isOverdue(now)
     if (isMute) this.#muteAt = now
-    const mayStay = now - this.#muteAt < DISK_RETRY_MS + RETRY_WAIT_MS && this.journal.mode === 'everysec'
+    const mayStay = now - this.#muteAt < JOURNAL_WAIT_MS && this.journal.mode === 'everysec'
     const isBad = isFailing && this.journal.isOn && !mayStay
     if (isBad === wasBad || map.level < levelNeeded('disk') || now - this.#proposedAt < PROPOSAL_RETRY_MS) return
     if (isBad && !map.members.some((other) => other !== null && other.id !== node && !other.isVoterOnly)) return

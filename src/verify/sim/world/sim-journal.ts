@@ -66,6 +66,8 @@ export class SimJournal {
   #hole = Infinity
   /** For scenarios: the failed disk has room again, which the node learns only by retrying. */
   worksAtRetry = false
+  /** For scenarios: how much longer than a sync a retry takes. */
+  retryMs = 0
 
   constructor(schedule: Schedule) {
     this.#schedule = schedule
@@ -114,7 +116,7 @@ export class SimJournal {
         return this.#entries.length + this.#offset
       },
       hurry: () => this.#sync(0),
-      retry: () => this.#schedule.after(user.delay(), () => this.#retry(user)),
+      retry: () => this.#schedule.after(user.delay() + this.retryMs, () => this.#retry(user)),
     }
   }
 

@@ -109,27 +109,49 @@ function* lessIsNoHeir(stage: Stage): Script {
   if (left.reply !== '$3\r\nnew\r\n') stage.sim.violated(`what was acknowledged is ${JSON.stringify(left.reply)} now`)
 }
 
+interface Retry {
+  readonly state: string
+  readonly hasRoom: boolean
+  /** A retry reads the journal's last segment, which takes seconds on an overloaded machine. */
+  readonly retryMs?: number
+  /** If false, the disks of all other nodes fail too, so that none of them can take a copy. */
+  readonly hasHelp?: boolean
+  readonly reply: RegExp
+  readonly waitMs?: number
+}
+
+const HANG_MS = 60_000
+const RETRIES: readonly Retry[] = [
+  {state: 'has room again', hasRoom: true, reply: /^\+OK/},
+  {state: 'is still full', hasRoom: false, reply: /^-MISCONF/},
+  {state: 'works slowly', hasRoom: true, retryMs: 4_000, hasHelp: false, reply: /^\+OK/, waitMs: 4_000},
+  {state: 'hangs', hasRoom: false, retryMs: HANG_MS, hasHelp: false, reply: /^-MISCONF/, waitMs: 5_000},
+  {state: 'hangs while other nodes copy', hasRoom: false, retryMs: HANG_MS, reply: /^(\+OK|-MOVED)/, waitMs: 3_000},
+]
+
 /** The master's disk has failed for over a second when its only replica is declared down. */
-function* lastOtherDiskGoes(stage: Stage, hasRoom: boolean): Script {
-  const {bucket, source, copies} = stage.cast()
+function* lastOtherDiskGoes(stage: Stage, {hasRoom, retryMs = 0, hasHelp = true, reply, waitMs = 0}: Retry): Script {
+  const {bucket, source, copies, others, leader} = stage.cast()
   const {ownDisk, cluster} = stage.node(source)
-  ownDisk!.fail(1)
+  const failing = (hasHelp ? [source] : [source, leader, ...others]).map((i) => stage.node(i).ownDisk!)
+  for (const disk of failing) disk.fail(1)
   ownDisk!.worksAtRetry = hasRoom
+  ownDisk!.retryMs = retryMs
   yield stage.wait(DISK_GRACE_MS)
   stage.lose(copies[0]!, 'kill')
   stage.depose(copies[0]!)
   yield stage.until('the master has the only copy', () => cluster.map.copyCount(bucket) === 1)
   const set = ask(stage, source, ['SET', keyOfBucket(bucket), 'new'])
-  yield stage.must('the write is answered', () => set.reply !== null, LOG_LATE_MS)
-  if (!set.reply!.startsWith(hasRoom ? '+OK' : '-MISCONF')) stage.sim.violated(`the write got ${set.reply}`)
-  ownDisk!.repair()
+  yield stage.must('the write is answered', () => set.reply !== null, waitMs + LOG_LATE_MS)
+  if (!reply.test(set.reply!)) stage.sim.violated(`the write got ${set.reply}`)
+  for (const disk of failing) disk.repair()
 }
 
 export const unsynced: readonly Scenario[] = [
-  ...[true, false].map((hasRoom): Scenario => ({
-    name: `a master that loses its replica tries its disk, which ${hasRoom ? 'has room again' : 'is still full'}`,
+  ...RETRIES.map((retry): Scenario => ({
+    name: `a master that loses its replica tries its disk, which ${retry.state}`,
     options: {fsync: 'everysec', clocks: 'exact', nodes: 5},
-    script: (stage) => lastOtherDiskGoes(stage, hasRoom),
+    script: (stage) => lastOtherDiskGoes(stage, retry),
   })),
   {
     name: 'a copy that came back with less is no successor',
