@@ -26,6 +26,8 @@ export interface StreamReader {
   ended?(): void
   /** Called when all bytes that had to wait for the tunnel have been sent. */
   drained?(): void
+  /** Called at each heartbeat while the other end is busy, once a silent node would have been declared down. */
+  overdue?(): void
   /** `isByPeer` is true if the other end closed the stream explicitly. */
   closed(isByPeer: boolean): void
 }

@@ -7,7 +7,7 @@
  * Only the end that dialled opens streams. At most one window of data is in flight. The rest waits in its stream, and
  * waiting streams take turns, so that a large reply does not delay the others. Hot path: `npm run bench -- standalone`.
  */
-import {SHARED_READ_BYTES, BUSY_MS_MAX} from '../constants.ts'
+import {SHARED_READ_BYTES, BUSY_MS_MAX, FAILURE_TIMEOUT_MS} from '../constants.ts'
 import {Stream, type Signal} from './stream.ts'
 import {TUNNEL_HEARTBEAT_MS} from './limits.ts'
 import type {TurnLoop} from './event-loop.ts'
@@ -201,8 +201,9 @@ export class Tunnel {
   beat(isPeerBusy = false): void {
     if (isPeerBusy && this.busyMs < BUSY_MS_MAX) this.#busyBeats++
     else this.#silentBeats++
-    if (this.#silentBeats * TUNNEL_HEARTBEAT_MS > TUNNEL_SILENCE_MS) this.destroy()
-    else this.giveCredit()
+    if (this.#silentBeats * TUNNEL_HEARTBEAT_MS > TUNNEL_SILENCE_MS) return this.destroy()
+    this.giveCredit()
+    if (this.busyMs > FAILURE_TIMEOUT_MS) for (const {reader} of this.#streams.values()) reader.overdue?.()
   }
 
   /**

@@ -14,6 +14,7 @@ import {cutOff} from './scenarios/cut-off.scenario.ts'
 import {disks} from './scenarios/disks.scenario.ts'
 import {failover} from './scenarios/failover.scenario.ts'
 import {fences} from './scenarios/fences.scenario.ts'
+import {formerMaster} from './scenarios/former-master.scenario.ts'
 import {freedDisk} from './scenarios/freed-disk.scenario.ts'
 import {handoff} from './scenarios/handoff.scenario.ts'
 import {heavy} from './scenarios/heavy.scenario.ts'
@@ -48,6 +49,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   stalls,
   backup,
   busy,
+  'a busy former master': formerMaster,
   leases,
   'cut-off masters': cutOff,
   'two versions': versions,

@@ -18,7 +18,7 @@ import {ReplySplitter} from '../../../tunnel/reply-splitter.ts'
 import type {Attempt, Session} from '../../execution/session/session.ts'
 import type {SessionState} from '../stream-protocol.ts'
 import type {ReplySink} from '../../../tunnel/reply-splitter.ts'
-import type {Stream, StreamReader} from '../../../tunnel/stream.ts'
+import type {Carrier, Stream, StreamReader} from '../../../tunnel/stream.ts'
 
 /** One buffer for the batch header, which all streams reuse. */
 const HEADER_REQUEST = controlRequest(CONTROL_BATCH, '0'.repeat(BATCH_HEADER_BYTES))
@@ -37,6 +37,8 @@ export interface Passenger extends Omit<ReplySink, 'note'> {
   streamEnded(master: MasterStream, isLost: boolean): void
   /** True if the next reply may contain popped elements. */
   readonly awaitsPop: boolean
+  /** True if a request's bucket has left the master behind this tunnel, and the request may be sent again. */
+  hasMovedFrom?(tunnel: Carrier): boolean
 }
 
 export class MasterStream implements StreamReader, ReplySink {
@@ -139,6 +141,15 @@ export class MasterStream implements StreamReader, ReplySink {
 
   #readDeferred(): void {
     for (const bytes of this.#deferred.splice(0)) this.#splitter.receive(bytes, 0, bytes.length)
+  }
+
+  /**
+   * A master that stalls just after a handover cannot hand that bucket's requests back. The stream then counts as lost,
+   * so that they go to the new master. Requests for other buckets go to the busy master again, and still run once.
+   */
+  overdue(): void {
+    const waiting = this.#passengers.slice(this.#next)
+    if (waiting.some((passenger) => passenger.hasMovedFrom?.(this.stream.tunnel))) this.closed()
   }
 
   closed(): void {

@@ -268,6 +268,12 @@ export class BatchSender extends Outgoing<SessionStreams> implements Passenger, 
     } else if (kind === NOTE_BLOCKED) this.#addressee.blocked?.()
   }
 
+  hasMovedFrom(tunnel: Carrier): boolean {
+    if (this.#attempts === this.older || this.exclusive?.kind === 'unrepeatable') return false
+    const {bucket} = this.#attempts
+    return bucket !== NO_BUCKET && this.#dispatch.tunnelTo(bucket) !== tunnel
+  }
+
   streamEnded(master: MasterStream, isLost: boolean): void {
     if (master !== this.#carrying) return
     if (isLost) this.#attempts.lost(master.stream.tunnel)

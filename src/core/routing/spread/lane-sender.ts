@@ -21,6 +21,7 @@ import {mayWake, notifiesOfWrites} from '../waking.ts'
 import type {BorrowedSession} from '../../../protocol/retry-sessions.ts'
 import type {Request} from '../../../resp/request.ts'
 import type {BatchName} from '../../../tunnel/lane-header.ts'
+import type {Carrier} from '../../../tunnel/stream.ts'
 import type {Dispatch} from '../outgoing/dispatch.ts'
 import type {MasterStream, Passenger} from '../outgoing/master-stream.ts'
 import type {SessionStreams} from '../outgoing/session-streams.ts'
@@ -43,9 +44,11 @@ export interface LaneClient extends ScatterClient {
 class MasterLane extends Lane implements Passenger {
   readonly awaitsPop = false
   readonly master: MasterStream
+  readonly #dispatch: Dispatch
 
-  constructor(batch: LaneBatch, master: MasterStream) {
+  constructor(dispatch: Dispatch, batch: LaneBatch, master: MasterStream) {
     super(batch, master.stream)
+    this.#dispatch = dispatch
     this.master = master
   }
 
@@ -53,6 +56,10 @@ class MasterLane extends Lane implements Passenger {
     this.master.isBatchOpen = false
     this.master.carry(this, this.requests.length)
     super.send(name)
+  }
+
+  hasMovedFrom(tunnel: Carrier): boolean {
+    return this.requests.some(({state, bucket}) => state === 'running' && this.#dispatch.tunnelTo(bucket) !== tunnel)
   }
 
   streamEnded(): void {
@@ -184,7 +191,7 @@ export class LaneSender implements LaneOwner {
     const known = this.#lanes[index]
     if (known !== undefined) return known
     const tunnel = this.#dispatch.getsNotices ? this.#dispatch.tunnelTo(bucket) : null
-    return (this.#lanes[index] = tunnel && new MasterLane(this.#batch, this.#streams.toldOver(tunnel)))
+    return (this.#lanes[index] = tunnel && new MasterLane(this.#dispatch, this.#batch, this.#streams.toldOver(tunnel)))
   }
 
   progressed(): void {
