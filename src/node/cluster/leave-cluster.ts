@@ -9,9 +9,8 @@
  * If no node has the memory for its last copies, it stops in place: it stays a member, and those buckets wait for its
  * return.
  *
- * If all nodes leave, the one with the most copies stays to the end. They rarely ask at the same moment, and whatever
- * the first has given away by then would have to be copied back. The last node stays connected to the removed ones
- * until they disconnect, because no other node could tell them.
+ * If all nodes leave, the cluster map chooses the one that stays to the end (core/cluster/map/map-state.ts). The last
+ * node stays connected to the removed ones until they disconnect, because no other node could tell them.
  *
  * The last node ends its cluster, and its next start creates a new one from the savefile. The exception is when data
  * logs or voters remain whose votes it does not need. It then keeps the Raft log beside its savefile and the same

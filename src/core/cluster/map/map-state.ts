@@ -10,7 +10,7 @@
  *
  * An index is a member's small number, kept as long as it is a member.
  */
-import {LEVEL_FIRST} from '../../../base/feature-level.ts'
+import {LEVEL_FIRST, LEVEL_LAST_DISK} from '../../../base/feature-level.ts'
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {Catalog} from './catalog.ts'
 import {History} from './history.ts'
@@ -104,11 +104,13 @@ export class MapState {
   /**
    * If all data nodes are leaving, returns the one that must leave last, and otherwise NO_NODE. That is the node with
    * the most copies: nodes rarely ask at the same moment, and another choice would copy back what the first has already
-   * given away.
+   * given away. Nodes with a failing disk count only if no other is left, because they could not store the data.
    */
   #keeper(): number {
-    const candidates = this.members.filter((member) => member !== null && !member.isDown && !member.isVoterOnly)
-    if (candidates.some((member) => !member!.isLeaving)) return NO_NODE
+    const holders = this.members.filter((member) => member !== null && !member.isDown && !member.isVoterOnly)
+    if (holders.some((member) => !member!.isLeaving)) return NO_NODE
+    const working = this.level >= LEVEL_LAST_DISK ? holders.filter((member) => !member!.hasBadDisk) : []
+    const candidates = working.length > 0 ? working : holders
     const copies = new Uint32Array(NO_NODE + 1)
     for (const index of this.inSync) copies[index]!++
     return candidates.reduce((best, member) => {

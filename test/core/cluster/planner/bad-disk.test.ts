@@ -18,9 +18,9 @@ function disk(n: number, isBad: boolean): MapEntry {
   return {type: 'disk', node: nodeId(n), incarnation: member(n).incarnation, isBad}
 }
 
-function mapOf(count: number): ClusterMap {
+function mapOf(count: number, level = 3): ClusterMap {
   const map = new ClusterMap()
-  mustApply(map, {type: 'genesis', clusterId: CLUSTER_ID, replicas: 1, member: member(0), level: 3})
+  mustApply(map, {type: 'genesis', clusterId: CLUSTER_ID, replicas: 1, member: member(0), level})
   for (let n = 1; n < count; n++) mustApply(map, {type: 'joined', member: member(n)})
   return map
 }
@@ -40,6 +40,20 @@ test('it is not usable while another disk works; where none does all are', () =>
   expect(usable(map)).toEqual([0, 1, 2])
   mustApply(map, disk(0, false))
   expect(usable(map)).toEqual([0])
+})
+
+test.each([
+  {level: 9, bad: [0], last: 1},
+  {level: 9, bad: [0, 1], last: 2},
+  {level: 9, bad: [0, 1, 2], last: 0},
+  // Nodes of 0.8 ignore disks in this choice, and all nodes must choose the same one.
+  {level: 8, bad: [0], last: 0},
+])('if all nodes leave at level $level and disks $bad fail, node $last keeps the data', ({level, bad, last}) => {
+  const map = mapOf(3, level)
+  for (const n of bad) mustApply(map, disk(n, true))
+  for (const n of [0, 1, 2])
+    mustApply(map, {type: 'leaving', node: nodeId(n), incarnation: member(n).incarnation, isLeaving: true})
+  expect(usable(map)).toEqual([last])
 })
 
 test('snapshots keep it, and a new process begins without it', () => {
