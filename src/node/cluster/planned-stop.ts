@@ -63,7 +63,9 @@ export async function depart(
   const mode = kind === 'restart' && obstacle === null ? 'restart' : 'leave'
   const isAlone = mode === 'restart' ? isOnlyMachine(cluster) : isLast(cluster)
   const isIn = (...phases: StopPhase[]): boolean => phases.includes(stop.phase)
-  const isPlanned = !isAlone && !cluster.self.log && stop.obstacle(mode) === null
+  const mayAnnounce = !isAlone && !cluster.self.log
+  const isPlanned = mayAnnounce && stop.obstacle(mode) === null
+  if (mayAnnounce && !isPlanned) stop.announceLater(wishOf(engine, mode, true))
   while (isPlanned && cluster.isAdmitted && !parts.isForced()) {
     stop.begin(wishOf(engine, mode, true), cluster.now)
     if (!isIn('announcing', 'handing-over')) break

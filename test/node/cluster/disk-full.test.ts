@@ -1,13 +1,14 @@
 /**
- * A disk that takes no writes for a while costs a node its vote for that while, not for good, and everybody is told.
+ * Real nodes, one of whose disks accepts no writes for a while.
  *
  * @module-tag ci
  */
-import {test} from 'vitest'
+import {renameSync, writeFileSync} from 'node:fs'
+import {expect, test} from 'vitest'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import {limitFiles} from '../limit-files.ts'
-import {connectTo, HOST, isAtRest, nodeChild} from '../live-node.ts'
+import {connectTo, countKeys, HOST, isAtRest, nodeChild} from '../live-node.ts'
 
 test('a node whose disk was full for a moment votes again by itself', {timeout: 120_000}, async () => {
   const first = await nodeChild({dataDir: makeFolder()})
@@ -33,4 +34,38 @@ test('a node whose disk was full for a moment votes again by itself', {timeout: 
   second.process.kill('SIGKILL')
   await second.exited
   await waitFor('two of three agree', async () => /cluster_slots_ok:16384/.test(await asked.call('CLUSTER', 'INFO')))
+})
+
+test('the others stop in place after the node with a bad disk has left', {timeout: 120_000}, async () => {
+  const dataDirs = Array.from({length: 5}, () => makeFolder())
+  const nodes = [await nodeChild({dataDir: dataDirs[0]!})]
+  const join = [{host: HOST, port: nodes[0]!.port}]
+  for (const dataDir of dataDirs.slice(1)) nodes.push(await nodeChild({dataDir, join}))
+  const connections = await Promise.all(nodes.map(({port}) => connectTo(port)))
+  await countKeys(connections)
+  const [full, asked] = [nodes.at(-1)!, connections.at(-1)!]
+  const state = async (): Promise<string> => asked.call('CLUSTER', 'STATE')
+  // The size limit breaks the journal and spares the Raft log. A file in place of its folder keeps it broken.
+  const journal = `${dataDirs.at(-1)!}/log`
+  renameSync(journal, `${journal}-moved`)
+  writeFileSync(journal, '')
+  limitFiles(full.process.pid!, 4_000_000)
+  for (let i = 0; (await state()).includes('"ownDiskProblem":""'); i++)
+    await asked.call('SET', `key${i}`, 'x'.repeat(500_000))
+  await waitFor('it has given its buckets away', async () => (await state()).includes('"masters":0,"copies":0,'))
+  const keys = await countKeys(connections)
+  expect(keys).toBeGreaterThan(0)
+
+  for (const node of nodes) node.process.kill('SIGTERM')
+  await Promise.all(nodes.map(({exited}) => exited))
+  const inPlace = {exitCode: 0, reason: 'SIGTERM'}
+  const left = {exitCode: 0, reason: 'SIGTERM; all buckets are with other nodes'}
+  expect(nodes.map((node) => node.exit())).toEqual([inPlace, inPlace, inPlace, inPlace, left])
+
+  const starts = nodes.slice(0, -1).map(({port}, i) => nodeChild({dataDir: dataDirs[i]!, port, ...(i > 0 && {join})}))
+  const again = await Promise.all((await Promise.all(starts)).map(({port}) => connectTo(port)))
+  await waitFor('all buckets are served', async () =>
+    /cluster_slots_ok:16384/.test(await again[0]!.call('CLUSTER', 'INFO')),
+  )
+  expect(await countKeys(again)).toBe(keys)
 })

@@ -16,6 +16,7 @@ import {failover} from './scenarios/failover.scenario.ts'
 import {fences} from './scenarios/fences.scenario.ts'
 import {formerMaster} from './scenarios/former-master.scenario.ts'
 import {freedDisk} from './scenarios/freed-disk.scenario.ts'
+import {lateStop} from './scenarios/late-stop.scenario.ts'
 import {handoff} from './scenarios/handoff.scenario.ts'
 import {heavy} from './scenarios/heavy.scenario.ts'
 import {history} from './scenarios/history.scenario.ts'
@@ -59,6 +60,7 @@ const FAMILIES: Readonly<Record<string, readonly Scenario[]>> = {
   'planned stops': stops,
   'the last working disk': lastDisk,
   'a freed disk': freedDisk,
+  'signals to all nodes while a disk fails': lateStop,
   'forwarded batches': batches,
   'batches of outside senders': outside,
   'the spread database': spread,

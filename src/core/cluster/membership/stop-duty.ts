@@ -7,6 +7,7 @@
  *                                         -> handed-over  a restart; after `withdraw` it goes away
  *                                         -> in-place     the others have no majority without it, so it keeps its
  *                                                         places in the in-sync sets
+ *   running -> leaving                                    a plain stop that had an obstacle at first (`announceLater`)
  *   any phase -> cluster-stop                             the map shows one; after `withdraw` the node reports that it
  *                                                         is drained, and waits for the others
  *   any phase of a stop -> in-place                       it has had no lease for too long
@@ -82,6 +83,8 @@ export class StopDuty {
   readonly #c: StoppingCluster
   readonly #onClusterStop: () => void
   #wish: StopWish | null = null
+  /** A plain stop that is under way, but that the node could not announce yet. */
+  #unannounced: StopWish | null = null
   /** The following times are in monotonic ms. */
   #beganAt = 0
   #leaseAt = 0
@@ -117,8 +120,18 @@ export class StopDuty {
     this.tick(now)
   }
 
+  /**
+   * For a plain stop that has an `obstacle`, such as another node's failing disk. The host makes the node leave anyway,
+   * and this duty announces the stop when the obstacle is gone. If all data nodes are stopping by then, they stop in
+   * place, instead of moving all buckets to one of them.
+   */
+  announceLater(wish: StopWish): void {
+    this.#unannounced = wish
+  }
+
   /** Cancels the stop, unless it is a cluster stop that has been committed. */
   cancel(): void {
+    this.#unannounced = null
     if (this.phase !== 'cluster-stop') this.#enter('running')
   }
 
@@ -134,6 +147,11 @@ export class StopDuty {
     if (!own || this.isDone) return
     if (hasLease) this.#leaseAt = now
     if (isInClusterStop(own)) return this.#stopWithCluster(own, now)
+    if (this.#unannounced && this.#mayAnnounce(own)) {
+      this.#wish = this.#unannounced
+      this.#unannounced = null
+      this.#enter('leaving')
+    }
     if (this.phase === 'running' || this.phase === 'refused') {
       // The proposal of a cancelled or refused stop may have been committed late, so revoke it.
       if (own.stop !== undefined) this.#propose(this.#stopping('none'), now)
@@ -142,6 +160,7 @@ export class StopDuty {
     if (this.phase !== 'in-place' && now - this.#leaseAt > NO_LEASE_MS) this.#stayInPlace('no leader answers')
     if (this.phase === 'announcing') this.#announce(own, now)
     if (this.phase === 'handing-over') this.#handOver(own, now)
+    if (this.phase === 'leaving' && !own.stop && this.#mayAnnounce(own)) this.#propose(this.#stopping('leave'), now)
     if (this.#withdrawnAt === null) return
     if (this.phase === 'handed-over') this.#goAway(own, now)
     else this.isDone = true
@@ -162,6 +181,13 @@ export class StopDuty {
     const problem = restartProblem(map, own, voters, minCopies) ?? lastDiskProblem(map, own)
     if (problem !== null) return this.#refuse(problem)
     this.#propose({...this.#stopping(mode), voters}, now)
+  }
+
+  /** The last data node announces nothing, because it stops in its own way (node/cluster/leave-cluster.ts). */
+  #mayAnnounce(own: Member): boolean {
+    const {map, hasLease} = this.#c
+    const hasCompany = map.members.some((other) => other && other !== own && !other.isDown && !other.isVoterOnly)
+    return hasLease && own.isLeaving && hasCompany && this.obstacle('leave') === null
   }
 
   #handOver(own: Member, now: number): void {
