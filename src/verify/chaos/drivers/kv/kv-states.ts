@@ -76,6 +76,14 @@ export function hasOnlyCopy({members, ranges}: Pick<ClusterState, 'members' | 'r
   })
 }
 
+/**
+ * True if this member had begun to leave and had not finished. If all nodes were leaving, their copies and votes were
+ * moving to one of them, and that one may have the only vote.
+ */
+export function wasLeaving({members}: Pick<ClusterState, 'members'>, id: string | null): boolean {
+  return members.some((member) => member.id === id && member.isLeaving)
+}
+
 async function ask({address, access}: Asked, request: readonly string[], replyTimeoutMs: number): Promise<string> {
   const connection = await Connection.connect(address, {
     ...access,

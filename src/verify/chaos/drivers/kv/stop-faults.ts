@@ -7,7 +7,7 @@ import {pause} from '../../deadline.ts'
 import {CHAOS_STEP_TIMEOUT_MS} from '../../limits.ts'
 import {drawTime, FAULT_MS_MAX, pick} from '../draws.ts'
 import {claim, orderlyEnd, seconds} from '../process-faults.ts'
-import {hasOnlyCopy, newestUntil} from './kv-states.ts'
+import {hasOnlyCopy, newestUntil, wasLeaving} from './kv-states.ts'
 import type {FaultPlan} from '../fault-book.ts'
 import type {KvCluster, KvFaultTools} from './kv-cluster.ts'
 import type {KvPlace} from './kv-place.ts'
@@ -82,8 +82,10 @@ export async function planStopAll(tools: KvFaultTools): Promise<FaultPlan | null
     finish: async (wait) => {
       try {
         const last = await newestUntil(stop(), data)
-        const keepsDisk = lost !== undefined && (last === null || hasOnlyCopy(last, lost.nodeId))
-        if (keepsDisk) tools.event(`${lost.name} keeps its disk, because it may have the only copy of a bucket`)
+        const keepsDisk =
+          lost !== undefined && (last === null || hasOnlyCopy(last, lost.nodeId) || wasLeaving(last, lost.nodeId))
+        if (keepsDisk)
+          tools.event(`${lost.name} keeps its disk, because it may have the only copy of a bucket, or the only vote`)
         await startInTurn(tools, places, keepsDisk ? undefined : lost, wait)
       } finally {
         for (const place of places) place.isBusy = false

@@ -1,6 +1,6 @@
 /** The tester wipes no disk that has a bucket's only copy. */
 import {expect, test} from 'vitest'
-import {hasOnlyCopy} from '../../../../../src/verify/chaos/drivers/kv/kv-states.ts'
+import {hasOnlyCopy, wasLeaving} from '../../../../../src/verify/chaos/drivers/kv/kv-states.ts'
 import type {ClusterState} from '../../../../../src/tools/cluster/cluster-state.ts'
 
 const members = ['a', 'b', 'c'].map((id, slot) => ({id, slot})) as unknown as ClusterState['members']
@@ -16,4 +16,12 @@ test.each<[string, number, number[], string[]]>([
     [10, 10, master, replicas],
   ] as const
   expect(['a', 'b', 'c'].filter((id) => hasOnlyCopy({members, ranges}, id))).toEqual(wanted)
+})
+
+test('a member was leaving only if the state still lists it as leaving', () => {
+  const members = [
+    {id: 'a', isLeaving: true},
+    {id: 'b', isLeaving: false},
+  ] as unknown as ClusterState['members']
+  expect(['a', 'b', 'removed'].filter((id) => wasLeaving({members}, id))).toEqual(['a'])
 })
