@@ -9,6 +9,9 @@ import type {Restore} from '../../../../src/verify/sim/faults/outages.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
 
+/** The limit that docs/guarantees.md promises. */
+const RESENT_MS = 2_000
+
 /** Moves the bucket to the entry node, and stalls the former master just as the requests of `send` reach it. */
 function* moveAndStall(route: Route, bucket: number, send: () => void): Generator<Step, Restore, void> {
   const {stage, requests, entry} = route
@@ -48,7 +51,7 @@ function* onLane(stage: Stage): Script {
   const {route, client, named, bucketOf} = cast
   const send = (): void => client.send(...named(['INCR a', 'INCR b', 'GET a']))
   const resume = yield* moveAndStall(route, bucketOf('a'), send)
-  yield stage.must('the moved bucket has answered', () => client.replyCount === 1, SERVED_MS)
+  yield stage.must('the moved bucket has answered', () => client.replyCount === 1, RESENT_MS)
   resume()
   yield* client.expect(2, 2, '2')
   yield* check(cast, ['2', '2', '1', '1'])
