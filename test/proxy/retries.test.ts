@@ -222,19 +222,6 @@ describe('an unknown outcome', () => {
       expect([rig.node.got(), rig.read()]).toEqual(frozenMs < RECEIPT_MS ? [['RUN', 'INCR a'], ''] : [[], UNKNOWN])
     }
   })
-
-  test.each([
-    ['refuses', UNKNOWN],
-    ['answers', ''],
-  ] as const)('a read is lost at two nodes, and the first one then %s', (health, reply) => {
-    const rig = Rig.connected()
-    rig.send('KEYS *')
-    rig.node.endpoint.health = health
-    rig.node.die()
-    rig.node.greet()
-    rig.node.die()
-    expect(rig.read()).toBe(reply)
-  })
 })
 
 describe('a cluster that takes no batches', () => {

@@ -57,6 +57,11 @@ export class Endpoint {
     return this.isDead ? this.sessionCount + this.laneCount > 0 : this.missesMaster && this.sessionCount > 0
   }
 
+  /** True if the node answers, even if it is not good for new sessions. */
+  get isAlive(): boolean {
+    return this.health === 'answers' && !this.isDead
+  }
+
   /** True if no reply can be expected from this node soon. */
   get isDead(): boolean {
     return this.health === 'silent' || this.state === 'down'

@@ -112,7 +112,7 @@ export class LaneFlight implements LaneOwner {
   #takes({bucket, length, command}: QueuedRequest): boolean {
     if (bucket < 0 || length > LANE_REQUEST_BYTES_MAX || !this.#batch.takes(bucket, command.mayWake)) return false
     const master = this.#host.nodes.bucketMasters[bucket] ?? null
-    return master !== null && master.health === 'answers' && !master.isDead && this.#host.tunnelTo(master) !== null
+    return master !== null && master.isAlive && this.#host.tunnelTo(master) !== null
   }
 
   laneTo(bucket: number): Lane {

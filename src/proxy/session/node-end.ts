@@ -7,6 +7,7 @@
 import {DATABASE_PATIENCE_MS} from '../../constants.ts'
 import {ERR_LOADING, NOTICE_START, type NoticeKind} from '../../protocol/proxy-talk.ts'
 import {DOUBT_PATIENCE_MS} from '../limits.ts'
+import {LostRead} from './lost-read.ts'
 import {Patience} from './patience.ts'
 import {betterNode} from './placement.ts'
 import {INVALIDATE_ALL, MINUS, NO_RECEIVERS, OUTCOME_UNKNOWN, errorReply, lineText, startsWith} from './replies.ts'
@@ -38,16 +39,12 @@ export class NodeEnd implements UplinkOwner {
   readonly #queue: RequestQueue
   readonly #pop: BlockedPop
   readonly #patience = new Patience()
+  readonly #lostRead = new LostRead()
   /** `#avoided` is the node that failed last. `#placedAtMs` is when the session last chose a node. */
   #avoided: Endpoint | null = null
   #placedAtMs = 0
   /** When the session began to wait for a free handshake slot, or null if it is not waiting. */
   #queuedAtMs: number | null = null
-  /**
-   * The node that was lost while it ran the read at the head of the queue. If a second node is lost too, that read may
-   * be the cause, so it is not sent to a third.
-   */
-  #readLostAt: Endpoint | null = null
   /** The request whose long reply is being streamed, or null if the streamed frame is a message. */
   #streamed: QueuedRequest | null = null
   #isStreamMuted = false
@@ -79,6 +76,7 @@ export class NodeEnd implements UplinkOwner {
     if (this.#queue.head !== head) return true
     if (flight.isLostForGood(!isReady || this.#takesBatches)) {
       const isMessage = head!.kind === 'publish' && this.#host.nodes.hello?.state !== 'passing'
+      this.#lostRead.reset()
       this.#talk.answer(isMessage ? NO_RECEIVERS : OUTCOME_UNKNOWN)
       return true
     }
@@ -159,7 +157,8 @@ export class NodeEnd implements UplinkOwner {
 
   #nextNode(): Endpoint | null {
     const {link, isPinned} = this.uplink
-    if (link === null) return this.#host.nodes.choose(this.#talk.settings.database, this.#avoided)
+    if (link === null)
+      return this.#lostRead.suspect ?? this.#host.nodes.choose(this.#talk.settings.database, this.#avoided)
     return isPinned || this.#patience.failures > 0
       ? null
       : betterNode(this.#host, this.#talk, link.endpoint, this.#placedAtMs)
@@ -171,11 +170,11 @@ export class NodeEnd implements UplinkOwner {
   }
 
   #giveUp(): false {
+    this.#lostRead.reset()
     this.uplink.leave()
     if (this.#queue.head === null) this.#talk.owner.disconnect('no_node', 'no node answers')
     else this.#talk.giveUp()
     this.#patience.reset()
-    this.#readLostAt = null
     return false
   }
 
@@ -271,7 +270,8 @@ export class NodeEnd implements UplinkOwner {
 
   #progress(): void {
     this.#patience.reset()
-    this.#avoided = this.#readLostAt = null
+    this.#lostRead.reset()
+    this.#avoided = null
   }
 
   /** Returns true if the proxy handles this error itself, usually by a retry, instead of passing it to the client. */
@@ -358,6 +358,7 @@ export class NodeEnd implements UplinkOwner {
     if (isPlanned && request !== null) flight.notRun()
     else flight.lost()
     transaction.lose()
+    if (endpoint === this.#lostRead.suspect) return this.#refuseRead()
     if (isShakingHands) return
     this.#host.counts[isPlanned ? 'moves' : 'losses']++
     if (reader.isStreaming) return owner.disconnect('cut_reply', 'its node was lost in the middle of a long reply')
@@ -370,19 +371,19 @@ export class NodeEnd implements UplinkOwner {
     if (request?.kind === 'read' && flight.mode === 'plain' && !isPlanned) this.#readLost(endpoint, cause === 'closed')
   }
 
-  /**
-   * Answers `outcome unknown` to a read that has lost two nodes, because a read can kill a node or keep it busy until
-   * it is declared down. A node does not count if the proxy left it early, or if it answers again.
-   */
+  /** A node does not count against the read if the proxy left it early. */
   #readLost(endpoint: Endpoint, isByNode: boolean): void {
-    const before = this.#readLostAt
     if (!isByNode && this.#host.clock.nowMs - this.#talk.flight.beganAtMs < DATABASE_PATIENCE_MS) return
-    const isSecond = before !== null && before !== endpoint && !before.isGood
-    this.#readLostAt = isSecond ? null : endpoint
-    if (isSecond) this.#talk.answer(OUTCOME_UNKNOWN)
+    if (this.#lostRead.add(endpoint) && (!isByNode || this.#isOutOfPatience())) this.#refuseRead()
+  }
+
+  #refuseRead(): void {
+    this.#lostRead.reset()
+    this.#talk.answer(OUTCOME_UNKNOWN)
   }
 
   connected(): void {
+    this.#lostRead.suspect = null
     if (this.owesInvalidation) this.#talk.client.write(INVALIDATE_ALL)
     this.owesInvalidation = false
   }
