@@ -5,17 +5,14 @@
  */
 import {formatAddress} from '../../../base/address.ts'
 import {bucketsWhere} from '../../../base/bucket-ranges.ts'
-import {FAILURE_TIMEOUT_MS} from '../../../constants.ts'
 import {NO_NODE} from '../map/layout.ts'
 import {LEVEL_SHORT_LEASE} from '../map/lease-terms.ts'
-import {CAUSES, type Stamp} from '../map/stamp.ts'
+import {CAUSES, wasTooSlow, type Failure, type Stamp} from '../map/stamp.ts'
 import {aboutBuckets, aboutNode, countText, durationText, listText} from './wording.ts'
 import type {EventFacts} from '../../../base/monitoring/cluster-event.ts'
 import type {MapEntry} from '../map/entry.ts'
 import type {MapState} from '../map/map-state.ts'
 import {isAway, isInClusterStop, type Member} from '../map/member.ts'
-
-type Failure = Pick<EventFacts, 'cause' | 'durationMs'>
 
 export class MemberEvents {
   readonly #map: MapState
@@ -136,10 +133,9 @@ export class MemberEvents {
    * Returns the cause in words. Below LEVEL_SHORT_LEASE the text must not change, because older nodes derive the same
    * event.
    */
-  #causeText({cause, durationMs = Infinity}: Failure): string {
-    const stillAnswers = cause === 'silent' && durationMs < FAILURE_TIMEOUT_MS / 2
-    if (stillAnswers && this.#map.level >= LEVEL_SHORT_LEASE) return 'it was too slow to renew its lease'
-    return CAUSES[cause as keyof typeof CAUSES]
+  #causeText(failure: Failure): string {
+    if (wasTooSlow(failure) && this.#map.level >= LEVEL_SHORT_LEASE) return 'it was too slow to renew its lease'
+    return CAUSES[failure.cause as keyof typeof CAUSES]
   }
 
   /** Returns the `failover` and `buckets-lost` events for the buckets that this member was master of. */

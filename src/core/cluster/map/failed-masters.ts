@@ -2,13 +2,15 @@
  * The last two masters of each bucket that failed. A request that has outlived two masters may have killed them
  * (protocol/lost-masters.ts). But it may run once more in two cases:
  *
- *   - One of them was not busy, and is up again without a restart. So it was only cut off or suspended.
+ *   - One of them has survived. It was not busy, it has not restarted, and it is up again or has never stopped
+ *     answering. So it was only cut off, suspended or slow.
  *   - Only one has failed since the request was sent. The sender has counted a lost connection as a lost master.
  *
  * Each node notes these failures itself as it applies the cluster map. If it has missed them, it refuses the request.
  * All times are monotonic ms.
  */
 import {BUCKET_COUNT} from '../../../constants.ts'
+import {wasTooSlow} from './stamp.ts'
 import type {ClusterMap} from './cluster-map.ts'
 import type {MemberInfo} from './member.ts'
 
@@ -55,9 +57,9 @@ export class FailedMasters {
     return this.#beforeLastAt[bucket]! < since
   }
 
-  /** True if one of the bucket's last two failed masters is up again, as the same process. */
-  isOneBack(map: ClusterMap, bucket: number): boolean {
-    return isUp(map, this.#last[bucket]!) || isUp(map, this.#beforeLast[bucket]!)
+  /** True if one of the bucket's last two failed masters is known to have survived its failure. */
+  hasOneSurvived(map: ClusterMap, bucket: number): boolean {
+    return hasSurvived(map, this.#last[bucket]!) || hasSurvived(map, this.#beforeLast[bucket]!)
   }
 }
 
@@ -67,6 +69,14 @@ function masterOf(map: ClusterMap, bucket: number): Process {
 
 function isUp(map: ClusterMap, process: Process): boolean {
   return process !== null && map.process(process.id, process.incarnation)?.isDown === false
+}
+
+function hasSurvived(map: ClusterMap, process: Process): boolean {
+  const member = process && map.process(process.id, process.incarnation)
+  if (!member) return false
+  if (!member.isDown) return true
+  const failure = map.history.findLast(({kind, nodeId}) => kind === 'node-down' && nodeId === member.id)
+  return failure !== undefined && wasTooSlow(failure)
 }
 
 function isSame(a: Process, b: Process): boolean {

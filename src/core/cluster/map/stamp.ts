@@ -3,7 +3,9 @@
  * writes the time into each entry, and every node derives the same events from it. Entries have a stamp from
  * LEVEL_EVENTS on.
  */
+import {FAILURE_TIMEOUT_MS} from '../../../constants.ts'
 import {levelNeeded, type MapEntry} from './entry.ts'
+import type {EventFacts} from '../../../base/monitoring/cluster-event.ts'
 
 export const LEVEL_EVENTS = levelNeeded('events')
 
@@ -13,6 +15,13 @@ export const CAUSES = {
   silent: 'it stopped answering',
   restarted: 'its process ended',
 } as const
+
+export type Failure = Pick<EventFacts, 'cause' | 'durationMs'>
+
+/** True if the node still answered when it was declared down, but too late for any lease. */
+export function wasTooSlow({cause, durationMs = Infinity}: Failure): boolean {
+  return cause === 'silent' && durationMs < FAILURE_TIMEOUT_MS / 2
+}
 
 /** The leader's last observation of a process that an entry declares down or replaces. */
 export interface Silence {

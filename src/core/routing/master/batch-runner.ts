@@ -271,7 +271,9 @@ export class BatchRunner implements RunningBatch {
     const {cluster} = this.#engine
     if (!this.#header.mayRunOnceMore || cluster === null) return false
     const {failedMasters, map} = cluster
-    return failedMasters.isOneBack(map, this.bucket) || failedMasters.isAtMostOneSince(this.bucket, this.#spentSentAt)
+    return (
+      failedMasters.hasOneSurvived(map, this.bucket) || failedMasters.isAtMostOneSince(this.bucket, this.#spentSentAt)
+    )
   }
 
   #readReceipt(session: RetrySession): void {

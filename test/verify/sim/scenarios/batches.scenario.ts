@@ -2,6 +2,7 @@
 import {LEVEL_RECEIPTS} from '../../../../src/base/feature-level.ts'
 import {ERR_SPENT, ERR_OUTCOME_UNKNOWN} from '../../../../src/protocol/kvbatch.ts'
 import {Route, SETTLE_MS, type Lines} from './route.ts'
+import {slowDown} from './slow-link.ts'
 import {AWAY_MS, SERVED_MS, VERBS} from './words.ts'
 import type {Loss} from '../../../../src/verify/sim/faults/outages.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
@@ -265,6 +266,26 @@ function* firstMasterReturns(stage: Stage, loss: Loss, replies: readonly Reply[]
   yield* route.client.expect(...replies)
 }
 
+/** The second master is replaced while it still answers, and it stays down. A read leaves no receipt to answer from. */
+function* secondMasterIsSlow(stage: Stage): Script {
+  const route = yield* Route.open(stage)
+  const {bucket, entry, master, replica} = route
+  route.requests.isMute = true
+  route.client.send('GET open')
+  yield stage.wait(SETTLE_MS)
+  const {links} = route.node(entry)
+  stage.lose(master, 'kill')
+  const toReplica = () => [...links].find(({expectedId}) => expectedId === route.node(replica).id)
+  yield stage.until('the replica has a tunnel', () => toReplica() !== undefined && route.node(replica).links.size > 0)
+  toReplica()!.isMute = true
+  yield stage.until('there is a new replica', () => stage.map.copyCount(bucket) === 2)
+  yield* slowDown(stage, replica)
+  yield stage.until('the slow master is down', () => stage.member(replica)!.isDown)
+  yield* route.client.expect('1')
+  yield stage.must('the slow master is still down', () => stage.member(replica)!.isDown, 0)
+  stage.sim.network.delays.clear()
+}
+
 /** The new process gets the second attempt before the old one is declared down, and never answers it. */
 function* restartAtOnce(stage: Stage): Script {
   const route = yield* Route.open(stage)
@@ -347,4 +368,9 @@ export const batches: readonly Scenario[] = [
       script: (stage: Stage) => loseDuring(stage, one, lost),
     })),
   ]),
+  {
+    name: 'a master that is only too slow does not count as a lost master',
+    options: OPTIONS,
+    script: secondMasterIsSlow,
+  },
 ]

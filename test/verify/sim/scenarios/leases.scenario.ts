@@ -8,6 +8,7 @@ import {SLOW_TRIP_KEPT_MS} from '../../../../src/core/cluster/membership/leases.
 import {makeBusy} from '../../../../src/verify/sim/faults/busy.ts'
 import {rejectPeers} from '../../../../src/verify/sim/faults/leases.ts'
 import {SERVED_MS} from './words.ts'
+import {slowDown} from './slow-link.ts'
 import type {Scenario} from '../../../../src/verify/sim/scenario.ts'
 import type {Script, Stage, Step} from '../../../../src/verify/sim/stage.ts'
 
@@ -48,14 +49,6 @@ function failsOver(stage: Stage, {i, bucket}: {i: number; bucket: number}, withi
   const isServed = (): boolean =>
     stage.isServedWithout(bucket, [i]) && stage.node(stage.nodeOf(stage.map.master[bucket]!)).holdsLease
   return stage.must('another node serves its bucket', isServed, withinMs)
-}
-
-/** As a link that fills up: so slowly that the node is never silent. */
-function* slowDown(stage: Stage, i: number): Script {
-  for (let ms = 25; ms <= 0.6 * LEASE_MS_MAX; ms += 25) {
-    stage.sim.network.delays.set(stage.node(i).id, {fromMs: ms, toMs: ms})
-    yield stage.wait(100)
-  }
 }
 
 /** Waits, and demands that this holds all the time. */
