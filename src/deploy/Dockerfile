@@ -7,19 +7,18 @@
 #
 # KV_* variables add flags to the default command.
 # With `node start --config FILE` the image runs from a configuration file instead.
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /kv
 COPY package.json package-lock.json ./
-# The workspace only supplies Node.js, which the image already has.
-RUN npm ci --ignore-scripts --workspaces=false
+RUN npm ci --ignore-scripts
 # The sources are listed one by one, to keep the checkout's node_modules and data dirs out of the image.
 COPY tsconfig.json tsconfig.build.json ./
 COPY bin ./bin
 COPY commands ./commands
 COPY src ./src
-RUN npm run build && npm prune --omit=dev --ignore-scripts --workspaces=false
+RUN npm run build && npm prune --omit=dev --ignore-scripts
 
-FROM node:24-slim
+FROM node:26-slim
 ENV NODE_ENV=production
 WORKDIR /kv
 COPY --from=build /kv/package.json /kv/.oclif.manifest.json ./

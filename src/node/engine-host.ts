@@ -26,7 +26,6 @@ import {ServerCalls} from './clients/server-calls.ts'
 import {processSettings} from './settings.ts'
 import {NOTE_MESSAGE, writeNote} from '../core/routing/stream-protocol.ts'
 import {usersFileOf} from './security/users-file.ts'
-import {threadCpuUsage} from '../threads/thread-cpu.ts'
 import type {ClientLimits} from '../protocol/client-limits.ts'
 import type {RdbWish} from '../rdb/order.ts'
 import type {ClientServer} from './clients/server.ts'
@@ -220,7 +219,7 @@ export class EngineHost implements Host {
   }
 
   cpuMs(): number {
-    const {user, system} = threadCpuUsage()
+    const {user, system} = process.threadCpuUsage()
     return (user + system) / 1000
   }
 

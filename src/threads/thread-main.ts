@@ -6,7 +6,6 @@ import {runInThread} from '../core/execution/script/thread-run.ts'
 import {PAUSE, START} from '../core/execution/script/thread-talk.ts'
 import {LimitError} from '../lua/runtime/budget.ts'
 import {collectGarbage} from './collect.ts'
-import {threadCpuUsage} from './thread-cpu.ts'
 import {Pipe, THREAD} from './pipe.ts'
 import type {ThreadPort} from '../core/execution/script/thread-run.ts'
 import type {Message} from '../core/execution/script-threads.ts'
@@ -83,7 +82,7 @@ class Port implements ThreadPort {
 
   cpuMs(): number {
     if (isLockstep) return 0
-    const {user, system} = threadCpuUsage()
+    const {user, system} = process.threadCpuUsage()
     return (user + system) / 1000
   }
 }

@@ -1,5 +1,5 @@
 /** Buckets as text, both ways. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../src/constants.ts'
 import {formatBuckets, formatByOwner, parseBuckets} from '../../src/base/bucket-ranges.ts'

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {crc16, keyBucket} from '../../src/base/crc16.ts'
 

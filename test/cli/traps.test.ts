@@ -8,7 +8,7 @@ import {demoLines} from '../../src/cli/demo/demo.ts'
 import {connectTo, pipeline} from '../node/live-node.ts'
 import {nodeWithDatabases} from '../redis-files/support.ts'
 import {run} from '../support/child.ts'
-import {nodeBinary, REPO_ROOT} from '../support/kv.ts'
+import {REPO_ROOT} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'
 import {kv} from './kv-command.ts'
 
@@ -55,7 +55,7 @@ test("a machine's longest name can be a zone", async () => {
 
 test('the demo suggests ioredis only where it is installed', async () => {
   const script = `import {demoLines} from '${REPO_ROOT}src/cli/demo/demo.ts'; console.log(demoLines({host: 'h', port: 1}, 'kv')[2])`
-  const elsewhere = await run(nodeBinary(), ['--input-type=module', '-e', script], {cwd: tempDir('demo').path})
+  const elsewhere = await run(process.execPath, ['--input-type=module', '-e', script], {cwd: tempDir('demo').path})
   expect(elsewhere.stdout).toBe('kv repl -n h:1\n')
   expect(demoLines({host: 'h', port: 1}, 'kv')[2]).toContain('ioredis')
 })

@@ -44,7 +44,7 @@ export async function startScriptedServer(
       },
       onPush: () => {},
     })
-    socket.on('data', (chunk) => decoder.write(chunk))
+    socket.on('data', (chunk: Buffer) => decoder.write(chunk))
   })
   return {address: await listen(server), requests, sockets, stop: () => stop(server, sockets)}
 }

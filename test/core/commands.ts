@@ -1,5 +1,5 @@
 /** Random command sequences that the engine and model.ts both understand, and how to run them side by side. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect} from 'vitest'
 import type {Model} from './model.ts'
 import type {Plain, TestEngine} from './support.ts'

@@ -3,7 +3,7 @@
  * and then the connection is lost, so that a snapshot stays unfinished or a new one must begin. It keeps in mind what
  * the log should give back.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {BucketSnapshot} from '../../src/core/storage/keyspace/bucket-snapshot.ts'
 import {canonicalSnapshot} from '../../src/core/storage/keyspace/canonical.ts'
 import {Change, RecordWriter} from '../../src/record/codec.ts'

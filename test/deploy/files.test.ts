@@ -8,7 +8,7 @@ import {KV_VERSION} from '../../src/constants.ts'
 import {kv} from '../cli/kv-command.ts'
 import {connectTo} from '../node/live-node.ts'
 import {run} from '../support/child.ts'
-import {nodeBinary, REPO_ROOT} from '../support/paths.ts'
+import {REPO_ROOT} from '../support/paths.ts'
 import {folderWith} from '../cli/config/support.ts'
 import {freePort} from '../support/ports.ts'
 import {waitFor} from '../support/wait.ts'
@@ -109,7 +109,9 @@ test("Compose's services form a cluster", {tags: ['release']}, async () => {
     word.replace(`:${values['admin-port']}/`, `:${adminPort}/`),
   )
   expect(check.join()).toContain(`:${adminPort}/readyz`)
-  await waitFor('the health check passes', async () => (await run(nodeBinary(), check)).exit === 0, {intervalMs: 500})
+  await waitFor('the health check passes', async () => (await run(process.execPath, check)).exit === 0, {
+    intervalMs: 500,
+  })
 })
 
 test(

@@ -9,7 +9,7 @@ import {kv} from '../cli/kv-command.ts'
 import {Authority} from '../support/certificates.ts'
 import {run, type Finished} from '../support/child.ts'
 import {callOnce} from '../support/database-nodes.ts'
-import {nodeBinary, REPO_ROOT} from '../support/paths.ts'
+import {REPO_ROOT} from '../support/paths.ts'
 import {waitFor} from '../support/wait.ts'
 import {https, lineOf, parseYaml, startApiServer, type Resource} from './kubernetes.ts'
 import {DEPLOY, deployed, Machines} from './start-lines.ts'
@@ -81,7 +81,7 @@ test('an API server accepts all objects, and a pod reads its zone from it', asyn
   const machines = await Machines.named([])
   const {args, env} = machines.place('pod', {...line, files: {...line.files, ...projected}})
   const service = {KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: String(api.port)}
-  expect(await run(nodeBinary(), args.slice(1), {env: {...env, ...service}})).toMatchObject({exit: 0})
+  expect(await run(process.execPath, args.slice(1), {env: {...env, ...service}})).toMatchObject({exit: 0})
   expect(readFileSync(machines.pathOn('pod', '/etc/kv/zone/zone.conf'), 'utf8')).toBe('zone north\n')
   expect(contents['config/kv']['kv.conf']).toContain('\ninclude /etc/kv/zone/zone.conf\n')
 })

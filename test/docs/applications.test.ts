@@ -11,7 +11,7 @@ import {afterAll, beforeAll, expect, onTestFinished, test} from 'vitest'
 import type {ProcessCluster} from '../e2e/support/processes.ts'
 import {pipeline, ProxyProcess, startNodes} from '../proxy/proxy-process.ts'
 import {run, startChild} from '../support/child.ts'
-import {nodeBinary, REPO_ROOT} from '../support/paths.ts'
+import {REPO_ROOT} from '../support/paths.ts'
 import type {PlainReply} from '../support/plain-reply.ts'
 import {needsPrograms} from '../support/programs.ts'
 import {tempDir} from '../support/temp.ts'
@@ -30,7 +30,7 @@ const bin = join(dir.path, 'bin')
 const where = {
   cwd: dir.path,
   env: {
-    PATH: [bin, dirname(nodeBinary()), process.env['PATH']].join(delimiter),
+    PATH: [bin, dirname(process.execPath), process.env['PATH']].join(delimiter),
     DJANGO_SETTINGS_MODULE: 'settings',
     NO_COLOR: '1',
   },

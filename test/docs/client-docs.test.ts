@@ -8,7 +8,7 @@ import {mkdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs'
 import {afterAll, beforeAll, expect, test} from 'vitest'
 import {ERROR_KINDS} from '../../src/errors.ts'
 import {run} from '../support/child.ts'
-import {nodeBinary, REPO_ROOT, startKv} from '../support/kv.ts'
+import {REPO_ROOT, startKv} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'
 import {CLIENT_CONNECT_TIMEOUT_MS} from '../../src/client/limits.ts'
 import {CLIENT_LIBRARY_REPLY_TIMEOUT_MS, CLIENT_OPERATION_TIMEOUT_MS} from '../../src/client/options.ts'
@@ -51,7 +51,7 @@ test.each(EXAMPLES)('$title', async ({title, code}) => {
   const file = `${dir.path}/example.ts`
   const {port} = server
   writeFileSync(file, code.replaceAll('127.0.0.1:7379', `127.0.0.1:${port}`))
-  const {exit, stdout, stderr} = await run(nodeBinary(), [file], {env: {NO_COLOR: '1'}})
+  const {exit, stdout, stderr} = await run(process.execPath, [file], {env: {NO_COLOR: '1'}})
   expect({title, exit, stderr}).toEqual({title, exit: 0, stderr: ''})
   const printed = stdout.split('\n')
   // `console.log(...) // what it prints: why`, and whole lines of comment behind a loop that prints them.
@@ -79,7 +79,7 @@ test('the types of the examples hold', async () => {
     files: ['all.ts'],
   }
   writeFileSync(`${dir.path}/tsconfig.json`, JSON.stringify(config))
-  const checked = await run(nodeBinary(), [`${REPO_ROOT}node_modules/typescript/bin/tsc`, '-p', dir.path])
+  const checked = await run(`${REPO_ROOT}node_modules/.bin/tsc`, ['-p', dir.path])
   expect(checked).toMatchObject({exit: 0, stdout: ''})
 })
 

@@ -10,7 +10,6 @@ import {RateLimiterRedis} from 'rate-limiter-flexible'
 import {afterAll, beforeAll, describe, expect, onTestFinished, test} from 'vitest'
 import {send} from '../released/content.ts'
 import {startChild, type Child} from '../support/child.ts'
-import {nodeBinary} from '../support/kv.ts'
 import {waitFor} from '../support/wait.ts'
 import {patientClient, QUEUE} from './support/bullmq-worker.ts'
 import {ProcessCluster} from './support/processes.ts'
@@ -84,7 +83,7 @@ function testsOf(count: number): void {
     const {ports} = cluster
     const queue = new Queue(QUEUE, {connection: client}).on('error', () => undefined)
     const startWorker = (): Child =>
-      startChild(nodeBinary(), [`${import.meta.dirname}/support/bullmq-worker.ts`, ...ports.map(String)])
+      startChild(process.execPath, [`${import.meta.dirname}/support/bullmq-worker.ts`, ...ports.map(String)])
     const workers = times(2, startWorker)
     onTestFinished(async () => void (await Promise.all([queue.close(), ...workers.map((worker) => worker.stop())])))
     const begun = (some = workers): string[] => some.flatMap((worker) => worker.stdout().match(/.+/g) ?? [])

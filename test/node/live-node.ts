@@ -2,7 +2,6 @@
 import {onTestFinished} from 'vitest'
 import type {KvError} from '../../src/errors.ts'
 import {startNode} from '../../src/node/node.ts'
-import {nodeBinary} from '../support/kv.ts'
 import {startChild, type Child} from '../support/child.ts'
 import {encodeCommand, rawConnection, type Arg, type RawConnection} from '../support/raw-connection.ts'
 import {waitFor} from '../support/wait.ts'
@@ -100,7 +99,7 @@ export async function nodeChild(
 ): Promise<NodeChild> {
   const script = new URL('../support/kv-child.ts', import.meta.url).pathname
   const {args, env} = before
-  const child = startChild(nodeBinary(), [...args, script, JSON.stringify({...DEFAULTS, ...options})], {env})
+  const child = startChild(process.execPath, [...args, script, JSON.stringify({...DEFAULTS, ...options})], {env})
   onTestFinished(() => void child.process.kill('SIGKILL'))
   const match = await waitFor('the child serves', () => {
     if (child.process.exitCode !== null) throw new Error(child.stderr())

@@ -1,5 +1,5 @@
 /**
- * Speed of the record codec: `node_modules/.bin/node test/record/bench.ts`. Prints ns per record (best of several
+ * Speed of the record codec: `node test/record/bench.ts`. Prints ns per record (best of several
  * rounds, CPU of one core) and the JavaScript heap that it cost; not a test, the figures stand in src/record/layout.ts.
  */
 import {performance} from 'node:perf_hooks'

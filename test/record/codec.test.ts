@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {AssertionError} from '../../src/base/assert.ts'
 import {KEY_BYTES_MAX, RECORD_WRITER_KEEP_BYTES_MAX, SEQ_MAX} from '../../src/constants.ts'

@@ -1,5 +1,5 @@
 /** Builders of records for tests: a plain object for each record, written and read back through the real codec. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {EPOCH_MAX, SEQ_MAX, TIME_MS_MAX} from '../../src/constants.ts'
 import {
   Change,

@@ -1,5 +1,5 @@
 /** Sorting a turn's records keeps the order and the groups of each bucket, and sets aside exactly what must wait. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {RecordCursor, RecordWriter} from '../../src/record/codec.ts'
 import {joinRows, runsOf, walkSpans} from '../../src/record/frame-rows.ts'

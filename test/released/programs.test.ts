@@ -3,7 +3,7 @@ import {copyFileSync, mkdirSync, symlinkSync} from 'node:fs'
 import {dirname, join} from 'node:path'
 import {describe, expect, onTestFinished, test} from 'vitest'
 import {run} from '../support/child.ts'
-import {REPO_ROOT, nodeBinary, startKv} from '../support/kv.ts'
+import {REPO_ROOT, startKv} from '../support/kv.ts'
 import {tempDir} from '../support/temp.ts'
 import {unpackProgram} from './program.ts'
 
@@ -15,7 +15,7 @@ async function outputOf(release: string, library: string): Promise<unknown> {
   mkdirSync(join(path, 'node_modules/@kvdev'), {recursive: true})
   symlinkSync(library, join(path, 'node_modules/@kvdev/kv'))
   copyFileSync(join(import.meta.dirname, release, 'app.mjs'), join(path, 'app.mjs'))
-  const {exit, stdout, stderr} = await run(nodeBinary(), ['app.mjs', `127.0.0.1:${node.port}`], {cwd: path})
+  const {exit, stdout, stderr} = await run(process.execPath, ['app.mjs', `127.0.0.1:${node.port}`], {cwd: path})
   expect({exit, stderr}).toEqual({exit: 0, stderr: ''})
   return JSON.parse(stdout)
 }

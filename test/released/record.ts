@@ -16,7 +16,7 @@ import {join} from 'node:path'
 import {ClusterMap} from '../../src/core/cluster/map/cluster-map.ts'
 import {runSeed} from '../../src/verify/sim/seed.ts'
 import {run, startChild, type Child} from '../support/child.ts'
-import {nodeBinary, REPO_ROOT} from '../support/kv.ts'
+import {REPO_ROOT} from '../support/kv.ts'
 import {freePort} from '../support/ports.ts'
 import {sleep, waitFor} from '../support/wait.ts'
 import {pack, packJson} from './bundle.ts'
@@ -31,8 +31,8 @@ const KV = join(REPO_ROOT, 'bin/kv')
 function recordProgram(): void {
   const program = join(work, 'program')
   const lean = ['--removeComments', '--sourceMap', 'false', '--declaration', 'false', '--declarationMap', 'false']
-  const tsc = join(REPO_ROOT, 'node_modules/typescript/bin/tsc')
-  execFileSync(nodeBinary(), [tsc, '-p', 'tsconfig.build.json', ...lean, '--outDir', join(program, 'dist')], {
+  const tsc = join(REPO_ROOT, 'node_modules/.bin/tsc')
+  execFileSync(tsc, ['-p', 'tsconfig.build.json', ...lean, '--outDir', join(program, 'dist')], {
     cwd: REPO_ROOT,
   })
   for (const path of ['bin', 'package.json', '.oclif.manifest.json']) {

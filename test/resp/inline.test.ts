@@ -1,5 +1,5 @@
 /** Inline requests against a model of sdssplitargs, and the examples that one types. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, it} from 'vitest'
 import {splitInline} from '../../src/resp/inline.ts'
 import {modelSplit} from './model.ts'

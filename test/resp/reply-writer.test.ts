@@ -3,7 +3,7 @@
  *
  * @module-tag scaled
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, it} from 'vitest'
 import {formatDouble, ReplyWriter} from '../../src/resp/reply-writer.ts'
 import {parseReply, replyEnd} from '../support/resp-split.ts'

@@ -3,7 +3,7 @@
  *
  * @module-tag scaled
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, it} from 'vitest'
 import {BULK_BYTES_MAX, INLINE_BYTES_MAX, REQUEST_ARGS_MAX} from '../../src/constants.ts'
 import {BAD, COMPLETE, NEED_MORE, RequestDecoder} from '../../src/resp/request-decoder.ts'

@@ -1,5 +1,5 @@
 /**
- * Speed of the savefile: `node_modules/.bin/node test/savefile/savefile-bench.ts [folder]`. Two million keys of 64
+ * Speed of the savefile: `node test/savefile/savefile-bench.ts [folder]`. Two million keys of 64
  * bytes.
  */
 import {mkdtempSync, rmSync} from 'node:fs'

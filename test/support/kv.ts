@@ -9,13 +9,13 @@ import {fileURLToPath} from 'node:url'
 import type {NodeOptions} from '../../src/node/options.ts'
 import {startChild, type Child} from './child.ts'
 import {startNode} from '../../src/node/node.ts'
-import {nodeBinary, REPO_ROOT} from './paths.ts'
+import {REPO_ROOT} from './paths.ts'
 import {freePort} from './ports.ts'
 import {rawConnection} from './raw-connection.ts'
 import type {TestServer} from './server.ts'
 import {waitFor} from './wait.ts'
 
-export {nodeBinary, REPO_ROOT}
+export {REPO_ROOT}
 
 const HOST = '127.0.0.1'
 
@@ -53,7 +53,7 @@ function refuseDead(child: Child): void {
 
 export async function startKvChild(options: Partial<NodeOptions> = {}): Promise<TestServer> {
   const script = fileURLToPath(new URL('./kv-child.ts', import.meta.url))
-  const child = startChild(nodeBinary(), [script, JSON.stringify({...DEFAULTS, ...options})])
+  const child = startChild(process.execPath, [script, JSON.stringify({...DEFAULTS, ...options})])
   try {
     const port = await waitFor('kv child says its port', () => {
       refuseDead(child)

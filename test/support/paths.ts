@@ -1,5 +1,4 @@
 /** Where things are, for tests and for what runs before them. */
-import {existsSync} from 'node:fs'
 import {homedir} from 'node:os'
 import {join} from 'node:path'
 import {fileURLToPath} from 'node:url'
@@ -16,12 +15,6 @@ export const CACHED_VALKEY = join(CACHE, 'kv-valkey-9.1/bin/valkey-server')
 
 /** Where .ci/redis-py installs redis-py 4.4.2. */
 export const CACHED_REDIS_PY = join(CACHE, 'kv-redis-py-4.4.2')
-
-/** The pinned runtime; tests may be started by another node. */
-export function nodeBinary(): string {
-  const pinned = `${REPO_ROOT}/node_modules/.bin/node`
-  return existsSync(pinned) ? pinned : process.execPath
-}
 
 /** Public test data that stays outside the project. Its tests are skipped where this folder is missing. */
 export const OUTSIDE_DATA = process.env['KV_TESTS_DATA'] ?? join(REPO_ROOT, '../shared')

@@ -9,7 +9,7 @@ export const ROOT_ENTRIES = [
   ...['.ci', 'bin', 'commands', 'src', 'test'],
   ...['LICENSE', 'README.md', 'package-lock.json', 'package.json'],
   ...['eslint.config.js', 'tsconfig.build.json', 'tsconfig.json', 'vitest.config.ts'],
-  ...['.dependency-cruiser.json', '.gitignore', '.npmrc', '.prettierignore', '.prettierrc.json'],
+  ...['.dependency-cruiser.json', '.gitignore', '.prettierignore', '.prettierrc.json'],
 ]
 
 /**

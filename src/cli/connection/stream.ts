@@ -36,7 +36,7 @@ export async function streamReplies({address, access, db, words, signal, onReply
   const waiting: ((reply: Reply) => void)[] = []
   const take = (reply: Reply): void => (waiting.shift() ?? onReply)(reply)
   const decoder = new ReplyDecoder({onReply: take, onPush: (push) => onReply(push)})
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     try {
       decoder.write(chunk)
     } catch (error) {

@@ -97,7 +97,7 @@ export async function runNode(options: RunOptions): Promise<NodeExit> {
   unlisten()
   ui.event({event: 'stopped', exitCode: exit.exitCode, reason: exit.reason})
   // An open IPC channel alone would keep the process alive.
-  if (source === process && process.connected) process.disconnect()
+  if (source === process && process.connected) process.disconnect?.()
   return exit
 }
 

@@ -59,6 +59,6 @@ export async function runProxy(
   } finally {
     for (const signal of SIGNALS) process.off(signal, signalled)
     // An open IPC channel alone would keep the process alive.
-    if (process.connected) process.disconnect()
+    if (process.connected) process.disconnect?.()
   }
 }

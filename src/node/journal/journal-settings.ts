@@ -1,9 +1,15 @@
 /** The settings in which a node's own log differs from a data log, and what it needs from its node. */
-import {otherThreadsCpuMs} from '../../threads/thread-cpu.ts'
 import type {FsyncMode} from '../../base/fsync-mode.ts'
 import type {Engine} from '../../core/engine.ts'
 import type {LogWriterOptions} from '../../datalog/writer/log-writer-options.ts'
 import type {LogPositions} from '../../record/log-position.ts'
+
+/** The CPU time of all threads but the calling one, in ms. */
+function otherThreadsCpuMs(): number {
+  const all = process.cpuUsage()
+  const own = process.threadCpuUsage()
+  return (all.user + all.system - own.user - own.system) / 1000
+}
 
 export const OWN_LOG = {
   isDaily: false,

@@ -1,6 +1,5 @@
 /** Facts about the process and its machine, for INFO and the metrics. */
 import {machine, release, totalmem, type} from 'node:os'
-import {threadCpuUsage} from '../../threads/thread-cpu.ts'
 import {memoryUse} from './memory-use.ts'
 import type {HostFacts} from '../../core/execution/host.ts'
 
@@ -19,4 +18,4 @@ export const memoryFacts: HostFacts['memory'] = () => {
   return sample.facts
 }
 
-export const cpuFacts: HostFacts['cpu'] = () => ({process: process.cpuUsage(), thread: threadCpuUsage()})
+export const cpuFacts: HostFacts['cpu'] = () => ({process: process.cpuUsage(), thread: process.threadCpuUsage()})

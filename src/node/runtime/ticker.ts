@@ -3,7 +3,6 @@
  * the loop while there is any.
  */
 import {ClockWatch} from '../../base/clock-watch.ts'
-import {threadCpuUsage} from '../../threads/thread-cpu.ts'
 import {CoreWatch} from './core-watch.ts'
 import {LoopMeter} from './loop-meter.ts'
 import {Rate} from './rate.ts'
@@ -115,7 +114,7 @@ export class Ticker {
     this.#collector.tick(now)
     this.operations.look(this.#engine.stats.commandsEver, monotonic)
     this.loop.look(monotonic)
-    const {user, system} = threadCpuUsage()
+    const {user, system} = process.threadCpuUsage()
     this.#core.look({now: monotonic, busy: this.loop.busyUs / 1000, cpu: (user + system) / 1000})
   }
 }

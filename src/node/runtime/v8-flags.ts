@@ -9,10 +9,9 @@ const FLAGS = [
   // Keep the young generation small. A request's allocations die with the request, so growing it would only use 10 MB
   // or more, and no longer fit the CPU cache.
   '--semi-space-growth-factor=1',
-  // The keyspace is in buffers. While it grows, V8 would otherwise start a full collection every few MB. Node.js 22
-  // lacks the second flag.
+  // The keyspace is in buffers. While it grows, V8 would otherwise start a full collection every few MB.
   '--heap-growing-percent=300',
-  ...(Number.parseInt(process.versions.node) >= 24 ? ['--external-memory-accounted-in-global-limit'] : []),
+  '--external-memory-accounted-in-global-limit',
 ]
 
 export function tuneRuntime(): void {

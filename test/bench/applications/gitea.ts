@@ -8,7 +8,7 @@ import {createServer, type AddressInfo, type Socket} from 'node:net'
 import {join} from 'node:path'
 import {createInterface} from 'node:readline'
 import {run} from '../../support/child.ts'
-import {APPLICATION_TOOLS, nodeBinary} from '../../support/paths.ts'
+import {APPLICATION_TOOLS} from '../../support/paths.ts'
 import {freePort} from '../../support/ports.ts'
 import {HOST, MASTER_NAME} from './deployment.ts'
 import type {Programs, Site} from './subject.ts'
@@ -36,7 +36,7 @@ export async function prepareGitea(site: Site): Promise<Programs> {
     await gitea('admin', 'user', 'create', ...login, '--must-change-password=false')
   }
   return {
-    producer: [nodeBinary(), 'gitea-user.ts', `http://${HOST}:${port}`, PASSWORD],
+    producer: [process.execPath, 'gitea-user.ts', `http://${HOST}:${port}`, PASSWORD],
     worker: [program, ...flags, 'web'],
     env: {PAUSE_MS: `${PAUSE_MS}`},
     close: () => void mail.close(),

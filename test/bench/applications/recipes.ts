@@ -1,11 +1,11 @@
 /** The applications of the comparison. Each library gets its address and no other option, unless its row says so. */
 import {join} from 'node:path'
-import {APPLICATION_TOOLS, nodeBinary} from '../../support/paths.ts'
+import {APPLICATION_TOOLS} from '../../support/paths.ts'
 import {prepareGitea} from './gitea.ts'
 import type {Programs, Recipe} from './subject.ts'
 
 const PYTHON = '/usr/bin/python3'
-const GLIDE = [nodeBinary(), 'glide-counter.ts', join(APPLICATION_TOOLS, 'package.json')] as const
+const GLIDE = [process.execPath, 'glide-counter.ts', join(APPLICATION_TOOLS, 'package.json')] as const
 const TOOLS = 'the tools of .ci/application-tools'
 
 /** Its default timeout of 250 ms is shorter than a failover. */
@@ -40,8 +40,8 @@ export const RECIPES: readonly Recipe[] = [
     name: 'BullMQ',
     needs: [],
     prepare: () => ({
-      producer: [nodeBinary(), 'bullmq-jobs.ts', 'producer'],
-      worker: [nodeBinary(), 'bullmq-jobs.ts', 'worker'],
+      producer: [process.execPath, 'bullmq-jobs.ts', 'producer'],
+      worker: [process.execPath, 'bullmq-jobs.ts', 'worker'],
     }),
   },
   {name: 'Gitea', needs: [TOOLS, 'git'], prepare: prepareGitea},
@@ -56,6 +56,6 @@ export const RECIPES: readonly Recipe[] = [
 ]
 
 function socketIo(...args: string[]): Programs {
-  const program = [nodeBinary(), 'socket-io.ts'] as const
+  const program = [process.execPath, 'socket-io.ts'] as const
   return {producer: [...program, 'producer', ...args], worker: [...program, 'worker', ...args], isBroadcast: true}
 }

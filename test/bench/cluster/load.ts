@@ -130,7 +130,7 @@ class Lane {
         const counter = new ReplyCounter()
         const socket = await openSocket({host: HOST, port: this.#port})
         socket.on('error', () => undefined)
-        socket.on('data', (chunk) => this.#take(socket, counter, chunk))
+        socket.on('data', (chunk: Buffer) => this.#take(socket, counter, chunk))
         socket.on('close', () => this.#lose(socket))
         this.#socket = socket
         if (this.#isClosedLoop) this.send()

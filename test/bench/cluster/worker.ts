@@ -6,7 +6,6 @@
 import {fork, type ChildProcess} from 'node:child_process'
 import {once} from 'node:events'
 import {join} from 'node:path'
-import {nodeBinary} from '../../support/kv.ts'
 
 interface Question {
   readonly id: number
@@ -38,7 +37,7 @@ export interface Worker {
 
 /** `file`: beside this one; `options` are what its `serve` gets. */
 export function startWorker(file: string, options: unknown): Worker {
-  const child = fork(join(import.meta.dirname, file), {execPath: nodeBinary(), execArgv: []})
+  const child = fork(join(import.meta.dirname, file), {execArgv: []})
   running.add(child)
   const waiting = new Map<number, (answer: Answer) => void>()
   let lastId = 0

@@ -151,14 +151,10 @@ describe('how it is started', () => {
     expect(stderr).toContain(words)
   })
 
-  test.each([
-    ['20.20.2', '22.18'],
-    ['22.17.1', '22.18'],
-    ['23.7.0', '23.8'],
-  ])('the launcher refuses Node.js %s', async (version, needed) => {
+  test.each(['20.20.2', '24.21.0', '25.9.0'])('the launcher refuses Node.js %s', async (version) => {
     const pretend = `Object.defineProperty(process.versions, 'node', {value: '${version}'}); await import('${launcher}')`
     const {exit, stderr} = await run(process.execPath, ['--input-type=module', '-e', pretend])
     expect(exit).toBe(1)
-    expect(stderr).toContain(`Node.js ${needed} or newer is needed`)
+    expect(stderr).toContain('Node.js 26 or newer is needed')
   })
 })

@@ -1,5 +1,5 @@
 /** How a line of the console is taken apart, and put together again. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
 import {parseLine, piecesOf, quoteWord, type Statement} from '../../../src/cli/input/command-line.ts'
 

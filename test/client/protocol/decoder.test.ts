@@ -1,7 +1,7 @@
 /**
  * @module-tag scaled
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
 import {ReplyDecoder, REPLY_DEPTH_MAX} from '../../../src/client/protocol/decoder.ts'
 import type {Push, Reply} from '../../../src/client/protocol/reply.ts'

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {ReplyDecoder} from '../../../src/client/protocol/decoder.ts'
 import {encodeRequest} from '../../../src/client/protocol/encoder.ts'

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
 import {isError} from '../../../src/client/protocol/reply.ts'
 import {ReplyCounter} from '../../../src/client/protocol/reply-counter.ts'

@@ -1,5 +1,5 @@
 /** RESP3 as a server writes it, and arbitrary replies: what the decoder's tests are fed. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {isTagged, type Reply} from '../../../src/client/protocol/reply.ts'
 
 export function encodeReply(reply: Reply): Buffer {

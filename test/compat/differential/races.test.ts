@@ -10,7 +10,6 @@ import {tagBucket, tagPrefix} from '../../../src/base/database-tag.ts'
 import {HOST, isAtRest} from '../../node/live-node.ts'
 import {startChild, type Child} from '../../support/child.ts'
 import {NODE_OPTIONS, callOnce} from '../../support/database-nodes.ts'
-import {nodeBinary} from '../../support/kv.ts'
 import {beforeAllWith} from '../../support/programs.ts'
 import {rawConnection, type RawConnection} from '../../support/raw-connection.ts'
 import {startRedis} from '../../support/redis.ts'
@@ -33,7 +32,7 @@ let ports: number[]
 
 function startNode(first?: Ports): Promise<Ports> {
   const options = {...NODE_OPTIONS, ...(first && {join: [{host: HOST, port: first.port}]})}
-  const child = startChild(nodeBinary(), [SCRIPT, JSON.stringify(options)])
+  const child = startChild(process.execPath, [SCRIPT, JSON.stringify(options)])
   children.push(child)
   return waitFor(
     'the node serves',

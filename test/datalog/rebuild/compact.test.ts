@@ -4,7 +4,7 @@
  * @module-tag scaled
  */
 import {readdirSync} from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
 import {compactLog, type CompactReport} from '../../../src/datalog/rebuild/compact.ts'
 import {openLogReader} from '../../../src/datalog/reader/log-reader.ts'

@@ -4,7 +4,7 @@
  * @module-tag scaled
  */
 import {readdirSync} from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
 import {readFrame, RecordWriter} from '../../../src/record/codec.ts'
 import {

@@ -6,7 +6,7 @@
  */
 import {cpSync, rmSync} from 'node:fs'
 import {join} from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {Prng} from '../../../src/base/prng.ts'
 import {LOG_NOTE, LOG_RECORDS} from '../../../src/record/log-entry.ts'

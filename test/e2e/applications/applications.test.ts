@@ -8,7 +8,6 @@
 import {afterAll, beforeAll, expect, test} from 'vitest'
 import {tagBucket} from '../../../src/base/database-tag.ts'
 import {moveBuckets} from '../../../src/cli/buckets/move.ts'
-import {nodeBinary} from '../../support/paths.ts'
 import {hasProgram, needsPrograms} from '../../support/programs.ts'
 import {ProcessCluster, type NodeProcess} from '../support/processes.ts'
 import {Application, type Recipe} from './application.ts'
@@ -38,8 +37,8 @@ const RECIPES: readonly Recipe[] = [
   // Sidekiq brings Ruby and its client.
   {name: 'a cache of MSET and MGET', needs: ['sidekiq'], producer: ['ruby', 'fragment_cache.rb']},
   {name: 'redis-py', needs: ['python3-redis'], producer: [PYTHON, 'plain_redis.py']},
-  {name: 'ioredis', needs: [], producer: [nodeBinary(), 'node-client.ts', 'ioredis']},
-  {name: 'node-redis', needs: [], producer: [nodeBinary(), 'node-client.ts', 'node-redis']},
+  {name: 'ioredis', needs: [], producer: [process.execPath, 'node-client.ts', 'ioredis']},
+  {name: 'node-redis', needs: [], producer: [process.execPath, 'node-client.ts', 'node-redis']},
 ]
 
 let cluster: ProcessCluster | undefined

@@ -5,7 +5,6 @@
  */
 import {expect, onTestFinished, test} from 'vitest'
 import {ProxyProcess} from '../../proxy/proxy-process.ts'
-import {nodeBinary} from '../../support/paths.ts'
 import {Application} from '../applications/application.ts'
 import {Trial} from './support.ts'
 
@@ -14,7 +13,7 @@ test('in 20 kills no call fails, and no checkpoint is lost', {timeout: 900_000},
   const {cluster} = trial
   await trial.succeed('config', 'set', 'spread-transactions', 'split')
   const proxy = await ProxyProcess.start(cluster.nodes.map(({standalonePort}) => standalonePort))
-  const recipe = {name: 'LangGraph', needs: [], producer: [nodeBinary(), 'langgraph-agent.ts']} as const
+  const recipe = {name: 'LangGraph', needs: [], producer: [process.execPath, 'langgraph-agent.ts']} as const
   const agents = [0, 1].map((database) => new Application(recipe, `redis://127.0.0.1:${proxy.port}/${database}`))
   onTestFinished(async () => void (await Promise.all([proxy, ...agents].map((one) => one.stop()))))
   const allGoOn = (): Promise<unknown> => Promise.all(agents.map((one) => one.goesOn()))

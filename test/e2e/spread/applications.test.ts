@@ -4,7 +4,6 @@
  * @module-tag release
  */
 import {expect, onTestFinished, test} from 'vitest'
-import {nodeBinary} from '../../support/paths.ts'
 import {needsPrograms} from '../../support/programs.ts'
 import {Application, type Recipe} from '../applications/application.ts'
 import {Trial} from './support.ts'
@@ -20,8 +19,8 @@ const RECIPES: readonly Recipe[] = [
   {
     name: 'BullMQ',
     needs: [],
-    producer: [nodeBinary(), 'bullmq-jobs.ts'],
-    worker: [nodeBinary(), 'bullmq-jobs.ts', 'worker'],
+    producer: [process.execPath, 'bullmq-jobs.ts'],
+    worker: [process.execPath, 'bullmq-jobs.ts', 'worker'],
   },
   // It empties the database at its end.
   {name: "Django's cache", needs: ['python3-django-redis'], producer: [PYTHON, 'django_cache.py']},

@@ -29,7 +29,7 @@ class Line {
       onClose()
       for (const answer of this.#waiting.splice(0)) answer('-CLOSED')
     })
-    this.socket.on('data', (bytes) => {
+    this.socket.on('data', (bytes: Buffer) => {
       this.#rest = Buffer.concat([this.#rest, bytes])
       for (let end = replyEnd(this.#rest); end > 0; end = replyEnd(this.#rest)) {
         const reply = parseReply(this.#rest.subarray(0, end))

@@ -5,7 +5,6 @@
 import {fileURLToPath} from 'node:url'
 import {join} from 'node:path'
 import {startChild, type Child} from '../../support/child.ts'
-import {nodeBinary} from '../../support/kv.ts'
 import {freePort} from '../../support/ports.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
@@ -55,7 +54,7 @@ export class NodeProcess {
       ...this.#options,
       join,
     }
-    return startChild(nodeBinary(), [CHILD, JSON.stringify(options)])
+    return startChild(process.execPath, [CHILD, JSON.stringify(options)])
   }
 
   /** SIGTERM, and waits for the end, whose exit code it returns. */

@@ -11,7 +11,6 @@ import {describe, expect, it, onTestFinished} from 'vitest'
 import {PEER_PORT_OFFSET} from '../../../src/constants.ts'
 import {DataDir} from '../../../src/node/lifecycle/data-dir.ts'
 import {run, startChild} from '../../support/child.ts'
-import {nodeBinary} from '../../support/kv.ts'
 import {waitFor} from '../../support/wait.ts'
 import {makeFolder} from '../folder.ts'
 import type {NodeLog} from '../../../src/node/log.ts'
@@ -142,7 +141,7 @@ describe('the data dir', () => {
       await new Promise((resolve) => setTimeout(resolve, 1500))`
     const at = String(Date.now() + 1200)
     const all = await Promise.all(
-      Array.from({length: 4}, () => run(nodeBinary(), ['--input-type=module', '-e', script, at])),
+      Array.from({length: 4}, () => run(process.execPath, ['--input-type=module', '-e', script, at])),
     )
     expect(all.map((one) => one.stdout.trim()).sort()).toEqual([
       'E_DATA_DIR_IN_USE',
@@ -176,7 +175,7 @@ describe('the data dir', () => {
       // Root may write anywhere.
       if (process.getuid() === 0) process.setuid(${NOBODY})
       await DataDir.open(${JSON.stringify(folder)}).catch((error) => console.log(error.code, error.message))`
-    const {stdout, stderr} = await run(nodeBinary(), ['--input-type=module', '-e', script])
+    const {stdout, stderr} = await run(process.execPath, ['--input-type=module', '-e', script])
     expect(stdout + stderr).toMatch(/^E_DATA_DIR the data dir .* cannot be used: permission denied \(EACCES\)/)
   })
 })
@@ -221,7 +220,7 @@ describe('too few file descriptors', () => {
     const folder = makeFolder()
     const script = new URL('../../support/kv-child.ts', import.meta.url).pathname
     const options = {host: HOST, port: 0, maxMemoryBytes: 0, maxMemoryPolicy: 'noeviction', maxClients: 1000}
-    const words = ['-c', 'ulimit -n 100; exec "$0" "$@"', nodeBinary(), script, JSON.stringify(options)]
+    const words = ['-c', 'ulimit -n 100; exec "$0" "$@"', process.execPath, script, JSON.stringify(options)]
     const child = startChild('sh', words, {env: {KV_TEST_LOG: folder}})
     onTestFinished(() => void child.process.kill('SIGKILL'))
     const port = Number((await waitFor('it serves', () => /"port":(\d+)/.exec(child.stdout()) ?? false))[1])

@@ -1,6 +1,6 @@
 /** Frames survive any cutting of the stream; damage, excess and nonsense are found, and cost no memory. */
 import {crc32} from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
 import {PEER_PACKET_BYTES_MAX} from '../../../src/constants.ts'
 import {

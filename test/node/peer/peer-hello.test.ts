@@ -1,5 +1,5 @@
 /** Who may talk to whom, and that a proof is worth something. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {
   decodeHello,

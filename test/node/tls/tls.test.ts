@@ -20,7 +20,6 @@ import {SILENT_LOG, type NodeLog} from '../../../src/node/log.ts'
 import {Authority, type Issued} from '../../support/certificates.ts'
 import {startChild} from '../../support/child.ts'
 import {callOnce} from '../../support/database-nodes.ts'
-import {nodeBinary} from '../../support/paths.ts'
 import {freePort} from '../../support/ports.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
@@ -209,7 +208,7 @@ describe('ports', () => {
 
   test('a Unix socket is a standalone port, and that of a killed process is taken over', {tags: ['ci']}, async () => {
     const unixSocket = join(tempDir('socket').path, 'kv.sock')
-    const other = startChild(nodeBinary(), [
+    const other = startChild(process.execPath, [
       '-e',
       `net.createServer().listen('${unixSocket}', () => console.log('up'))`,
     ])

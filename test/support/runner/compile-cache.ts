@@ -5,7 +5,7 @@
  */
 import {execFileSync} from 'node:child_process'
 import {join} from 'node:path'
-import {nodeBinary, REPO_ROOT} from '../paths.ts'
+import {REPO_ROOT} from '../paths.ts'
 
 export function setup(): void {
   process.env['NODE_COMPILE_CACHE'] ??= join(REPO_ROOT, 'node_modules/.cache/kv-tests')
@@ -13,5 +13,5 @@ export function setup(): void {
   const imports = ['node/node', 'verify/sim/seed', 'client/index', 'cli/connection/connect']
     .map((name) => `await import('./src/${name}.ts');`)
     .join('')
-  execFileSync(nodeBinary(), ['--input-type=module', '--eval', imports], {cwd: REPO_ROOT})
+  execFileSync(process.execPath, ['--input-type=module', '--eval', imports], {cwd: REPO_ROOT})
 }

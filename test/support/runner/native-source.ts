@@ -4,4 +4,4 @@
  */
 import {REPO_ROOT} from '../paths.ts'
 
-export const NATIVE_SOURCE = {deps: {external: [new RegExp(`${REPO_ROOT.replace(/\W/g, '\\$&')}src/`)]}}
+export const NATIVE_SOURCE = {deps: {external: [new RegExp(`${RegExp.escape(REPO_ROOT)}src/`)]}}

@@ -1,5 +1,5 @@
 /** Properties that name no seed take that of the run. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {runSeed} from '../random.ts'
 
 fc.configureGlobal({seed: runSeed()})

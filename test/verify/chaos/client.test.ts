@@ -36,7 +36,7 @@ async function serve(answer: (words: string[]) => string | null): Promise<{addre
       else if (text !== null) socket.write(text)
     }
     const decoder = new ReplyDecoder({onReply, onPush: () => undefined})
-    socket.on('data', (chunk) => decoder.write(chunk))
+    socket.on('data', (chunk: Buffer) => decoder.write(chunk))
   })
   servers.push(server)
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))

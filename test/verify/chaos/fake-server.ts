@@ -73,7 +73,7 @@ export class FakeCluster {
       onReply: (request) => void socket.write(this.#answer(i, session, (request as Reply[]).map(String))),
       onPush: () => undefined,
     })
-    socket.on('data', (chunk) => decoder.write(chunk))
+    socket.on('data', (chunk: Buffer) => decoder.write(chunk))
   }
 
   #answer(i: number, session: Session, words: string[]): string {

@@ -1,7 +1,6 @@
 /** When a run is over, nothing that still waits keeps its process alive. */
 import {expect, test} from 'vitest'
 import {run} from '../../support/child.ts'
-import {nodeBinary} from '../../support/kv.ts'
 
 const FOREVER_MS = 1e9
 
@@ -13,5 +12,5 @@ test.each([
 ])('%s', async (_, file, call) => {
   const name = call.slice(0, call.indexOf('('))
   const source = `import {${name}} from '${new URL(`../../../src/verify/chaos/${file}.ts`, import.meta.url).href}'; void ${call}`
-  expect(await run(nodeBinary(), ['--input-type=module', '-e', source])).toMatchObject({exit: 0, stderr: ''})
+  expect(await run(process.execPath, ['--input-type=module', '-e', source])).toMatchObject({exit: 0, stderr: ''})
 })

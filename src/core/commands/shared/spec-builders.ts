@@ -14,7 +14,7 @@ import type {
 type Flags = readonly CommandFlag[]
 type Details = Pick<CommandSpec, 'summary'> & Partial<Omit<CommandSpec, 'name' | 'arity' | 'flags' | 'since'>>
 
-interface Family {
+export interface Family {
   /** A command without keys. */
   readonly spec: (name: string, arity: number, flags: Flags, since: string, details: Details) => CommandSpec
   readonly keyed: (

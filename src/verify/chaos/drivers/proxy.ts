@@ -231,7 +231,7 @@ class Pipe implements Rider {
     this.#sink = sink
     this.#link = link
     link.riders.add(this)
-    source.on('data', (chunk) => this.#take(chunk))
+    source.on('data', (chunk: Buffer) => this.#take(chunk))
     source.on('end', () => this.#finish('end'))
     source.on('close', () => this.#finish('reset'))
     sink.on('drain', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
 import {EMPTY_STATE, applyWrite} from '../../../../src/core/cluster/consensus/durable-state.ts'
 import {RaftLog} from '../../../../src/core/cluster/consensus/log.ts'

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
 import {decodeMessage, encodeMessage} from '../../../../src/core/cluster/consensus/message-codec.ts'
 import type {RaftEntry, RaftMessage} from '../../../../src/core/cluster/consensus/types.ts'

@@ -1,5 +1,5 @@
 /** Entries come from disk and peers: what is not whole is none. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
 import {parseEntry} from '../../../../src/core/cluster/map/entry.ts'
 import {CLUSTER_ID, incarnation, makeMember, nodeId} from '../make.ts'

@@ -1,5 +1,5 @@
 /** Packets of a link: whole, in order, and never overwritten while they are kept. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {
   LINK_HEAD_BYTES,

@@ -1,5 +1,5 @@
 /** Bits of strings that take many steps, against bits that are looked at one by one. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {describe, expect, it} from 'vitest'
 import {RecordWriter} from '../../../../src/record/codec.ts'
 import {checkKeyspace, contents, emptyBytes} from '../../keyspace-check.ts'

@@ -3,7 +3,7 @@
  * it comes from.
  */
 import {describe, expect, it} from 'vitest'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {ClusterMap, NO_NODE} from '../../../../src/core/cluster/map/cluster-map.ts'
 import {ClusterView} from '../../../../src/core/execution/topology/view.ts'

@@ -3,7 +3,7 @@
  *
  * @module-tag scaled
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {TestEngine, error} from '../../support.ts'
 import {rounds} from '../../../support/scale.ts'

@@ -3,7 +3,7 @@
  *
  * @module-tag scaled
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {BUCKET_COUNT} from '../../../../src/constants.ts'
 import {RecordWriter} from '../../../../src/record/codec.ts'

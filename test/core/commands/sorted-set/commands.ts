@@ -1,5 +1,5 @@
 /** Random commands on sorted sets that the engine and plain.ts both understand. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 // All in one bucket, so that they can be combined.
 const key = fc.constantFrom('{t}a', '{t}b', '{t}c')

@@ -3,7 +3,7 @@
  *
  * @module-tag scaled
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {KIND_NODES, Memory} from '../../../../src/core/storage/keyspace/memory.ts'
 import {ExpiryWheel} from '../../../../src/core/storage/keyspace/expiry-wheel.ts'

@@ -3,7 +3,7 @@
  *
  * @module-tag scaled
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test} from 'vitest'
 import {
   GRANULE_MASK,

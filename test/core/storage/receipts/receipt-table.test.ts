@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {expect, test, vi} from 'vitest'
 import {RECEIPT_MS, RECEIPT_REPLY_MS} from '../../../../src/constants.ts'
 import {ReceiptTable} from '../../../../src/core/storage/receipts/receipt-table.ts'

@@ -1,5 +1,5 @@
 /** The fault budget: what it must refuse, and that it does not refuse what is safe. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {readFileSync} from 'node:fs'
 import {describe, expect, test} from 'vitest'
 import {calmPlaces, whyNotAway, whyNotLose, type BudgetFacts} from '../../../../src/verify/chaos/budget.ts'

@@ -7,7 +7,6 @@
 import {expect, onTestFinished, test} from 'vitest'
 import {ProcessPlace, type StartProblem} from '../../../../src/verify/chaos/drivers/place.ts'
 import {Processes, type Running} from '../../../../src/verify/chaos/drivers/processes.ts'
-import {nodeBinary} from '../../../support/kv.ts'
 import {tempDir} from '../../../support/temp.ts'
 
 /** Says "up", if it does, and cannot be stopped by SIGTERM. */
@@ -18,7 +17,7 @@ class StubbornPlace extends ProcessPlace {
   protected override launch(): Running {
     const source = `process.on('SIGTERM', () => {}); setInterval(() => {}, 1000); console.log('${this.says}')`
     const args = ['-e', this.failsAtStart ? 'process.exit(1)' : source]
-    return this.processes.start({name: this.name, command: nodeBinary(), args})
+    return this.processes.start({name: this.name, command: process.execPath, args})
   }
 
   protected override async ready(running: Running): Promise<StartProblem | null> {

@@ -11,7 +11,6 @@ import {afterEach, expect, onTestFinished, test} from 'vitest'
 import {endLeftovers, findLeftovers} from '../../../../src/verify/chaos/drivers/leftovers.ts'
 import {Processes} from '../../../../src/verify/chaos/drivers/processes.ts'
 import {startChild, type Child} from '../../../support/child.ts'
-import {nodeBinary} from '../../../support/kv.ts'
 import {tempDir} from '../../../support/temp.ts'
 import {waitFor} from '../../../support/wait.ts'
 
@@ -38,7 +37,7 @@ interface Doomed {
 }
 
 async function startTester(folder: string): Promise<Doomed> {
-  const child = startChild(nodeBinary(), [TESTER, folder])
+  const child = startChild(process.execPath, [TESTER, folder])
   const line = await waitFor('the tester has started all', () => {
     if (child.process.exitCode !== null) throw new Error(`it ended: ${child.stderr()}`)
     return child.stdout().includes('}') && child.stdout()
@@ -60,7 +59,7 @@ test('a tester that is killed with -9 takes all with it, what is stopped by SIGS
 test('if the guardian is killed first, the next run finds what is left, and ends it and nothing else', async () => {
   const {path} = tempDir('doomed')
   const {child, pids, guardian} = await startTester(path)
-  const bystander = startChild(nodeBinary(), IDLE)
+  const bystander = startChild(process.execPath, IDLE)
   onTestFinished(() => bystander.stop().then(() => undefined))
   process.kill(guardian, 'SIGKILL')
   child.process.kill('SIGKILL')
@@ -90,7 +89,7 @@ test('the end of a run ends all of its processes and files, and starts nothing m
   const {path} = tempDir('run')
   const processes = new Processes(path)
   await processes.begin()
-  const running = processes.start({name: 'n1', command: nodeBinary(), args: IDLE})
+  const running = processes.start({name: 'n1', command: process.execPath, args: IDLE})
   expect(await running.line((line) => line)).toBe('up')
   expect(readdirSync(join(path, 'pids'))).toEqual(['n1.json'])
   processes.freeze()
@@ -98,7 +97,7 @@ test('the end of a run ends all of its processes and files, and starts nothing m
   expect(running.exit).toEqual({code: null, signal: 'SIGKILL'})
   expect(isAlive(running.pid)).toBe(false)
   expect(readdirSync(join(path, 'pids'))).toEqual([])
-  expect(() => processes.start({name: 'n1', command: nodeBinary(), args: IDLE})).toThrow('the run is over')
+  expect(() => processes.start({name: 'n1', command: process.execPath, args: IDLE})).toThrow('the run is over')
   await processes.end()
 })
 

@@ -18,8 +18,8 @@ export function yieldToTester(): void {
   demoteThreads(SERVER_NICE)
   demoteSession()
   // Most processes of a run live for less than a minute, in which V8's most thorough compiler costs more than it saves.
-  // Keep it for the hottest code. Node.js 22 has no other optimizing compiler.
-  if (Number.parseInt(process.versions.node) >= 24) setFlagsFromString('--invocation-count-for-turbofan=100000')
+  // Keep it for the hottest code.
+  setFlagsFromString('--invocation-count-for-turbofan=100000')
 }
 
 /** Lowers the priority of V8's background threads in this process. `others` is a nice value for its other threads. */

@@ -12,7 +12,6 @@ import {PreloadControl} from '../../../../../src/verify/chaos/drivers/kv/preload
 import {makeFolder} from '../../../../node/folder.ts'
 import {connectTo, nodeChild} from '../../../../node/live-node.ts'
 import {startChild} from '../../../../support/child.ts'
-import {nodeBinary} from '../../../../support/kv.ts'
 import {tempDir} from '../../../../support/temp.ts'
 import {sleep, waitFor} from '../../../../support/wait.ts'
 
@@ -52,7 +51,7 @@ test('a process sleeps with its clock, its disk is full for a while, and the nex
   const control = new PreloadControl(join(path, 'n1'))
   const start = (): {readonly pid: number; said(): Said[]} => {
     const {args, env} = control.forProcess()
-    const child = startChild(nodeBinary(), [...args, '--input-type=module', '-e', SCRIPT], {
+    const child = startChild(process.execPath, [...args, '--input-type=module', '-e', SCRIPT], {
       env: {...env, FILE: join(path, 'file')},
     })
     onTestFinished(() => void child.process.kill('SIGKILL'))
@@ -135,7 +134,9 @@ test('a process that loses its power has what it had synced when it told of it, 
   let before = 0
   for (let life = 0; life < 8; life++) {
     const {args, env} = control.forProcess()
-    const child = startChild(nodeBinary(), [...args, '--input-type=module', '-e', SYNCER], {env: {...env, FILE: file}})
+    const child = startChild(process.execPath, [...args, '--input-type=module', '-e', SYNCER], {
+      env: {...env, FILE: file},
+    })
     const lines = (): string[] => child.stdout().split('\n')
     await waitFor('it has synced', () => lines().length > 5)
     child.process.kill('SIGKILL')
