@@ -29,7 +29,7 @@ function joinMetrics(answers: Answers): string {
       const [help, type, ...points] = family.trimEnd().split('\n')
       const head = `${help}\n${type}`
       const label = (found: string): string => `{core="${core}"${found === '{' ? ',' : '} '}`
-      families.set(head, [...(families.get(head) ?? []), ...points.map((point) => point.replace(/[{ ]/, label))])
+      families.getOrInsert(head, []).push(...points.map((point) => point.replace(/[{ ]/, label)))
     }
   }
   return [...families].map(([head, points]) => `${head}\n${points.join('\n')}\n`).join('')

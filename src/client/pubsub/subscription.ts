@@ -125,7 +125,7 @@ export class Subscription implements AsyncIterableIterator<SubscriptionEvent>, A
     const groups = new Map<number, string[]>()
     for (const name of new Set(names)) {
       const bucket = kind === 's' ? bucketOf(name) : -1
-      groups.set(bucket, [...(groups.get(bucket) ?? []), name])
+      groups.getOrInsert(bucket, []).push(name)
     }
     this.#lines = [...groups].map(
       ([bucket, group]) => new SubscriptionLine(this.#router, kind, group, bucket, (event) => this.#put(event)),

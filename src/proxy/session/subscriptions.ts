@@ -93,8 +93,7 @@ export class Subscriptions {
 
   #remember(command: string, name: string | undefined): void {
     const subscribing = command.replace('un', '')
-    const names = this.#names.get(subscribing) ?? new Set()
-    this.#names.set(subscribing, names)
+    const names = this.#names.getOrInsert(subscribing, new Set())
     if (name === undefined) names.clear()
     else if (command === subscribing) names.add(name)
     else names.delete(name)

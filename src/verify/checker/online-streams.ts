@@ -56,9 +56,7 @@ class Stream {
   }
 
   #groupOf(name: string): StreamGroup {
-    let group = this.#groups.get(name)
-    if (!group) this.#groups.set(name, (group = new StreamGroup(name, this.#entries)))
-    return group
+    return this.#groups.getOrInsertComputed(name, () => new StreamGroup(name, this.#entries))
   }
 }
 

@@ -216,9 +216,7 @@ export class Streams {
   }
 
   #streamOf(key: string): Stream {
-    let stream = this.#streams.get(key)
-    if (!stream) this.#streams.set(key, (stream = {key, groups: [], named: 0, creating: 0, ids: []}))
-    return stream
+    return this.#streams.getOrInsert(key, {key, groups: [], named: 0, creating: 0, ids: []})
   }
 }
 

@@ -39,11 +39,8 @@ export class Orders {
   /** Adds an order about member `index`. For `untarget`, that is the target whose handoff is cancelled. */
   add(type: OrderType, index: number, bucket: number): void {
     this.#isOrdered[bucket] = 1
-    const byIndex = this.#buckets.get(type) ?? new Map<number, number[]>()
-    this.#buckets.set(type, byIndex)
-    const list = byIndex.get(index)
-    if (list) list.push(bucket)
-    else byIndex.set(index, [bucket])
+    const byIndex = this.#buckets.getOrInsertComputed(type, () => new Map())
+    byIndex.getOrInsert(index, []).push(bucket)
   }
 
   entries(): MapEntry[] {

@@ -49,9 +49,5 @@ export function* walkPending(
 export function consumerNames(key: LockedKey, group: number): (consumer: number) => Buffer {
   const {groups} = key.effects.keyspace.types.streams
   const names = new Map<number, Buffer>()
-  return (consumer) => {
-    let name = names.get(consumer)
-    if (name === undefined) names.set(consumer, (name = groups.nameOf(key.find(), group, consumer)))
-    return name
-  }
+  return (consumer) => names.getOrInsertComputed(consumer, () => groups.nameOf(key.find(), group, consumer))
 }

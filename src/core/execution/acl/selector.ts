@@ -83,7 +83,7 @@ function traitsOf(table: CommandTable): Traits {
   const byCategory = new Map<string, Command[]>([['@all', [...all]]])
   for (const command of all) {
     for (const name of categoriesOf(command).map((category) => `@${category}`))
-      byCategory.set(name, [...(byCategory.get(name) ?? []), command])
+      byCategory.getOrInsert(name, []).push(command)
   }
   const made = {looks: Uint8Array.from(all, looksOf), byCategory}
   traits.set(table, made)
@@ -150,8 +150,7 @@ export class Selector {
   }
 
   #allowWith(command: Command | undefined, first: string): void {
-    if (command && !command.subcommands)
-      this.#firstArguments.set(command, (this.#firstArguments.get(command) ?? new Set<string>()).add(first))
+    if (command && !command.subcommands) this.#firstArguments.getOrInsert(command, new Set()).add(first)
   }
 
   allowsCommand({id}: Command): boolean {

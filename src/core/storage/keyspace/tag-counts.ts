@@ -23,7 +23,7 @@ const TAGS_OF_BUCKET = new Map<number, number[]>()
 const HAS_TAGS = new Uint8Array(BUCKET_COUNT)
 for (let tag = 0; tag < DATABASES_MAX; tag++) {
   const bucket = tagBucket(tag)
-  TAGS_OF_BUCKET.set(bucket, [...(TAGS_OF_BUCKET.get(bucket) ?? []), tag])
+  TAGS_OF_BUCKET.getOrInsert(bucket, []).push(tag)
   HAS_TAGS[bucket] = 1
 }
 

@@ -150,9 +150,7 @@ export class Network {
 
   #link(from: string, to: string): Link {
     const name = `${from}>${to}`
-    let link = this.#links.get(name)
-    if (!link) this.#links.set(name, (link = new Link([from, to])))
-    return link
+    return this.#links.getOrInsertComputed(name, () => new Link([from, to]))
   }
 }
 

@@ -48,7 +48,7 @@ export class ForeignHash implements ForeignType {
           pairs.push(field, value)
           bytes += field.length + value.length
           fields++
-          if (at !== NO_EXPIRY) times.set(at, [...(times.get(at) ?? []), field])
+          if (at !== NO_EXPIRY) times.getOrInsert(at, []).push(field)
         }
       }
       if (pairs.length > 0) yield ['HSET', key, ...pairs]
