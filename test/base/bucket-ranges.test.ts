@@ -41,9 +41,9 @@ test.each([
   expect(parseBuckets(text)).toBeNull()
 })
 
-test('any set of buckets survives the round trip', () => {
+test('any set of buckets survives the round trip', async () => {
   const sets = fc.uniqueArray(fc.nat({max: BUCKET_COUNT - 1}), {maxLength: 200})
-  fc.assert(
+  await fc.assert(
     fc.property(sets, (set) => {
       const buckets = set.sort((a, b) => a - b)
       expect(parseBuckets(formatBuckets(buckets))).toEqual(buckets)
@@ -51,9 +51,9 @@ test('any set of buckets survives the round trip', () => {
   )
 })
 
-test('any text is either refused or means buckets in ascending order', () => {
+test('any text is either refused or means buckets in ascending order', async () => {
   const texts = fc.string({unit: fc.constantFrom(...'0123456789-,'), maxLength: 20})
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const buckets = parseBuckets(text)
       if (buckets === null) return

@@ -36,8 +36,8 @@ test.each([['foo{}{bar}'], ['{}x'], ['{open'], ['close}'], ['}{']])('%s has no t
   expect(bucketOf(key)).toBe(crcOf(key) % 16_384)
 })
 
-test('a key inside a larger buffer hashes as alone', () => {
-  fc.assert(
+test('a key inside a larger buffer hashes as alone', async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array(),
       fc.string({unit: fc.constantFrom('a', '{', '}', 'b')}),

@@ -17,8 +17,8 @@ import {rounds} from '../support/scale.ts'
 
 const RUNS = Number(process.env['KV_TEST_RUNS'] ?? rounds(25, 300))
 
-test('engine: random commands answer and end as the model does, and everything is given back', () => {
-  fc.assert(
+test('engine: random commands answer and end as the model does, and everything is given back', async () => {
+  await fc.assert(
     fc.property(steps, fc.integer(), (list, seed) => {
       const subject = new TestEngine(seed)
       useSmallSteps(subject, seed)
@@ -38,8 +38,8 @@ test('engine: random commands answer and end as the model does, and everything i
   )
 })
 
-test('records: replayed once or twice they give the same state and the same seqs', () => {
-  fc.assert(
+test('records: replayed once or twice they give the same state and the same seqs', async () => {
+  await fc.assert(
     fc.property(steps, fc.integer(), (list, seed) => {
       const subject = new TestEngine(seed)
       useSmallSteps(subject, seed)

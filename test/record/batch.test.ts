@@ -135,9 +135,9 @@ test('chain: what is reset leaves the chain where it was', () => {
   expect(readGroups(writer.frame(), 1)).toEqual([[makeRecord()]])
 })
 
-test('groups: a group is not split over frames unless it is larger than one', () => {
+test('groups: a group is not split over frames unless it is larger than one', async () => {
   const limit = 400
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.array(anyRecord, {minLength: 1, maxLength: 6}), {minLength: 1, maxLength: 12}),
       fc.boolean(),

@@ -29,9 +29,9 @@ import {
 import type {Change} from '../../src/record/codec.ts'
 import type {PlainRecord} from './make.ts'
 
-test('record: what is written is read, for every op', () => {
+test('record: what is written is read, for every op', async () => {
   const writer = new RecordWriter()
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyRecord, {minLength: 1, maxLength: 30}), (records) => {
       for (const record of records) writeRecord(writer, record)
       expect(writer.recordCount).toBe(records.length)
@@ -42,9 +42,9 @@ test('record: what is written is read, for every op', () => {
   )
 })
 
-test('record: frames that are known to be good are gone through as all others, or a part of them', () => {
+test('record: frames that are known to be good are gone through as all others, or a part of them', async () => {
   const frames = fc.array(fc.array(anyRecord, {minLength: 1, maxLength: 10}), {maxLength: 4})
-  fc.assert(
+  await fc.assert(
     fc.property(frames, (lists) => {
       const rows = lists.map(makeFrame)
       const found: PlainRecord[] = []
@@ -57,8 +57,8 @@ test('record: frames that are known to be good are gone through as all others, o
   )
 })
 
-test('record: equal records are equal bytes, and a copy is the same bytes', () => {
-  fc.assert(
+test('record: equal records are equal bytes, and a copy is the same bytes', async () => {
+  await fc.assert(
     fc.property(fc.array(anyRecord, {minLength: 1, maxLength: 10}), (records) => {
       const bytes = makeFrame(records)
       expect(makeFrame(records)).toEqual(bytes)

@@ -36,8 +36,8 @@ const anyGroups = fc.array(
   ),
 )
 
-test('each bucket keeps its groups, in order', () => {
-  fc.assert(
+test('each bucket keeps its groups, in order', async () => {
+  await fc.assert(
     fc.property(anyGroups, fc.subarray([0, 1, 2]), (groups, aside) => {
       const rows = rowsOf(groups)
       const {rest, restRecords, portions} = new RecordSorter().sort(rows, aside, LARGE_BYTES)
@@ -62,8 +62,8 @@ test('a large group that fills its frames alone is not copied, and other buckets
   expect(groupsOf(rest, 2)).toEqual([[1]])
 })
 
-test('spans cover exactly the records that are there', () => {
-  fc.assert(
+test('spans cover exactly the records that are there', async () => {
+  await fc.assert(
     fc.property(anyGroups, (groups) => {
       const buckets: number[] = []
       for (const run of runsOf(rowsOf(groups)))

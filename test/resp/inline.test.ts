@@ -47,7 +47,7 @@ describe('a line of words', () => {
     expect(modelSplit(line)).toEqual(words)
   })
 
-  it('is split as the model does it', () => {
+  it('is split as the model does it', async () => {
     const piece = fc.oneof(
       fc.constantFrom(
         '"',
@@ -69,7 +69,7 @@ describe('a line of words', () => {
       ),
       fc.string({maxLength: 3, unit: 'binary-ascii'}),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, {maxLength: 14}), (parts) => {
         const line = parts.join('').replaceAll('\n', ' ')
         expect(split(line)).toEqual(modelSplit(line))

@@ -136,9 +136,9 @@ const tree = fc.letrec<{node: Node}>((tie) => ({
 })).node
 
 describe('replies', () => {
-  it('are the bytes that both protocols want, and strict RESP', () => {
+  it('are the bytes that both protocols want, and strict RESP', async () => {
     const out = new ReplyWriter()
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(tree, {minLength: 1, maxLength: 5}), fc.constantFrom<2 | 3>(2, 3), (nodes, proto) => {
         out.clear()
         out.proto = proto
@@ -231,7 +231,7 @@ describe('errors and simple strings', () => {
 })
 
 describe('doubles', () => {
-  it('read back as what they were, in the words of Redis 7.2', () => {
+  it('read back as what they were, in the words of Redis 7.2', async () => {
     expect([0, -0, 1.5, 1e21, 1e-7, 0.1, 123456789012345680].map(formatDouble)).toEqual([
       '0',
       '-0',
@@ -242,7 +242,7 @@ describe('doubles', () => {
       '123456789012345680',
     ])
     expect([Infinity, -Infinity, NaN].map(formatDouble)).toEqual(['inf', '-inf', 'nan'])
-    fc.assert(
+    await fc.assert(
       fc.property(fc.double({noNaN: true, noDefaultInfinity: true}), (value) => {
         expect(Number(formatDouble(value))).toBe(value)
       }),

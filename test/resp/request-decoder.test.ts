@@ -31,8 +31,8 @@ const inlineRequest = fc.array(fc.stringMatching(/^[a-z0-9]{1,9}$/), {maxLength:
 const requests = fc.array(fc.oneof({weight: 4, arbitrary: arrayRequest}, inlineRequest), {minLength: 1, maxLength: 8})
 
 describe('requests', () => {
-  it('are the same whole, byte by byte and in any pieces', () => {
-    fc.assert(
+  it('are the same whole, byte by byte and in any pieces', async () => {
+    await fc.assert(
       fc.property(requests, fc.array(fc.integer({min: 1, max: 60}), {minLength: 1, maxLength: 30}), (sent, sizes) => {
         const wire = Buffer.concat(sent.map((one) => one.wire))
         const want = {requests: sent.map((one) => one.args), error: null}
@@ -169,7 +169,7 @@ describe('protocol errors and limits', () => {
     expect(verdict('*1\r\n$16385\r\n', false)).toBe(null)
   })
 
-  it('one that is cut anywhere gets the same verdict, and the model agrees', () => {
+  it('one that is cut anywhere gets the same verdict, and the model agrees', async () => {
     const text = fc.array(
       fc.oneof(
         fc.constantFrom(
@@ -197,7 +197,7 @@ describe('protocol errors and limits', () => {
       ),
       {maxLength: 14},
     )
-    fc.assert(
+    await fc.assert(
       fc.property(text, fc.integer({min: 1, max: 9}), (parts, size) => {
         const wire = parts.join('')
         const want = modelDecode(wire)

@@ -48,16 +48,13 @@ test('savefile: what was saved is loaded, and the summary says what it is', asyn
 
 test('savefile: any records, any batches', async () => {
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(fc.array(arbitraryRecord, {minLength: 1, maxLength: 9}), {maxLength: 9}),
-      async (batches) => {
-        const {records, apply} = collector()
-        const chunk = 1 + (batches.flat().length % 50)
-        const result = await scanSavefile(memorySource(makeSavefile(batches), chunk), apply)
-        expect(result).toMatchObject({...meta, records: batches.flat().length, batches: batches.length})
-        expect(records).toEqual(batches.flat())
-      },
-    ),
+    fc.property(fc.array(fc.array(arbitraryRecord, {minLength: 1, maxLength: 9}), {maxLength: 9}), async (batches) => {
+      const {records, apply} = collector()
+      const chunk = 1 + (batches.flat().length % 50)
+      const result = await scanSavefile(memorySource(makeSavefile(batches), chunk), apply)
+      expect(result).toMatchObject({...meta, records: batches.flat().length, batches: batches.length})
+      expect(records).toEqual(batches.flat())
+    }),
     {numRuns: 200},
   )
 })

@@ -90,7 +90,7 @@ export class Authority {
   issue(wanted: Wanted): Issued {
     const {publicKey, privateKey} = generateKeyPairSync('ec', {namedCurve: 'P-256'})
     const cert = this.#write(`${wanted.name}.pem`, certify(wanted, publicKey, this.#name, this.#key) + this.#chain)
-    const key = this.#write(`${wanted.name}.key`, privateKey.export({type: 'pkcs8', format: 'pem'}) as string)
+    const key = this.#write(`${wanted.name}.key`, privateKey.export({type: 'pkcs8', format: 'pem'}))
     return {ca: this.ca, cert, key}
   }
 

@@ -60,9 +60,9 @@ describe('words', () => {
     expect(statement(`hgetall a | jq '.a | .b' > x`).to).toEqual({kind: 'program', command: `jq '.a | .b' > x`})
   })
 
-  test('any bytes that are quoted come back, alone and among others', () => {
+  test('any bytes that are quoted come back, alone and among others', async () => {
     const bytes = fc.uint8Array({maxLength: 20}).map((array) => Buffer.from(array))
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, (word) => {
         expect(statement(`set ${quoteWord(word)} x`).words[1]!.bytes).toEqual(word)
       }),
@@ -70,8 +70,8 @@ describe('words', () => {
     )
   })
 
-  test('any text is taken apart without an exception', () => {
-    fc.assert(
+  test('any text is taken apart without an exception', async () => {
+    await fc.assert(
       fc.property(fc.string({unit: 'binary', maxLength: 40}), (text) => {
         parseLine(text)
         piecesOf(text)

@@ -98,8 +98,8 @@ describe('replies', () => {
     expect(decode([Buffer.concat([bytes, bytes])]).replies).toEqual([...replies, ...replies])
   })
 
-  test('any replies, cut anywhere, come out as they went in', () => {
-    fc.assert(
+  test('any replies, cut anywhere, come out as they went in', async () => {
+    await fc.assert(
       fc.property(fc.array(anyReply, {maxLength: 4}), fc.array(fc.nat(), {maxLength: 8}), (replies, places) => {
         const wire = Buffer.concat(replies.map(encodeReply))
         expect(decode(cut(wire, places))).toEqual({replies, pushes: [], isIdle: true})
@@ -177,8 +177,8 @@ describe('hostile bytes', () => {
     expect(() => decoder.write(Buffer.from('+OK\r\n'))).toThrow('begins with')
   })
 
-  test('random bytes never do more than be refused', () => {
-    fc.assert(
+  test('random bytes never do more than be refused', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({maxLength: 80}), fc.array(fc.nat(), {maxLength: 4}), (bytes, places) => {
         refusal(cut(Buffer.from(bytes), places))
       }),
@@ -186,12 +186,12 @@ describe('hostile bytes', () => {
     )
   })
 
-  test('valid replies with bytes changed never do more than be refused', () => {
+  test('valid replies with bytes changed never do more than be refused', async () => {
     const change = fc.tuple(
       fc.nat(),
       fc.constantFrom(...'\r\n$*%~|>:-_#,(=!?019 ').map((text) => text.charCodeAt(0)),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(anyReply, {minLength: 1, maxLength: 3}),
         fc.array(change, {minLength: 1, maxLength: 4}),

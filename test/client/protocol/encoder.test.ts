@@ -14,9 +14,9 @@ test('a request is an array of bulk strings', () => {
   )
 })
 
-test('any arguments come back through the decoder', () => {
+test('any arguments come back through the decoder', async () => {
   const argument = fc.oneof(fc.string({unit: 'binary'}), fc.uint8Array({maxLength: 300}), fc.maxSafeInteger())
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(argument, {minLength: 1, maxLength: 6}), (args) => {
       const replies: Reply[] = []
       const decoder = new ReplyDecoder({onReply: (reply) => replies.push(reply), onPush: () => {}})

@@ -13,8 +13,8 @@ function count(chunks: readonly Buffer[]): {replies: number; counter: ReplyCount
 const bytesOf = (wire: Buffer): Buffer[] => [...wire].map((byte) => Buffer.from([byte]))
 
 describe('it agrees with the decoder', () => {
-  test('on any replies, whole and byte by byte', () => {
-    fc.assert(
+  test('on any replies, whole and byte by byte', async () => {
+    await fc.assert(
       fc.property(fc.array(anyReply, {maxLength: 5}), (replies) => {
         const wire = Buffer.concat(replies.map(encodeReply))
         for (const chunks of [[wire], bytesOf(wire)]) {

@@ -62,7 +62,7 @@ describe('sets', () => {
   })
 
   test('set(key) is the set, set(key, value) stores; a value that is missing by mistake is told', async () => {
-    expect(await failure(kv.set('x', undefined as never) as Promise<unknown>)).toMatchObject({code: 'E_USAGE'})
+    expect(await failure(kv.set('x', undefined as never))).toMatchObject({code: 'E_USAGE'})
     await kv.set('x', 'text')
     expect(await failure(kv.set('x').add('a'))).toMatchObject({outcome: 'none', word: 'WRONGTYPE'})
     expect(await failure(kv.set('y').add([]))).toMatchObject({code: 'E_USAGE'})

@@ -144,7 +144,7 @@ describe.each([0, 1])('in database %i', (database) => {
     for (const [i, {standalone}] of cluster.nodes.entries()) {
       const other = await createClient({url: `redis://127.0.0.1:${standalone!.port}/${database}`}).connect()
       onTestFinished(() => other.destroy())
-      expect(await other.ft.cursorRead('numbers', cursor as never)).toMatchObject({results: [{n: `${i + 1}`}]})
+      expect(await other.ft.cursorRead('numbers', cursor)).toMatchObject({results: [{n: `${i + 1}`}]})
     }
   })
 })

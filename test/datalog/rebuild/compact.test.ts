@@ -85,7 +85,7 @@ async function diskOf(recorder: Recorder): Promise<MemoryDisk> {
 describe('compaction', () => {
   test('random commands, images and losses: the content and the positions stay', async () => {
     await fc.assert(
-      fc.asyncProperty(steps, fc.array(logSteps(KEYS.length), {maxLength: 20}), async (commands, logs) => {
+      fc.property(steps, fc.array(logSteps(KEYS.length), {maxLength: 20}), async (commands, logs) => {
         const recorder = new Recorder(KEYS)
         const model = new Model(START_MS)
         commands.forEach((step, i) => {

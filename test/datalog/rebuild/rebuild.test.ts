@@ -110,7 +110,7 @@ function wholeLog(bucket = 7): MemoryLog {
 describe('the content of a log', () => {
   test('random commands, images and losses: it is the keyspace, or as far as the log knew it', async () => {
     await fc.assert(
-      fc.asyncProperty(mixed, async (script) => {
+      fc.property(mixed, async (script) => {
         const recorder = new Recorder(KEYS)
         play(recorder, script)
         const ids = new Set(recorder.buckets.map(({bucket}) => bucket))
@@ -122,7 +122,7 @@ describe('the content of a log', () => {
 
   test('--until gives each moment back as it was', async () => {
     await fc.assert(
-      fc.asyncProperty(mixed, fc.nat(), async (script, choice) => {
+      fc.property(mixed, fc.nat(), async (script, choice) => {
         const recorder = new Recorder(KEYS)
         if (choice % 3 > 0) recorder.follow()
         const moments = [...play(recorder, script)]

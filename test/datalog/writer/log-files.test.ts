@@ -38,7 +38,7 @@ const names = (disk: MemoryDisk): string[] => Object.keys(disk.files()).map((pat
 
 test('log: any entries, any segment size, any restarts are read as they were appended', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.nat(),
       fc.integer({min: 1, max: 60}),
       fc.integer({min: 200, max: 4000}),

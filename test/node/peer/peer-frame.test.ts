@@ -35,10 +35,10 @@ function readIn(stream: Buffer, sizes: readonly number[] = []): Read {
 }
 
 describe('a stream of frames', () => {
-  test('gives the same frames in any pieces', () => {
+  test('gives the same frames in any pieces', async () => {
     const payloads = fc.array(fc.uint8Array({maxLength: 200}), {maxLength: 8})
     const sizes = fc.array(fc.integer({min: 1, max: 40}), {maxLength: 60})
-    fc.assert(
+    await fc.assert(
       fc.property(payloads, sizes, (list, cuts) => {
         const stream = Buffer.concat(list.map((bytes) => encodeFrame(FRAME.packet, Buffer.from(bytes))))
         expect(readIn(stream, cuts)).toEqual({

@@ -51,9 +51,9 @@ test('a name that could disturb a log is none', () => {
   expect(decodeHello(bytes)).toBe('its hello is malformed')
 })
 
-test('mutated hellos are read or refused, never thrown over', () => {
+test('mutated hellos are read or refused, never thrown over', async () => {
   const good = encodeHello(a)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(good.length - 1), fc.nat(255))), fc.nat(good.length), (changes, length) => {
       const bytes = Buffer.from(good)
       for (const [at, value] of changes) bytes[at] = value

@@ -30,8 +30,8 @@ const terms = fc
   .map((steps) => steps.reduce<number[]>((list, step) => [...list, (list.at(-1) ?? 1) + step], []))
 
 describe('a follower takes over', () => {
-  test('any part of a leader log that fits, and nothing else: held against the rule itself', () => {
-    fc.assert(
+  test('any part of a leader log that fits, and nothing else: held against the rule itself', async () => {
+    await fc.assert(
       fc.property(terms, terms, fc.nat(14), fc.nat(14), (ours, theirs, prev, count) => {
         const leader = logOf(theirs).entries
         const prevIndex = Math.min(prev, leader.length)
@@ -53,8 +53,8 @@ describe('a follower takes over', () => {
     )
   })
 
-  test('and its disk ends up with the same log', () => {
-    fc.assert(
+  test('and its disk ends up with the same log', async () => {
+    await fc.assert(
       fc.property(terms, fc.array(fc.tuple(terms, fc.nat(14), fc.nat(6)), {maxLength: 5}), (first, rest) => {
         let disk = logOf(first)
         const log = new RaftLog(disk)

@@ -56,9 +56,9 @@ describe('a message', () => {
     expect(decodeMessage(bytes)).toBeNull()
   })
 
-  test('made of anything never throws', () => {
-    fc.assert(fc.property(fc.uint8Array({maxLength: 100}), (bytes) => decodeMessage(Buffer.from(bytes)) === null))
-    fc.assert(
+  test('made of anything never throws', async () => {
+    await fc.assert(fc.property(fc.uint8Array({maxLength: 100}), (bytes) => decodeMessage(Buffer.from(bytes)) === null))
+    await fc.assert(
       fc.property(
         fc.constantFrom(...MESSAGES),
         fc.dictionary(fc.constantFrom('term', 'entries', 'snapshot', 'type'), fc.json()),

@@ -162,10 +162,10 @@ test('more replicas than there is room for are refused', () => {
   expect(parseEntry('{"type":"replicas","count":5}')).toBeNull()
 })
 
-test('any cut or flipped text is an entry or none, and never throws', () => {
+test('any cut or flipped text is an entry or none, and never throws', async () => {
   const texts = ENTRIES.map((entry) => JSON.stringify(entry))
   const damage = fc.record({text: fc.constantFrom(...texts), at: fc.nat(400), to: fc.integer({min: 32, max: 126})})
-  fc.assert(
+  await fc.assert(
     fc.property(damage, ({text, at, to}) => {
       expect(parseEntry(text.slice(0, at % text.length))).toBeNull()
       const flipped = text.slice(0, at % text.length) + String.fromCharCode(to) + text.slice((at % text.length) + 1)

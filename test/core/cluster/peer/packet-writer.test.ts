@@ -22,8 +22,8 @@ function content(parts: readonly Packet[]): Buffer {
   return Buffer.concat(parts.map(({bytes}) => bytes.subarray(LINK_HEAD_BYTES)))
 }
 
-test('what is kept stays what it was, whatever is written and given back meanwhile', () => {
-  fc.assert(
+test('what is kept stays what it was, whatever is written and given back meanwhile', async () => {
+  await fc.assert(
     fc.property(TURNS, fc.boolean(), (turns, isReusing) => {
       const writer = new PacketWriter(isReusing)
       const kept: {readonly parts: readonly Packet[]; readonly expected: Buffer}[] = []

@@ -34,9 +34,9 @@ describe('bits', () => {
     expect(subject.run('BITCOUNT', KEY)).toBe(80_000)
   })
 
-  it('are counted and found in any range', () => {
+  it('are counted and found in any range', async () => {
     const subject = started()
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, index, index, fc.constantFrom(0, 1), (value, start, end, bit) => {
         subject.run('SET', KEY, value)
         const bits = bitsOf(value)
@@ -77,8 +77,8 @@ describe('bits', () => {
     }
   })
 
-  it('are joined, and the record says what came of it', {tags: ['release']}, () => {
-    fc.assert(
+  it('are joined, and the record says what came of it', {tags: ['release']}, async () => {
+    await fc.assert(
       fc.property(bytes, bytes, fc.constantFrom('AND', 'OR', 'XOR'), (a, b, how) => {
         const subject = started()
         const writer = new RecordWriter()

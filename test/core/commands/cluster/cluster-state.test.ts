@@ -157,14 +157,14 @@ describe('CLUSTER PEERS and CLUSTER STATE', () => {
 })
 
 describe('the view of any map', () => {
-  it('its ranges cover every bucket once, and say of each what the map says', () => {
+  it('its ranges cover every bucket once, and say of each what the map says', async () => {
     const order = fc.record({
       node: fc.integer({min: 1, max: 3}),
       first: fc.integer({min: 0, max: BUCKET_COUNT - 1}),
       length: fc.integer({min: 1, max: 3_000}),
       isMove: fc.boolean(),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(order, {maxLength: 12}), (orders) => {
         const map = new ClusterMap()
         map.apply({type: 'genesis', clusterId: idOf(9), replicas: 1, member: memberInfo(0)})

@@ -30,14 +30,14 @@ function scanAll(subject: TestEngine, words: (string | number)[], between: () =>
   }
 }
 
-test('scan: every key that stays is found, whatever comes and goes between the calls', () => {
+test('scan: every key that stays is found, whatever comes and goes between the calls', async () => {
   const plans = fc.record({
     stable: fc.integer({min: 0, max: 800}),
     isOneBucket: fc.boolean(),
     changes: fc.array(fc.integer({min: -200, max: 200}), {minLength: 1, maxLength: 10}),
     count: fc.constantFrom(1, 10, 100),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(plans, ({stable, isOneBucket, changes, count}) => {
       const subject = new TestEngine()
       const tag = isOneBucket ? '{t}' : ''

@@ -54,8 +54,8 @@ const commands = fc.array(command, {maxLength: 60, size: 'max'})
 
 test.each(SEEDS)(
   'random commands answer and end as the model does, and everything is given back (seed %i)',
-  (firstSeed) => {
-    fc.assert(
+  async (firstSeed) => {
+    await fc.assert(
       fc.property(commands, fc.integer(), (list, seed) => {
         const subject = started(seed)
         const model = new SetModel()
@@ -73,8 +73,8 @@ test.each(SEEDS)(
   },
 )
 
-test.each(SEEDS)('records replayed once or twice give the same sets and the same seqs (seed %i)', (firstSeed) => {
-  fc.assert(
+test.each(SEEDS)('records replayed once or twice give the same sets and the same seqs (seed %i)', async (firstSeed) => {
+  await fc.assert(
     fc.property(commands, fc.integer(), (list, seed) => {
       const subject = started(seed)
       const writer = new RecordWriter()

@@ -49,8 +49,8 @@ function contents(subject: TestEngine): Record<string, Record<string, number>> {
   return all
 }
 
-test('sorted sets: random commands answer and end as the model does, and everything is given back', () => {
-  fc.assert(
+test('sorted sets: random commands answer and end as the model does, and everything is given back', async () => {
+  await fc.assert(
     fc.property(commands, fc.integer(), (list, seed) => {
       const subject = makeSubject(seed)
       const model = new PlainSortedSets()
@@ -65,8 +65,8 @@ test('sorted sets: random commands answer and end as the model does, and everyth
   )
 })
 
-test('sorted sets: records replayed once or twice give the same state and the same seqs', () => {
-  fc.assert(
+test('sorted sets: records replayed once or twice give the same state and the same seqs', async () => {
+  await fc.assert(
     fc.property(commands, fc.integer(), (list, seed) => {
       const subject = makeSubject(seed)
       const writer = new RecordWriter()

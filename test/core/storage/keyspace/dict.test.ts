@@ -62,7 +62,7 @@ test('dict: grows to thousands of slots and shrinks to nothing, every node finda
   expect(table.keyspace.memory.usedBytes).toBe(emptyBytes())
 })
 
-test('dict: random inserts and removals agree with a Map', () => {
+test('dict: random inserts and removals agree with a Map', async () => {
   const ranges = fc.array(
     fc.record({
       isAdd: fc.boolean(),
@@ -72,7 +72,7 @@ test('dict: random inserts and removals agree with a Map', () => {
     }),
     {minLength: 1, maxLength: 8},
   )
-  fc.assert(
+  await fc.assert(
     fc.property(ranges, (list) => {
       const table = new Table()
       const model = new Map<string, string>()
@@ -96,12 +96,12 @@ test('dict: random inserts and removals agree with a Map', () => {
   )
 })
 
-test('dict: a scan sees every key that is there from the first call to the last', () => {
+test('dict: a scan sees every key that is there from the first call to the last', async () => {
   const changes = fc.array(
     fc.record({isAdd: fc.boolean(), count: fc.integer({min: 0, max: 400}), calls: fc.integer({min: 1, max: 200})}),
     {minLength: 1, maxLength: 12},
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({min: 1, max: 1500}), changes, (stable, list) => {
       const table = new Table()
       for (let i = 0; i < stable; i++) table.add(`s${i}`)

@@ -78,8 +78,8 @@ const actions = fc.array(
   {maxLength: 120, size: 'max'},
 )
 
-test('wheel: visits all that is due and nothing else, wherever a budget ran out', () => {
-  fc.assert(
+test('wheel: visits all that is due and nothing else, wherever a budget ran out', async () => {
+  await fc.assert(
     fc.property(actions, (list) => {
       const subject = new Wheel()
       for (const action of list) {

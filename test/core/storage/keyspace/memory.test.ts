@@ -43,12 +43,12 @@ const sizes = fc.oneof(
   {weight: 1, arbitrary: fc.integer({min: 20_000, max: 700_000})},
 )
 
-test('memory: blocks do not overlap, and all that was asked for is given back', () => {
+test('memory: blocks do not overlap, and all that was asked for is given back', async () => {
   const actions = fc.array(fc.record({bytes: sizes, kind: fc.constantFrom(KIND_NODES, KIND_FIXED), free: fc.nat()}), {
     maxLength: 400,
     size: 'max',
   })
-  fc.assert(
+  await fc.assert(
     fc.property(actions, (list) => {
       const memory = new Memory()
       const blocks: Block[] = []

@@ -77,7 +77,7 @@ class Table extends ReceiptTable {
   }
 }
 
-test("a table and its snapshots have exactly the receipts of each session's newest batch", () => {
+test("a table and its snapshots have exactly the receipts of each session's newest batch", async () => {
   const property = fc.property(steps, (script) => {
     const table = new Table()
     const all = table.play(script)
@@ -86,19 +86,19 @@ test("a table and its snapshots have exactly the receipts of each session's newe
     for (const one of [table, table.copy()])
       expect(all.map((ran) => one.answer(ran))).toEqual(all.map(({reply}) => reply))
   })
-  fc.assert(property)
+  await fc.assert(property)
 })
 
-test('the bytes of the replies follow new batches and dropped buckets', () => {
+test('the bytes of the replies follow new batches and dropped buckets', async () => {
   const property = fc.property(steps, (script) => {
     const table = new Table()
     const all = table.play(script.filter(({kind}) => kind !== 'add twice'))
     expect(table.replyBytes).toBe(all.reduce((sum, {reply}) => sum + REPLY_LENGTH_BYTES + reply.length, 0))
   })
-  fc.assert(property)
+  await fc.assert(property)
 })
 
-test('beyond any limit a request gets its own reply or none, and never runs again', () => {
+test('beyond any limit a request gets its own reply or none, and never runs again', async () => {
   const limits = fc.record({rowsMax: fc.integer({min: 1, max: 20}), replyBytesMax: fc.nat(2_000)})
   const property = fc.property(steps, limits, fc.nat(900), (script, limit, sessionBytes) => {
     const table = Object.assign(new Table(), limit, {mayLose: true})
@@ -108,7 +108,7 @@ test('beyond any limit a request gets its own reply or none, and never runs agai
     for (const one of [table.copy().copy(), table])
       for (const ran of all) expect([ran.reply, '']).toContain(one.answer(ran))
   })
-  fc.assert(property)
+  await fc.assert(property)
 })
 
 test.each([true, false])('wide batches stay within the limit, and the oldest go first: level 9 is %s', (mayLose) => {

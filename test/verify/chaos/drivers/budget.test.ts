@@ -80,12 +80,12 @@ describe('losing a memory', () => {
   })
 })
 
-test('places that are calm can all talk to each other, and a majority is not sacrificed for a few', () => {
+test('places that are calm can all talk to each other, and a majority is not sacrificed for a few', async () => {
   const names = ['a', 'b', 'c', 'd', 'e']
   // prettier-ignore
   expect([...calmPlaces({up: names, disturbed: [['a', 'b'], ['a', 'c'], ['a', 'd']]})]).toEqual(['b', 'c', 'd', 'e'])
   const name = fc.constantFrom(...names)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(name), fc.array(fc.tuple(name, name), {maxLength: 12}), (up, disturbed) => {
       const calm = calmPlaces({up, disturbed})
       for (const one of calm) expect(up).toContain(one)
@@ -96,12 +96,12 @@ test('places that are calm can all talk to each other, and a majority is not sac
   )
 })
 
-test('whatever is allowed leaves each bucket of the victim another copy that is up and in touch', () => {
+test('whatever is allowed leaves each bucket of the victim another copy that is up and in touch', async () => {
   const name = fc.constantFrom('n1', 'n2', 'n3', 'n4')
   const some = fc.uniqueArray(name)
   const pairs = fc.array(fc.tuple(name, name), {maxLength: 3})
   let allowed = 0
-  fc.assert(
+  await fc.assert(
     fc.property(some, pairs, some, fc.array(some, {maxLength: 4}), name, (up, disturbed, voters, copySets, victim) => {
       const all = facts({up, disturbed, voters, copySets, leader: up[0] ?? null})
       if (whyNotLose(all, victim, false) !== null) return
