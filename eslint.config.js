@@ -4,6 +4,8 @@
  * never wait).
  */
 import {defineConfig, globalIgnores} from 'eslint/config'
+// typescript-eslint needs the compiler API of TypeScript 6. So package.json installs that version under the name
+// `typescript`, and TypeScript 7, which supplies `tsc`, as `@typescript/native`.
 import tseslint from 'typescript-eslint'
 
 /** Layers that must be deterministic: time, chance and the outside world come in as arguments. */
