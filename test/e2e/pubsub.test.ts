@@ -44,6 +44,39 @@ async function receive(connection: RawConnection): Promise<Plain> {
   return plain(parseReply(await connection.reply(TIMEOUT_MS)))
 }
 
+describe('a node that reads a message and a later request in one turn', () => {
+  /** Publishes while the listener's node stands still, and then sends the listener's request. */
+  async function publishThenSend(listener: RawConnection, request: string, channel: string): Promise<void> {
+    const [speaker, other] = [await connect(nodes.ports[0]!), await connect(nodes.ports[1]!)]
+    // The node reads first the sockets of its last turn. After two more turns, the listener's is not among them.
+    await call(other, 'PING')
+    await call(other, 'PING')
+    nodes.nodes[1]!.signal('SIGSTOP')
+    try {
+      await call(speaker, 'PUBLISH', channel, 'earlier')
+      listener.write(encodeCommand([request, channel]))
+    } finally {
+      nodes.nodes[1]!.signal('SIGCONT')
+    }
+  }
+
+  test('does not give the message to a client that subscribes afterwards', async () => {
+    const listener = await connect(nodes.ports[1]!)
+    await publishThenSend(listener, 'SUBSCRIBE', 'late')
+    expect(await receive(listener)).toEqual(['subscribe', 'late', 1])
+    await call(await connect(nodes.ports[0]!), 'PUBLISH', 'late', 'later')
+    expect(await receive(listener)).toEqual(['message', 'late', 'later'])
+  })
+
+  test('gives it to a client that unsubscribes afterwards', async () => {
+    const listener = await connect(nodes.ports[1]!)
+    await call(listener, 'SUBSCRIBE', 'last')
+    await publishThenSend(listener, 'UNSUBSCRIBE', 'last')
+    expect(await receive(listener)).toEqual(['message', 'last', 'earlier'])
+    expect(await receive(listener)).toEqual(['unsubscribe', 'last', 0])
+  })
+})
+
 describe('PUBLISH reaches every node', () => {
   test('from each to each, in order, and tells how many heard it at the node that was asked', async () => {
     const listeners = await Promise.all(nodes.ports.map(connect))

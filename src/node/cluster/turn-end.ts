@@ -8,10 +8,14 @@
  * wait for this callback so that a turn can limit how many bytes of them it applies. With `--fsync always` they do not
  * wait: the log then syncs them in the thread pool, and the loop goes on.
  *
+ * Published messages do not wait either, as long as the turn's limit allows. Otherwise a SUBSCRIBE or UNSUBSCRIBE that
+ * is read after a message would run before it.
+ *
  * Hot path: measured by `npm run bench`.
  */
 import {SYNC_WINDOW_BYTES} from '../../constants.ts'
 import {GROUP_COMMIT_MS} from '../../core/cluster/peer/group-commit.ts'
+import {isRelayPacket} from '../../core/cluster/peer/link.ts'
 import {DelayedSessions, type FindConnection} from '../clients/delayed-sessions.ts'
 import {Turn, type TurnListener} from '../clients/turn.ts'
 import type {Cluster} from '../../core/cluster/cluster.ts'
@@ -48,6 +52,8 @@ export class TurnEnd implements TurnListener {
   readonly #parts: TurnEndParts
   #arrivals: Arrival[] = []
   #waitingBytes = 0
+  /** How much of APPLY_STEP_BYTES this turn has not used yet. */
+  #stepBytesLeft = APPLY_STEP_BYTES
   #gathering: NodeJS.Timeout | null = null
   /** True during `onEnd`. Sessions released then are flushed in the same turn, so they need no further one. */
   #isFlushing = false
@@ -72,6 +78,7 @@ export class TurnEnd implements TurnListener {
     this.#arrivals.push({from, incarnation, bytes})
     this.#waitingBytes += bytes.length
     if (this.#parts.cluster()?.journal?.mode === 'always') this.applyAll()
+    else if (isRelayPacket(bytes)) this.#stepBytesLeft = this.#apply(this.#stepBytesLeft)
     this.soon()
   }
 
@@ -92,11 +99,13 @@ export class TurnEnd implements TurnListener {
     this.#waitingBytes = 0
   }
 
-  #apply(stepBytes: number): void {
+  /** Returns what is left of `stepBytes`. */
+  #apply(stepBytes: number): number {
     const {engine, clock} = this.#parts
-    for (let left = stepBytes; left > 0 || this.#waitingBytes > APPLY_WAITING_BYTES_MAX;) {
+    let left = stepBytes
+    while (left > 0 || this.#waitingBytes > APPLY_WAITING_BYTES_MAX) {
       const arrival = this.#arrivals.shift()
-      if (!arrival) return
+      if (!arrival) break
       if (typeof arrival === 'function') {
         arrival()
         continue
@@ -107,12 +116,14 @@ export class TurnEnd implements TurnListener {
       engine.setTime(Date.now())
       this.#parts.cluster()?.receive(from, incarnation, bytes, clock.now())
     }
+    return left
   }
 
   onEnd(): void {
     this.#isFlushing = true
     this.#parts.net.cork()
-    this.#apply(APPLY_STEP_BYTES)
+    this.#apply(this.#stepBytesLeft)
+    this.#stepBytesLeft = APPLY_STEP_BYTES
     this.#flush()
     this.#isFlushing = false
     this.delayed.flush()

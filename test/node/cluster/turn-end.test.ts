@@ -3,6 +3,8 @@ import {setImmediate as nextTurn} from 'node:timers/promises'
 import {expect, test} from 'vitest'
 import {APPLY_STEP_BYTES, APPLY_WAITING_BYTES_MAX, TurnEnd} from '../../../src/node/cluster/turn-end.ts'
 import {GroupCommit} from '../../../src/core/cluster/peer/group-commit.ts'
+import {MESSAGE_NUMBERED, MESSAGE_PUBLISH} from '../../../src/core/cluster/peer/message.ts'
+import {LINK_HEAD_BYTES} from '../../../src/core/cluster/peer/packet-writer.ts'
 import {waitFor} from '../../support/wait.ts'
 import type {Gate} from '../../../src/core/cluster/replication/gate.ts'
 import type {FsyncMode} from '../../../src/base/fsync-mode.ts'
@@ -80,6 +82,34 @@ test('with `always` a packet is applied when it arrives', () => {
   const {end, steps} = make('always')
   end.receive('a', '1', Buffer.alloc(100))
   expect(steps).toEqual(['apply'])
+})
+
+function loosePacket(type: number, bytes: number): Buffer {
+  const packet = Buffer.alloc(bytes)
+  packet[0] = 3
+  packet[LINK_HEAD_BYTES] = type
+  return packet
+}
+
+test.each([MESSAGE_NUMBERED, MESSAGE_PUBLISH])(
+  'published messages (%i) are applied at once, after earlier packets',
+  (type) => {
+    const {end, steps} = make()
+    end.receive('a', '1', Buffer.alloc(100))
+    end.afterPackets(() => steps.push('connected'))
+    end.receive('b', '1', loosePacket(type, 100))
+    expect(steps).toEqual(['apply', 'connected', 'apply'])
+  },
+)
+
+test("published messages count towards the turn's limit", async () => {
+  const {end, steps} = make()
+  for (let i = 0; i < 3; i++) end.receive('a', '1', loosePacket(MESSAGE_NUMBERED, APPLY_STEP_BYTES))
+  expect(applied(steps)).toBe(1)
+  await nextTurn()
+  expect(applied(steps)).toBe(1)
+  await nextTurn()
+  expect(applied(steps)).toBe(2)
 })
 
 test('the end of a connection is reported after its packets, and never applies them itself', async () => {

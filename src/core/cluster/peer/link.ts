@@ -23,7 +23,7 @@ import {assert} from '../../../base/assert.ts'
 import {LINK_BUFFER_BYTES_MAX, PEER_PACKET_BYTES_MAX} from '../../../constants.ts'
 import {joinRows} from '../../../record/frame-rows.ts'
 import {Lanes, NO_TICKET, type BucketMessage} from './lanes.ts'
-import {MESSAGE_REFUSED} from './message.ts'
+import {MESSAGE_NUMBERED, MESSAGE_PUBLISH, MESSAGE_REFUSED} from './message.ts'
 import {LINK_HEAD_BYTES, MESSAGE_HEAD_BYTES, PacketWriter, type Packet} from './packet-writer.ts'
 import {Refusals} from './refusals.ts'
 import type {LinkHost} from './link-host.ts'
@@ -56,6 +56,12 @@ interface Sent {
 /** A 32-bit tag of an incarnation. Packets carry it, so that those from or for another incarnation are dropped. */
 export function incarnationTag(incarnation: string): number {
   return Number.parseInt(incarnation.slice(0, 8), 16) >>> 0
+}
+
+/** True if the packet comes from a peer's relay of published messages. */
+export function isRelayPacket(packet: Buffer): boolean {
+  const type = packet[LINK_HEAD_BYTES]
+  return packet[0] === KIND_LOOSE && (type === MESSAGE_NUMBERED || type === MESSAGE_PUBLISH)
 }
 
 export class Link {
