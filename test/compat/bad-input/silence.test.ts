@@ -96,12 +96,9 @@ describe('a client that does not read', () => {
     const before = rssBytes(subject.pid)
     let most = 0
     const slow = await rawConnection(subject.port)
+    // A paused socket does not notice that it was closed, so the test looks for this id in CLIENT LIST.
+    const id = Number((await slow.call('CLIENT', 'ID')).slice(1))
     slow.socket.pause()
-    // A paused socket does not say that it was closed; the server does.
-    const id = await withConnection(subject.port, async (connection) => {
-      const mine = /id=(\d+)/.exec(await connection.call('CLIENT', 'INFO'))![1]!
-      return Number(mine) - 1
-    })
     const service = await besideBystander(subject.port, async () => {
       const gets = Math.ceil((UNREAD_REPLY_BYTES_MAX * 1.5) / VALUE_BYTES)
       for (let i = 0; i < gets; i++) slow.write(encodeCommand(['GET', 'big']))
