@@ -1,6 +1,7 @@
 /** A garbage collection on demand, in a process that was started without `--expose-gc`. */
 import {setFlagsFromString} from 'node:v8'
 import {measureMemory, runInNewContext} from 'node:vm'
+import {withoutWarning} from './experimental.ts'
 
 let collect: (() => void) | null = null
 
@@ -19,12 +20,5 @@ export function collectGarbage(): void {
  * effect of measuring the heap.
  */
 export function collectInSteps(): void {
-  // Node warns on stderr that the function is experimental, and stderr is a node's log.
-  const emitWarning = process.emitWarning.bind(process)
-  process.emitWarning = () => undefined
-  try {
-    measureMemory({execution: 'eager'}).catch(collectGarbage)
-  } finally {
-    process.emitWarning = emitWarning
-  }
+  withoutWarning(() => measureMemory({execution: 'eager'})).catch(collectGarbage)
 }

@@ -1,7 +1,7 @@
 /**
- * Triggers a garbage collection when enough buffers have been released. Only a collection returns them to the system,
- * and V8 waits with one until the heap and all buffers, the keyspace included, have grown several times over. The
- * collection runs in steps, since `gc()` would stop the node for 40 ms and more.
+ * Triggers a garbage collection when enough buffers have been released. Only a collection frees them, and V8 waits
+ * with one until the heap and all buffers, the keyspace included, have grown several times over. The collection runs in
+ * steps, since `gc()` would stop the node for 40 ms and more.
  */
 import {getHeapStatistics} from 'node:v8'
 import {RECEIPT_REPLY_MS} from '../../constants.ts'

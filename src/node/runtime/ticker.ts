@@ -2,6 +2,8 @@
  * The engine's heartbeat: a tick ten times a second, and background work in slices of well under a ms between turns of
  * the loop while there is any.
  */
+import {getHeapStatistics} from 'node:v8'
+import {Trimmer} from '../../threads/trimmer.ts'
 import {ClockWatch} from '../../base/clock-watch.ts'
 import {CoreWatch} from './core-watch.ts'
 import {LoopMeter} from './loop-meter.ts'
@@ -22,6 +24,7 @@ const JOB_REST_MS = 1
 export class Ticker {
   readonly #engine: Engine
   readonly #collector: Collector
+  readonly #trimmer = new Trimmer()
   readonly #nodeClock: NodeClock
   readonly #clock = new ClockWatch(
     () => performance.now(),
@@ -112,6 +115,7 @@ export class Ticker {
     this.#tickedAt = monotonic
     this.#engine.tick(now)
     this.#collector.tick(now)
+    this.#trimmer.tick(monotonic, getHeapStatistics().external_memory)
     this.operations.look(this.#engine.stats.commandsEver, monotonic)
     this.loop.look(monotonic)
     const {user, system} = process.threadCpuUsage()
