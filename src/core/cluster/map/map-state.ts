@@ -43,7 +43,7 @@ export class MapState {
   weights = NO_WEIGHTS
   catalog = new Catalog()
   history = new History()
-  /** +1 for each entry that changed something. */
+  /** Counts the entries that changed the map. Entries for the catalog, the history or the lease do not count. */
   revision = 0
   /** True if members have joined or left since the planner last found the cluster balanced. */
   isBalancing = false

@@ -39,11 +39,9 @@ export const NO_LEASE_MS = 5_000
  * leader, which plans only after one lease.
  */
 const IDLE_MS = 2_000
-/**
- * VOTE_MS limits the wait for another node to take over the vote. DRAINED_MS limits the wait for the other nodes in a
- * cluster stop.
- */
+/** A leaving node waits this much longer than IDLE_MS for another node to take over its vote. */
 const VOTE_MS = 5_000
+/** In a cluster stop, a node waits at most this long for the other nodes. */
 const DRAINED_MS = 20_000
 /** A restart that can no longer be refused waits at most this long for another node's disk to work again. */
 const OTHER_DISK_MS = 10_000

@@ -31,7 +31,10 @@ export interface CallServer {
   isPermitted(request: Request): boolean | null
 }
 
-/** Thrown for a request with keys outside the script's bucket. No `pcall` catches it, so it ends the script. */
+/**
+ * Thrown for a request with keys outside the script's bucket, if the server has `endsAtStray` set. No `pcall` catches
+ * it, so it ends the script.
+ */
 export class Strayed extends Error {
   override readonly name = 'Strayed'
   /** The error of the request. */
