@@ -33,7 +33,8 @@
  *      the call `database-sizes`; the marks of flushes, and DBFLUSH with arguments; KVSPREADPUT with records;
  *      lanes in tunnels; JSON documents and Bloom filters, and their records;
  *      the entry `indexes`, and the field of that name in catalogs; DBSEARCH; the calls `use-cursor` and
- *      `index-readiness`; moves in rosters of subscribers; if all nodes leave, one with a working disk leaves last
+ *      `index-readiness`; moves in rosters of subscribers; if all nodes leave, one with a working disk leaves last;
+ *      the calls `denials-get` and `denials-reset`
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on
  * unchanged everywhere: hello, join, map and snapshot. Their incarnations have 16 digits. Later ones have four more,
@@ -58,6 +59,8 @@ export const LEVEL_NOTICES = 9
 export const LEVEL_RECEIPT_LOSSES = 9
 /** From this level on, if all nodes leave, the data goes to one whose disk works (core/cluster/map/map-state.ts). */
 export const LEVEL_LAST_DISK = 9
+/** From this level on, ACL LOG on the standalone port covers all nodes. */
+export const LEVEL_MERGED_DENIALS = 9
 
 /** From this level on, a key can be a JSON document or a Bloom filter. */
 export const LEVEL_MODULE_TYPES = 9

@@ -8,6 +8,7 @@ import {CLIENT_PROCEDURES} from './connection/other-clients.ts'
 import {TRACKING_PROCEDURES} from './connection/client-tracking.ts'
 import {HOLD_CLIENTS} from '../execution/sentinel/planned-switch.ts'
 import {LOG_PROCEDURES} from './server/command-logs.ts'
+import {ACL_LOG_PROCEDURES} from './server/acl/acl-log.ts'
 import {STATS_PROCEDURES} from './server/info-stats.ts'
 import {SET_EXPORT_PASSWORD} from './server/sync.ts'
 import {nodeContext, type NodeProcedure} from '../execution/cluster-wide/whole-cluster.ts'
@@ -16,6 +17,7 @@ import {ASK_INDEX_READINESS} from '../execution/search/search.ts'
 import {USE_CURSOR} from './search/cursor-command.ts'
 
 const ALL: readonly NodeProcedure<never, unknown>[] = [
+  ...ACL_LOG_PROCEDURES,
   ASK_INDEX_READINESS,
   ...BUSY_PROCEDURES,
   ...CLIENT_PROCEDURES,

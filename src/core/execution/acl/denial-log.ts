@@ -37,7 +37,8 @@ export class DenialLog {
   readonly counts = new Map<Reason, number>()
   /** The most entries to keep. A lower limit takes effect at the next denial. */
   lengthMax = ACL_LOG_LENGTH_DEFAULT
-  #nextId = 0
+  /** The number of entries ever created, which is also the id of the next one. */
+  created = 0
 
   add(denial: Denial): void {
     const {entries} = this
@@ -46,7 +47,7 @@ export class DenialLog {
     const isAlike = (one: Denial): boolean =>
       one.reason === reason && one.context === context && one.object === object && one.user === user
     const index = entries.slice(0, GROUP_ENTRIES).findIndex((one) => isAlike(one) && Math.abs(at - one.at) <= GROUP_MS)
-    const {id, count, firstAt} = index < 0 ? {id: this.#nextId++, count: 0, firstAt: at} : entries.splice(index, 1)[0]!
+    const {id, count, firstAt} = index < 0 ? {id: this.created++, count: 0, firstAt: at} : entries.splice(index, 1)[0]!
     entries.unshift({...denial, id, count: count + 1, firstAt})
     entries.splice(this.lengthMax)
   }

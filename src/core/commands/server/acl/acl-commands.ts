@@ -6,6 +6,7 @@ import {ERR_NOT_INTEGER} from '../../../execution/context.ts'
 import {withSubcommands} from '../../../execution/handlers.ts'
 import {helpReply} from '../../shared/help.ts'
 import {subcommandSyntax} from '../../../execution/admission/unknown.ts'
+import {aclLog} from './acl-log.ts'
 import {ACL_SPEC} from './acl-specs.ts'
 import {changeUsers, editOf} from '../../../execution/cluster-wide/change-users.ts'
 import {lackOf, lackText, userOf} from '../../../execution/admission/guard.ts'
@@ -21,7 +22,6 @@ const NO_FILE =
   'ERR This Redis instance is not configured to use an ACL file. Users are kept by the cluster without one; for ACL LOAD and SAVE start this node with --acl-file'
 const PASSWORD_BITS = 256
 const PASSWORD_BITS_MAX = 4096
-const LOG_COUNT = 10
 
 function bulk(out: ReplyWriter, text: string): void {
   out.bulkBuffer(Buffer.from(text, 'latin1'))
@@ -116,33 +116,6 @@ function genpass(c: Context): void {
   bulk(c.out, digits.slice(0, Math.ceil(bits / 4)))
 }
 
-function log(c: Context): void {
-  const {out} = c
-  const {denials} = c.engine.users
-  if (c.argc > 3) return c.fail(subcommandSyntax(c))
-  if (c.argc === 3 && c.is(2, 'RESET')) {
-    denials.entries = []
-    return out.ok()
-  }
-  const wanted = c.argc === 3 ? c.index(2) : LOG_COUNT
-  if (Number.isNaN(wanted)) return c.fail(ERR_NOT_INTEGER)
-  const entries = denials.entries.slice(0, Math.max(0, wanted))
-  out.array(entries.length)
-  for (const {count, reason, context, object, user, client, at, id, firstAt} of entries) {
-    const fields = Object.entries({
-      ...{count, reason, context, object, username: user, 'age-seconds': (c.now - at) / 1000, 'client-info': client},
-      ...{'entry-id': id, 'timestamp-created': firstAt, 'timestamp-last-updated': at},
-    })
-    out.map(fields.length)
-    for (const [name, value] of fields) {
-      bulk(out, name)
-      if (typeof value === 'string') bulk(out, value)
-      else if (name === 'age-seconds') out.double(value)
-      else out.integer(value)
-    }
-  }
-}
-
 function dryrun(c: Context): void {
   const {users, table, databases} = c.engine
   const user = users.named(c.latin1(2))
@@ -177,7 +150,7 @@ function save(c: Context): void {
 }
 
 export const ACL_COMMAND: CommandSpec = withSubcommands(ACL_SPEC, {
-  ...{setuser, getuser, deluser, cat, genpass, log, dryrun, load, save},
+  ...{setuser, getuser, deluser, cat, genpass, log: aclLog, dryrun, load, save},
   list: (c) => bulks(c.out, c.engine.users.all.map(userLine)),
   users: (c) =>
     bulks(
