@@ -5,7 +5,7 @@ import {withCluster} from '../../src/cli/connection/connect.ts'
 import {confirm} from '../../src/cli/input/confirm.ts'
 import {amountOf} from '../../src/cli/framework/flags.ts'
 import {prose} from '../../src/cli/framework/help-text.ts'
-import {levelsOf, raiseLevel, requireLevel} from '../../src/cli/cluster/upgrade.ts'
+import {alreadyText, levelsOf, raiseLevel, requireLevel} from '../../src/cli/cluster/upgrade.ts'
 import {requireCluster} from '../../src/tools/cluster/rebalance.ts'
 import {untilInterrupted} from '../../src/tools/cluster/wait.ts'
 
@@ -41,7 +41,7 @@ export default class ClusterUpgrade extends BaseCommand {
       const {now: before, newest: level} = levels
       const isRaised = level > before
       const what = `feature level ${level}`
-      if (!isRaised) this.print(`The cluster is at ${what} already, the highest that its nodes support.`)
+      if (!isRaised) this.print(alreadyText(level))
       else if (flags['dry-run']) this.print(`Every node supports ${what}; the cluster is at ${before}.`)
       else {
         const text = `This raises the cluster to ${what}. Versions of kv that do not support it can no longer join.`

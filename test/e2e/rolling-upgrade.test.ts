@@ -105,6 +105,10 @@ async function upgrade(release: string): Promise<void> {
   const [a, b, c] = data
   // The latest release may be at the newest level; then there is nothing to raise.
   const rises = (await nodes.linked((link) => link.state())).level !== FEATURE_LEVEL
+  if (rises) {
+    const tooEarly = await run(NOW, ['cluster', 'upgrade', '--yes', '--node', `127.0.0.1:${a!.port}`])
+    expect(tooEarly.stdout).toContain(`This kv supports feature level ${FEATURE_LEVEL}, but no node runs it yet`)
+  }
   await change(a!, NOW)
   await change(b!, NOW)
   if (IS_FULL_SIZE) {

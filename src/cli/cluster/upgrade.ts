@@ -2,7 +2,7 @@
  * Shows the cluster's feature level and the level that each node supports, and raises it. The level never rises
  * automatically, because that prevents a downgrade (base/feature-level.ts).
  */
-import {LEVEL_FIRST, levelOf} from '../../base/feature-level.ts'
+import {FEATURE_LEVEL, LEVEL_FIRST, levelOf} from '../../base/feature-level.ts'
 import {KvError} from '../../errors.ts'
 import {memberName, type ClusterState, type MemberState} from '../../tools/cluster/cluster-state.ts'
 import {untilState} from '../../tools/cluster/wait.ts'
@@ -48,6 +48,16 @@ export function levelNote(state: ClusterState): string | null {
   if (late.length === 0)
     return `Every node supports feature level ${newest}, the cluster is at ${now}: \`kv cluster upgrade\` enables the new features.`
   return `Feature level ${newest} waits for a newer kv on ${late.map(lateName).join('; ')}.`
+}
+
+/** Explains that the level cannot rise. If this kv is newer than all nodes, their restart is still missing. */
+export function alreadyText(level: number): string {
+  const text = `The cluster is at feature level ${level} already, the highest that its nodes support.`
+  if (level >= FEATURE_LEVEL) return text
+  return (
+    `${text}\nThis kv supports feature level ${FEATURE_LEVEL}, but no node runs it yet. ` +
+    'Install it on every machine, run `kv cluster restart`, and then run this command again.'
+  )
 }
 
 function lateName(member: MemberState): string {
