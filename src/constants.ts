@@ -8,7 +8,7 @@ import {assert} from './base/assert.ts'
 export const BUCKET_COUNT = 16_384
 
 /** Our own version, shown by `kv --version` and in `INFO` as `kv_version`. */
-export const KV_VERSION = '0.9.0'
+export const KV_VERSION = '0.10.0'
 /** The Redis version that kv reports. Clients detect features by it: redis-py refuses client-side caching below 7.4. */
 export const REDIS_COMPAT_VERSION = '7.4.0'
 

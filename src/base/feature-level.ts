@@ -35,6 +35,7 @@
  *      the entry `indexes`, and the field of that name in catalogs; DBSEARCH; the calls `use-cursor` and
  *      `index-readiness`; moves in rosters of subscribers; if all nodes leave, one with a working disk leaves last;
  *      the calls `denials-get` and `denials-reset`
+ *  10  release 0.10: search the source for LEVEL_10
  *
  * A process announces its highest level in its incarnation, because that is the only field that level 1 nodes pass on
  * unchanged everywhere: hello, join, map and snapshot. Their incarnations have 16 digits. Later ones have four more,
@@ -45,7 +46,9 @@ import {assert} from './assert.ts'
 /** The level of any node, file or message that names no level. */
 export const LEVEL_FIRST = 1
 /** The highest level that this kv can work at. */
-export const FEATURE_LEVEL = 9
+export const FEATURE_LEVEL = 10
+/** The one gate for all that version 0.10 adds to entries, records and messages. */
+export const LEVEL_10 = 10
 
 /** From this level on, records of PARTS are written (record/op.ts). */
 export const LEVEL_PACKED_PARTS = 7

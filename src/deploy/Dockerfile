@@ -1,9 +1,9 @@
 # From the root of the checkout:
 #
-#   docker build -f src/deploy/Dockerfile -t kv:0.9.0 .
+#   docker build -f src/deploy/Dockerfile -t kv:0.10.0 .
 #   # user 1000 must be able to read these two files:
 #   mkdir keys && for f in password secret; do openssl rand -hex 32 > keys/$f; done
-#   docker run --stop-timeout 600 --memory 2g -e KV_MAX_MEMORY=60% -v kv1:/data -v "$PWD/keys:/run/secrets:ro" -p 6379:6379 kv:0.9.0
+#   docker run --stop-timeout 600 --memory 2g -e KV_MAX_MEMORY=60% -v kv1:/data -v "$PWD/keys:/run/secrets:ro" -p 6379:6379 kv:0.10.0
 #
 # KV_* variables add flags to the default command.
 # With `node start --config FILE` the image runs from a configuration file instead.

@@ -1,6 +1,6 @@
 # Three nodes on one machine. From this folder:
 #
-#   docker build -f Dockerfile -t kv:0.9.0 ../..
+#   docker build -f Dockerfile -t kv:0.10.0 ../..
 #   printf 'KV_PASSWORD=%s\nKV_SECRET=%s\n' "$(openssl rand -hex 24)" "$(openssl rand -hex 32)" > .env && chmod 600 .env
 #   docker compose up --detach --wait
 #   docker compose exec kv1 kv cluster check
@@ -11,7 +11,7 @@
 name: kv
 
 x-node: &node
-  image: kv:0.9.0
+  image: kv:0.10.0
   pull_policy: never
   command: [node, start, --bootstrap-expect, '3', --join, 'kv1:7379,kv2:7379,kv3:7379']
   restart: unless-stopped
@@ -55,7 +55,7 @@ services:
     volumes: ['kv3:/data']
     ports: ['127.0.0.1:6381:6379']
   proxy:
-    image: kv:0.9.0
+    image: kv:0.10.0
     pull_policy: never
     command: [proxy, --host, 0.0.0.0, --admin-port, '9121']
     restart: unless-stopped
@@ -67,7 +67,7 @@ services:
     healthcheck: *ready
     ports: ['127.0.0.1:6382:6379']
   log:
-    image: kv:0.9.0
+    image: kv:0.10.0
     pull_policy: never
     profiles: [log]
     command:

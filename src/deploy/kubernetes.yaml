@@ -71,7 +71,7 @@ spec:
                   matchLabels: {app: kv}
       containers:
         - name: kv
-          image: kv:0.9.0
+          image: kv:0.10.0
           env:
             - name: KV_ANNOUNCE
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
@@ -155,7 +155,7 @@ spec:
       securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000}
       containers:
         - name: proxy
-          image: kv:0.9.0
+          image: kv:0.10.0
           args: [proxy, --node, 'kv-standalone:6379', --host, 0.0.0.0, --admin-host, 0.0.0.0, --admin-port, '9121']
           env:
             - name: KV_PASSWORD

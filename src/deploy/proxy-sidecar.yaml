@@ -17,7 +17,7 @@ spec:
         # The proxy starts before the application, and stops after it.
         - name: kv-proxy
           restartPolicy: Always
-          image: kv:0.9.0
+          image: kv:0.10.0
           args: [proxy, --node, 'kv-standalone:6379', --admin-host, 0.0.0.0, --admin-port, '9121']
           env:
             # The proxy's own login reads no keys, so it is safer to set KV_USER to a user

@@ -49,7 +49,7 @@ test('savefile: one of a newer format says so, and by whom it was written', asyn
   bytes.writeUInt32LE(crc32(bytes.subarray(0, 124)), 124)
   const fault = await faultOf(bytes)
   expect(fault).toMatchObject({code: 'version', offset: 6})
-  expect(fault?.words).toBe('written by a newer kv (1.9.0) in format 7; this kv (0.9.0) reads format 6')
+  expect(fault?.words).toBe('written by a newer kv (1.9.0) in format 7; this kv (0.10.0) reads format 6')
   bytes.writeUInt16LE(0, 6)
   bytes.writeUInt32LE(crc32(bytes.subarray(0, 124)), 124)
   expect((await faultOf(bytes))?.words).toMatch(/unknown kv/)

@@ -31,7 +31,7 @@ describe('HELLO', () => {
           ['name', 'search', 'ver', 21032, 'path', '', 'args', []],
         ],
       ],
-      ...['kv_version', '0.9.0'],
+      ...['kv_version', '0.10.0'],
     ])
     expect(client.raw('GET', 'none')).toBe('$-1\r\n')
   })

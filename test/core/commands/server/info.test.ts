@@ -38,7 +38,7 @@ describe('INFO', () => {
       'Server Clients Memory Persistence Stats Replication Datalog CPU Modules Errorstats Cluster Keyspace'.split(' '),
     )
     expect(info.get('Server')).toMatchObject({
-      ...{kv_version: '0.9.0', redis_mode: 'cluster', process_id: '4321', tcp_port: '7379', uptime_in_seconds: '100'},
+      ...{kv_version: '0.10.0', redis_mode: 'cluster', process_id: '4321', tcp_port: '7379', uptime_in_seconds: '100'},
       ...{run_id: 'cd'.repeat(20), server_time_usec: `${START_MS}000`},
     })
     expect(info.get('Clients')).toMatchObject({connected_clients: '1', maxclients: '1000', blocked_clients: '0'})
