@@ -14,6 +14,8 @@ export const REDIS_COMPAT_VERSION = '7.4.0'
 
 /** Default client port. */
 export const DEFAULT_PORT = 7379
+/** The port on which applications look for Redis. */
+export const REDIS_PORT = 6379
 /** The peer port is the client port plus this, unless it is given. */
 export const PEER_PORT_OFFSET = 10_000
 /**
@@ -218,6 +220,8 @@ export const COPIES_MAX = REPLICAS_MAX + 2
 export const MEMBERS_MAX = 250
 /** The cores of one `kv node start --cores`. Each is a member of the cluster. */
 export const CORES_MAX = 64
+/** The nodes of one `kv start` or demo. */
+export const LOCAL_NODES_MAX = 20
 /** Buckets of one node that the planner has under way at once. */
 export const PLAN_BUCKETS_MAX = 512
 /** Moves and new replicas fill a node up to this share of its memory limit. The rest is for clients. */

@@ -31,7 +31,7 @@ export const ERROR_KINDS = {
   E_USAGE: {exitCode: EXIT.usage, when: 'A flag or an argument is missing, unknown or malformed.'},
   E_CONFIG: {
     exitCode: EXIT.usage,
-    when: 'The configuration file cannot be read, has a mistake, or asks for a protection that kv cannot give.',
+    when: 'The configuration file cannot be read or has a mistake, or the node would lack a protection.',
   },
   E_PORT_IN_USE: {exitCode: EXIT.failed, when: 'Another process listens on the port.'},
   E_JOIN: {

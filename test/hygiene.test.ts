@@ -106,7 +106,7 @@ describe('files', () => {
 
 describe('the README', () => {
   test('has the two lines that do everything', () => {
-    for (const line of ['npm ci && ./bin/kv cluster demo', 'npm ci && npm test']) {
+    for (const line of ['npm ci && ./bin/kv start', 'npm ci && npm test']) {
       expect(README.split('\n')).toContain(line)
     }
   })

@@ -1,4 +1,5 @@
 import {Flags} from '@oclif/core'
+import {withGuardedPorts} from '../../src/cli/config/open-ports.ts'
 import {amountOf, wholeNumber} from '../../src/cli/framework/flags.ts'
 import {logBanner} from '../../src/cli/node/banner.ts'
 import {NodeCommand} from '../../src/cli/node/node-command.ts'
@@ -7,6 +8,7 @@ import {prose} from '../../src/cli/framework/help-text.ts'
 import {LOG_SEGMENT_BYTES_MAX, LOG_SEGMENT_BYTES_MIN} from '../../src/constants.ts'
 import {KvError} from '../../src/errors.ts'
 import {DEFAULTS} from '../../src/settings/table.ts'
+import type {NodeLog} from '../../src/node/log.ts'
 import type {DataLogOptions, NodeOptions} from '../../src/node/options.ts'
 
 export default class LogStart extends NodeCommand {
@@ -59,8 +61,11 @@ export default class LogStart extends NodeCommand {
 
   async run(): Promise<void> {
     const {flags} = await this.parse(LogStart)
-    const options = nodeOptions(flags)
-    await this.keepRunning(options, flags, (node) => logBanner(node, options, this.style))
+    const notes: string[] = []
+    const rules = {hostOrigin: '--host', allowsOpenPeers: flags['allow-open-peers'], file: null}
+    const options = await withGuardedPorts(nodeOptions(flags), {...rules, note: (text) => notes.push(text)})
+    const logFirst = (log: NodeLog): void => notes.forEach((note) => log.warn({}, note))
+    await this.keepRunning(options, flags, (node) => logBanner(node, options, this.style), {logFirst})
   }
 }
 

@@ -1,12 +1,9 @@
 # From the root of the checkout:
 #
 #   docker build -f src/deploy/Dockerfile -t kv:0.10.0 .
-#   # user 1000 must be able to read these two files:
-#   mkdir keys && for f in password secret; do openssl rand -hex 32 > keys/$f; done
-#   docker run --stop-timeout 600 --memory 2g -e KV_MAX_MEMORY=60% -v kv1:/data -v "$PWD/keys:/run/secrets:ro" -p 6379:6379 kv:0.10.0
+#   docker run -p 6379:6379 -v kv:/data -e KV_PASSWORD kv:0.10.0
 #
-# KV_* variables add flags to the default command.
-# With `node start --config FILE` the image runs from a configuration file instead.
+# The default command is `kv start`. Add `start --nodes 3` for a cluster, or `node start ...` for one node of a larger one.
 FROM node:26-slim AS build
 WORKDIR /kv
 COPY package.json package-lock.json ./
@@ -25,12 +22,14 @@ COPY --from=build /kv/package.json /kv/.oclif.manifest.json ./
 COPY --from=build /kv/bin ./bin
 COPY --from=build /kv/dist ./dist
 COPY --from=build /kv/node_modules ./node_modules
+COPY src/deploy/entrypoint.sh ./
 RUN mkdir /data && chown node:node /data && ln -s /kv/bin/run.js /usr/local/bin/kv
 USER node
 VOLUME /data
+WORKDIR /data
 # The standalone, cluster, peer, sentinel and admin ports.
 EXPOSE 6379 7379 17379 26379 9121
-# The node is process 1, so it gets SIGTERM and hands its buckets over. Give it time for that with --stop-timeout.
+# kv is process 1, so it gets SIGTERM itself. A node that hands its buckets over needs a long --stop-timeout.
 STOPSIGNAL SIGTERM
-ENTRYPOINT ["node", "/kv/bin/run.js"]
-CMD ["node", "start", "--host", "0.0.0.0", "--standalone-port", "6379", "--data-dir", "/data", "--save-file", "/data/kv.save", "--password-file", "/run/secrets/password", "--secret-file", "/run/secrets/secret"]
+ENTRYPOINT ["sh", "/kv/entrypoint.sh"]
+CMD ["start"]

@@ -111,7 +111,7 @@ async function realTarget(path: string): Promise<string> {
   return real
 }
 
-function isAlive(pid: number): boolean {
+export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0)
     return true

@@ -37,7 +37,7 @@ import type {NodeOptions} from './options.ts'
 import type {Saver} from './savefile/saver.ts'
 import type {Ticker} from './runtime/ticker.ts'
 
-const NO_SAVEFILE = 'ERR this node has no place to save to: start it with --data-dir or --save-file'
+const NO_SAVEFILE = 'ERR this node has no place to save to: start it without --memory-only'
 const NO_LOG = 'ERR this node would not read a savefile at its next start: first type kv cluster fsync everysec'
 
 /** The parts of the node that can be created only after the engine. */

@@ -64,13 +64,14 @@ export async function listenOnPath(server: Server, path: string, isShared: boole
 }
 
 /**
- * Checks that the port can be bound, before a start that may take long. The port is free again when this resolves.
- * Errors: E_PORT_IN_USE, E_ADDRESS.
+ * Checks that the port can be bound, before a start that may take long. Resolves with the port, or for 0 with a free
+ * one, when it is free again. Errors: E_PORT_IN_USE, E_ADDRESS.
  */
-export async function tryPort(host: string, port: number): Promise<void> {
+export async function tryPort(host: string, port: number): Promise<number> {
   const server = createServer((socket) => socket.destroy())
-  await listenOn(server, {host, port}, CLIENT_PORT)
+  const bound = await listenOn(server, {host, port}, CLIENT_PORT)
   await new Promise((resolve) => server.close(resolve))
+  return bound
 }
 
 /** Resolves with the bound port. Port 0 picks any free one. Errors: E_PORT_IN_USE, E_ADDRESS. */

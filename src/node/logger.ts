@@ -17,9 +17,11 @@ export async function makeLogger(level: LogLevel, isJson = false): Promise<Logge
   const {default: pretty} = await import('pino-pretty')
   const colorize = process.env['TERM'] !== 'dumb' && !process.env['NO_COLOR']
   const looks = {destination: 2, sync: true, colorize, singleLine: true, translateTime: 'SYS:HH:MM:ss'}
-  const messageFormat = ({core, msg}: {core?: number; msg?: string}): string =>
-    `${core === undefined ? '' : `Core ${core}: `}${msg}`
-  return pino({...options, hooks: {logMethod: asSentence}}, pretty({...looks, ignore: 'pid,core', messageFormat}))
+  const messageFormat = ({core, from, msg}: {core?: number; from?: string; msg?: string}): string => {
+    const writer = core === undefined ? from : `Core ${core}`
+    return writer === undefined ? `${msg}` : `${writer}: ${msg}`
+  }
+  return pino({...options, hooks: {logMethod: asSentence}}, pretty({...looks, ignore: 'pid,core,from', messageFormat}))
 }
 
 /** Rewrites a log line as a sentence. At the debug level, every line is shown unchanged, with its fields. */

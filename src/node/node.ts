@@ -18,11 +18,12 @@ import {Engine} from '../core/engine.ts'
 import {Admin} from './admin/admin.ts'
 import {broughtBy} from './lifecycle/loaded-data.ts'
 import {Collector, HeapGrowth} from './runtime/garbage-collection.ts'
-import {controlOf, type Supervisor} from './lifecycle/core-control.ts'
-import {DataDir, newNodeId} from './lifecycle/data-dir.ts'
+import {controlOf, type Supervisor} from './lifecycle/node-control.ts'
+import {DataDir, LOG_NODE_DIR, newNodeId} from './lifecycle/data-dir.ts'
 import {EngineHost} from './engine-host.ts'
 import {awaitCluster, mustBootstrap} from './cluster/bootstrap.ts'
 import {applyConfiguration, warnOfOverrides} from './lifecycle/configuration.ts'
+import {raiseFsync} from './lifecycle/raise-fsync.ts'
 import {ClusterDriver} from './cluster/cluster-driver.ts'
 import {DataLog} from './journal/data-log.ts'
 import {JournalFolder} from './journal/journal-folder.ts'
@@ -47,7 +48,7 @@ import {Certificates} from './tls/certificates.ts'
 import {makeShutdown, type Parts} from './lifecycle/parts.ts'
 import type {Shutdown} from './lifecycle/shutdown.ts'
 import {Ticker} from './runtime/ticker.ts'
-import {noteServing} from './security/exposure.ts'
+import {warnOfExposure} from './security/exposure.ts'
 import {NEEDS_PASSWORD} from '../core/cluster/map/password.ts'
 import {notLetIn} from './cluster/find-peers.ts'
 import {lacksPassword} from './security/password-guard.ts'
@@ -60,8 +61,6 @@ import type {NodeAddress, NodeOptions, RunningNode} from './options.ts'
 
 export {checkOptions, knownSettings} from './lifecycle/configuration.ts'
 
-/** The subfolder of a data log that is the data dir of the node that writes the log. */
-const LOG_NODE_DIR = 'node'
 /** The file in the data dir that SAVE and BGSAVE write without --save-file. It is never loaded automatically. */
 const DUMP_FILE = 'dump.save'
 const LOOPBACK = '127.0.0.1'
@@ -69,8 +68,8 @@ const CLUSTER_STOP: ShutdownOptions = {mode: 'default', isNow: false, isForced: 
 const ERR_STARTING = 'ERR the node is still starting and has nothing to hand over or save: end its process with SIGTERM'
 
 /**
- * Starts a node, and resolves when it serves. `supervisor` is given if the node is one core of `--cores`. Errors:
- * KvError for the data dir, the savefile or a port.
+ * Starts a node, and resolves when it serves. `supervisor` is given if the node runs under one. Errors: KvError
+ * for the data dir, the savefile or a port.
  */
 export async function startNode(
   options: NodeOptions,
@@ -148,6 +147,7 @@ async function startWith(
     await abandon(parts)
     throw error
   }
+  await raiseFsync(engine, options, () => shutdown.isStopping)
   serve(server, engine)
   phase.isServing = true
   started.resolve()
@@ -156,11 +156,13 @@ async function startWith(
   return {nodeId, keysLoaded, ...portsOf(options, parts), ...control, stopped: shutdown.stopped}
 }
 
-function logStart({engine, server}: Parts, options: NodeOptions, log: NodeLog): void {
+function logStart({engine, server, driver}: Parts, options: NodeOptions, log: NodeLog): void {
   const {nodeId, users, keyspace} = engine
   warnOfUsersFile(engine, log)
   warnOfOverrides(engine, log)
-  noteServing(log, options, users, {nodeId, port: server.ports.port, keys: keyspace.keyCount})
+  const where = {nodeId, host: options.host, port: server.ports.port, keys: keyspace.keyCount}
+  log.info(where, driver.waitReason === null ? 'serving' : 'listening, but waiting for other nodes')
+  warnOfExposure(log, options, users, where.port)
 }
 
 type Start = Omit<Past, 'edits'> & {host: EngineHost; disks: ReturnType<typeof disksOf>; log: NodeLog}

@@ -69,8 +69,8 @@ export interface NodeOptions extends SettingOptions {
   readonly hasClusterKeys?: boolean
   readonly skipsUnsupported?: boolean
   /**
-   * Allows serving the loaded data without a password, even if its cluster required one or the file does not record
-   * that.
+   * Allows serving without a password: to other machines, and loaded data whose cluster required one or whose file does
+   * not record that.
    */
   readonly allowsOpen?: boolean
   /** Password that clients must send with AUTH, if set. */
@@ -92,6 +92,8 @@ export interface NodeOptions extends SettingOptions {
   readonly replicas?: number
   /** The cluster's fsync mode, if this node creates the cluster. The default is `everysec`. */
   readonly fsync?: FsyncMode
+  /** A cluster whose fsync mode is less safe than this one takes this one. The default is `fsync`. */
+  readonly fsyncMin?: FsyncMode
   /** If true, the node votes in Raft but holds no buckets. */
   readonly isVoterOnly?: boolean
   /** The node's failure domain. A bucket's copies are placed in different zones. The default is the node's host. */
@@ -112,6 +114,10 @@ export interface NodeOptions extends SettingOptions {
   readonly hasWatchdog?: boolean
   /** The script that produces an RDB for SYNC. If absent, SYNC is refused. */
   readonly rdbProgram?: string
+  /**
+   * True if a supervisor starts all nodes of the cluster, and they log to one stream. Each event is then logged once.
+   */
+  readonly sharesOutput?: boolean
   /** Present if the node is one of the cores of `kv node start --cores`. */
   readonly core?: CoreOptions
   /** Bugs that are injected on purpose, to show that the tester finds them (KV_PLANT). */
@@ -135,14 +141,16 @@ export interface Configuration {
 }
 
 /**
- * The protections that the configuration file requests (security/protection.ts). Each of the first three fields is the
- * origin of the directive that requests it.
+ * The protections that the configuration requests (security/protection.ts). Each of the first three fields is the
+ * origin of the directive or flag that requests it.
  */
 export interface Protection {
-  readonly password: string | undefined
-  readonly closedTcp: string | undefined
-  readonly protectedMode: string | undefined
-  readonly disabledCommands: readonly string[]
+  readonly password?: string | undefined
+  readonly closedTcp?: string | undefined
+  readonly protectedMode?: string | undefined
+  /** True if other machines reach the node through its supervisor's proxy, whatever the node listens on. */
+  readonly isProxiedOutside?: boolean
+  readonly disabledCommands?: readonly string[]
 }
 
 /** The names of the settings that CONFIG SET recognizes. */

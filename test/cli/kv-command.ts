@@ -14,12 +14,16 @@ const CLEAN = {
   KV_COMMAND: '',
 }
 
+function programIn({cwd}: ChildOptions): string {
+  return cwd === undefined ? './bin/kv' : `${REPO_ROOT}bin/kv`
+}
+
 export function kv(args: readonly string[], options: Parameters<typeof run>[2] = {}): Promise<Finished> {
-  return run('./bin/kv', args, {...options, cwd: REPO_ROOT, env: {...CLEAN, ...options.env}})
+  return run(programIn(options), args, {cwd: REPO_ROOT, ...options, env: {...CLEAN, ...options.env}})
 }
 
 export function startKv(args: readonly string[], options: ChildOptions = {}): Child {
-  return startChild('./bin/kv', args, {...options, cwd: REPO_ROOT, env: {...CLEAN, ...options.env}})
+  return startChild(programIn(options), args, {cwd: REPO_ROOT, ...options, env: {...CLEAN, ...options.env}})
 }
 
 /** The same on a pseudo-terminal: stdin, stdout and stderr are one, and come back as stdout. */

@@ -3,11 +3,11 @@
  * processes.
  */
 import {writeFileSync} from 'node:fs'
-import {expect, test} from 'vitest'
+import {expect, onTestFinished, test} from 'vitest'
 import {KV_VERSION} from '../../src/constants.ts'
 import {kv} from '../cli/kv-command.ts'
 import {connectTo} from '../node/live-node.ts'
-import {run} from '../support/child.ts'
+import {run, startChild} from '../support/child.ts'
 import {REPO_ROOT} from '../support/paths.ts'
 import {folderWith} from '../cli/config/support.ts'
 import {freePort} from '../support/ports.ts'
@@ -141,8 +141,17 @@ test("systemd accepts the proxy's unit, and its line starts before any node does
   expect(await (await Machines.named([])).startProxy({args, env, files})).toBeGreaterThan(0)
 })
 
-test("the image's default command starts a node", {tags: ['release']}, async () => {
-  const args = JSON.parse(/^CMD (.*)$/m.exec(deployed('Dockerfile'))![1]!) as string[]
-  const files = {'/run/secrets/password': 'the password', '/run/secrets/secret': 's'}
-  await expectOneCluster(await (await Machines.named(['one'])).start([{args, env: {KV_MAX_MEMORY: '60%'}, files}]))
+test("the image's default command is kv start, with its secrets and its volume", {tags: ['release']}, async () => {
+  const command = JSON.parse(/^CMD (.*)$/m.exec(deployed('Dockerfile'))![1]!) as string[]
+  const files = {'/run/secrets/password': 'the password', '/run/secrets/secret': 's', '/data/': ''}
+  const machines = await Machines.named([])
+  machines.place('one', {args: [], env: {}, files: {...files, '/entrypoint.sh': deployed('entrypoint.sh')}})
+  const env = {PATH: `${REPO_ROOT}bin:${process.env['PATH']}`, KV_HOST: '127.0.0.1', KV_MAX_MEMORY: '60%'}
+  const words = [machines.pathOn('one', '/entrypoint.sh'), ...command, '--port', '0', '--json']
+  const child = startChild('/bin/sh', words, {env})
+  onTestFinished(async () => void (await child.stop()))
+  await waitFor('it starts', () => child.stdout().includes('\n'))
+  const {port, dataDir} = JSON.parse(child.stdout()) as {port: number; dataDir: string}
+  expect(dataDir).toBe(machines.pathOn('one', '/data'))
+  await expectOneCluster([{standalonePort: port}])
 })

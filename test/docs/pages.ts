@@ -46,12 +46,12 @@ Generated from the code by \`npm run docs\`; \`kv COMMAND --help\` shows the sam
 
 - stdout is data, stderr is progress, warnings and errors. There is no colour or animation in a pipe, or under \`NO_COLOR\` or \`TERM=dumb\`. kv never prompts without a terminal.
 - \`--json\` prints one document, or one object per line for a stream. Field names are stable. An error is \`{"error": {"code", "exitCode", "message", "hint"}}\` ([codes](errors.md)).
-- \`--node host:port\` or \`KV_NODE\` names any node of the cluster; the default is 127.0.0.1:7379. Commands that manage a cluster accept a comma-separated list, and use
+- \`--node host:port\` or \`KV_NODE\` names any node of the cluster; the default is [the \`kv start\` of the working directory](start.md#how-other-commands-find-it), or else 127.0.0.1:7379. Commands that manage a cluster accept a comma-separated list, and use
   the first node that answers.
 - A *context* is a name for a cluster: \`kv context add prod --node 10.0.0.1:7379,10.0.0.2:7379\`, then \`kv context use prod\`, or \`--context prod\` for one command. Flags (\`--node\`, then
   \`--context\`) take precedence over variables (\`KV_NODE\`, then \`KV_CONTEXT\`).
 - Passwords come from \`--password-file\` or \`KV_PASSWORD\`, never from a flag's value, which every user of the machine can read.
-- Each flag of \`kv node start\` is also a variable and a directive of its [configuration file](configuration.md).
+- Each flag of \`kv start\` and \`kv node start\` is also a variable and a directive of its [configuration file](configuration.md).
 - Sizes are those of redis.conf (\`512mb\`, \`2gb\`), times are \`250ms\`, \`5s\`, \`1h30m\`, \`2d\`, numbers may be \`100k\`.
 `
 

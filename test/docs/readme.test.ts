@@ -15,7 +15,8 @@ const IS_COMMAND = /^(kv|npm) /
 
 /** Not run here, and why. */
 const ELSEWHERE: readonly (readonly [RegExp, string])[] = [
-  [/^npm ci && /, 'it is what CI does, and test/cli/demo/demo.test.ts starts the demo'],
+  [/^npm ci && /, 'it is what CI does, and test/cli/start/start.test.ts starts one node'],
+  [/ 10\.0\.0\.1\b/, 'it needs several machines. test/e2e/operator/ runs the same nodes on one'],
   [/^npm install -g /, 'test/e2e/install.test.ts installs it'],
 ]
 
@@ -38,8 +39,7 @@ test(
     } finally {
       await typist.end()
     }
-    expect(printed.length).toBeGreaterThan(8)
-    // The last command reads through the proxy, after a node has stopped.
+    expect(printed.length).toBeGreaterThan(4)
     expect(printed.at(-1)).toBe('hello, world\n')
   },
   TIMEOUT_MS,

@@ -12,7 +12,7 @@ import {freePort} from '../support/ports.ts'
 import {waitFor} from '../support/wait.ts'
 
 /** Serve until they are stopped. */
-const SERVING = /^(kv (node start|log start|proxy)|redis-server)\b/
+const SERVING = /^(kv (start|node start|log start|proxy)|redis-server)\b/
 const FOLLOWING = /^kv migrate start\b/
 /** Show something until Ctrl-C. */
 const ENDLESS = /^kv (log tail .*-f|top|repl)\b/
@@ -55,6 +55,8 @@ export class Typist {
   readonly #folder: string
   readonly #ports: Map<string, number>
   readonly #serving: Child[] = []
+  /** True after `kv start`, which the other commands find by themselves. */
+  #hasServer = false
 
   /** `ports`: those of servers that run already, by the page's number for them. */
   constructor(folder: string, ports: Readonly<Record<string, number>> = {}) {
@@ -88,7 +90,7 @@ export class Typist {
   get #where(): {cwd: string; env: Record<string, string>} {
     const path = `${join(REPO_ROOT, 'bin')}:${process.env['PATH'] ?? ''}`
     // Without --node the page means the port that everybody knows.
-    const node = `127.0.0.1:${this.#ports.get('7379') ?? 7379}`
+    const node = this.#hasServer ? '' : `127.0.0.1:${this.#ports.get('7379') ?? 7379}`
     return {cwd: this.#folder, env: {PATH: path, KV_NODE: node, KV_COMMAND: 'kv', TERM: 'dumb'}}
   }
 
@@ -98,15 +100,23 @@ export class Typist {
   }
 
   async #serve(text: string): Promise<void> {
-    const words = text.includes('--port') ? text : `${text} --port ${await this.#withOurPorts('7379')}`
+    const isServer = text.startsWith('kv start')
+    this.#hasServer ||= isServer
+    const words = text.includes('--port')
+      ? text
+      : `${text} --port ${await this.#withOurPorts(isServer ? '6379' : '7379')}`
     const port = Number(/--port (\d+)/.exec(words)![1])
     const more = text.startsWith('kv') ? '--log-level warn' : '--bind 127.0.0.1'
     const child = startChild('bash', ['-c', `exec ${words} ${more}`], this.#where)
     this.#serving.push(child)
-    await waitFor(`"${text}" serves`, () => {
-      if (child.process.exitCode !== null) throw new Error(`"${text}" ended:\n${child.stdout()}${child.stderr()}`)
-      return isServing(port).catch(() => undefined)
-    })
+    await waitFor(
+      `"${text}" serves`,
+      () => {
+        if (child.process.exitCode !== null) throw new Error(`"${text}" ended:\n${child.stdout()}${child.stderr()}`)
+        return isServer ? child.stdout().includes('is ready') : isServing(port).catch(() => undefined)
+      },
+      {timeoutMs: COMMAND_TIMEOUT_MS},
+    )
   }
 
   /** It must show something, and end when it is told to. */

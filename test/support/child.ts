@@ -4,6 +4,7 @@
  */
 import {spawn, type ChildProcess} from 'node:child_process'
 import {once} from 'node:events'
+import {REPO_ROOT} from './paths.ts'
 import {needsPrograms} from './programs.ts'
 
 const running = new Set<ChildProcess>()
@@ -32,11 +33,18 @@ export interface Child {
   stop(graceMs?: number): Promise<number | string>
 }
 
+/** A node that a test gives no place for its data keeps it in memory, and not in a folder of the checkout. */
+function placeOfData(args: readonly string[], {cwd = REPO_ROOT, env = {}}: ChildOptions): Record<string, string> {
+  const line = [...args, ...Object.keys(env)].join(' ')
+  const isPlaced = cwd !== REPO_ROOT || /(--|KV_)(data.dir|save.file|config)/i.test(line)
+  return /\bnode'? '?start\b/.test(line) && !isPlaced ? {KV_MEMORY_ONLY: 'yes'} : {}
+}
+
 export function startChild(command: string, args: readonly string[], options: ChildOptions = {}): Child {
   if (!command.includes('/')) needsPrograms(command)
   const child = spawn(command, args, {
     cwd: options.cwd,
-    env: {...process.env, ...options.env},
+    env: {...process.env, ...placeOfData(args, options), ...options.env},
     stdio: ['pipe', 'pipe', 'pipe'],
   })
   running.add(child)

@@ -147,7 +147,7 @@ function redundancyProblems(state: ClusterState, {address}: Asked): Problem[] {
   const nodes = usable.length === 1 ? 'is 1 node' : `are ${usable.length} nodes`
   const text =
     `${wanted} copies of each bucket are configured, but there ${nodes} to keep them. ` +
-    'Start another node. To keep it for good, give it a fixed --port and a --data-dir.'
+    'Start another node. To keep it for good, give it a fixed --port.'
   return [
     {kind: 'too-few-nodes', severity: 'risk', text, command: `kv node start --port 0 --join ${shellAddress(address)}`},
   ]
@@ -226,7 +226,9 @@ function ownProblems(state: ClusterState, {member, state: own, error}: Witness):
   if (!own || own.self !== member.id) {
     return [risk('wrong-node', `At the address of ${name} another node answers.`)]
   }
-  if (own.clusterId !== state.clusterId) return [risk('other-cluster', `${name} belongs to another cluster.`)]
+  // A node that is still joining does not know its cluster's id yet.
+  if (own.clusterId !== '' && own.clusterId !== state.clusterId)
+    return [risk('other-cluster', `${name} belongs to another cluster.`)]
   if (own.diskProblem) return [diskProblem(member, own.diskProblem)]
   if (own.ownDiskProblem) return [ownDiskProblem(member, own.ownDiskProblem)]
   if (!own.isAdmitted) return [risk('not-admitted', `${name} serves nothing: the cluster has not admitted it.`)]

@@ -32,7 +32,10 @@ function outsideProblem(state: ClusterState, asked: Asked): Problem {
       : `${name} waits for its cluster: start ${listed(others)}. ` +
         `It serves nothing until more than half of the voters run. ${goneText(asked.address)}`
     const first = state.members.find((member) => addressOf(member) === others[0]) ?? waitsFor[0]!
-    return {kind, severity: 'outage', text, command: startCommand(first, asked.address)}
+    // A node that has left cannot know which of the others stopped last, so it must not name just one of them.
+    const isUnknown = state.hasLeft && waitsFor.length > 1
+    const command = isUnknown ? `kv cluster check --wait${asked.nodeFlag}` : startCommand(first, asked.address)
+    return {kind, severity: 'outage', text, command}
   }
   if (revision === 0) {
     const why = joinProblem === '' ? '' : `: ${joinProblem}`

@@ -10,7 +10,7 @@ export function startCommand(node: Address & Partial<MemberState>, running: Addr
     standalonePort && `--standalone-port ${standalonePort}`,
     sentinelPort && `--sentinel-port ${sentinelPort}`,
     isVoterOnly && '--voter-only',
-    hasDataDir && '--data-dir DIR',
+    hasDataDir ? '--data-dir DIR' : '--memory-only',
   ]
   const words = log === undefined ? ['kv node start', ...place, ...ofNode] : ['kv log start', ...place, '--dir DIR']
   return [...words, `--join ${shellAddress(running)}`].filter(Boolean).join(' ')

@@ -23,7 +23,7 @@ export interface ConfigReport {
  * E_USAGE, E_TLS.
  */
 export async function checkStart(options: NodeOptions, cores: number): Promise<void> {
-  if (cores > 1) (await import('../../supervisor/layout.ts')).requireFitFlags(options, cores)
+  if (cores > 1) (await import('../../supervisor/cores/layout.ts')).requireFitFlags(options, cores)
   const {checkOptions} = await import('../../node/node.ts')
   checkOptions(options)
 }

@@ -27,6 +27,8 @@ export class FileValues {
   readonly users: Configuration['users'][number][] = []
   /** From requirepass. */
   password: {readonly text: string; readonly origin: string} | undefined
+  /** True if the file turns on Redis' append-only file or its save points. */
+  wantsDisk = false
   /** The names of the directives that have no effect in kv. */
   readonly unused = new Set<string>()
   /** Differences from Redis that the operator should know, as sentences. */

@@ -1,13 +1,10 @@
 /**
  * A node must not be less protected than Redis would be with the same file. Where kv cannot do what a directive asks
- * for, the start stops. Where kv opens more than Redis does (the cluster port, the peer port), the file's protection
- * has to cover that too.
+ * for, the start stops. open-ports.ts protects the ports that kv opens beyond those of Redis.
  */
-import {randomBytes} from 'node:crypto'
 import {mayDisable} from '../../protocol/settings.ts'
 import {isExposed} from '../../node/security/exposure.ts'
-import {coresIn} from '../../supervisor/folder-names.ts'
-import {configError, isYes, onlyArgument, type Directive} from './config-file.ts'
+import {configError, onlyArgument, type Directive} from './config-file.ts'
 import {closesTcp} from './redis-network.ts'
 import type {NodeOptions, Protection} from '../../node/options.ts'
 import type {FileValues} from './file-values.ts'
@@ -79,7 +76,6 @@ export function refuseWeaker(values: FileValues, options: NodeOptions): void {
 
 /** The protections that the node itself enforces, because only it knows its users. Errors: E_CONFIG. */
 export function protectionOf(values: FileValues): Protection {
-  const mode = values.last('protected-mode')
   const debug = values.last('enable-debug-command')
   const allowed = debug ? onlyArgument(debug).toLowerCase() : 'no'
   if (!['yes', 'no', 'local'].includes(allowed)) throw configError(debug!, `${debug!.name} must be yes, no or local`)
@@ -87,8 +83,6 @@ export function protectionOf(values: FileValues): Protection {
   return {
     password: values.password?.origin,
     closedTcp: closesTcp(values)?.origin,
-    // Without `bind` the node listens on other addresses only if the operator has used kv's own --host.
-    protectedMode: mode && !isYes(mode) ? undefined : (mode ?? values.last('bind'))?.origin,
     disabledCommands: [...values.all('rename-command').map(removedBy), ...(allowed === 'yes' ? [] : ['debug'])],
   }
 }
@@ -101,42 +95,6 @@ function removedBy(directive: Directive): string {
     'Replace the line with a rule that denies the command, such as: user default on >PASSWORD ~* &* +@all -config'
   const why = newName === '' ? `kv itself needs ${name.toUpperCase()}` : 'kv can remove a command, but not rename it'
   throw configError(directive, `rename-command: ${why}`, hint)
-}
-
-/**
- * Redis' password also guards replication. In kv the cluster secret does that: without one, anybody who reaches the
- * peer port can join and copy the data. With TLS alone that takes a certificate, which an application may have. A node
- * that joins no other gets a random secret, so a single Redis' file works unchanged.
- *
- * A secret cannot be added node by node. So a cluster that has been relying on certificates goes on with a warning.
- * Returns the secret to use. Errors: E_CONFIG.
- */
-export async function guardPeerPort(values: FileValues, options: NodeOptions): Promise<string | undefined> {
-  const guard =
-    values.password ?? values.users[0] ?? (options.aclFile === undefined ? undefined : values.last('aclfile'))
-  if (!guard || options.secret !== undefined || !isExposed(options)) return options.secret
-  const hint = 'Add secret-file FILE on every node, with the same random line in each file.'
-  if (options.tls?.isOnly && (await joinsRunningCluster(options))) {
-    values.note(
-      guard,
-      `whoever has a server certificate of this CA can join and copy the data. Stop the cluster. ${hint}`,
-    )
-    return undefined
-  }
-  if (options.join !== undefined)
-    throw configError(
-      guard,
-      'the password does not protect the peer port, where anybody could join and copy the data',
-      hint,
-    )
-  values.note(guard, `no other node can join this one, because the password does not protect the peer port. ${hint}`)
-  return randomBytes(32).toString('hex')
-}
-
-async function joinsRunningCluster({join, bootstrapExpect, dataDir}: NodeOptions): Promise<boolean> {
-  if (join !== undefined && bootstrapExpect === undefined) return true
-  const {othersKnownIn} = await import('../../node/lifecycle/data-dir.ts')
-  return dataDir !== undefined && (await othersKnownIn(dataDir)) > (await coresIn(dataDir)).length
 }
 
 /** Differences that lose no protection, but that would surprise somebody who knows Redis. */

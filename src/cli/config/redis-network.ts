@@ -3,10 +3,10 @@ import {isIP} from 'node:net'
 import {networkInterfaces} from 'node:os'
 import {formatAddress} from '../../base/address.ts'
 import {isLoopback} from '../../base/address.ts'
+import {REDIS_PORT} from '../../constants.ts'
 import {configError, isYes, onlyArgument, type Directive} from './config-file.ts'
 import type {FileValues} from './file-values.ts'
 
-const REDIS_PORT = '6379'
 const WILDCARDS: Readonly<Record<string, string>> = {'*': '0.0.0.0', '::*': '::'}
 
 /** Errors: E_CONFIG. */
@@ -48,7 +48,7 @@ function readPorts(values: FileValues): void {
     return values.imply('tls-only', 'yes', port)
   }
   if (port) values.imply(plain, onlyArgument(port), port)
-  else if (!hasOwn) values.imply(plain, REDIS_PORT, {origin: "Redis' default for port"})
+  else if (!hasOwn) values.imply(plain, String(REDIS_PORT), {origin: "Redis' default for port"})
   if (isOpen(tlsPort)) values.imply(secure, onlyArgument(tlsPort), tlsPort)
 }
 

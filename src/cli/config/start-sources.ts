@@ -1,21 +1,30 @@
 /**
- * Joins the three sources of `kv node start`: flags win over KV_* variables, and variables win over the configuration
- * file.
+ * Joins the three sources of `kv node start` and `kv start`: flags win over KV_* variables, and variables win over the
+ * configuration file.
  *
  * Variables and directives become command-line arguments, so one parser checks every value. An error about a flag then
  * says where that flag's value came from.
  */
 import {KvError} from '../../errors.ts'
+import {isRedisPath} from '../../redis-files/locate.ts'
 import {nameOfFlag} from '../../settings/names.ts'
 import {toFailure} from '../framework/error-report.ts'
-import {readConfigFile} from './config-file.ts'
+import {configError, isYes, readConfigFile} from './config-file.ts'
 import {valuesOf} from './directives.ts'
-import {guardPeerPort, noteDifferences, protectionOf, refuseWeaker} from './protection.ts'
-import {inspectFolder, withUsualFolder} from './redis-storage.ts'
+import {findDump, IGNORE_DUMP} from './found-dump.ts'
+import {withGuardedPorts} from './open-ports.ts'
+import {noteDifferences, protectionOf, refuseWeaker} from './protection.ts'
+import {refuseForeignLog} from './redis-storage.ts'
 import {misspelledVariables, readVariables} from './variables.ts'
 import type {NodeLog} from '../../node/log.ts'
 import type {NodeOptions} from '../../node/options.ts'
 import type {FileValues, FlagShapes, Given} from './file-values.ts'
+
+/** The flags that `complete` needs, besides those that are in the node's options. */
+interface Choices {
+  readonly 'allow-open-peers'?: boolean
+  readonly 'ignore-dump': boolean
+}
 
 /** The flags without their rules about each other. The command line alone need not meet those. */
 export function unrelated<Flags extends object>(flags: Flags): Flags {
@@ -34,6 +43,9 @@ export class StartSources {
   /** The flags that were not typed, and that a variable or the file sets. */
   readonly #given: ReadonlyMap<string, Given>
   readonly #env: NodeJS.ProcessEnv
+  readonly #notes: string[] = []
+  /** The dump that the node loads although no flag names it. */
+  #dump: string | undefined
 
   /** `typed`: the flags on the command line. `path`: the value of --config there. Errors: E_CONFIG, E_USAGE. */
   static async read(
@@ -54,7 +66,31 @@ export class StartSources {
     const isOverridden = (flag: string): boolean =>
       typed.has(flag) || (flag === 'password-file' && !!env['KV_PASSWORD'])
     const ofFile = [...(file?.flags ?? [])].filter(([flag]) => !isOverridden(flag))
-    return new StartSources(shapes, typed, new Map([...ofFile, ...variables]), file, env)
+    const given = new Map([...ofFile, ...variables])
+    if (typed.has('memory-only') || typed.has('temporary')) given.delete('data-dir')
+    return new StartSources(shapes, typed, given, file, env)
+  }
+
+  /**
+   * For `kv start`, which takes only these flags, and whose `--port` is the standalone port. It must not ignore the
+   * others, because they may ask for a protection or name a cluster. Errors: E_CONFIG.
+   */
+  forServer(flags: FlagShapes): StartSources {
+    const given = new Map<string, Given>()
+    for (const [name, value] of this.#given) {
+      const isClusterPort = name === 'port' && value === this.file?.flags.get(name)
+      const flag = name === 'standalone-port' ? 'port' : name
+      if (isClusterPort || !Object.hasOwn(flags, flag)) {
+        if (value.values[0] === 'no') continue
+        throw configError(
+          value,
+          `kv start has no ${isClusterPort ? 'cluster-enabled' : name}`,
+          'Use kv node start for that.',
+        )
+      }
+      if (!this.#typed.has(flag)) given.set(flag, value)
+    }
+    return new StartSources(this.#shapes, this.#typed, given, this.file, this.#env)
   }
 
   private constructor(
@@ -92,7 +128,7 @@ export class StartSources {
 
   /** Messages for the operator. The list is final only after `complete`. */
   get notes(): string[] {
-    return [...misspelledVariables(this.#shapes, this.#env), ...(this.file?.notes ?? [])]
+    return [...misspelledVariables(this.#shapes, this.#env), ...(this.file?.notes ?? []), ...this.#notes]
   }
 
   /** The names of the file's directives that have no effect. */
@@ -106,23 +142,38 @@ export class StartSources {
     for (const note of this.notes) log.warn({}, note)
   }
 
-  /** Adds the file's values that no flag can express to the options from the flags. Errors: E_CONFIG. */
-  async complete(ofFlags: NodeOptions): Promise<NodeOptions> {
+  /** Adds what no flag can express to the options from the flags. Errors: E_CONFIG, E_USAGE. */
+  async complete(ofFlags: NodeOptions, flags: Choices): Promise<NodeOptions> {
+    const {file} = this
+    const options = await withGuardedPorts(this.#withFile(ofFlags), {
+      hostOrigin: this.originOf('host') ?? '--host',
+      allowsOpenPeers: flags['allow-open-peers'] ?? false,
+      file,
+      note: (text) => this.#notes.push(text),
+    })
+    const isDefaultFolder = options.dataDir !== undefined && this.originOf('data-dir') === undefined
+    const mode = file?.last('cluster-enabled')
+    const naming = mode && isYes(mode) && options.standalonePort === undefined && {hasClusterKeys: true}
+    this.#dump = flags['ignore-dump'] ? undefined : await findDump({...options, ...naming}, {file, isDefaultFolder})
+    if (this.#dump === undefined) return options
+    this.#notes.push(`This first start loads ${this.#dump}, and leaves that file unchanged.`)
+    return {...options, ...(isRedisPath(this.#dump) && naming), load: [this.#dump]}
+  }
+
+  #withFile(options: NodeOptions): NodeOptions {
     const {file} = this
     const configuration = {hasFile: false, settings: [], users: [], origins: this.#settingOrigins()}
-    if (!file) return {...ofFlags, configuration}
-    const options = withUsualFolder(file, ofFlags)
+    if (!file) return {...options, configuration}
     refuseWeaker(file, options)
-    inspectFolder(file, options.dataDir, options.load !== undefined)
+    refuseForeignLog(file, options.dataDir)
     noteDifferences(file, options)
     const password = options.password ?? file.password?.text
-    const secret = await guardPeerPort(file, options)
     const {settings, users} = file
     const isOwnerOnly = file.last('unixsocket') !== undefined && options.unixSocketMode === undefined
     return {
       ...options,
       ...(password !== undefined && {password}),
-      ...(secret !== undefined && {secret}),
+      ...(file.wantsDisk && options.fsync === undefined && {fsyncMin: 'everysec'}),
       // Redis' socket allows the same access under the usual umask.
       ...(isOwnerOnly && {unixSocketMode: 0o700}),
       configuration: {...configuration, hasFile: true, settings, users, protection: protectionOf(file)},
@@ -139,6 +190,8 @@ export class StartSources {
   explain(error: unknown, commandId: string | undefined): unknown {
     const {code, message, hint = ''} = toFailure(error, {commandId})
     if (code === 'E_INTERNAL' || code === 'E_CONFIG') return error
+    if (this.#dump !== undefined && message.includes(this.#dump))
+      return new KvError(code, message, `${hint} ${IGNORE_DUMP}`.trim())
     const words = new Set(`${message} ${hint}`.match(/--[a-z-]+/g))
     const named = [...this.#given].filter(
       ([flag, {values}]) =>

@@ -42,7 +42,7 @@ function textOf(env: NodeJS.ProcessEnv, name: string): string {
 /** A sentence for each variable that looks like a misspelled one of ours. */
 export function misspelledVariables(shapes: FlagShapes, env: NodeJS.ProcessEnv): string[] {
   const flags = Object.entries(shapes).flatMap(([flag, {aliases = []}]) => [flag, ...aliases])
-  const known = [...flags, 'password'].map((flag) => variableOf(flag).slice(PREFIX.length))
+  const known = [...flags, 'password', 'node'].map((flag) => variableOf(flag).slice(PREFIX.length))
   return Object.keys(env).flatMap((variable) => {
     const name = variable.slice(PREFIX.length)
     if (!variable.startsWith(PREFIX) || known.includes(name) || textOf(env, variable) === '') return []

@@ -2,7 +2,8 @@
  * Contexts are names for clusters, so that users need not type addresses. They are stored in one file that only the
  * user can read. It has no passwords or keys, only the names of the files that hold them.
  *
- * A command picks its node in this order: --node, --context, KV_NODE, KV_CONTEXT, the current context, 127.0.0.1:7379.
+ * A command picks its node in this order: --node, --context, KV_NODE, KV_CONTEXT, the `kv start` that runs in
+ * the working directory, the current context, 127.0.0.1:7379.
  */
 import {chmodSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync} from 'node:fs'
 import {dirname, join, resolve} from 'node:path'
@@ -10,6 +11,7 @@ import {savedText, strangeWords, type StrangeLine} from '../../base/saved-text.t
 import {KvError} from '../../errors.ts'
 import {nodeAddresses} from '../../tools/text/addresses.ts'
 import {wantsTls, type AccessFlags, type ConnectFlags} from './connect.ts'
+import {runningHere} from './running-server.ts'
 import {shellQuote} from '../../tools/text/shell-quote.ts'
 import {xdgFolder} from '../../disk/xdg.ts'
 
@@ -176,11 +178,13 @@ function requireContext({byName}: Contexts, name: string): Context {
 }
 
 /**
- * The context to use when no node is named: the one with this name, else the current one, else null. Errors:
- * E_NOT_FOUND, E_CONTEXT.
+ * The context to use when no node is named: the one with this name, else the `kv start` that runs here, else the
+ * current one, else null. Errors: E_NOT_FOUND, E_CONTEXT.
  */
 export function chosenContext(name: string | undefined): Context | null {
+  if (name !== undefined && name !== '') return requireContext(readContexts(), name)
+  const running = runningHere()
+  if (running) return running
   const contexts = readContexts()
-  if (name !== undefined && name !== '') return requireContext(contexts, name)
   return contexts.current === null ? null : requireContext(contexts, contexts.current)
 }

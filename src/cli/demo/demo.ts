@@ -1,318 +1,217 @@
 /**
- * A throwaway cluster for trying kv. It starts nodes as child processes of this program, waits until clients can use
- * them, and removes them afterwards.
- *
- * Each child leads its own process group, because Ctrl-C in a terminal reaches every process of the group. The child
- * would get one signal from the terminal and one from us, and a second signal forces the stop. An IPC channel ties the
- * child to us instead, so that it also stops if we are killed. A detached demo has no such channel, and logs to a file.
+ * A throwaway cluster for trying kv. It is that of `kv start`, except that a killed node stays dead, to show that the
+ * others lose nothing. When the last one is killed, as in a power cut, all are restarted from their disks.
  */
-import {spawn, type ChildProcess} from 'node:child_process'
-import {openSync, rmSync} from 'node:fs'
+import {rm} from 'node:fs/promises'
 import {createRequire} from 'node:module'
-import {tmpdir} from 'node:os'
 import {join} from 'node:path'
-import {createInterface} from 'node:readline'
 import {formatAddress, type Address} from '../../base/address.ts'
-import {BUCKET_COUNT} from '../../constants.ts'
-import {ERROR_KINDS, KvError, type ErrorCode} from '../../errors.ts'
-import {isRunning, watchNodes, type Ending} from './demo-nodes.ts'
-import {followed, served, sharedOut} from './demo-waits.ts'
-import {isPortFree} from './free-port.ts'
+import {DEFAULT_PORT, REDIS_PORT} from '../../constants.ts'
+import {tryPort} from '../../node/listen.ts'
+import {SILENT_LOG} from '../../node/log.ts'
+import {DEFAULTS} from '../../settings/table.ts'
+import {makeScratchDir} from '../../supervisor/folders.ts'
+import {ClusterLink} from '../../tools/cluster/cluster-link.ts'
+import {shortId} from '../../tools/cluster/cluster-state.ts'
+import {untilState} from '../../tools/cluster/wait.ts'
 import {shellAddress} from '../../tools/text/shell-quote.ts'
-import {counted, formatCount} from '../../tools/text/units.ts'
-import {withoutNodeVariables} from '../config/variables.ts'
-import {launcher} from '../framework/launcher.ts'
-import type {NodeEvent} from '../node/run.ts'
+import {RDB_PROGRAM} from '../../tools/transfer/rdb-program.ts'
+import {LocalCluster, type Fate, type LocalHooks, type LocalProcess} from '../start/local-cluster.ts'
+import {freeOf, seatsOf, type Blueprint} from '../start/seats.ts'
 import {addDemoIndex} from './demo-index.ts'
+import type {ClusterState} from '../../tools/cluster/cluster-state.ts'
+
+const HOST = '127.0.0.1'
+const LOG_BYTES = 1024 ** 3
+/** How long restarted nodes may take to serve all buckets. */
+const REVIVAL_MS = 30_000
 
 export interface DemoOptions {
-  /** The first node's port. The others take free ones. */
-  readonly port: number
-  /** The first node's standalone port; the others count up from it. If it is 0 or taken, a free port is used. */
+  /** The first node's port, which must be free. If undefined, the default port is used if it is free. */
+  readonly port: number | undefined
+  /** The first node's standalone port; the others count up from it. If one is 0 or taken, a free port is used. */
   readonly standalonePort: number
   /** The same for the sentinel ports. */
   readonly sentinelPort: number
   readonly nodes: number
   readonly replicas: number
-  readonly isDetached: boolean
-  /** If set, a data-log node is started too, and writes to this folder. */
-  readonly logDir?: string
-  /** The parent folder of the nodes' data dirs. Without it they keep nothing on disk. */
-  readonly dataDir?: string
-  /** Aborts the start, and stops the nodes that are already running. */
+  readonly hasLogNode: boolean
+  /** Aborts the start, and stops the processes that are already running. */
   readonly signal: AbortSignal
-  /** Gets a description of each step of the start. */
-  readonly onProgress?: (text: string) => void
-  /**
-   * Called when a node has ended without being stopped by the demo. `how`: its exit code, or the signal that killed it.
-   */
-  readonly onLost?: (node: DemoNode, how: Ending) => void
-  /** A node has taken a free port instead of this one. */
-  readonly onPortTaken?: (port: number) => void
-  /** Called when all nodes were killed, and are being restarted. */
-  readonly onDark?: () => void
-  /** Called when the restarted nodes serve their data again. `nodes` has their new pids. */
-  readonly onLight?: (nodes: readonly DemoNode[], tookMs: number) => void
+  onProgress(text: string): void
+  /** Gets a sentence about a port or a node. */
+  tell(line: string): void
 }
 
 export interface DemoNode {
   readonly name: string
-  readonly address: Address
+  readonly address: string
   /** A data-log node has none. */
-  readonly standalonePort: number | undefined
-  readonly sentinelPort: number | undefined
+  readonly standalonePort?: number | undefined
+  readonly sentinelPort?: number | undefined
   readonly nodeId: string
   readonly pid: number
   /** Buckets of which it is the master. */
   readonly bucketCount: number
 }
 
-export interface Demo {
+export interface DemoFacts {
   readonly nodes: readonly DemoNode[]
+  /** The first node's standalone port. */
+  readonly url: string
+  readonly proxyUrl: string
   readonly readyMs: number
-  /** Where a detached demo logs. */
-  readonly logFile: string | undefined
-  /**
-   * Settles when the last node with data has ended, and all others; resolves to the worst exit code of those that were
-   * stopped from here.
-   */
-  readonly ended: Promise<number>
-  /** Asks the nodes to stop; a second call skips the handover. */
-  stop(): void
+  readonly logDir?: string
 }
 
-/**
- * A throwaway cluster needs no handover, and a second signal skips it. But a node ignores an immediate second signal as
- * an echo, and a busy node sees several as one. So the signal is repeated at this interval, and after KILL_MS the node
- * is killed.
- */
-const SIGNAL_INTERVAL_MS = 300
-const KILL_MS = 10_000
+export class Demo {
+  readonly #options: DemoOptions
+  #cluster!: LocalCluster
+  /** The killed nodes wait for this. */
+  #lights = Promise.withResolvers<void>()
+  /** When the last node was killed. Null while one is running. */
+  #darkSinceMs: number | null = null
 
-interface Started {
-  readonly child: ChildProcess
-  readonly event: StartedEvent
-}
-
-/**
- * Resolves when every bucket is served, by as many nodes as were asked for, and its changes go to the data log, if
- * there is one. Errors: what a node printed (E_PORT_IN_USE...), or E_INTERNAL.
- */
-export async function startDemo(options: DemoOptions): Promise<Demo> {
-  const startedMs = performance.now()
-  const {onProgress = () => undefined} = options
-  const logFile = options.isDetached ? join(tmpdir(), `kv-demo-${options.port}.log`) : undefined
-  const started: Started[] = []
-  let isStopping = false
-  const stop = (): void => {
-    isStopping = true
-    for (const {child} of started) end(child)
+  constructor(options: DemoOptions) {
+    this.#options = options
   }
-  try {
-    onProgress('Starting the first node...')
-    started.push(await startOne(options, 0, options.port, undefined, logFile))
-    const {host, port} = started[0]!.event
-    if (options.nodes > 1) onProgress(`It is up. ${counted(options.nodes - 1, 'more node')} on the way...`)
-    const others = Array.from({length: options.nodes - 1}, (_, i) => startOne(options, i + 1, 0, {host, port}, logFile))
-    // Wait for every start, so that no child is left running if one fails.
-    const outcomes = await Promise.allSettled(others)
-    for (const outcome of outcomes) if (outcome.status === 'fulfilled') started.push(outcome.value)
-    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason
-    if (options.logDir !== undefined) {
-      const args = ['log', 'start', '--dir', options.logDir, '--port', '0', '--join', formatAddress({host, port})]
-      started.push(await startChild(args, options, logFile))
+
+  /** Resolves when all processes have ended, and the data is deleted. */
+  get ended(): Promise<unknown> {
+    return this.#cluster.stopped
+  }
+
+  stop(): void {
+    this.#cluster.stop('the end of the demo')
+  }
+
+  /** Resolves when every bucket has all its copies. Errors: those of `LocalCluster.start`. */
+  async start(): Promise<DemoFacts> {
+    const options = this.#options
+    const beganMs = performance.now()
+    if (options.port !== undefined) await tryPort(HOST, options.port)
+    const scratchDir = await makeScratchDir('kv-demo-')
+    const hooks: LocalHooks = {
+      onProgress: (text) => options.onProgress(text),
+      onEnded: (process, fate, reason) => this.#onEnded(process, fate, reason),
+      onRestarted: () => void this.#onRestarted(),
+      beforeRestart: () => this.#lights.promise,
     }
-    onProgress(`They share ${formatCount(BUCKET_COUNT)} buckets...`)
-    const counts = await sharedOut({host, port}, options.nodes, options.signal)
-    if (options.logDir !== undefined) {
-      const log = started.at(-1)!.event.nodeId
-      await Promise.all(started.slice(0, options.nodes).map(({event}) => followed(event, log)))
+    try {
+      const blueprint = await blueprintOf(options, scratchDir)
+      const surroundings = {logLevel: 'error', isJson: false, scratchDir} as const
+      this.#cluster = new LocalCluster(blueprint, await seatsOf(blueprint, SILENT_LOG), surroundings, hooks, SILENT_LOG)
+      await this.#cluster.start(options.signal)
+      this.#tellOfPorts(blueprint)
+      await addDemoIndex(this.#cluster.address)
+      return {...this.#factsOf(await this.#whenServed()), readyMs: Math.round(performance.now() - beganMs)}
+    } catch (error) {
+      this.#cluster?.stop('a failed start')
+      await this.#cluster?.stopped
+      await rm(scratchDir, {recursive: true, force: true})
+      throw error
     }
-    options.signal.throwIfAborted()
-    const readyMs = Math.round(performance.now() - startedMs)
-    const nodes = started.map(({event}, i) => describe(event, i < options.nodes ? nodeName(i) : 'log', counts))
-    await addDemoIndex({host, port: nodes[0]!.standalonePort!})
-    const children = started.map(({child}) => child)
-    const ended = watchNodes({
-      ...{children, count: options.nodes, stop, isStopping: () => isStopping},
-      onLost: (i, how) => options.onLost?.(nodes[i]!, how),
-      revive: async () => {
-        const again = await startAgain(options, nodes)
-        again?.forEach((one, i) => {
-          started[i] = one
-          children[i] = one.child
-        })
-        // Ctrl-C came while they started.
-        if (again && isStopping) stop()
-        return again !== null
-      },
+  }
+
+  get #nodes(): LocalProcess[] {
+    return this.#cluster.processes.filter(({kind}) => kind === 'node')
+  }
+
+  #factsOf({members}: ClusterState): Omit<DemoFacts, 'readyMs'> {
+    const processes = this.#cluster.processes.filter(({kind}) => kind !== 'proxy')
+    const nodes = processes.map(({kind, address, standalonePort, sentinelPort, nodeId, pid}, i) => ({
+      ...{name: kind === 'log' ? 'log' : `n${i + 1}`, address: formatAddress(address), standalonePort, sentinelPort},
+      ...{nodeId: nodeId!, pid, bucketCount: members.find(({id}) => id === nodeId)?.masters ?? 0},
+    }))
+    const urlOf = (port: number): string => `redis://${HOST}:${port}/0`
+    const logDir = processes.find(({kind}) => kind === 'log')?.folder
+    const urls = {url: urlOf(nodes[0]!.standalonePort!), proxyUrl: urlOf(this.#cluster.address.port)}
+    return {nodes, ...urls, ...(logDir !== undefined && {logDir})}
+  }
+
+  #tellOfPorts(blueprint: Blueprint): void {
+    const taken = this.#nodes.flatMap(({address, standalonePort, sentinelPort}, i) => {
+      const wanted = Object.values(blueprint.portsOf(i)) as number[]
+      return wanted.filter((port) => ![0, address.port, standalonePort, sentinelPort].includes(port))
     })
-    if (options.isDetached) for (const {child} of started) letGo(child)
-    return {nodes, readyMs, logFile, ended, stop}
-  } catch (error) {
-    stop()
-    if (!options.signal.aborted) throw error
-    if (logFile !== undefined) rmSync(logFile, {force: true})
-    throw new KvError('E_INTERRUPTED', 'Nothing is left behind.')
+    for (const port of taken.sort((a, b) => a - b))
+      this.#options.tell(`Another program uses port ${port}, so the demo takes a free one instead.`)
+  }
+
+  #onEnded({kind, name, nodeId, address}: LocalProcess, fate: Fate, reason: string): void {
+    const signal = /SIG\w+/.exec(reason)?.[0]
+    const death = signal === undefined ? `has ended: ${reason}` : `was killed (${signal})`
+    const what = {died: death, left: 'has left the cluster', restarts: 'is restarting'}[fate]
+    this.#options.tell(`${nodeId === undefined ? name : shortId(nodeId)} (${formatAddress(address)}) ${what}.`)
+    if (kind !== 'node' || fate === 'restarts' || this.#nodes.some(({isRunning}) => isRunning)) return
+    if (fate === 'left' || this.#darkSinceMs !== null) return this.stop()
+    this.#darkSinceMs = performance.now()
+    this.#options.tell('Lights out: no node is left. Starting them again, with what is on their disks...')
+    this.#lights.resolve()
+  }
+
+  async #onRestarted(): Promise<void> {
+    const sinceMs = this.#darkSinceMs
+    if (sinceMs === null) return
+    this.#darkSinceMs = null
+    this.#lights = Promise.withResolvers()
+    if ((await this.#whenServed().catch(() => null)) === null) return
+    const time = ((performance.now() - sinceMs) / 1000).toFixed(1)
+    const line = killLine(this.#nodes.filter(({isRunning}) => isRunning))
+    this.#options.tell(`The lights are on again after ${time} s, and nothing is missing. Encore: ${line}`)
+  }
+
+  /** Errors: E_TIMEOUT, and those of a connection. */
+  async #whenServed(): Promise<ClusterState> {
+    const link = new ClusterLink(
+      this.#nodes.map(({address}) => address),
+      {},
+    )
+    const standing = () => ({
+      text: 'some buckets are not served.',
+      hint: 'The machine may be too busy. Try fewer --nodes.',
+    })
+    const isUp = ({members}: ClusterState, {nodeId, isRunning}: LocalProcess): boolean =>
+      members.every(({id, isDown}) => id !== nodeId || (isRunning && !isDown))
+    return untilState(link, {timeoutMs: REVIVAL_MS, signal: this.#options.signal, standing}, async (state) => {
+      const isServed = state.isAdmitted && state.hasLease && state.lost + state.down === ''
+      return isServed && this.#nodes.every((node) => isUp(state, node)) ? state : undefined
+    }).finally(() => link.close())
   }
 }
 
-function end(child: ChildProcess): void {
-  const sinceMs = performance.now()
-  child.kill('SIGTERM')
-  const timer = setInterval(
-    () => child.kill(performance.now() - sinceMs < KILL_MS ? 'SIGTERM' : 'SIGKILL'),
-    SIGNAL_INTERVAL_MS,
-  )
-  if (isRunning(child)) child.once('exit', () => clearInterval(timer))
-  else clearInterval(timer)
-}
-
-function nodeName(index: number): string {
-  return `n${index + 1}`
-}
-
-function describe(event: StartedEvent, name: string, counts: ReadonlyMap<string, number>): DemoNode {
-  const address = {host: event.host, port: event.port}
-  const bucketCount = counts.get(formatAddress(address)) ?? 0
+async function blueprintOf(options: DemoOptions, dataDir: string): Promise<Blueprint> {
+  const {port = DEFAULT_PORT, standalonePort, sentinelPort, nodes: count, replicas} = options
+  const nth = (first: number, index: number): number => first && first + index
+  // The proxy takes the port after those of the nodes, if they have the usual ones.
+  const proxy = await freeOf(HOST, {port: standalonePort === REDIS_PORT ? REDIS_PORT + count : 0})
   return {
-    name,
-    address,
-    standalonePort: event.standalonePort ?? undefined,
-    sentinelPort: event.sentinelPort,
-    nodeId: event.nodeId,
-    pid: event.pid,
-    bucketCount,
+    server: {
+      ...DEFAULTS,
+      host: HOST,
+      port: 0,
+      standalonePort: proxy.port,
+      replicaPort: 0,
+      dataDir,
+      rdbProgram: RDB_PROGRAM,
+    },
+    ...{count, replicas, hasProxy: true, logBytes: options.hasLogNode ? LOG_BYTES : null},
+    portsOf: (i) => ({
+      port: i === 0 ? port : 0,
+      standalonePort: nth(standalonePort, i),
+      sentinelPort: nth(sentinelPort, i),
+    }),
   }
 }
 
-/**
- * Restarts the nodes with their old ports and folders. Returns null if they have no data dirs, or one fails to start.
- */
-async function startAgain(options: DemoOptions, nodes: readonly DemoNode[]): Promise<readonly Started[] | null> {
-  const {dataDir, onDark, onLight} = options
-  if (dataDir === undefined) return null
-  const sinceMs = performance.now()
-  onDark?.()
-  const wanted = nodes.slice(0, options.nodes)
-  const starts = wanted.map(({name, address, standalonePort = 0, sentinelPort = 0}) =>
-    startWithPorts(
-      [standalonePort, sentinelPort],
-      ['node', 'start', '--port', String(address.port), '--data-dir', join(dataDir, name)],
-      {isDetached: false, signal: new AbortController().signal},
-      undefined,
-    ),
-  )
-  const outcomes = await Promise.allSettled(starts)
-  const started = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
-  if (started.length < wanted.length) {
-    for (const {child} of started) end(child)
-    return null
-  }
-  await served(wanted[0]!.address)
-  const now = nodes.map((node, i) => ({...node, pid: started[i]?.event.pid ?? node.pid}))
-  onLight?.(now, performance.now() - sinceMs)
-  return started
-}
-
-function startOne(
-  options: DemoOptions,
-  index: number,
-  port: number,
-  others: Address | undefined,
-  logFile: string | undefined,
-): Promise<Started> {
-  const args = ['node', 'start', '--port', String(port)]
-  if (options.dataDir !== undefined) args.push('--data-dir', join(options.dataDir, nodeName(index)))
-  if (others) args.push('--join', formatAddress(others))
-  else args.push('--replicas', String(options.replicas), '--spread', '0')
-  const nth = (first: number): number => first && first + index
-  const wanted = [nth(options.standalonePort), nth(options.sentinelPort)] as const
-  return startWithPorts(wanted, args, options, logFile).then((started) => {
-    const got = [started.event.standalonePort, started.event.sentinelPort]
-    for (const one of wanted) if (one !== 0 && !got.includes(one)) options.onPortTaken?.(one)
-    return started
-  })
-}
-
-/**
- * Falls back to a free port if a wanted one is taken, as 6379 often is by a Redis. Only the ports that the node reports
- * are shown.
- */
-async function startWithPorts(
-  wanted: readonly [standalone: number, sentinel: number],
-  ...[command, ...rest]: Parameters<typeof startChild>
-): Promise<Started> {
-  const start = ([standalone, sentinel]: readonly number[]): Promise<Started> =>
-    startChild([...command, '--standalone-port', String(standalone), '--sentinel-port', String(sentinel)], ...rest)
-  const ports = await Promise.all(wanted.map(async (port) => (port !== 0 && (await isPortFree(port)) ? port : 0)))
-  if (ports.every((port) => port === 0)) return start(ports)
-  return start(ports).catch((error: unknown) => {
-    // Another process took the port after our check.
-    if (error instanceof KvError && error.code === 'E_PORT_IN_USE') return start([0, 0])
-    throw error
-  })
-}
-
-async function startChild(
-  command: readonly string[],
-  {isDetached, signal}: Pick<DemoOptions, 'isDetached' | 'signal'>,
-  logFile: string | undefined,
-): Promise<Started> {
-  const args = [launcher(), ...command, '--log-level', 'error', '--json']
-  if (!isDetached) args.push('--stop-with-parent')
-  const log = logFile === undefined ? 'inherit' : openSync(logFile, 'a')
-  const stdio = isDetached ? (['ignore', 'pipe', log] as const) : (['ignore', 'pipe', log, 'ipc'] as const)
-  const env = withoutNodeVariables(process.env)
-  const child = spawn(process.execPath, args, {detached: true, stdio: [...stdio], env})
-  const giveUp = (): void => end(child)
-  signal.addEventListener('abort', giveUp)
-  try {
-    return {child, event: await firstEvent(child)}
-  } catch (error) {
-    end(child)
-    throw error
-  } finally {
-    signal.removeEventListener('abort', giveUp)
-  }
-}
-
-/** Lets this process end while the child goes on. */
-function letGo(child: ChildProcess): void {
-  child.stdout?.destroy()
-  child.unref()
-}
-
-type StartedEvent = NodeEvent & {readonly event: 'started'}
-
-/** The child's first line on stdout says where it listens, or why it cannot. */
-async function firstEvent(child: ChildProcess): Promise<StartedEvent> {
-  const line = await new Promise<string | undefined>((resolve) => {
-    // Later lines are read and dropped, so that the pipe never fills.
-    createInterface({input: child.stdout!})
-      .on('line', (text) => resolve(text))
-      .on('close', () => resolve(undefined))
-  })
-  if (line === undefined)
-    throw new KvError('E_INTERNAL', 'The node ended before it was ready.', 'Try `kv node start` to see why.')
-  const message = JSON.parse(line) as StartedEvent | {readonly error: {readonly code: string; readonly message: string}}
-  if ('error' in message) throw childError(message.error)
-  return message
-}
-
-function childError(error: {readonly code: string; readonly message: string; readonly hint?: string}): KvError {
-  const code = Object.hasOwn(ERROR_KINDS, error.code) ? (error.code as ErrorCode) : 'E_INTERNAL'
-  return new KvError(code, error.message, error.hint)
-}
-
-/** The URL for clients without cluster support. */
-export function demoUrl({address, standalonePort: port}: DemoNode): string | undefined {
-  return port === undefined ? undefined : `redis://${formatAddress({...address, port})}/0`
+/** The command that kills these processes at once. */
+export function killLine(processes: readonly {readonly pid: number}[]): string {
+  return `kill -9 ${processes.map(({pid}) => pid).join(' ')}`
 }
 
 /** The line that shows every change as the data-log node writes it. */
-export function logLine(address: Address, self: string): string {
-  return `${self} log tail ${shellAddress(address)} -f`
+export function logLine(address: string, self: string): string {
+  return `${self} log tail ${address} -f`
 }
 
 /** Three lines that show three ways in. `self` is how this reader starts kv. */

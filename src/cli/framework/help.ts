@@ -2,8 +2,9 @@
 import {Help} from '@oclif/core'
 
 const FIRST_WEEK: readonly (readonly [command: string, purpose: string])[] = [
+  ['start', 'Run a Redis server on this machine. With --nodes 3, a cluster.'],
   ['cluster demo', 'Start a cluster to play with.'],
-  ['node start', 'Start a node. With --join, add it to a cluster.'],
+  ['node start', 'Start one node of a cluster on several machines.'],
   ['proxy', 'Give an application one address that outlasts any node.'],
   ['repl', 'Type Redis commands in a console.'],
   ['cluster check', 'Find out what is wrong, and how to fix it.'],

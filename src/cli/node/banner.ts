@@ -36,7 +36,7 @@ export function nodeBanner(node: RunningNode, options: NodeOptions, style: Chalk
     ...lines,
     '',
     `  ${style.dim('try')}       ${self} exec -n ${local} SET greeting hello`,
-    `  ${style.dim('stop')}      Ctrl-C (twice: at once, saving nothing), or ${self} node stop ${local}`,
+    `  ${style.dim('stop')}      Ctrl-C (twice: without a handover or savefile), or ${self} node stop ${local}`,
     '',
   ].join('\n')
 }
@@ -72,7 +72,7 @@ function reachable(address: Address): Address {
 function dataText({keysLoaded, cores}: RunningNode, {dataDir}: NodeOptions): string {
   const keys = keysLoaded === 1 ? '1 key loaded' : `${formatCount(keysLoaded)} keys loaded`
   const loaded = cores && keysLoaded > 0 ? `${keys}, copies included` : keys
-  return dataDir === undefined ? `none: keys live as long as the process (${loaded})` : `${dataDir} (${loaded})`
+  return dataDir === undefined ? `none: the keys are only in memory (${loaded})` : `${dataDir} (${loaded})`
 }
 
 function saveFileFact({saveFile}: NodeOptions): [string, string][] {

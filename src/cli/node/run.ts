@@ -3,19 +3,15 @@
  *
  *   start --> [waiting] --> ready --SIGINT/SIGTERM/SIGHUP--> stopping --second signal--> forced --> stopped
  *
- * `timeout` and other wrappers signal both the process and its group, so one signal arrives twice at once. That counts
- * as one, and does not force the stop.
- *
  * stdout carries the banner for a person, or one event per line under `--json`, which is how a parent process learns
  * the port. The log goes to stderr. A reader that closes the pipe (`kv node start | head -1`) must not end the node.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import {EXIT} from '../../errors.ts'
+import {onStopSignals} from '../framework/stop-signals.ts'
 import type {NodeLog} from '../../node/log.ts'
 import type {NodeExit, NodeOptions, RunningNode} from '../../node/options.ts'
 
-/** The same signal again within this time is a wrapper's echo, because no user types that fast. */
-const ECHO_MS = 200
 const READY_POLL_MS = 100
 
 /** `startNode` of src/node/node.ts; tests hand in their own. */
@@ -125,30 +121,26 @@ function exitWhileStarting({source, isBoundToParent}: RunOptions): () => void {
 
 /** Returns a function that removes the listeners. */
 function listenForStop(node: RunningNode, {ui, source, isBoundToParent}: RunOptions): () => void {
-  let last: {readonly cause: string; readonly atMs: number} | undefined
-  const stop = (cause: string, isForced = false): void => {
-    const atMs = performance.now()
-    if (last?.cause === cause && atMs - last.atMs < ECHO_MS) return
-    last = {cause, atMs}
+  const stop = (cause: string): void => {
     ui.event({event: 'stopping', cause})
     // A stop that fails leaves the node running: its savefile could not be written, and it keeps the data.
     node.stop(cause).catch((error: Error) => {
-      last = undefined
+      // The next signal is no echo of this one, however soon it comes.
+      signals[Symbol.dispose]()
+      signals = onStopSignals(stop, source)
       ui.event({event: 'notStopped', message: error.message})
       ui.log.error({cause}, error.message)
     })
-    if (isForced) node.stop(cause).catch(() => undefined)
   }
-  const listeners = [
-    ['SIGINT', () => stop('SIGINT')],
-    ['SIGTERM', () => stop('SIGTERM')],
-    // Stop gracefully when the terminal closes, so that the savefile is written.
-    ['SIGHUP', () => stop('SIGHUP')],
-    // No parent is left to wait for a handover, so the stop is forced.
-    ...(isBoundToParent ? [['disconnect', () => stop('the parent process ended', true)] as const] : []),
-  ] as const
-  for (const [event, listener] of listeners) source.on(event, listener)
+  // No parent is left to wait for a handover, so the stop is forced.
+  const orphaned = (): void => {
+    stop('the parent process ended')
+    node.stop('the parent process ended').catch(() => undefined)
+  }
+  let signals = onStopSignals(stop, source)
+  if (isBoundToParent) source.on('disconnect', orphaned)
   return () => {
-    for (const [event, listener] of listeners) source.off(event, listener)
+    signals[Symbol.dispose]()
+    source.off('disconnect', orphaned)
   }
 }

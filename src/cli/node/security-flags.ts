@@ -17,6 +17,14 @@ function file(description: string) {
 export const securityFlags = {
   'secret-file': file('The cluster secret (first line), with which nodes authenticate each other.'),
   'password-file': file('The password of the user default (first line). KV_PASSWORD does the same.'),
+  'allow-open': Flags.boolean({
+    helpGroup,
+    description: 'Serve without a password, although other machines can reach the node or the loaded data had one.',
+  }),
+  'allow-open-peers': Flags.boolean({
+    helpGroup,
+    description: 'Run without a secret, although anybody who reaches the peer port can then join and copy the data.',
+  }),
   'tls-cert': file(
     'The certificate of the node, in PEM. Every port then also accepts TLS. The node reloads it when it changes.',
   ),
@@ -51,6 +59,8 @@ type FileFlag =
   'secret-file' | 'password-file' | 'tls-cert' | 'tls-key' | 'tls-ca' | 'acl-file' | 'rescue-password-file'
 
 export interface SecurityFlags extends Readonly<Record<FileFlag, string | undefined>> {
+  readonly 'allow-open': boolean
+  readonly 'allow-open-peers': boolean
   readonly 'tls-only': boolean
   readonly 'tls-port': number | undefined
   readonly 'tls-auth-clients': (typeof AUTH_CLIENTS)[number] | undefined
@@ -59,7 +69,7 @@ export interface SecurityFlags extends Readonly<Record<FileFlag, string | undefi
 
 export type SecurityOptions = Pick<
   NodeOptions,
-  'password' | 'secret' | 'tls' | 'tlsPort' | 'aclFile' | 'rescuePassword'
+  'password' | 'secret' | 'tls' | 'tlsPort' | 'aclFile' | 'rescuePassword' | 'allowsOpen'
 >
 
 /** Errors: E_USAGE. */
@@ -75,6 +85,7 @@ export function securityOptions(flags: SecurityFlags): SecurityOptions {
   return {
     ...(password !== undefined && {password}),
     ...(secretFile !== undefined && {secret: readSecretLine(secretFile)}),
+    ...(flags['allow-open'] && {allowsOpen: true}),
     ...(tls && {tls}),
     ...(tlsPort !== undefined && {tlsPort}),
     ...(aclFile !== undefined && {aclFile: resolve(aclFile)}),

@@ -77,7 +77,7 @@ function connectCause(error: NodeJS.ErrnoException): string {
 export class NoAnswer extends ClientError {}
 
 export function connectError(address: Address, why: string, isSilent = false): ClientError {
-  const hint = 'Start a node with `kv node start`, or name another one with --node host:port or KV_NODE.'
+  const hint = 'Start a server with `kv start`, or name a node with --node host:port or KV_NODE.'
   return new (isSilent ? NoAnswer : ClientError)(
     'E_CONNECT',
     'none',

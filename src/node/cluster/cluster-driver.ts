@@ -122,7 +122,7 @@ export class ClusterDriver implements ClusterHost {
     this.#stored = stored
     this.rejoin = whomToAsk(options.join, stored.facts)
     this.#log = log
-    this.#waitLog = new WaitLog(log)
+    this.#waitLog = new WaitLog(log, nodeOptions.sharesOutput)
     this.#search = new ClusterSearch({
       log,
       seeker: () => this.#seeker,
@@ -134,7 +134,9 @@ export class ClusterDriver implements ClusterHost {
     this.#savedUsers = engine.users.stored
     this.#disk = new DiskWatch(engine, log)
     this.#staleLogs = options.journal && new StaleLogs(options.journal.dir, log)
-    engine.events.onEvent = (event) => logHistoryEvent(log, event, options.nodeId)
+    const witness = {id: options.nodeId, sharesOutput: nodeOptions.sharesOutput ?? false}
+    engine.events.onEvent = (event) =>
+      logHistoryEvent(log, event, {...witness, isLeader: this.#cluster?.raft.role === 'leader'})
     this.#net = new PeerNet(
       {
         nodeId: options.nodeId,

@@ -135,6 +135,12 @@ export function keptAddresses(facts: Facts): readonly NodeAddress[] {
   return Array.isArray(kept) ? (kept as NodeAddress[]) : []
 }
 
+/** Returns the stored peer addresses of the other members. Empty if the node has left. */
+export function keptPeers(facts: Facts): readonly PeerAddress[] {
+  const kept = facts?.['peers']
+  return Array.isArray(kept) ? (kept as PeerAddress[]) : []
+}
+
 /**
  * Returns the addresses at which to look for the cluster. If `--join` names a node of the remembered cluster, the
  * remembered addresses are added, because the node that kept the data may not be among those named.

@@ -1,5 +1,5 @@
 /** Finds the cluster of a node that is not admitted, at the addresses in `--join` and those that the node remembers. */
-import {hasLeft, keptJoin, namesOthers, type Stored} from './cluster-facts.ts'
+import {hasLeft, keptJoin, keptPeers, namesOthers, type Stored} from './cluster-facts.ts'
 import {askOthers, findPeers, replacedCluster, type Asker, type NoneFound} from './find-peers.ts'
 import {askWhileSlow} from './slow-seed.ts'
 import type {Address} from '../../base/address.ts'
@@ -108,7 +108,6 @@ export class ClusterSearch {
 
   get #knownPeers(): readonly PeerAddress[] {
     const {stored, peers} = this.#host.seeker()
-    const kept = stored.facts?.['peers']
-    return Array.isArray(kept) && peers.length === 0 ? (kept as PeerAddress[]) : peers
+    return peers.length === 0 ? keptPeers(stored.facts) : peers
   }
 }

@@ -17,14 +17,20 @@ export function logEvent(log: NodeLog, name: ClusterEvent, detail: Readonly<Reco
   else log.info(detail, `cluster: ${name}`)
 }
 
+/** The node that logs an event. */
+interface Witness {
+  readonly id: string
+  readonly isLeader: boolean
+  readonly sharesOutput: boolean
+}
+
 /**
  * Logs an event of the cluster's history. Its fields are nested under `event`, so they do not clash with the logger's
  * `time`. Every restart ends a process, so a node logs the end of its own previous process as info. Other nodes warn.
+ * Among nodes that share their output, only the leader logs events, and their supervisor warns of ended processes.
  */
-export function logHistoryEvent(log: NodeLog, event: TimedEvent, selfId: string): void {
-  const isOwnRestart = event.kind === 'node-down' && event.cause === 'restarted' && event.nodeId === selfId
-  log[EVENT_KINDS[event.kind] && !isOwnRestart ? 'warn' : 'info'](
-    {event: {...event, text: undefined}},
-    eventLine(event),
-  )
+export function logHistoryEvent(log: NodeLog, event: TimedEvent, {id, isLeader, sharesOutput}: Witness): void {
+  if (sharesOutput && !isLeader) return
+  const isKnown = event.kind === 'node-down' && event.cause === 'restarted' && (sharesOutput || event.nodeId === id)
+  log[EVENT_KINDS[event.kind] && !isKnown ? 'warn' : 'info']({event: {...event, text: undefined}}, eventLine(event))
 }

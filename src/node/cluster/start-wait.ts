@@ -8,16 +8,20 @@ import type {Seeker} from './cluster-search.ts'
 
 /** A reason is logged when it has lasted this long, and then once a minute. */
 const QUIET_MS = 1_000
+/** The same, if a supervisor is starting the other nodes. */
+const SUPERVISED_QUIET_MS = 10_000
 const REPEAT_MS = 60_000
 
 export class WaitLog {
   readonly #log: NodeLog
+  readonly #quietMs: number
   #reason = ''
   #logAtMs = 0
   #hasLogged = false
 
-  constructor(log: NodeLog) {
+  constructor(log: NodeLog, isSupervised = false) {
     this.#log = log
+    this.#quietMs = isSupervised ? SUPERVISED_QUIET_MS : QUIET_MS
   }
 
   /**
@@ -26,7 +30,7 @@ export class WaitLog {
   note(reason: string): boolean {
     const [isNew, now] = [reason !== this.#reason, performance.now()]
     this.#reason = reason
-    if (isNew) this.#logAtMs = now + QUIET_MS
+    if (isNew) this.#logAtMs = now + this.#quietMs
     if (now < this.#logAtMs) return isNew
     this.#log.warn({}, `${WAITS_FOR_CLUSTER}: ${reason}`)
     this.#logAtMs = now + REPEAT_MS

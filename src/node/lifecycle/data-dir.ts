@@ -21,18 +21,31 @@ import {KvError} from '../../errors.ts'
 import {describeErrno, errnoCode, replaceFile, makeFolder} from '../../disk/durable-file.ts'
 import {FolderInUse, lockFolder, type FolderLock, type FolderLost} from '../../disk/folder-lock.ts'
 import {SILENT_LOG, type NodeLog} from '../log.ts'
-import {keptAddresses, type Facts} from '../cluster/cluster-facts.ts'
+import {keptAddresses, keptClusterId, keptUsers, type Facts} from '../cluster/cluster-facts.ts'
 import {readFrameFile} from '../raft-store/load.ts'
 import type {NodeId} from '../../base/brand.ts'
 
+/** The subfolder of a data log that is the data dir of the node that writes the log. */
+export const LOG_NODE_DIR = 'node'
 const NODE_FILE = 'node.json'
 const LOCK = 'lock'
 const RAFT = 'raft'
 
-/** Returns how many other members the node that last used this data dir knew. Does not lock the folder. */
-export async function othersKnownIn(path: string): Promise<number> {
-  const facts = await readFrameFile(join(path, RAFT, 'facts')).catch(() => null)
-  return keptAddresses(facts as Facts).length
+export interface NodePast {
+  readonly hasCluster: boolean
+  readonly hasUsers: boolean
+  /** How many other members the node knew. */
+  readonly otherCount: number
+}
+
+/** Describes the cluster of the node that last used this data dir. Does not lock the folder. */
+export async function pastOf(path: string): Promise<NodePast> {
+  const facts = (await readFrameFile(join(path, RAFT, 'facts')).catch(() => null)) as Facts
+  return {
+    hasCluster: keptClusterId(facts) !== '',
+    hasUsers: keptUsers(facts).length > 0,
+    otherCount: keptAddresses(facts).length,
+  }
 }
 
 export class DataDir {
@@ -167,7 +180,7 @@ const CURES: Readonly<Record<string, string>> = {
   ENOSPC: 'make room on its disk',
 }
 
-function unusable(path: string, flag: string, error: unknown): KvError {
+export function unusable(path: string, flag: string, error: unknown): KvError {
   const cure = CURES[errnoCode(error)] ?? 'the user that runs kv needs to read and write it'
   return new KvError(
     'E_DATA_DIR',

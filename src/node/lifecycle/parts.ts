@@ -13,7 +13,7 @@ import type {Ticker} from '../runtime/ticker.ts'
 import type {Saver} from '../savefile/saver.ts'
 import type {UsersFileEdits} from '../security/users-file-edits.ts'
 import type {Certificates} from '../tls/certificates.ts'
-import type {Supervisor} from './core-control.ts'
+import type {Supervisor} from './node-control.ts'
 import type {DataDir} from './data-dir.ts'
 
 export interface Parts {

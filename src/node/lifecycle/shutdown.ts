@@ -49,7 +49,7 @@ const STOPPED: Readonly<Record<Departure['path'], string>> = {
   'in-place': 'stopped',
 }
 
-const DEFAULT_OPTIONS: ShutdownOptions = {mode: 'default', isNow: false, isForced: false}
+export const PLAIN_STOP: ShutdownOptions = {mode: 'default', isNow: false, isForced: false}
 
 export interface StopOrder extends ShutdownOptions {
   /**
@@ -115,7 +115,7 @@ export interface ShutdownParts extends RedirectParts {
 
 /** Returns the stop that a signal requests. The cluster cannot refuse it. */
 export function orderOfSignal(onStop: string | null | undefined): StopOrder {
-  return {...DEFAULT_OPTIONS, ...(onStop === 'restart' && {kind: onStop})}
+  return {...PLAIN_STOP, ...(onStop === 'restart' && {kind: onStop})}
 }
 
 /** The exit code after a graceful stop. Most supervisors do not start a process again that has exited with 0. */
@@ -162,7 +162,7 @@ export class Shutdown {
    * Starts the shutdown, or waits for it if it has started already. Unlike `stop` it never forces the stop, so a second
    * client's SHUTDOWN loses no data.
    */
-  async join(cause: string, options: StopOrder = DEFAULT_OPTIONS): Promise<NodeExit> {
+  async join(cause: string, options: StopOrder = PLAIN_STOP): Promise<NodeExit> {
     if (this.#running) return this.#running
     this.#parts.log.info({cause}, 'shutting down')
     const scriptsMs = options.isNow || options.mode === 'nosave' ? 0 : DRAIN_MS

@@ -1,7 +1,4 @@
-/**
- * Warns the operator at startup. It reports whether other machines can reach this node, what protects its data, and
- * whether that data is on disk. The node serves either way.
- */
+/** Tells whether other machines can reach a node, and warns of each protection that it then lacks. */
 import {isLoopback} from '../../base/address.ts'
 import type {Users} from '../../core/execution/acl/users.ts'
 import type {NodeLog} from '../log.ts'
@@ -17,18 +14,8 @@ export function isExposed({host, moreHosts = []}: Pick<NodeOptions, 'host' | 'mo
   return [host, ...moreHosts].some(isBeyond)
 }
 
-export function noteServing(
-  log: NodeLog,
-  options: NodeOptions,
-  users: Users,
-  facts: {readonly nodeId: string; readonly port: number; readonly keys: number},
-): void {
-  const {host, password, secret, tls, dataDir, dataLog, isVoterOnly, core, sentinelPort, sentinelPassword} = options
-  const {nodeId, port, keys} = facts
-  log.info({nodeId, host, port, keys}, 'serving')
-  const keepsData = core?.keepsData ?? dataDir !== undefined
-  if (!keepsData && !dataLog && !isVoterOnly)
-    log.info({}, 'this node keeps nothing on disk: with --data-dir DIR it comes back from a crash with its data')
+export function warnOfExposure(log: NodeLog, options: NodeOptions, users: Users, port: number): void {
+  const {host, password, secret, tls, sentinelPort, sentinelPassword} = options
   if (password !== undefined && users.storedDefault && !users.storedDefault.hasNodePassword)
     log.info({}, "the passwords of the user 'default' are the cluster's, not this node's: see kv user list")
   if (!isExposed(options)) return

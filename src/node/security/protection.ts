@@ -1,6 +1,6 @@
 /**
- * Keeps a node at least as protected as Redis would be with the same configuration file. The check depends on the users
- * in force, so a node runs it with its stored users, and again with those of its cluster or its loaded data. After the
+ * Keeps a node at least as protected as Redis would be with the same configuration. The check depends on the users in
+ * force, so a node runs it with its stored users, and again with those of its cluster or its loaded data. After the
  * start, protected mode takes over.
  */
 import {KvError} from '../../errors.ts'
@@ -14,10 +14,10 @@ export function beginProtection({restrictions}: Engine, {configuration}: NodeOpt
   restrictions.disableForGood(configuration?.protection?.disabledCommands ?? [])
 }
 
-/** Throws E_CONFIG if the configuration file asks for protection, and the default user has no password. */
+/** Throws E_CONFIG if the configuration asks for protection, and the default user has no password. */
 export function requireProtected({users}: Engine, options: NodeOptions): void {
   if (!users.isOpen) return
-  const {password, closedTcp, protectedMode} = options.configuration?.protection ?? {}
+  const {password, closedTcp, protectedMode, isProxiedOutside} = options.configuration?.protection ?? {}
   const refuse = (origin: string | undefined, text: string, hint: string): void => {
     if (origin !== undefined) throw new KvError('E_CONFIG', `${origin}: ${text}.`, hint)
   }
@@ -32,9 +32,9 @@ export function requireProtected({users}: Engine, options: NodeOptions): void {
     'Add requirepass or password-file.',
   )
   refuse(
-    isExposed(options) ? protectedMode : undefined,
-    'other machines could use the node without a password, which protected mode forbids',
-    'Add requirepass or password-file, or write: protected-mode no',
+    isExposed(options) || isProxiedOutside ? protectedMode : undefined,
+    'other machines could use the data without a password, which protected mode forbids',
+    'Give a password in --password-file FILE, KV_PASSWORD or requirepass. To let everybody in, add --allow-open (in a file: protected-mode no).',
   )
 }
 

@@ -151,15 +151,22 @@ describe("Redis' directives", () => {
     expect(notes).toEqual([expect.stringContaining('line 5: kv loads no modules')])
   })
 
-  test("Redis' data in dir is pointed out, and a folder that kv would take for its own is refused", async () => {
+  test("Redis' data in dir is loaded once, and a folder that kv would take for its own is refused", async () => {
     const files = {'my.rdb': '', 'appendonlydir/a': ''}
     const text = 'bind 127.0.0.1\ndir @\ndbfilename my.rdb'
-    expect((await check(text, {files})).notes).toEqual([expect.stringContaining('--load @/my.rdb')])
-    expect((await check(`${text}\nappendonly yes`, {files})).notes[0]).toContain('--load @/appendonlydir')
+    expect((await check(text, {files})).notes).toEqual([expect.stringContaining('loads @/my.rdb')])
+    expect((await check(`${text}\nappendonly yes`, {files})).notes[0]).toContain('loads @/appendonlydir')
+    expect((await check(`${text}\nsave ""`, {files})).notes[0]).toContain('loads @/my.rdb')
+    expect((await check(`${text}\nignore-dump`, {files})).notes).toEqual([])
     // A start that found Redis still on its port has left node.json, but no log.
     expect((await check(text, {files: {...files, 'node.json': ''}})).notes).toHaveLength(1)
     expect((await check(text, {files: {...files, 'node.json': '', 'log/a': ''}})).notes).toEqual([])
     expect((await check(text, {files: {'log/redis.log': ''}})).error).toContain('data-dir @/kv')
+  })
+
+  test.each(['join a:1', 'join a:1\nbootstrap-expect 2'])('a dump stops the start of a node with %j', async (more) => {
+    const {error} = await check(`dir @\n${more}`, {files: {'dump.rdb': ''}})
+    expect(error).toMatch(/^@\/dump.rdb has data, and a node that joins .* --ignore-dump/)
   })
 })
 
@@ -173,8 +180,8 @@ describe('less protection than the file intends', () => {
     ],
     ['slaveof 10.0.0.1 6379', 'an empty master that accepts writes'],
     ['port 26379\nSENTINEL monitor m 10.0.0.1 6379 2', 'line 2: sentinel: this file is for Redis Sentinel'],
-    ['bind 0.0.0.0', 'line 1: other machines could use the node without a password'],
-    ['bind 0.0.0.0\naclfile @/empty', 'line 1: other machines could use the node without a password'],
+    ['bind 0.0.0.0', 'line 1: other machines could use the data without a password'],
+    ['bind 0.0.0.0\naclfile @/empty', 'line 1: other machines could use the data without a password'],
     ['bind ::*', 'would accept IPv4 too'],
     ['bind *\nrequirepass x\njoin a:1', 'line 2: the password does not protect the peer port'],
     ['requirepass x\nuser default on nopass ~a* +@all', 'line 1: requirepass has no effect'],
@@ -211,11 +218,9 @@ describe('less protection than the file intends', () => {
   )
 
   test('a file without dir keeps its data, and the fence of a cutover is ignored', async () => {
-    const {notes, given} = await check('bind 127.0.0.1\nmin-replicas-to-write 1000')
-    expect(notes).toEqual([
-      expect.stringContaining('the fence'),
-      expect.stringContaining(`${process.cwd()}/kv-data-6379`),
-    ])
+    const {notes, given, values} = await check('bind 127.0.0.1\nmin-replicas-to-write 1000')
+    expect(notes).toEqual([expect.stringContaining('the fence')])
+    expect(values).toContainEqual({name: 'data-dir', value: `${process.cwd()}/kv-data-6379`, origin: 'default'})
     expect(given).not.toHaveProperty('min-replicas')
   })
 

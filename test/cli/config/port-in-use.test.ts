@@ -26,7 +26,7 @@ test.each(['standalone-port', 'peer-port', 'admin-port', 'sentinel-port'])(
     expect(failed.exit).toBe(1)
     expect(failed.stderr).toContain(`${port} is in use on 127.0.0.1 (--${name} comes from ${folder}/redis.conf line 3)`)
     const checked = await kv(['node', 'start', '--config', `${folder}/redis.conf`, '--check-config'])
-    expect(checked.stdout).toContain('dump.rdb has data of Redis')
+    expect(checked.stdout).toContain(`loads ${folder}/dump.rdb`)
 
     await once(other.close(), 'close')
     appendFileSync(`${folder}/redis.conf`, 'user second on\nappendfsync everysec\n')

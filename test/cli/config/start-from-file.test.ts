@@ -12,6 +12,7 @@ import {Authority} from '../../support/certificates.ts'
 import {callOnce} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
 import {needsPrograms, STOCK_REDIS_CONF} from '../../support/programs.ts'
+import {encodeCommand} from '../../support/raw-connection.ts'
 import {IS_FULL_SIZE} from '../../support/scale.ts'
 import {connectTo} from '../../node/live-node.ts'
 import {kv} from '../kv-command.ts'
@@ -52,11 +53,13 @@ test.each(IS_FULL_SIZE ? [1, 2] : [1])("a team's file applies on %i cores, and R
     ...['notify-keyspace-events Eg', 'slowlog-max-len 7', `cores ${cores}`, 'save 900 1'],
     ...['user app on ">hunter 2" ~app:* &* +@all -flushall', 'user default on nopass ~* &* +@all'],
   ]
-  const folder = folderWith({'redis.conf': lines.join('\n'), 'dump.rdb': 'rdb', 'appendonlydir/a.aof': 'aof'})
+  const aof = encodeCommand(['SET', 'app:old', 'kept']).toString()
+  const folder = folderWith({'redis.conf': lines.join('\n'), 'dump.rdb': 'rdb', 'appendonly.aof': aof})
   const node = await startFrom(folder)
   const [client, listener] = [await connectTo(port), await connectTo(port)]
   expect(await client.call('GET', 'a')).toMatch(/^-NOAUTH/)
   for (const one of [client, listener]) expect(await one.call('AUTH', 'app', 'hunter 2')).toBe('+OK\r\n')
+  expect(await client.call('GET', 'app:old')).toBe('$4\r\nkept\r\n')
   expect(await client.call('FLUSHALL')).toMatch(/^-NOPERM/)
   expect(await client.call('CONFIG', 'GET', 'appendfsync', 'slowlog-max-len')).toMatch(/always[^]*\r\n7\r\n/)
   expect(await client.call('CONFIG', 'REWRITE')).toContain('does not rewrite')
@@ -90,10 +93,7 @@ test.each(IS_FULL_SIZE ? [1, 2] : [1])("a team's file applies on %i cores, and R
   )
 
   expect(await node.stop(30_000)).toBe(0)
-  expect(node.stderr()).toContain(`--load ${folder}/appendonlydir`)
+  expect(node.stderr()).toContain(`loads ${folder}/appendonly.aof`)
   expect(node.stderr() + node.stdout()).not.toContain('hunter')
-  expect(['dump.rdb', 'appendonlydir/a.aof'].map((name) => readFileSync(`${folder}/${name}`, 'utf8'))).toEqual([
-    'rdb',
-    'aof',
-  ])
+  expect(['dump.rdb', 'appendonly.aof'].map((name) => readFileSync(`${folder}/${name}`, 'utf8'))).toEqual(['rdb', aof])
 })

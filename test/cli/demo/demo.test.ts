@@ -6,6 +6,7 @@
 import {once} from 'node:events'
 import {existsSync, rmSync} from 'node:fs'
 import {createServer} from 'node:net'
+import {dirname} from 'node:path'
 import {afterEach, describe, expect, onTestFinished, test} from 'vitest'
 import {parseAddress} from '../../../src/base/address.ts'
 import {Router} from '../../../src/client/routing/router.ts'
@@ -18,6 +19,7 @@ import {freePort} from '../../support/ports.ts'
 import {needsPrograms} from '../../support/programs.ts'
 import {waitFor} from '../../support/wait.ts'
 import {hasEscapes, kv, shell, startKv} from '../kv-command.ts'
+import {isAlive} from '../start/support.ts'
 
 const children: Child[] = []
 /** Detached nodes outlive their parents, so a test that fails half-way must not leave them to the machine. */
@@ -51,14 +53,6 @@ async function startDemo(port: number, flags: readonly string[] = []): Promise<{
     return child.stdout().includes('\n') && child.stdout()
   })
   return {child, demo: JSON.parse(text) as DemoJson}
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0)
-  } catch {
-    return false
-  }
 }
 
 async function listens(port: number): Promise<boolean> {
@@ -167,7 +161,7 @@ describe('kv cluster demo', () => {
     expect(await kv(['node', 'stop', `:${port}`, '--yes'])).toMatchObject({exit: 0})
     await waitFor('the node is gone', () => !isAlive(demo.nodes[0]!.pid))
     expect(existsSync(demo.logFile!)).toBe(true)
-    rmSync(demo.logFile!)
+    rmSync(dirname(demo.logFile!), {recursive: true})
   })
 
   test('with --log-node every change can be watched, and the files go with the demo', async () => {

@@ -155,7 +155,7 @@ describe('reaching a node', () => {
     const {exit, stderr} = await kv(['exec', '-n', address, 'PING'])
     expect(exit).toBe(5)
     expect(stderr).toContain(
-      `Cannot connect to ${address}: nothing listens there. Start a node with \`./bin/kv node start\``,
+      `Cannot connect to ${address}: nothing listens there. Start a server with \`./bin/kv start\``,
     )
   })
 

@@ -106,7 +106,7 @@ describe('life', () => {
 describe('what a person sees', () => {
   test('a banner on a terminal: where, what is kept, what to type next', async () => {
     const port = await freePort()
-    const started = kvOnTerminal(['node', 'start', '--port', String(port), '--max-memory', '512mb'])
+    const started = kvOnTerminal(['node', 'start', '--port', String(port), '--max-memory', '512mb', '--memory-only'])
     await waitFor('the node listens', () => canConnect(port))
     const stopped = await kv(['node', 'stop', `:${port}`])
     if (stopped.exit !== 0) await kv(['exec', '-n', `:${port}`, 'SHUTDOWN', 'NOSAVE'])
@@ -116,7 +116,7 @@ describe('what a person sees', () => {
     expect(exit).toBe(0)
     expect(stdout).toMatch(/kv \d+\.\d+\.\d+ is ready on 127\.0\.0\.1:\d+/)
     expect(stdout).toMatch(/node id +[0-9a-f]{8}\s/)
-    expect(stdout).toMatch(/data dir +none: keys live as long as the process/)
+    expect(stdout).toMatch(/data dir +none: the keys are only in memory/)
     expect(stdout).toContain('at most 512 MB, noeviction')
     expect(stdout).toMatch(/\.\/bin\/kv exec -n 127\.0\.0\.1:\d+ SET greeting hello/)
   })

@@ -1,4 +1,4 @@
-/** The three lines of the README's first cluster, each as a process of `kv node start`. */
+/** The three nodes of the README's cluster on separate machines, each as a process of `kv node start`. */
 import {onTestFinished, expect} from 'vitest'
 import {kv, startKv} from '../../cli/kv-command.ts'
 import {freePort} from '../../support/ports.ts'

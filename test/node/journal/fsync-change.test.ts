@@ -17,7 +17,7 @@ const PATIENCE = {timeoutMs: 40_000}
 async function switchOnAndOff(nodes: readonly NodeChild[], rounds: number): Promise<void> {
   const admins = await Promise.all(nodes.map(({port}) => connectTo(port)))
   const change = async (mode: string, sign: string): Promise<void> => {
-    expect(await admins[0]!.call('CONFIG', 'SET', 'appendfsync', mode)).toBe('+OK\r\n')
+    expect(await admins[0]!.call('CONFIG', 'SET', mode === 'no' ? 'appendonly' : 'appendfsync', mode)).toBe('+OK\r\n')
     for (const admin of admins) {
       await waitFor(sign, async () => (await admin.call('INFO', 'persistence')).includes(sign), PATIENCE)
     }

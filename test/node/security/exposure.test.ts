@@ -1,18 +1,14 @@
 /** A node that other machines reach says at its start what keeps nobody out. */
 import {expect, test} from 'vitest'
-import {isBeyond, noteServing} from '../../../src/node/security/exposure.ts'
+import {isBeyond, warnOfExposure} from '../../../src/node/security/exposure.ts'
 import {SILENT_LOG} from '../../../src/node/log.ts'
 import {Stage} from '../../core/server-support.ts'
 import type {NodeOptions, TlsSettings} from '../../../src/node/options.ts'
 
-function warnings(options: Partial<NodeOptions>, level = 'warn'): string[] {
+function warnings(options: Partial<NodeOptions>): string[] {
   const said: string[] = []
-  const log = {...SILENT_LOG, [level]: (_: object, message: string) => void said.push(message)}
-  noteServing(log, options as NodeOptions, new Stage(options.password).engine.users, {
-    nodeId: 'ab',
-    port: 7379,
-    keys: 0,
-  })
+  const log = {...SILENT_LOG, warn: (_: object, message: string) => void said.push(message)}
+  warnOfExposure(log, options as NodeOptions, new Stage(options.password).engine.users, 7379)
   return said
 }
 
@@ -25,13 +21,6 @@ test('what is missing is named with its flag, and only where others can come', (
     expect.stringMatching(/^no secret: .*--secret-file FILE$/),
   ])
   expect(warnings({host: '10.0.0.1', password: 'pw'})).toHaveLength(2)
-})
-
-test('a node that holds data without a data dir says that it keeps nothing', () => {
-  const host = '127.0.0.1'
-  expect(warnings({host}, 'info')).toEqual(['serving', expect.stringMatching(/keeps nothing on disk.*--data-dir/)])
-  expect(warnings({host, dataDir: 'data'}, 'info')).toEqual(['serving'])
-  expect(warnings({host, isVoterOnly: true}, 'info')).toEqual(['serving'])
 })
 
 test('who is on the same machine is nobody else', () => {

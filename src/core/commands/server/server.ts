@@ -35,7 +35,7 @@ function bgsave(c: Context): void {
 
 function bgrewriteaof(c: Context): void {
   const journal = c.engine.cluster?.journal
-  if (!journal) return c.fail('ERR this node keeps nothing on disk: start it with --data-dir')
+  if (!journal) return c.fail('ERR this node keeps nothing on disk: start it without --memory-only')
   if (!journal.isOn) return c.fail('ERR this node writes no log now: kv cluster fsync shows the mode, and changes it')
   const error = c.engine.host.rewriteLog()
   if (error !== null) return c.fail(error)

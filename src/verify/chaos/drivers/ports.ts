@@ -2,7 +2,7 @@
  * Ports for processes that restart during a run. A port must still be free when its process returns, so ports are below
  * the kernel's range for outgoing connections, and each is assigned once.
  */
-import {isPortFree} from '../../../cli/demo/free-port.ts'
+import {isPortFree} from '../../../sockets/free-port.ts'
 import {KvError} from '../../../errors.ts'
 
 const FIRST = 23_000

@@ -14,7 +14,7 @@ export const APPEND_ONLY: Setting = {
     if (wanted !== 'yes' && wanted !== 'no') return "argument must be 'yes' or 'no'"
     if (APPEND_ONLY.get(c) === wanted) return null
     if (wanted === 'yes' && !c.engine.cluster?.journal)
-      return 'this node keeps nothing on disk: start it with --data-dir'
+      return 'this node keeps nothing on disk: start it without --memory-only'
     return agree(c, wanted === 'yes' ? 'everysec' : 'no')
   },
 }
@@ -25,6 +25,8 @@ export const APPEND_FSYNC: Setting = {
   set: (value, c) => {
     const mode = value.toLowerCase() as FsyncMode
     if (!FSYNC_MODES.includes(mode)) return notOneOf(FSYNC_MODES)
+    // With appendfsync no, Redis still writes its append-only file. kv's mode `no` would delete the journals.
+    if (mode === 'no') return APPEND_FSYNC.get(c) === 'always' ? agree(c, 'everysec') : null
     return APPEND_FSYNC.get(c) === mode ? null : agree(c, mode)
   },
 }

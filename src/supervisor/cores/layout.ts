@@ -1,7 +1,7 @@
 /** The list of cores, with each one's ports, folder and start options. */
 import {createServer, type Server} from 'node:net'
-import {formatAddress, type Address} from '../base/address.ts'
-import {KvError} from '../errors.ts'
+import {formatAddress, type Address} from '../../base/address.ts'
+import {KvError} from '../../errors.ts'
 import {
   announced,
   clearSocketPath,
@@ -12,18 +12,18 @@ import {
   STANDALONE_PORT,
   TLS_PORT,
   type Purpose,
-} from '../node/listen.ts'
-import {coresIn, folderOf} from './folder-names.ts'
-import {clearAway, readPast, type CorePast} from './folders.ts'
-import type {NodeLog} from '../node/log.ts'
-import type {NodeOptions} from '../node/options.ts'
+} from '../../node/listen.ts'
+import {coresIn, folderOf} from '../folder-names.ts'
+import {clearAway, readPast} from '../folders.ts'
+import type {NodeLog} from '../../node/log.ts'
+import type {NodeOptions} from '../../node/options.ts'
+import type {Launch, Seat} from '../supervisor.ts'
 
 const PORT_MAX = 65_535
 
-export interface Seat {
+export interface Core extends Seat {
   readonly index: number
   readonly folder: string
-  readonly past: CorePast
   readonly port: number
   readonly tlsPort?: number
   /** True for a core that remains from a start with more cores. It runs until it has handed its buckets over. */
@@ -34,14 +34,14 @@ export interface Layout {
   /** The options of the node as a whole. A standalone, sentinel or replica port of 0 is resolved to a real port. */
   readonly options: NodeOptions
   readonly count: number
-  readonly seats: readonly Seat[]
+  readonly seats: readonly Core[]
 }
 
 /** Errors: E_USAGE. */
 export function requireFitFlags(options: NodeOptions, count: number): void {
   const {saveFile, isVoterOnly, port, peerPort, tlsPort, standalonePort, sentinelPort, replicaPort, adminPort} = options
   if (saveFile !== undefined) {
-    const hint = `Keep the data with --data-dir instead; to begin with what the file has, add --load ${saveFile} once.`
+    const hint = `Leave it out, because the cores keep their data in the data dir. To begin with what the file has, add --load ${saveFile} once.`
     throw new KvError('E_USAGE', '--save-file does not go with --cores: each core holds only a part of the keys.', hint)
   }
   if (isVoterOnly) throw new KvError('E_USAGE', 'A node that only votes needs one core.', 'Leave --cores out.')
@@ -66,7 +66,7 @@ export async function layOut(options: NodeOptions, count: number, dataDir: strin
     return listenOn(tried.at(-1)!, {host: options.host, port}, purpose)
   }
   try {
-    const seats: Seat[] = []
+    const seats: Core[] = []
     for (const index of new Set([...Array(count).keys(), ...(await coresIn(dataDir))])) {
       const folder = folderOf(dataDir, index)
       const past = await readPast(folder, log)
@@ -79,7 +79,7 @@ export async function layOut(options: NodeOptions, count: number, dataDir: strin
       const port = await take(options.port && options.port + index, purpose)
       const {tlsPort} = options
       const tls = tlsPort !== undefined && {tlsPort: await take(tlsPort && tlsPort + index, TLS_PORT)}
-      seats.push({index, folder, past, isSurplus, port, ...tls})
+      seats.push({name: `core ${index}`, label: {core: index}, index, folder, past, isSurplus, port, ...tls})
     }
     const {standalonePort, sentinelPort, replicaPort, unixSocket} = options
     if (unixSocket !== undefined) await clearSocketPath(unixSocket)
@@ -95,22 +95,15 @@ export async function layOut(options: NodeOptions, count: number, dataDir: strin
 }
 
 /** The address at which other nodes reach the core. */
-function addressOf({announce, host}: NodeOptions, {port, index}: Seat): Address {
+function addressOf({announce, host}: NodeOptions, {port, index}: Core): Address {
   const first = announced(announce ?? host, port - index)
   return {host: first.host, port: first.port + index}
 }
 
-export interface Launch {
-  /** The cores through which this core finds its cluster. */
-  readonly via: readonly Seat[]
-  /** `first`: no core serves yet. `later`: some do. `again`: the core is restarted after it died. */
-  readonly turn: 'first' | 'later' | 'again'
-  readonly maxMemoryBytes: number
-}
-
-export function optionsOf({options, seats}: Layout, seat: Seat, {via, turn, maxMemoryBytes}: Launch): NodeOptions {
+export function optionsOf({options, seats}: Layout, seat: Core, launch: Launch<Core>): NodeOptions {
+  const {via, turn, maxMemoryBytes, password} = launch
   const {load, standalonePort, sentinelPort, replicaPort, unixSocket, peerPort, join = [], ...rest} = options
-  const {bootstrapExpect, standaloneTlsPort, ...common} = rest
+  const {bootstrapExpect, standaloneTlsPort, password: _, ...common} = rest
   const {index, past} = seat
   const siblings = via.filter((other) => other !== seat).map((other) => addressOf(options, other))
   const known = [...siblings, ...join, ...(siblings.length > 0 && past.standing === 'member' ? past.others : [])]
@@ -120,6 +113,7 @@ export function optionsOf({options, seats}: Layout, seat: Seat, {via, turn, maxM
     port: seat.port,
     dataDir: seat.folder,
     maxMemoryBytes,
+    ...(password !== undefined && {password}),
     join: [...new Map(known.map((address) => [formatAddress(address), address])).values()],
     // With --load, accepting loss only permits the load. A core that does not load would take the flag as permission to
     // give up lost buckets.

@@ -1,4 +1,4 @@
-/** Which port a demo should take. */
+/** Whether a port can be listened on. */
 import {once} from 'node:events'
 import {createServer} from 'node:net'
 

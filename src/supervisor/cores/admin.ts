@@ -1,7 +1,7 @@
 /** One admin port for all cores. The supervisor asks each core and merges the answers. */
-import {AdminServer, textAnswer, type Answer} from '../node/admin/admin-server.ts'
-import {METRICS_CONTENT_TYPE} from '../node/admin/metrics-text.ts'
-import type {Certificates} from '../node/tls/certificates.ts'
+import {AdminServer, textAnswer, type Answer} from '../../node/admin/admin-server.ts'
+import {METRICS_CONTENT_TYPE} from '../../node/admin/metrics-text.ts'
+import type {Certificates} from '../../node/tls/certificates.ts'
 
 /** One answer for each core; null if the core does not answer. */
 type Answers = readonly (Answer | null)[]

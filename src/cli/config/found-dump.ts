@@ -1,0 +1,70 @@
+/**
+ * Redis starts with the dump that is in its folder. A node that started empty beside that dump would hand out order
+ * numbers twice, and its writes could never be merged with the old data. So a node's first start loads the dump, or
+ * stops if it cannot.
+ */
+import {existsSync, globSync} from 'node:fs'
+import {resolve} from 'node:path'
+import {KvError} from '../../errors.ts'
+import {shellQuote} from '../../tools/text/shell-quote.ts'
+import {isYes} from './config-file.ts'
+import type {NodeOptions} from '../../node/options.ts'
+import type {FileValues} from './file-values.ts'
+
+export const IGNORE_DUMP = 'To start without that data, add --ignore-dump.'
+/** What SAVE writes to the data dir, and the savefile of the Docker image. */
+const SAVEFILES = ['dump.save', 'kv.save']
+
+export interface DumpPlaces {
+  readonly file: FileValues | null
+  /** True if the data dir is kv's own choice. Redis would then use the working directory. */
+  readonly isDefaultFolder: boolean
+}
+
+/**
+ * Returns the path of the dump that this start must load, if there is one. Errors: E_USAGE if the node cannot load it.
+ */
+export async function findDump(options: NodeOptions, places: DumpPlaces): Promise<string | undefined> {
+  if (options.load !== undefined || options.isVoterOnly) return undefined
+  const found = candidates(options, places).find(existsSync)
+  if (found === undefined || (await hasRunBefore(options))) return undefined
+  const path = shellQuote(found)
+  if (options.join !== undefined || options.bootstrapExpect !== undefined) {
+    const text = `${found} has data, and a node that joins a cluster would serve without it.`
+    const hint = `Start one node without --join, so that it loads its dump, and the others with --ignore-dump. Or start all with --ignore-dump, and run kv import ${path} before clients connect.`
+    throw new KvError('E_USAGE', text, hint)
+  }
+  const hasDatabases = options.standalonePort !== undefined || options.unixSocket !== undefined
+  if (hasDatabases || options.hasClusterKeys || SAVEFILES.some((name) => found.endsWith(name))) return found
+  const text = `${found} has data of Redis, and this node has no standalone port on which clients could find it.`
+  throw new KvError(
+    'E_USAGE',
+    text,
+    `Add --standalone-port 6379, or --cluster-keys for cluster clients. ${IGNORE_DUMP}`,
+  )
+}
+
+/** The paths at which a dump may be. The one that Redis would prefer comes first. */
+function candidates({dataDir, saveFile, join}: NodeOptions, {file, isDefaultFolder}: DumpPlaces): string[] {
+  const nameOf = (directive: string, usual: string): string => file?.last(directive)?.args[0] ?? usual
+  const logs = [nameOf('appenddirname', 'appendonlydir'), nameOf('appendfilename', 'appendonly.aof')]
+  const dump = nameOf('dbfilename', 'dump.rdb')
+  const appendOnly = file?.last('appendonly')
+  // Without a file, an append-only file shows that the server had appendonly yes. It is then newer than the dump.
+  const names = !file || (appendOnly && isYes(appendOnly)) ? [...logs, dump] : [dump, ...logs]
+  const ofRedis = file?.file.folder ?? (isDefaultFolder && join === undefined ? '.' : undefined)
+  const inFolder = (folder: string | undefined, all: readonly string[]): string[] =>
+    folder === undefined ? [] : all.map((name) => resolve(folder, name))
+  const own = saveFile === undefined ? inFolder(dataDir, SAVEFILES) : []
+  return [...own, ...inFolder(dataDir, names), ...inFolder(ofRedis, names)]
+}
+
+/** A start that failed, as it does while Redis still has the port, does not count. */
+async function hasRunBefore({dataDir, saveFile}: NodeOptions): Promise<boolean> {
+  if (saveFile !== undefined && [saveFile, `${saveFile}.used`].some(existsSync)) return true
+  if (dataDir === undefined) return false
+  const {hasUnfinishedLoad} = await import('../../node/lifecycle/unfinished-load.ts')
+  const {pastOf} = await import('../../node/lifecycle/data-dir.ts')
+  if (hasUnfinishedLoad(dataDir)) return false
+  return globSync('log/*', {cwd: dataDir}).length > 0 || (await pastOf(dataDir)).hasCluster
+}
