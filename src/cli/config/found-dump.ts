@@ -60,7 +60,7 @@ function candidates({dataDir, saveFile, join}: NodeOptions, {file, isDefaultFold
 }
 
 /** A start that failed, as it does while Redis still has the port, does not count. */
-async function hasRunBefore({dataDir, saveFile}: NodeOptions): Promise<boolean> {
+export async function hasRunBefore({dataDir, saveFile}: NodeOptions): Promise<boolean> {
   if (saveFile !== undefined && [saveFile, `${saveFile}.used`].some(existsSync)) return true
   if (dataDir === undefined) return false
   const {hasUnfinishedLoad} = await import('../../node/lifecycle/unfinished-load.ts')

@@ -8,6 +8,7 @@ const PORT_MAX = 65_535
 
 /** The flag that this argument was meant for, as far as one can tell; `flags` are those of the command. */
 export function flagFor(argument: string, flags: readonly string[]): string | undefined {
+  if (argument.endsWith('.conf') && flags.includes('config')) return '--config'
   const isPort = /^\d+$/.test(argument) && Number(argument) >= PORT_MIN && Number(argument) <= PORT_MAX
   if (isPort && flags.includes('port')) return '--port'
   const isAddress = isPort || /^(localhost|\d+(\.\d+){3})$/i.test(argument) || /^\S*:\d+$/.test(argument)

@@ -6,6 +6,7 @@ import {KvError} from '../../errors.ts'
 import {LOG_LEVELS} from '../../node/logger.ts'
 import {isExposed} from '../../node/security/exposure.ts'
 import {LIMITS} from '../../settings/table.ts'
+import {hasRunBefore} from '../config/found-dump.ts'
 import {DEFAULT_DATA_DIR} from '../connection/running-server.ts'
 import {amountOf, wholeNumber} from '../framework/flags.ts'
 import {settingFlags} from '../node/setting-flags.ts'
@@ -83,6 +84,10 @@ export async function serverOptions(
   // No other node is to join without --secret-file, so the peer ports need none of the usual checks.
   const choices = {'ignore-dump': flags['ignore-dump'] || flags.temporary, 'allow-open-peers': true}
   const options = await sources.complete(ofFlags, choices)
+  if (flags.load !== undefined && (await hasRunBefore(options))) {
+    const text = `${dataDir} already has data, and --load is for a first start.`
+    throw new KvError('E_USAGE', text, 'Leave --load out, or name an empty folder with --data-dir.')
+  }
   const {password, aclFile, configuration, secret = randomBytes(32).toString('hex')} = options
   const isOpen = password === undefined && aclFile === undefined && configuration!.users.length === 0
   const isLocal = !isExposed(options) && options.secret === undefined

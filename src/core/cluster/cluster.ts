@@ -97,6 +97,8 @@ export class Cluster {
   /** The `genesis` entry from `found`, kept until this node is leader and can propose it. */
   #genesis: MapEntry | null = null
   isGone = false
+  /** True once a client has asked for the peers, as a node does before it joins. */
+  expectsJoin = false
   /** Injected bug `log-ack-before-fsync`. */
   logsLate = false
   /** Injected bug `lost-is-empty`. */

@@ -57,6 +57,7 @@ import {leaveCluster, outlives, type Leaving} from './leave-cluster.ts'
 import {depart, type Departure} from './planned-stop.ts'
 import {StaleLogs} from '../journal/stale-logs.ts'
 import {refillLost} from './refill-lost.ts'
+import {isPeerPortShut} from '../security/peer-access.ts'
 import {ClientServer} from '../clients/server.ts'
 import {TurnEnd} from './turn-end.ts'
 import {isAlone, unlessAdmitted, untilAdmitted, untilServing} from '../lifecycle/until-serving.ts'
@@ -146,6 +147,7 @@ export class ClusterDriver implements ClusterHost {
         past: () => this.#past,
         level: () => Math.max(this.#cluster?.map.level ?? LEVEL_FIRST, keptLevel(this.#stored.facts)),
         secret: options.secret,
+        isShut: () => isPeerPortShut(engine, options.secret, this.rejoin),
         certificates: options.certificates,
         via: options.peerVia,
         log,

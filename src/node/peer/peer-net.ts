@@ -64,6 +64,8 @@ export interface PeerNetOptions {
   past?(): Past
   /** The cluster secret, which all nodes share. It is never sent. */
   readonly secret: string | null
+  /** True while no node has a reason to call. Incoming connections are then closed at once. */
+  isShut?(): boolean
   readonly certificates?: Certificates | null
   /** Maps a peer's address (host:port) to the address to dial instead. */
   readonly via?: ReadonlyMap<string, Address>
@@ -295,7 +297,7 @@ export class PeerNet {
   }
 
   #accept(socket: Socket): void {
-    if (this.#closing) return void socket.destroy()
+    if (this.#closing || this.#options.isShut?.()) return void socket.destroy()
     const link = new Link(this.#host, socket, null)
     this.#links.add(link)
     if (!isEncrypted(socket) || this.#options.secret !== null) return

@@ -56,6 +56,7 @@ test.each([
   ['[::1]:7380', ['node'], '--node'],
   ['localhost', ['node', 'to'], '--to'],
   ['7380', ['node', 'port'], '--port'],
+  ['redis.conf', ['port', 'config'], '--config'],
   ['5', ['node', 'port'], undefined],
   ['prod', ['node'], undefined],
   ['h:1', [], undefined],

@@ -75,7 +75,7 @@ test('it ends while buckets come and go', async () => {
 })
 
 test('a node without a log says what would give it one', async () => {
-  expect(await (await connectTo(await liveNode())).call('BGREWRITEAOF')).toContain('start it with --data-dir')
+  expect(await (await connectTo(await liveNode())).call('BGREWRITEAOF')).toContain('start it without --memory-only')
   const inMemory = await connectTo(await liveNode({dataDir: makeFolder(), fsync: 'no'}))
   expect(await inMemory.call('BGREWRITEAOF')).toContain('kv cluster fsync')
 })

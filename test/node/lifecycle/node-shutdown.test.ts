@@ -171,7 +171,7 @@ describe('a save that fails', () => {
   it('SHUTDOWN SAVE on a node without a savefile is refused, not obeyed by half', async () => {
     const node = await liveNode()
     const client = await connectTo(node)
-    const error = '-ERR this node has no place to save to: start it with --data-dir or --save-file\r\n'
+    const error = '-ERR this node has no place to save to: start it without --memory-only\r\n'
     expect([await client.call('SHUTDOWN', 'SAVE'), await client.call('SAVE'), await client.call('BGSAVE')]).toEqual([
       error,
       error,

@@ -3,6 +3,7 @@
  *
  * @module-tag ci
  */
+import {connect} from 'node:net'
 import {expect, test} from 'vitest'
 import {connectTo, HOST, liveNode, refusalOf} from '../live-node.ts'
 
@@ -15,6 +16,21 @@ test('a node joins with the password of the cluster', async () => {
   await client.call('AUTH', password)
   const {members} = JSON.parse((await client.call('CLUSTER', 'PEERS')).split('\r\n')[1]!) as {members: unknown[]}
   expect(members).toHaveLength(2)
+})
+
+test('a node that is alone shuts its peer port until a client with the password asks for it', async () => {
+  const client = await connectTo(await liveNode({password}))
+  await client.call('AUTH', password)
+  const peerPort = Number(/"peerPort":(\d+)/.exec(await client.call('CLUSTER', 'STATE'))![1])
+  const answerTo = async (bytes: string): Promise<number> => {
+    const socket = connect(peerPort, HOST).on('error', () => undefined)
+    socket.resume().write(bytes)
+    await new Promise((resolve) => socket.on('close', resolve))
+    return socket.bytesRead
+  }
+  expect(await answerTo('this is not the hello of a node')).toBe(0)
+  await client.call('CLUSTER', 'PEERS')
+  expect(await answerTo('this is not the hello of a node')).toBeGreaterThan(0)
 })
 
 test('without it, or with another, it is told what is missing', async () => {

@@ -37,6 +37,7 @@ const NOBODY = Buffer.alloc(BUCKET_COUNT, NO_NODE)
 
 export function peers(c: Context): void {
   const {cluster, bootstrap} = c.engine
+  if (cluster) cluster.expectsJoin = true
   const members = bootstrap ? [] : viewOf(c.engine).members
   const waitsAt = cluster?.isAdmitted === false ? cluster.self : undefined
   c.out.bulkString(
