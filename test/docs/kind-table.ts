@@ -24,7 +24,7 @@ const BY_NAME: readonly (readonly [RegExp, Kind])[] = [
   [/^[ps]?(un)?subscribe$/, 'subscribe'],
   [/^(quit|goodbye)$/, 'quit'],
   [/^(kvbatch(\|.*)?|p?sync|replconf|datalog|dumpbucket|kvbackup|kvfollow|client\|maint_notifications)$/, 'refused'],
-  [/^(ping|echo|asking|info|time|role|lolwut|lastsave|command|(command|pubsub)\|.*|.*\|help)$/, 'harmless'],
+  [/^(ping|echo|asking|info|kvlayout|time|role|lolwut|lastsave|command|(command|pubsub)\|.*|.*\|help)$/, 'harmless'],
   [/^client\|(id|info|list|getname|trackinginfo|getredir|reply)$/, 'harmless'],
   [/^(script\|(exists|load|show)|function\|(dump|list|stats)|config\|get|module\|list)$/, 'harmless'],
   [/^((slowlog|commandlog)\|(get|len)|latency\|(?!reset).*|memory\|(stats|doctor|malloc-stats))$/, 'harmless'],

@@ -25,6 +25,7 @@ import {SCRIPT_COMMANDS} from './scripting/script-commands.ts'
 import {DATABASE_COMMANDS} from './database/database-commands.ts'
 import {BACKUP_COMMANDS} from './internal/backup-command.ts'
 import {BATCH_COMMAND} from './internal/batch-command.ts'
+import {LAYOUT_COMMAND} from './internal/layout-command.ts'
 import {RESTORE_COMMANDS} from './internal/restore/restore-commands.ts'
 import {FOLLOW_COMMANDS} from './internal/follow/follow-commands.ts'
 import {JSON_COMMANDS} from './json/json-commands.ts'
@@ -64,4 +65,5 @@ export const ALL_COMMANDS: readonly CommandSpec[] = [
   ...FOLLOW_COMMANDS,
   ...RESTORE_COMMANDS,
   BATCH_COMMAND,
+  LAYOUT_COMMAND,
 ]
