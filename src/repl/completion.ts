@@ -4,7 +4,8 @@
  */
 import {isNamed} from './hints.ts'
 import {nextArgument, openTokens} from './syntax.ts'
-import {piecesOf, quoteWord, type Piece} from '../cli/input/command-line.ts'
+import {piecesOf, type Piece} from '../cli/input/command-line.ts'
+import {quoteWord} from '../resp/quote.ts'
 import {BLOOM_TYPE_NAME, JSON_TYPE_NAME} from '../base/modules.ts'
 import type {AdminCommand, Catalogue, Found} from './catalogue.ts'
 import type {CommandDocs} from './command-docs.ts'
@@ -54,7 +55,8 @@ export async function complete(line: string, catalogue: Catalogue, sources: Sour
   const pieces = piecesOf(line)
   if (!pieces) return [[], '']
   const last = pieces.at(-1)
-  const isInWord = last !== undefined && (last.to === line.length || last.isOpen) && !(/\s$/.test(line) && !last.isOpen)
+  const isInWord =
+    last !== undefined && (last.to === line.length || last.isOpen) && !(/[ \t]$/.test(line) && !last.isOpen)
   const before = isInWord ? pieces.slice(0, -1) : pieces
   const current = isInWord ? last.word.bytes : Buffer.alloc(0)
   const typed = isInWord ? line.slice(last.from) : ''

@@ -43,7 +43,7 @@ export function showReply(reply: Reply, {style, columns}: Screen, words: readonl
     showJson(words, shown, style) ??
     showResults(words, shown, {style, columns}) ??
     showStream(words, shown, {style, columns}) ??
-    (rows ? showTable(titles, rows, style, columns) : formatReply(shown, quoteBytes))
+    (rows ? showTable(titles, rows, style, columns) : formatReply(shown))
   return cut.notes.length === 0 ? text : `${text}\n${style.dim(cut.notes.join('\n'))}`
 }
 
@@ -84,7 +84,7 @@ function showStreamTable({heading, titles, rows}: StreamTable, {style, columns}:
   const idChars = Math.max(...rows.map(([id = null]) => cellOf(id)?.length ?? 0))
   const fieldsChars = Math.max(FIELD_CHARS_MIN, columns - idChars - GAP)
   const textOf = (cell: Reply): string =>
-    isList(cell) ? folded(fieldsText(cell), fieldsChars).join('\n') : (cellOf(cell) ?? formatReply(cell, quoteBytes))
+    isList(cell) ? folded(fieldsText(cell), fieldsChars).join('\n') : (cellOf(cell) ?? formatReply(cell))
   const cells = rows.map((row) => titles.map((_, i) => textOf(row[i] ?? null)))
   const table = renderTable(
     titles.map((title) => ({title})),

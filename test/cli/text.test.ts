@@ -190,7 +190,7 @@ describe('replies', () => {
     ['OK', 'OK', 'OK', 'OK'],
     [7, '(integer) 7', '7', 7],
     [2n ** 60n, '(integer) 1152921504606846976', '1152921504606846976', '1152921504606846976'],
-    [Buffer.from('a"\n\x01é'), String.raw`"a\"\n\x01\xc3\xa9"`, 'a"\n\x01é', 'a"\n\x01é'],
+    [Buffer.from('a"\n\x01é'), String.raw`"a\"\n\x01é"`, 'a"\n\x01é', 'a"\n\x01é'],
     [[], '(empty array)', '', []],
     [{kind: 'error', text: 'ERR no'}, '(error) ERR no', 'ERR no', {error: 'ERR no'}],
     [{kind: 'double', value: 1.5}, '(double) 1.5', '1.5', 1.5],

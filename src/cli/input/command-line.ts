@@ -1,13 +1,15 @@
 /**
  * Splits one console line into words and an output redirection. Quoting follows redis-cli: in "..." backslashes escape
- * (`\n`, `\xff`, `\"`), and in '...' only `\'` does. A lone unquoted `|`, `>` or `>>` ends the words, unless `>` is an
- * id of XREADGROUP. After `|`, the rest of the line goes to the shell unchanged.
+ * (`\n`, `\xff`, `\"`), and in '...' only `\'` does. Only ASCII blanks separate words.
+ *
+ * A lone unquoted `|`, `>` or `>>` ends the words. After `|`, the rest of the line goes to the shell unchanged. Such a
+ * mark is a value if nothing follows it, if it is an id of XREADGROUP, or if the command defines a search index.
  *
  *   set note "two\nlines"          hgetall user:1 | jq .          buckets list > buckets.txt
  *
  * It is pure. A line that ends inside quotes or with a backslash is not an error, and continues on the next line.
  */
-import {NAMED, quoteBytes} from '../../resp/quote.ts'
+import {NAMED} from '../../resp/quote.ts'
 
 export interface Word {
   readonly bytes: Buffer
@@ -43,18 +45,20 @@ export interface Piece {
   readonly problem: string
 }
 
-const BLANK = /\s/
+const BLANK = /[ \t\n\v\f\r]/
+/** `SEPARATOR |` is common in these, and their only reply is OK. */
+const DEFINES_INDEX = /^ft\.(create|alter|aliasadd)$/i
 const SCREEN: Destination = {kind: 'screen'}
 
 export function parseLine(text: string): Parsed {
-  if (/^\s*(#|$)/.test(text)) return {kind: 'nothing'}
+  if (/^[ \t\n\v\f\r]*(#|$)/.test(text)) return {kind: 'nothing'}
   const words: Word[] = []
   for (let at = skipBlanks(text, 0); at < text.length;) {
     const piece = readPiece(text, at)
     if (piece.isOpen) return {kind: 'unfinished'}
     if (piece.problem !== '') return {kind: 'wrong', problem: piece.problem}
     at = skipBlanks(text, piece.to)
-    if (isRedirection(piece, () => words)) return redirected(words, piece.word.text, text.slice(at))
+    if (at < text.length && isRedirection(piece, () => words)) return redirected(words, piece.word.text, text.slice(at))
     words.push(piece.word)
   }
   return words.length === 0 ? {kind: 'nothing'} : {kind: 'statement', statement: {words, to: SCREEN}}
@@ -87,7 +91,9 @@ export function piecesOf(text: string): readonly Piece[] | null {
 
 function isRedirection({word, isOpen}: Piece, wordsBefore: () => readonly Word[]): boolean {
   if (isOpen || word.isQuoted) return false
-  return word.text === '|' || word.text === '>>' || (word.text === '>' && !expectsStreamId(wordsBefore()))
+  if (!['|', '>', '>>'].includes(word.text)) return false
+  const before = wordsBefore()
+  return !DEFINES_INDEX.test(before[0]?.text ?? '') && !(word.text === '>' && expectsStreamId(before))
 }
 
 /**
@@ -105,14 +111,10 @@ function expectsStreamId(words: readonly Word[]): boolean {
 
 function redirected(words: readonly Word[], mark: string, rest: string): Parsed {
   if (words.length === 0) return {kind: 'wrong', problem: `There is no command before ${mark}.`}
-  const target = rest.trim()
-  if (mark === '|') {
-    if (target === '') return {kind: 'wrong', problem: 'Put a program after |, for example | jq .'}
-    return {kind: 'statement', statement: {words, to: {kind: 'program', command: target}}}
-  }
-  const piece = target === '' ? undefined : readPiece(target, 0)
-  if (piece?.isOpen) return {kind: 'unfinished'}
-  if (!piece || piece.word.text === '' || piece.to !== target.length)
+  if (mark === '|') return {kind: 'statement', statement: {words, to: {kind: 'program', command: rest.trimEnd()}}}
+  const piece = readPiece(rest, 0)
+  if (piece.isOpen) return {kind: 'unfinished'}
+  if (piece.word.text === '' || skipBlanks(rest, piece.to) !== rest.length)
     return {kind: 'wrong', problem: `Put one file name after ${mark}; quote a ${mark} that is a value.`}
   return {
     kind: 'statement',
@@ -180,11 +182,4 @@ function characterAt(text: string, at: number): readonly [Buffer, number] {
 
 function wordOf(bytes: Buffer, isQuoted: boolean): Word {
   return {bytes, text: bytes.toString(), isQuoted}
-}
-
-/** The word as it has to be typed to come out as these bytes. */
-export function quoteWord(bytes: Buffer): string {
-  const text = bytes.toString()
-  const isText = Buffer.from(text).equals(bytes)
-  return isText && /^[^\s"'\\|>#\p{C}][^\s"'\\\p{C}]*$/u.test(text) ? text : quoteBytes(bytes)
 }

@@ -3,20 +3,18 @@
  * bytes for a pipe, and as plain values for JSON.
  */
 import {isList, isTagged, replyPairs, replyText, type DoubleReply, type Reply} from '../../client/protocol/reply.ts'
+import {quoteBytes} from '../../resp/quote.ts'
 
-/**
- * For a terminal: `(integer) 3`, `"quoted"`, numbered and indented elements. Without a line end. `quote` writes
- * strings.
- */
-export function formatReply(reply: Reply, quote: (bytes: Buffer) => string = quoteBytes, indent = ''): string {
+/** For a terminal: `(integer) 3`, `"quoted"`, numbered and indented elements. Without a line end. */
+export function formatReply(reply: Reply, indent = ''): string {
   if (reply === null) return '(nil)'
   if (reply === true) return '(true)'
   if (reply === false) return '(false)'
   if (typeof reply === 'string') return reply
   if (typeof reply === 'number' || typeof reply === 'bigint') return `(integer) ${reply}`
-  if (Buffer.isBuffer(reply)) return quote(reply)
-  if (isScored(reply)) return `${quote(reply[0])} => ${doubleText(reply[1].value)}`
-  if (!isTagged(reply)) return formatItems(reply, ')', 'array', quote, indent)
+  if (Buffer.isBuffer(reply)) return quoteBytes(reply)
+  if (isScored(reply)) return `${quoteBytes(reply[0])} => ${doubleText(reply[1].value)}`
+  if (!isTagged(reply)) return formatItems(reply, ')', 'array', indent)
   switch (reply.kind) {
     case 'error':
       return `(error) ${reply.text}`
@@ -27,9 +25,9 @@ export function formatReply(reply: Reply, quote: (bytes: Buffer) => string = quo
     case 'verbatim':
       return reply.data.toString()
     case 'set':
-      return formatItems(reply.items, '~', 'set', quote, indent)
+      return formatItems(reply.items, '~', 'set', indent)
     case 'map':
-      return formatEntries(reply.entries, quote, indent)
+      return formatEntries(reply.entries, indent)
   }
 }
 
@@ -73,32 +71,22 @@ function scoredPair([member, score, ...rest]: readonly Reply[]): readonly Reply[
   return [member, {kind: 'double', value: Number(text.replace(/^(-?)inf$/, '$1Infinity'))}]
 }
 
-function formatItems(
-  items: readonly Reply[],
-  mark: string,
-  name: string,
-  quote: (bytes: Buffer) => string,
-  indent: string,
-): string {
+function formatItems(items: readonly Reply[], mark: string, name: string, indent: string): string {
   if (items.length === 0) return `(empty ${name})`
   const width = String(items.length).length
   return items
-    .map((item, index) => numbered(index, width, mark, indent, (inner) => formatReply(item, quote, inner)))
+    .map((item, index) => numbered(index, width, mark, indent, (inner) => formatReply(item, inner)))
     .join('\n')
 }
 
-function formatEntries(
-  entries: readonly (readonly [Reply, Reply])[],
-  quote: (bytes: Buffer) => string,
-  indent: string,
-): string {
+function formatEntries(entries: readonly (readonly [Reply, Reply])[], indent: string): string {
   if (entries.length === 0) return '(empty hash)'
   const width = String(entries.length).length
   return entries
     .map(([key, value], index) =>
       numbered(index, width, '#', indent, (inner) => {
-        const name = formatReply(key, quote, inner)
-        return `${name} => ${formatReply(value, quote, inner)}`
+        const name = formatReply(key, inner)
+        return `${name} => ${formatReply(value, inner)}`
       }),
     )
     .join('\n')
@@ -115,25 +103,6 @@ function numbered(
   const head = `${String(index + 1).padStart(width)}${mark} `
   const inner = indent + ' '.repeat(head.length)
   return `${index === 0 ? '' : indent}${head}${format(inner)}`
-}
-
-/** A bulk string in quotes, with everything that is not printable ASCII escaped. */
-export function quoteBytes(bytes: Buffer): string {
-  const named: Readonly<Record<number, string>> = {
-    7: '\\a',
-    8: '\\b',
-    9: '\\t',
-    10: '\\n',
-    13: '\\r',
-    34: '\\"',
-    92: '\\\\',
-  }
-  let text = ''
-  for (const byte of bytes) {
-    const isPrintable = byte >= 32 && byte < 127
-    text += named[byte] ?? (isPrintable ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, '0')}`)
-  }
-  return `"${text}"`
 }
 
 /** For a pipe: values only, one a line, bytes untouched; null is an empty line. Without the last line end. */

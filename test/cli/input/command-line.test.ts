@@ -1,7 +1,8 @@
 /** How a line of the console is taken apart, and put together again. */
 import * as fc from 'fast-check'
 import {describe, expect, test} from 'vitest'
-import {parseLine, piecesOf, quoteWord, type Statement} from '../../../src/cli/input/command-line.ts'
+import {parseLine, piecesOf, type Statement} from '../../../src/cli/input/command-line.ts'
+import {quoteWord} from '../../../src/resp/quote.ts'
 
 function statement(text: string): Statement {
   const parsed = parseLine(text)
@@ -47,8 +48,6 @@ describe('words', () => {
   test.each([
     ['set a "b"c', 'Put a space after the closing ".'],
     ['> file', 'There is no command before >.'],
-    ['get a |', 'Put a program after |'],
-    ['get a > ', 'Put one file name after >'],
     ['get a > b c', 'Put one file name after >'],
   ])('%s is wrong, and says why', (text, problem) => {
     expect(parseLine(text)).toMatchObject({kind: 'wrong', problem: expect.stringContaining(problem)})
@@ -79,4 +78,22 @@ describe('words', () => {
       {numRuns: 5_000},
     )
   })
+})
+
+test('only ASCII blanks separate words', () => {
+  const texts = (line: string): string[] => statement(line).words.map(({text}) => text)
+  expect(texts('rpush\tl 山田\u3000太郎 10\u00a0km \u2028 \ufeff')).toEqual([
+    'rpush',
+    'l',
+    '山田\u3000太郎',
+    '10\u00a0km',
+    '\u2028',
+    '\ufeff',
+  ])
+  expect(texts('\u3000# x')).toEqual(['\u3000#', 'x'])
+})
+
+test('a mark is a value at the end of a line, and in the definition of an index', () => {
+  for (const line of ['set separator |', 'set arrow >', 'FT.CREATE i PREFIX 1 > SCHEMA a TAG SEPARATOR | b TEXT'])
+    expect(statement(line)).toMatchObject({words: line.split(' ').map((text) => ({text})), to: {kind: 'screen'}})
 })
