@@ -1,35 +1,35 @@
 import {Args, Flags} from '@oclif/core'
-import {formatAddress, type Address} from '../src/base/address.ts'
+import {formatAddress} from '../src/base/address.ts'
 import {utf8Text} from '../src/base/saved-text.ts'
-import {pinnedArgs, waitingCommand} from '../src/client/commands/command.ts'
+import {waitingCommand} from '../src/client/commands/command.ts'
 import {isError, type Reply} from '../src/client/protocol/reply.ts'
 import {ReplyError} from '../src/client/errors.ts'
-import {askAllMasters, isAboutAllKeys} from '../src/cli/exec/all-keys.ts'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
-import {dataTarget, isWideFlush, refuseWideFlush} from '../src/cli/connection/data-target.ts'
+import {typedTarget} from '../src/cli/connection/data-target.ts'
+import {requestOf} from '../src/cli/exec/session/request.ts'
+import {Session} from '../src/cli/exec/session/session.ts'
 import {refuseEndlessCommand} from '../src/cli/exec/streaming-commands.ts'
-import {amountOf, connectFlags, databaseFlags} from '../src/cli/framework/flags.ts'
+import {amountOf, connectFlags, keyChoiceFlags} from '../src/cli/framework/flags.ts'
 import {formatReply, jsonReply, pairedScores, rawReply} from '../src/cli/output/format-reply.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
-import {confirmOnTerminal} from '../src/cli/input/confirm.ts'
 import {readStdin} from '../src/cli/input/stdin.ts'
 import {evalRequest} from '../src/cli/exec/script-file.ts'
 import {KvError} from '../src/errors.ts'
-import {Router, type RoutedReply} from '../src/client/routing/router.ts'
 import type {Argument} from '../src/client/protocol/encoder.ts'
 
 export default class Exec extends BaseCommand {
   static override summary = 'Send one data command to the cluster.'
   static override description = prose`
-    Sends the command to the node you name, and follows redirects to the node that has the key. DBSIZE, KEYS, SCAN,
-    RANDOMKEY, FLUSHALL and FLUSHDB cover the whole cluster, and SAVE and BGSAVE go to every master. To ask a single
-    node, use the console: on NODE DBSIZE.
+    The cluster looks like one Redis server, whether you name a cluster port, a standalone port or a proxy. Keys are
+    those of database 0, or of --db. Without --db on a cluster port, kv also finds the keys that cluster clients have
+    written, and stored names such as {3}foo.
 
-    Without --db, those commands cover the keys of all databases. So FLUSHDB then empties all of them; on a terminal,
-    kv asks first.
+    DBSIZE, KEYS, SCAN and FLUSHDB cover only that database. CONFIG SET changes all nodes, except for on-stop. SAVE and
+    BGSAVE go to every master. INFO, CLIENT and SLOWLOG describe one node if --node names its cluster port.
 
-    Put kv's flags before the data command. Everything after it is sent as data. If that includes one of the flags
-    below, kv warns, or asks on a terminal; a -- before the data command turns that off.
+    Put kv's flags before the data command. Everything after it is data. If that includes one of the flags below, kv
+    asks on a terminal. In a script it warns, or refuses if the flag would choose the node or the keys. A -- before the
+    data command turns that off.
 
     On a terminal, replies are shown with their types, as in redis-cli, and streams and search results as tables. A
     pipe gets the raw bytes. An error reply goes to stderr, and the command exits 1.
@@ -50,7 +50,7 @@ export default class Exec extends BaseCommand {
       description: 'A script with one key and one argument:',
       command: '<%= config.bin %> exec --eval limit.lua visits , 100',
     },
-    {description: 'Any keys of a database:', command: '<%= config.bin %> exec --db 0 MSET a 1 b 2'},
+    {description: 'Another database:', command: '<%= config.bin %> exec --db 3 MSET a 1 b 2'},
     {description: 'Another node:', command: '<%= config.bin %> exec -n 10.0.0.7:7379 INFO memory'},
   ]
   static override args = {
@@ -62,7 +62,11 @@ export default class Exec extends BaseCommand {
   }
   static override flags = {
     ...connectFlags,
-    ...databaseFlags,
+    ...keyChoiceFlags,
+    'this-node': Flags.boolean({
+      exclusive: ['db'],
+      description: "Send the command to this node's cluster port and to no other, as for CONFIG SET or DBSIZE.",
+    }),
     eval: Flags.string({helpValue: 'file', description: 'Run the Lua script in this file.'}),
     stdin: Flags.boolean({char: 'x', description: 'Read the last argument from stdin.'}),
     raw: Flags.boolean({
@@ -78,7 +82,7 @@ export default class Exec extends BaseCommand {
   }
 
   async run(): Promise<unknown> {
-    const {args, flags} = await this.parse(Exec)
+    const {args, flags, metadata} = await this.parse(Exec)
     const given = args.command ?? []
     const words = flags.eval === undefined ? given : ['EVAL']
     if (words.length === 0)
@@ -93,22 +97,10 @@ export default class Exec extends BaseCommand {
           )
     if (flags.stdin) request.push(await readStdin())
     const replyTimeoutMs = patienceMs(request, amountOf('milliseconds', 'timeout', flags.timeout))
-    const target = await dataTarget(flags)
-    const {seeds, access, db} = target
-    await refuseWideFlush(target, words[0]!)
-    // If the check fails, as for a user who may not ask for the cluster's state, the request itself may still work.
-    if (await isWideFlush(target, words[0]!).catch(() => false)) {
-      this.note('Without --db, FLUSHDB empties all databases. To empty only database 0, add --db 0.')
-      await confirmOnTerminal(false)
-    }
-    const client = Router.forTool(seeds, {...access, db, replyTimeoutMs})
-    const {reply: answer, from} = await reachableSeed(client, seeds)
-      .then((seed) => (isAboutAllKeys(words[0]!) ? askCluster(client, seed, request) : askOwner(client, seed, request)))
-      .catch((error: unknown) => {
-        client.cut()
-        throw error
-      })
-    await client.close()
+    const target = typedTarget(flags, metadata.flags['node']?.setFromDefault)
+    const session = await Session.open(target, {replyTimeoutMs, retryMs: 0, note: (text) => this.note(text)})
+    const sent = flags['this-node'] ? session.sendToHomeNode(requestOf(request)) : session.send(requestOf(request))
+    const {reply: answer, from} = await sent.finally(() => session.cut())
     if (isError(answer)) throw new ReplyError(answer.text)
     const reply = pairedScores(words, answer)
     if (this.jsonEnabled()) return {reply: jsonReply(reply), node: formatAddress(from)}
@@ -129,48 +121,8 @@ export default class Exec extends BaseCommand {
   }
 }
 
-/** Errors: that of the first seed, if none can be reached. */
-async function reachableSeed(client: Router, seeds: readonly Address[]): Promise<Address> {
-  let firstError: unknown
-  for (const seed of seeds) {
-    try {
-      await client.connectionTo(seed)
-      return seed
-    } catch (error) {
-      firstError ??= error
-    }
-  }
-  throw firstError
-}
-
-/**
- * A blocking request is sent again when its key moves, so its arguments are pinned to keep their meaning. Errors: those
- * of any request.
- */
-async function askOwner(client: Router, seed: Address, request: readonly Argument[]): Promise<RoutedReply> {
-  const waiting = waitingCommand(request)
-  if (!waiting) return client.sendTo(seed, request)
-  const pinned = await pinnedArgs(waiting, async ({args, convert}) => {
-    const {reply, from} = await client.sendTo(seed, args)
-    if (isError(reply)) throw new ReplyError(reply.text)
-    return convert(reply, await client.connectionTo(from))
-  })
-  return client.sendTo(seed, pinned)
-}
-
 /** The reply timeout. A blocking command such as BLPOP adds its own timeout to the usual one. 0: no limit. */
 function patienceMs(request: readonly Argument[], timeoutMs: number): number {
   const ms = timeoutMs + (waitingCommand(request)?.wait?.ms ?? 0)
   return timeoutMs === 0 || ms > 2 ** 30 ? 0 : ms
-}
-
-/** Errors: those of any request; E_PARTIAL. */
-async function askCluster(client: Router, seed: Address, request: readonly Argument[]): Promise<RoutedReply> {
-  // If the server does not list its masters, only it is asked.
-  await client.refresh().catch(() => undefined)
-  const addresses = client.map.masters
-  if (addresses.length < 2) return client.sendTo(seed, request)
-  const ask = async (address: Address, words: readonly Argument[]): Promise<Reply> =>
-    (await client.sendTo(address, words)).reply
-  return {reply: await askAllMasters(request, {addresses, ask}), from: seed}
 }

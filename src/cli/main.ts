@@ -5,7 +5,14 @@
  */
 import {fileURLToPath} from 'node:url'
 import {KV_VERSION} from '../constants.ts'
-import {flagsBehind, helpAsFlag, shieldExecArguments, shieldRules, misplacedExecFlags} from './framework/argv.ts'
+import {
+  EXEC_TARGET_FLAGS,
+  flagsBehind,
+  helpAsFlag,
+  shieldExecArguments,
+  shieldRules,
+  misplacedExecFlags,
+} from './framework/argv.ts'
 import {watchReader} from './output/closed-pipe.ts'
 import {hideArguments} from './input/secret-words.ts'
 
@@ -31,13 +38,20 @@ export async function runCli(argv: readonly string[], root: URL): Promise<void> 
 }
 
 /**
- * `kv exec DEL a --node prod` would delete three keys in the default cluster. Errors: E_REFUSED if a person says no.
+ * `kv exec DEL a --node prod` would delete three keys in the default cluster. Errors: E_REFUSED if a person says no, or
+ * if a script has misplaced a flag that chooses the cluster or the database.
  */
 async function warnOfFlags(flags: readonly string[]): Promise<void> {
   if (flags.length === 0) return
-  const what = `kv exec sends ${flags.join(' and ')} to the node as data, because it comes after the command.`
-  const text = `${what} Put flags before the command. To send it as data without this warning, put -- before the command.`
-  if (!process.stdin.isTTY || !process.stderr.isTTY) return void process.stderr.write(`kv: warning: ${text}\n`)
+  const what = `kv exec takes ${flags.join(' and ')} for data, because it comes after the command.`
+  const hint = 'Put flags before the command. If it is data, put -- before the command.'
+  const text = `${what} ${hint}`
+  if (!process.stdin.isTTY || !process.stderr.isTTY) {
+    if (!flags.some((flag) => EXEC_TARGET_FLAGS.includes(flag)))
+      return void process.stderr.write(`kv: warning: ${text}\n`)
+    const {KvError} = await import('../errors.ts')
+    throw new KvError('E_REFUSED', `${what} Nothing was sent.`, hint)
+  }
   const {confirm} = await import('./input/confirm.ts')
   await confirm({text, isGiven: false})
 }

@@ -62,11 +62,14 @@ export type Found =
 
 export class Catalogue {
   readonly admin: ReadonlyMap<string, AdminCommand>
+  /** Also those that need `kv` before them. */
+  readonly #allAdmin: readonly AdminCommand[]
   readonly data: Docs
   readonly offered: readonly CommandDocs[]
 
   constructor(admin: readonly AdminCommand[], data: Docs) {
     this.admin = new Map(admin.filter(({name}) => !NOT_HERE.has(name)).map((command) => [command.name, command]))
+    this.#allAdmin = admin
     this.data = data
     this.offered = [...data.values()].filter(({name}) => !INTERNAL.test(name))
   }
@@ -87,6 +90,12 @@ export class Catalogue {
       if (docs) return {kind: 'data', docs, length}
     }
     return undefined
+  }
+
+  /** The command of kv that the shell would run for these words. */
+  shellCommand(words: readonly string[]): AdminCommand | undefined {
+    const names = [words.slice(0, 2).join(' '), words[0]].map((name) => name?.toLowerCase())
+    return this.#allAdmin.find(({name}) => names.includes(name))
   }
 
   /** Tells the console's `watch` from Redis' WATCH: the first is followed by seconds and a command. */

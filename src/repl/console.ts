@@ -2,14 +2,13 @@
  * Executes one console line, typed by a user or read from a script: a built-in word, a kv command or a data command. A
  * kv command runs as a child process, so that it behaves as in the shell and Ctrl-C ends only that command.
  *
- *   line -> command-line.ts -> catalogue.ts -> own word | admin-child.ts | cluster-session.ts -> show.ts -> output.ts
+ *   line -> command-line.ts -> catalogue.ts -> own word | admin-child.ts | cli/exec/session/ -> show.ts -> output.ts
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {ChalkInstance} from 'chalk'
 import {formatAddress, type Address} from '../base/address.ts'
 import {utf8Text} from '../base/saved-text.ts'
 import {requireAddress} from '../tools/text/addresses.ts'
-import {askAllMasters, isAboutAllKeys} from '../cli/exec/all-keys.ts'
 import {jsonReply, pairedScores, rawReply} from '../cli/output/format-reply.ts'
 import {failureJson, failureLine, toFailure} from '../cli/framework/error-report.ts'
 import {parseDurationMs} from '../tools/text/units.ts'
@@ -17,7 +16,13 @@ import {nearest} from '../base/suggest.ts'
 import {waitingCommand} from '../client/commands/command.ts'
 import {isError, isList, type Reply} from '../client/protocol/reply.ts'
 import {KvError} from '../errors.ts'
-import {runAdmin, type AdminRun} from './admin-child.ts'
+import {accessEnv, type AccessFlags} from '../cli/connection/connect.ts'
+import {evalRequest} from '../cli/exec/script-file.ts'
+import {requestOf} from '../cli/exec/session/request.ts'
+import {runAdmin} from './admin-child.ts'
+import {childTarget} from './child-target.ts'
+import {whyCommandIsLocal, whyRedirectionIsLocal} from './local-access.ts'
+import {nodeTargets, streamTargets, type NodeTargets} from './on-nodes.ts'
 import {whyDangerous} from './dangerous.ts'
 import {helpText, usageOf} from './help.ts'
 import {interruptible} from './interruptible.ts'
@@ -25,33 +30,32 @@ import {openOutput, type Output} from './output.ts'
 import {nodesNote, showReply} from './show.ts'
 import {isStream, streamReplies} from '../cli/connection/stream.ts'
 import {parseLine, type Statement, type Word} from '../cli/input/command-line.ts'
-import {requestOf, withScriptFile} from './request.ts'
-import type {Argument} from '../client/protocol/encoder.ts'
+import type {Session} from '../cli/exec/session/session.ts'
 import type {Catalogue, Found} from './catalogue.ts'
-import type {ClusterSession} from './cluster-session.ts'
-import type {Access} from '../client/connection/access.ts'
 
 export type Outcome = 'done' | 'failed' | 'leave'
 
-export interface ConsoleOptions extends Pick<AdminRun, 'accessEnv'> {
-  readonly session: ClusterSession
+export interface ConsoleOptions {
+  readonly session: Session
   readonly catalogue: Catalogue
   readonly style: ChalkInstance
   readonly errorStyle: ChalkInstance
-  readonly access: Access
+  /** The flags that the session's login was read from. */
+  readonly flags: AccessFlags
   /** True if a user at a terminal can answer prompts. */
   readonly isInteractive: boolean
   readonly isJson: boolean
   /** --yes was given, so dangerous commands run without confirmation. */
   readonly isYes: boolean
+  /** Lines may use this machine's files and programs (local-access.ts). */
+  readonly allowsShell: boolean
   /** Finds a node by its id or address, for `use` and `on`. */
   findNode(text: string): Promise<Address | undefined>
   confirm(text: string): Promise<boolean>
-  /** Called before a data command goes to a cluster port. It may explain or refuse that. */
-  onClusterPort(name: string): Promise<void>
 }
 
 const LEAVING: ReadonlySet<string> = new Set(['exit', 'quit', 'goodbye'])
+const WORDS_BEFORE_COMMAND: Readonly<Record<string, number>> = {on: 2, watch: 2, exact: 1}
 /** Errors after which the command's usage is shown. */
 const MISUSED = /^ERR (wrong number of arguments|syntax error)/
 const COLUMNS_DEFAULT = 80
@@ -84,11 +88,27 @@ export class Console {
     return this.fail(new KvError('E_USAGE', problem))
   }
 
+  /** False if the line is no command at all. It may then be a misspelled AUTH, or a password pasted by mistake. */
+  isCommand(text: string): boolean {
+    const parsed = parseLine(text)
+    return parsed.kind === 'statement' && (this.#o.catalogue.data.size === 0 || this.#isKnown(parsed.statement.words))
+  }
+
+  #isKnown(typed: readonly Word[]): boolean {
+    const {catalogue} = this.#o
+    const words = typed.length === 0 ? [] : withoutProgramName(typed)
+    const texts = words.map(({text}) => text)
+    const found = catalogue.find(texts)
+    const inner = found?.kind === 'own' ? WORDS_BEFORE_COMMAND[found.word.name] : undefined
+    return inner ? this.#isKnown(words.slice(inner)) : (found ?? catalogue.shellCommand(texts)) !== undefined
+  }
+
   async #runStatement({words, to}: Statement, signal: AbortSignal): Promise<Outcome> {
     const first = words[0]!.text.toLowerCase()
     if (LEAVING.has(first) && words.length === 1) return 'leave'
     let out: Output | undefined
     try {
+      this.#requireShell(whyRedirectionIsLocal(to))
       out = openOutput(to, this.#o.isInteractive && process.stdout.isTTY)
       // jq reads only JSON.
       const isJson = this.#o.isJson || (to.kind === 'program' && /^jq\b/.test(to.command))
@@ -101,15 +121,32 @@ export class Console {
   }
 
   async #carryOut(words: readonly Word[], running: Running): Promise<boolean> {
-    // A leading `kv` is accepted, because lines are often pasted from the manual.
-    const isPasted = /^(\S*\/)?kv$/.test(words[0]!.text) && words.length > 1
-    const typed = isPasted ? words.slice(1) : words
+    const typed = withoutProgramName(words)
+    const isPasted = typed !== words
     // Without `kv` these are data commands.
     if (isPasted && ['exec', 'config', 'keys'].includes(typed[0]!.text)) return this.#admin(typed, running)
     const found = this.#o.catalogue.find(typed.map(({text}) => text))
     if (found?.kind === 'own') return this.#own(found.word.name, typed, running)
     if (found?.kind === 'admin') return this.#admin(typed, running)
-    return this.#data(await withScriptFile(typed), found, running)
+    return this.#data(await this.#withScriptFile(typed), found, running)
+  }
+
+  /** Errors: E_REFUSED, if there is a reason and the line may not use this machine. */
+  #requireShell(why: string | undefined): void {
+    if (why === undefined || this.#o.allowsShell) return
+    throw new KvError('E_REFUSED', why, 'A script may do that only if you start `kv repl` with --allow-shell.')
+  }
+
+  /** Expands `eval @limit.lua key , argument` to an EVAL of that file. No Lua script begins with `@`. */
+  async #withScriptFile(words: readonly Word[]): Promise<readonly Word[]> {
+    const [name, file, ...rest] = words
+    if (name!.text.toLowerCase() !== 'eval' || !file?.text.startsWith('@')) return words
+    this.#requireShell('eval @ would read a file.')
+    const request = await evalRequest(
+      file.text.slice(1),
+      rest.map(({bytes}) => bytes),
+    )
+    return request.map((bytes) => ({bytes, text: bytes.toString(), isQuoted: true}))
   }
 
   async #own(name: string, words: readonly Word[], running: Running): Promise<boolean> {
@@ -142,7 +179,8 @@ export class Console {
   async #help(rest: readonly Word[], running: Running): Promise<boolean> {
     const {catalogue, style} = this.#o
     const words = rest.map(({text}) => text)
-    if (catalogue.find(words)?.kind === 'admin') return this.#child([...words, '--help'], running)
+    const found = catalogue.find(words)
+    if (found?.kind === 'admin') return this.#child([...found.command.name.split(' '), '--help'], running)
     const text = helpText(catalogue, words, running.out.isScreen ? style : plain(style))
     if (text === undefined) throw this.#unknown(words)
     await running.out.write(`${text}\n`)
@@ -164,7 +202,7 @@ export class Console {
     // Use the command's own --watch, which redraws in place. A new process each time would leave the screen empty for a
     // moment.
     if (found?.kind === 'admin' && found.command.flags.some(({name}) => name === 'watch'))
-      return this.#child([...command.map(({text}) => text), '--watch', '--interval', rest[0]!.text], running)
+      return this.#admin(command, running, ['--watch', '--interval', rest[0]!.text])
     const title = command.map(({text}) => text).join(' ')
     for (;;) {
       const {out, signal} = running
@@ -183,15 +221,16 @@ export class Console {
     const [where, ...command] = rest
     if (!where || command.length === 0)
       throw new KvError('E_USAGE', 'on wants a node, or all, and a data command.', 'For example: on all info memory')
-    await this.#requireConfirmation(command)
-    const bytes = command.map((word) => word.bytes)
-    const targets = where.text === 'all' ? this.#o.session.masters : [await this.#node(where.text)]
-    if (isStream(command[0]!.text)) return this.#stream(command, targets, running)
     const {session} = this.#o
     const {signal} = running
+    const bytes = command.map((word) => word.bytes)
+    const node = where.text === 'all' ? undefined : await this.#node(where.text)
+    const {port, addresses: targets} = await nodeTargets(session, node, requestOf(bytes))
+    await this.#requireConfirmation(command, port.isStandalone ? port.db : undefined)
+    if (isStream(command[0]!.text)) return this.#stream(command, {port, addresses: targets}, running)
     let isGood = true
     for (const address of targets) {
-      const sent = waitingCommand(bytes) ? session.waitAt(address, bytes, signal) : session.sendTo(address, bytes)
+      const sent = waitingCommand(bytes) ? port.waitAt(address, bytes, signal) : port.sendTo(address, bytes)
       const {reply} = await interruptible(sent, signal)
       if (targets.length > 1 && !running.isJson)
         await running.out.write(`${this.#o.style.bold(formatAddress(address))}\n`)
@@ -200,69 +239,61 @@ export class Console {
     return isGood
   }
 
-  #admin(words: readonly Word[], running: Running): Promise<boolean> {
-    return this.#child(
-      words.map(({text}) => text),
-      running,
-    )
+  #admin(typed: readonly Word[], running: Running, more: readonly string[] = []): Promise<boolean> {
+    const words = typed.map(({text}) => text)
+    const command = this.#o.catalogue.shellCommand(words)
+    if (!command) throw this.#unknown(words)
+    this.#requireShell(whyCommandIsLocal(command, words.slice(command.name.split(' ').length)))
+    return this.#child([...words, ...more], running)
   }
 
-  async #child(words: readonly string[], {out, isJson}: Running): Promise<boolean> {
-    const {session, accessEnv, isInteractive, catalogue, isYes} = this.#o
-    const found = catalogue.find(words)
-    const takesYes = found?.kind === 'admin' && found.command.flags.some(({name}) => name === 'yes')
-    const isHelp = words.includes('--help')
+  async #child(typed: readonly string[], {out, isJson}: Running): Promise<boolean> {
+    const {session, flags, isInteractive, catalogue, isYes} = this.#o
+    const takesYes = catalogue.shellCommand(typed)?.flags.some(({name}) => name === 'yes') ?? false
+    const isHelp = typed.includes('--help')
     const more = [...(isJson && !isHelp ? ['--json'] : []), ...(isYes && takesYes && !isHelp ? ['--yes'] : [])]
-    // The home may have gone down since the last request.
-    await session.look()
-    const nodes = session.nodesFor(['exec', 'bench'].includes(words[0]!))
-    return runAdmin({words: [...words, ...more], out, accessEnv, nodes, hasPerson: isInteractive})
+    const {words, nodes} = await childTarget(session, typed)
+    // After the data command of `kv exec`, the flags would be data.
+    const all = words.toSpliced(words[0] === 'exec' ? 1 : words.length, 0, ...more)
+    return runAdmin({
+      words: all,
+      out,
+      accessEnv: accessEnv(session.ports.access, flags),
+      nodes,
+      hasPerson: isInteractive,
+    })
   }
 
   async #data(words: readonly Word[], found: Found | undefined, running: Running): Promise<boolean> {
-    const {session, catalogue} = this.#o
-    const name = words[0]!.text.toUpperCase()
-    const docs = found?.kind === 'data' ? found.docs : undefined
-    if (!docs && catalogue.data.size > 0) throw this.#unknown(words.map(({text}) => text))
-    if (isStream(name)) {
-      const {key} = requestOf(words, docs?.firstKey ?? 0)
-      return this.#stream(words, name === 'MONITOR' ? session.masters : [session.ownerOf(key)], running)
-    }
-    if (session.db === undefined) await this.#o.onClusterPort(name)
-    await this.#requireConfirmation(words)
-    const bytes = words.map((word) => word.bytes)
-    if (isAboutAllKeys(name) && !session.isInTransaction && session.masters.length > 1)
-      return this.#askAll(name, bytes, running)
-    const request = {...requestOf(words, docs?.firstKey ?? 0), isReadOnly: docs?.isReadOnly ?? false}
-    const waiting = session.isInTransaction ? undefined : waitingCommand(bytes)
-    const {reply, from} = await (waiting
-      ? session.wait(waiting, running.signal)
-      : interruptible(session.send(request), running.signal))
+    const {session, catalogue, style} = this.#o
+    const {out, signal} = running
     const texts = words.map(({text}) => text)
+    const docs = found?.kind === 'data' ? found.docs : undefined
+    if (!docs && catalogue.data.size > 0) throw this.#unknown(texts)
+    const request = requestOf(
+      words.map(({bytes}) => bytes),
+      docs?.isReadOnly,
+    )
+    if (isStream(request.name)) return this.#stream(words, await streamTargets(session, request), running)
+    if (request.name === 'FLUSHDB') await session.checkFlush()
+    await this.#requireConfirmation(words, session.flushedDatabase)
+    const sent = session.send(request, signal)
+    // A blocking request ends itself on Ctrl-C, and says whether it has taken anything.
+    const isWaiting = !session.isInTransaction && waitingCommand(request.words) !== undefined
+    const {reply, from, masterCount} = await (isWaiting ? sent : interruptible(sent, signal))
     const isGood = await this.#answer(pairedScores(texts, reply), from, running, words)
-    if (docs && running.out.isScreen && isError(reply) && MISUSED.test(reply.text))
-      await running.out.write(`${this.#o.style.dim(usageOf(docs))}\n`)
-    return isGood
-  }
-
-  async #askAll(name: string, words: readonly Buffer[], running: Running): Promise<boolean> {
-    const {session, style} = this.#o
-    await session.look()
-    const addresses = session.masters
-    const ask = async (address: Address, args: readonly Argument[]): Promise<Reply> =>
-      (await interruptible(session.sendTo(address, args), running.signal)).reply
-    const reply = await askAllMasters(words, {addresses, ask})
-    const isGood = await this.#answer(reply, session.home, running)
-    const isOfAll = isGood && !isList(reply) && name !== 'RANDOMKEY'
-    if (running.out.isScreen && isOfAll) await running.out.write(`${style.dim(nodesNote(addresses.length))}\n`)
+    if (!out.isScreen) return isGood
+    if (docs && isError(reply) && MISUSED.test(reply.text)) await out.write(`${style.dim(usageOf(docs))}\n`)
+    if (masterCount && isGood && !isList(reply) && request.name !== 'RANDOMKEY')
+      await out.write(`${style.dim(nodesNote(masterCount))}\n`)
     return isGood
   }
 
   /** With several nodes, each line on a screen begins with its node's address. */
-  async #stream(words: readonly Word[], nodes: readonly Address[], running: Running): Promise<boolean> {
-    const {session, access, isInteractive, style} = this.#o
+  async #stream(words: readonly Word[], {port, addresses}: NodeTargets, running: Running): Promise<boolean> {
+    const {session, isInteractive, style} = this.#o
     const {out, signal} = running
-    const addresses = nodes.length === 0 ? [session.home] : nodes
+    const login = {access: session.ports.access, ...(port.db !== 0 && {db: port.db})}
     if (isInteractive && out.isScreen) await out.write(style.dim('Ctrl-C ends it.\n'))
     let written: Promise<unknown> = Promise.resolve()
     const follow = async (address: Address): Promise<void> => {
@@ -270,7 +301,7 @@ export class Console {
       const onReply = (reply: Reply): void => {
         written = written.then(() => out.write(mark)).then(() => this.#answer(reply, address, running))
       }
-      await streamReplies({address, access, words: words.map(({bytes}) => bytes), signal, onReply})
+      await streamReplies({...login, address, words: words.map(({bytes}) => bytes), signal, onReply})
     }
     // If one node's stream fails, the others continue.
     const isAlone = addresses.length === 1
@@ -321,9 +352,9 @@ export class Console {
   }
 
   /** Errors: E_REFUSED. */
-  async #requireConfirmation(words: readonly Word[]): Promise<void> {
+  async #requireConfirmation(words: readonly Word[], db: number | undefined): Promise<void> {
     const texts = words.map(({text}) => text)
-    const why = whyDangerous(texts, this.#o.session.db)
+    const why = whyDangerous(texts, db)
     if (why === undefined || this.#o.isYes) return
     if (!this.#o.isInteractive) throw new KvError('E_REFUSED', why, 'Start `kv repl` with --yes to do it.')
     if (!(await this.#o.confirm(why))) throw new KvError('E_REFUSED', 'Nothing was done.')
@@ -360,6 +391,11 @@ export class Console {
   #complain(text: string): void {
     process.stderr.write(`${this.#o.errorStyle.red('kv:')} ${text}\n`)
   }
+}
+
+/** A leading `kv` is accepted, because lines are often pasted from the manual. */
+function withoutProgramName(words: readonly Word[]): readonly Word[] {
+  return /^(\S*\/)?kv$/.test(words[0]!.text) && words.length > 1 ? words.slice(1) : words
 }
 
 function prefixed(first: string, second: string | undefined): string | undefined {

@@ -2,7 +2,7 @@
 
 const DANGEROUS: Readonly<Record<string, string>> = {
   FLUSHALL: 'FLUSHALL deletes every key of the cluster.',
-  FLUSHDB: 'No database is selected, so FLUSHDB deletes every key of the cluster, in all databases.',
+  FLUSHDB: 'FLUSHDB deletes every key that cluster clients have written.',
   SHUTDOWN: 'SHUTDOWN stops the node.',
   'CLUSTER FORGET': 'CLUSTER FORGET removes a node and its copies of buckets from the cluster.',
   'CLUSTER FAILOVER': 'CLUSTER FAILOVER gives the buckets another master.',
@@ -11,7 +11,7 @@ const DANGEROUS: Readonly<Record<string, string>> = {
   'DEBUG SLEEP': 'DEBUG SLEEP blocks all clients of the node.',
 }
 
-/** A sentence, or undefined if it is harmless. `db`: the database that is selected. */
+/** A sentence, or undefined if it is harmless. `db`: the database that the command goes to. */
 export function whyDangerous(words: readonly string[], db?: number): string | undefined {
   const [first = '', second = ''] = words.map((word) => word.toUpperCase())
   if (first === 'FLUSHDB' && db !== undefined) return `FLUSHDB deletes every key of database ${db}.`

@@ -1,22 +1,22 @@
-/** The members of the cluster as the console's home node sees them, refreshed periodically. */
-import {parseAddress, type Address} from '../base/address.ts'
-import {addressOf, parseState, shortId, type MemberState} from '../tools/cluster/cluster-state.ts'
-import {replyText} from '../client/protocol/reply.ts'
-import type {ClusterSession} from './cluster-session.ts'
+/** The members of the cluster, as the console's home node last described them. */
+import {formatAddress, parseAddress, type Address} from '../base/address.ts'
+import {shortId} from '../tools/cluster/cluster-state.ts'
+import type {Session} from '../cli/exec/session/session.ts'
+import type {LayoutMember} from '../protocol/layout.ts'
 
-const FRESH_MS = 2_000
 /** The shortest prefix that is accepted as a node id. */
 const ID_CHARS_MIN = 4
 
 export class Nodes {
-  readonly #session: ClusterSession
-  #members: readonly MemberState[] = []
-  #lookedAtMs = -Infinity
-  /** The beginning of the cluster's id; empty if there is none. */
-  clusterName = ''
+  readonly #session: Session
 
-  constructor(session: ClusterSession) {
+  constructor(session: Session) {
     this.#session = session
+  }
+
+  /** The beginning of the cluster's id; empty if there is none. */
+  get clusterName(): string {
+    return shortId(this.#session.ports.layout?.clusterId ?? '')
   }
 
   get count(): number {
@@ -25,33 +25,20 @@ export class Nodes {
 
   /** Addresses and beginnings of ids. */
   get names(): readonly string[] {
-    return this.#members.flatMap((member) => [addressOf(member), shortId(member.id)])
+    return this.#members.flatMap((member) => [formatAddress(member), shortId(member.id)])
   }
 
-  /** Finds a member by its address or an id prefix. Any other host:port is returned as it is. */
+  /** Finds the cluster port of a member by an id prefix. Any host:port is returned as it is. */
   async find(text: string): Promise<Address | undefined> {
-    // In a script, no prompt has fetched the ids.
-    if (!text.includes(':')) await this.look()
-    const isMeant = (member: MemberState): boolean =>
-      addressOf(member) === text || (text.length >= ID_CHARS_MIN && member.id.startsWith(text))
-    const known = this.#members.find(isMeant)
-    if (known) return {host: known.host, port: known.port}
-    return text.includes(':') ? parseAddress(text, 0) : undefined
+    const {ports} = this.#session
+    await ports.readLayout()
+    if (text.includes(':')) return parseAddress(text, 0)
+    const known = this.#members.find(({id}) => text.length >= ID_CHARS_MIN && id.startsWith(text))
+    return known && ports.addressOf(known, 'cluster')
   }
 
-  /** Never fails: a server that is no node of kv has no members. */
-  async look(): Promise<void> {
-    if (performance.now() - this.#lookedAtMs < FRESH_MS) return
-    this.#lookedAtMs = performance.now()
-    const session = this.#session
-    await session.look()
-    try {
-      const {reply, from} = await session.sendTo(session.home, ['CLUSTER', 'STATE'])
-      const state = parseState(replyText(reply) ?? '', from)
-      this.#members = state.members
-      this.clusterName = shortId(state.clusterId)
-    } catch {
-      // The server is not kv, or has just gone down. Keep the known members.
-    }
+  /** A server that is no node of kv has no members. */
+  get #members(): readonly LayoutMember[] {
+    return this.#session.ports.layout?.members ?? []
   }
 }

@@ -1,14 +1,14 @@
 /** Fetches Tab completions from the live cluster: nodes, keys and fields. */
 import {isList, type Reply} from '../client/protocol/reply.ts'
-import type {Address} from '../base/address.ts'
-import type {ClusterSession} from './cluster-session.ts'
+import {requestOf} from '../cli/exec/session/request.ts'
+import type {Session} from '../cli/exec/session/session.ts'
 import type {Names, Sources} from './completion.ts'
 import type {Nodes} from './nodes.ts'
 
-/** The most keys or fields that Tab offers, and the most calls of SCAN that look for them on one node. */
+/** The most keys or fields that Tab offers, and the most calls of SCAN that look for them. */
 const REPL_COMPLETIONS_MAX = 100
-const REPL_SCAN_CALLS_MAX = 20
-const SCAN_COUNT = 100
+const REPL_SCAN_CALLS_MAX = 40
+const SCAN_COUNT = 1_000
 /** By command group: the command that scans a value, and how many items of its reply belong to one name. */
 const SCANS: Readonly<Record<string, readonly [string, 1 | 2]>> = {
   hash: ['HSCAN', 2],
@@ -16,36 +16,23 @@ const SCANS: Readonly<Record<string, readonly [string, 1 | 2]>> = {
   'sorted-set': ['ZSCAN', 2],
 }
 
-/** Never more than a moment: a few calls of SCAN on each node. */
-export function sourcesOf(session: ClusterSession, nodes: Nodes): Sources {
+export function sourcesOf(session: Session, nodes: Nodes): Sources {
+  const scan =
+    (before: readonly (string | Buffer)[], prefix: Buffer, more: readonly string[] = []) =>
+    async (cursor: Buffer): Promise<Reply> => {
+      // In a transaction the request would be queued.
+      if (session.isPinned) return null
+      const words = [...before, cursor, 'MATCH', pattern(prefix), 'COUNT', String(SCAN_COUNT), ...more]
+      return (await session.send(requestOf(words))).reply
+    }
   return {
     nodes: () => nodes.names,
-    keys: async (prefix, type) => {
-      const ofType = type === undefined ? [] : ['TYPE', type]
-      const names: Buffer[] = []
-      let isAll = true
-      for (const address of session.masters) {
-        const scan = (cursor: Buffer): Promise<Reply> =>
-          ask(session, address, ['SCAN', cursor, 'MATCH', pattern(prefix), 'COUNT', String(SCAN_COUNT), ...ofType])
-        const some = await scanSome(scan, 1, prefix)
-        names.push(...some.names)
-        isAll &&= some.isAll
-        if (names.length >= REPL_COMPLETIONS_MAX) return {names: names.slice(0, REPL_COMPLETIONS_MAX), isAll: false}
-      }
-      return {names, isAll}
-    },
-    fields: async (key, prefix, group) => {
-      const address = session.ownerOf(key)
+    keys: (prefix, type) => scanSome(scan(['SCAN'], prefix, type === undefined ? [] : ['TYPE', type]), 1, prefix),
+    fields: (key, prefix, group) => {
       const [name, step] = SCANS[group] ?? SCANS['hash']!
-      const scan = (cursor: Buffer): Promise<Reply> =>
-        ask(session, address, [name, key, cursor, 'MATCH', pattern(prefix), 'COUNT', String(SCAN_COUNT)])
-      return scanSome(scan, step, prefix)
+      return scanSome(scan([name, key], prefix), step, prefix)
     },
   }
-}
-
-async function ask(session: ClusterSession, address: Address, words: readonly (string | Buffer)[]): Promise<Reply> {
-  return (await session.sendTo(address, words)).reply
 }
 
 /** Makes only a few calls, so that Tab stays quick. `step`: the number of reply items per name. */

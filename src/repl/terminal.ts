@@ -1,5 +1,5 @@
 /**
- * The console on a terminal. It uses node:repl for editing, history, Ctrl-R and Tab, and draws hints after the cursor.
+ * The console on a terminal. It uses node:repl for editing, Up, Ctrl-R and Tab, and draws hints after the cursor.
  * It only displays and reads, and a callback executes the lines.
  *
  * While a command runs, the terminal is back in normal mode. So Ctrl-C is a signal for both this process and a child,
@@ -8,7 +8,7 @@
 import {start, Recoverable, type REPLServer} from 'node:repl'
 import {emitKeypressEvents, type Key} from 'node:readline'
 import type {ChalkInstance} from 'chalk'
-import {isSecret, prepareHistory} from './history.ts'
+import {History} from './history.ts'
 import {Paste} from './paste.ts'
 import {statementsOf} from '../cli/input/command-line.ts'
 import type {Completion} from './completion.ts'
@@ -19,6 +19,8 @@ export interface TerminalOptions {
   readonly isRich: boolean
   readonly historyPath: string | undefined
   readonly prompt: () => string
+  /** Only commands are saved in the history file. */
+  readonly isCommand: (text: string) => boolean
   readonly hint: (line: string) => string
   readonly complete: (line: string) => Promise<Completion>
   /** Executes a statement. Resolves to false if the console should exit. Never rejects. */
@@ -41,6 +43,7 @@ export async function runTerminal(options: TerminalOptions): Promise<void> {
 class Terminal {
   readonly #o: TerminalOptions
   readonly #server: REPLServer
+  readonly #history: History
   readonly #paste: Paste | undefined
   readonly #over = Promise.withResolvers<void>()
   /** Commands are carried out one after the other, however fast they are pasted. */
@@ -53,8 +56,7 @@ class Terminal {
   constructor(options: TerminalOptions) {
     this.#o = options
     const {historyPath, note, isRich} = options
-    const problem = historyPath === undefined || !isRich ? undefined : prepareHistory(historyPath)
-    if (problem !== undefined) note(`${problem} This session is not kept.`)
+    this.#history = new History(isRich ? historyPath : undefined, options.isCommand, note)
     this.#server = start({
       prompt: options.prompt(),
       terminal: options.isRich,
@@ -70,7 +72,7 @@ class Terminal {
       this.#paste.listen(true)
       this.#drawHints()
     }
-    this.#keepHistory(isRich && problem === undefined ? historyPath : undefined)
+    this.#showHistory()
     options.onOpen?.((line) => this.#tell(line))
   }
 
@@ -94,6 +96,7 @@ class Terminal {
       const line = server as unknown as {line: string; cursor: number}
       line.line = ''
       line.cursor = 0
+      this.#showHistory()
       this.#prompt()
     })
     server.on('exit', () => {
@@ -123,23 +126,21 @@ class Terminal {
       done(new Recoverable(new SyntaxError('unfinished')), undefined)
       return
     }
+    // Each statement of a pasted block enters the history as if it was typed alone.
+    this.#history.add(statementsOf(typed).statements)
     this.#queue = this.#queue.then(async () => {
       if (this.#isLeaving) return
       const goesOn = await this.#run(typed)
       this.#server.setPrompt(this.#o.prompt())
       if (goesOn) done(null, undefined)
       else this.#server.close()
+      this.#showHistory()
     })
   }
 
-  /** Runs a pasted block. Each of its statements enters the history as if it was typed alone. */
+  /** Runs a pasted block. Returns false if it is unfinished. */
   #takeBlock(block: string): boolean {
-    const {statements, isOpen} = statementsOf(block)
-    if (isOpen) return false
-    const {history} = this.#server as unknown as {history: string[]}
-    // node:repl keeps the lines of one entry from the last to the first.
-    for (const one of statements)
-      if (one.trim() !== '' && !isSecret(one)) history.unshift(one.split('\n').reverse().join('\r'))
+    if (statementsOf(block).isOpen) return false
     this.#take(block, () => this.#server.displayPrompt())
     return true
   }
@@ -176,12 +177,10 @@ class Terminal {
     this.#o.complete(line).then(offer, () => offer([[], line]))
   }
 
-  #keepHistory(path: string | undefined): void {
-    // The array is node:repl's own, so a line that is removed from it is not written to the file either.
-    this.#server.on('history', (lines: string[]) => {
-      if (lines.length > 0 && isSecret(lines[0]!)) lines.shift()
-    })
-    if (path !== undefined) this.#server.setupHistory(path, () => undefined)
+  /** Replaces node:repl's own entries, which include each line of a continued statement, with ours. */
+  #showHistory(): void {
+    const {history} = this.#server as unknown as {history: string[]}
+    history.splice(0, Infinity, ...this.#history.entries)
   }
 
   #drawHints(): void {

@@ -14,38 +14,25 @@ import {kv} from './kv-command.ts'
 
 const lines = (...texts: string[]): string[][] => texts.map((text) => text.split(' '))
 
-test('FLUSHDB for database 0 at a cluster port is refused, and works with --db', async () => {
+test('FLUSHDB without a database empties only database 0', async () => {
   const node = await nodeWithDatabases()
   const client = await connectTo(node.plain)
-  await pipeline(client, lines('SET k 0', 'SELECT 1', 'SET k 1'))
-  const url = ['--node', `redis://127.0.0.1:${node.address.port}/0`]
-  const refused = {stderr: expect.stringContaining('--db 0')}
-  expect(await kv(['exec', ...url, 'FLUSHDB'])).toMatchObject({exit: 6, ...refused})
-  expect(await kv(['repl', '--yes', ...url], {input: 'flushdb\n'})).toMatchObject({exit: 1, ...refused})
-  expect(await kv(['exec', ...url, '--db', '0', 'FLUSHDB'])).toMatchObject({exit: 0})
-  expect(await kv(['exec', '--node', `redis://127.0.0.1:${node.plain}/0`, 'FLUSHDB'])).toMatchObject({exit: 0})
-  expect(await pipeline(client, lines('DBSIZE', 'SELECT 0', 'DBSIZE'))).toEqual([':1\r\n', '+OK\r\n', ':0\r\n'])
+  const flags = ['--node', `127.0.0.1:${node.address.port}`]
+  for (const [args, input] of [
+    [['exec', ...flags, 'FLUSHDB'], ''],
+    [['repl', '--yes', ...flags], 'flushdb\n'],
+  ] as const) {
+    await pipeline(client, lines('SELECT 1', 'SET k 1', 'SELECT 0', 'SET k 0'))
+    expect(await kv(args, {input})).toEqual({exit: 0, stdout: 'OK\n', stderr: ''})
+    expect(await pipeline(client, lines('DBSIZE', 'SELECT 1', 'DBSIZE'))).toEqual([':0\r\n', '+OK\r\n', ':1\r\n'])
+  }
 })
 
-test('FLUSHDB without a database says that it empties all of them, and a script still gets that', async () => {
-  const node = await nodeWithDatabases()
-  const client = await connectTo(node.plain)
-  await pipeline(client, lines('SET k 0', 'SELECT 1', 'SET k 1'))
-  const flush = (...flags: string[]): Promise<unknown> =>
-    kv(['exec', '--node', `127.0.0.1:${node.address.port}`, ...flags, 'FLUSHDB'])
-  expect(await flush('--db', '0')).toMatchObject({exit: 0, stderr: ''})
-  expect(await pipeline(client, lines('DBSIZE'))).toEqual([':1\r\n'])
-  expect(await flush()).toMatchObject({exit: 0, stdout: 'OK\n', stderr: expect.stringContaining('all databases')})
-  expect(await pipeline(client, lines('DBSIZE'))).toEqual([':0\r\n'])
-})
-
-test('in the console `kv keys` is the analysis, and `select` says how to reach a database', async () => {
+test('in the console `kv keys` is the analysis', async () => {
   const node = await nodeWithDatabases()
   await pipeline(await connectTo(node.plain), lines('SET cart:1 x'))
-  const input = 'kv keys --sample 0\nselect 0\n'
-  expect(await kv(['repl', '--node', `127.0.0.1:${node.address.port}`], {input})).toMatchObject({
-    ...{exit: 0, stdout: expect.stringContaining('cart:'), stderr: expect.stringContaining('kv repl --db N')},
-  })
+  const shown = await kv(['repl', '--node', `127.0.0.1:${node.address.port}`], {input: 'kv keys --sample 0\n'})
+  expect(shown).toMatchObject({exit: 0, stdout: expect.stringContaining('cart:')})
 })
 
 test("a machine's longest name can be a zone", async () => {

@@ -3,7 +3,7 @@
  *
  * @module-tag release
  */
-import {readFileSync, writeFileSync} from 'node:fs'
+import {readdirSync, readFileSync, writeFileSync} from 'node:fs'
 import {join} from 'node:path'
 import {beforeAll, expect, test} from 'vitest'
 import {hasEscapes, kv, shell} from '../cli/kv-command.ts'
@@ -87,22 +87,39 @@ test('knows the commands of kv, and asks its own node', async () => {
 test('output goes to a file or a program; jq gets JSON', async () => {
   const file = join(tempDir('repl').path, 'out')
   const text = `set o:a abc\nget o:a > ${file}\nget o:a >> ${file}\nhset o:m f v\nhgetall o:m | cat\nget o:a | tr a-c x-z\n`
-  const {exit, stdout} = await script(text)
+  const {exit, stdout} = await script(text, '--allow-shell')
   expect([exit, stdout]).toEqual([0, 'OK\n1\nf\nv\nxyz\n'])
   expect(readFileSync(file, 'utf8')).toBe('abc\nabc\n')
-  const failed = await script('get o:a | exit 3\nget o:a\n')
+  const failed = await script('get o:a | exit 3\nget o:a\n', '--allow-shell')
   expect([failed.exit, failed.stdout]).toEqual([1, ''])
-  const nowhere = await script('get o:a > /nowhere/at/all\n')
+  const nowhere = await script('get o:a > /nowhere/at/all\n', '--allow-shell')
   expect([nowhere.exit, nowhere.stderr]).toEqual([
     1,
     'kv: /nowhere/at/all cannot be written: no such file or directory (ENOENT).\nThe script stopped at line 1.\n',
   ])
 })
 
+test('without --allow-shell no line starts a program, writes a file or reads one', {tags: ['ci']}, async () => {
+  const folder = tempDir('repl').path
+  writeFileSync(`${folder}/read.lua`, 'return 1')
+  const refused = [
+    ...[`rpush n:l a | touch ${folder}/a`, `rpush n:l a > ${folder}/b`, `exact rpush n:l a >> ${folder}/c`],
+    ...[`eval @${folder}/read.lua`, `exact eval @${folder}/read.lua`, `kv exec --eval=${folder}/read.lua`],
+    ...[`backup ${folder}/d`, `./bin/kv export ${folder}/e`, `kv keys ${folder}/read.lua`, `log tail ${folder}`],
+    ...[`bench --script ${folder}/read.lua`, `user set a --new-password-file ${folder}/read.lua`, 'context use x'],
+    ...[`watch 1 node list --ca ${folder}/read.lua`, `node start --port 0 --data-dir ${folder}/f`],
+  ]
+  const {stdout, stderr} = await script([...refused, 'rpush n:l "|" >', 'lrange n:l 0 -1'].join('\n'), '--keep-going')
+  expect(stderr.match(/with --allow-shell/g)).toHaveLength(refused.length)
+  expect(stdout).toBe('2\n|\n>\n')
+  expect(readdirSync(folder)).toEqual(['read.lua'])
+})
+
 test('exact gives a value without a line end', async () => {
   const file = join(tempDir('repl').path, 'photo')
   const {exit, stdout, stderr} = await script(
     `set x:a "\\x00\\xff"\nexact get x:a > ${file}\nexact strlen x:a\nexact\n`,
+    '--allow-shell',
   )
   expect([exit, stdout, readFileSync(file)]).toEqual([1, 'OK\n2', Buffer.from([0, 0xff])])
   expect(stderr).toContain('exact wants a command')
@@ -118,7 +135,7 @@ test('jq gets a value that is JSON as it is, and any other as text', async () =>
     'hset q:map doc {"a":1}',
     'hgetall q:map | jq -r .doc',
   ]
-  const {stdout} = await script(text.join('\n'))
+  const {stdout} = await script(text.join('\n'), '--allow-shell')
   expect(stdout).toBe('OK\nada\nOK\n9007199254740993\n1\n{"a":1}\n')
 })
 

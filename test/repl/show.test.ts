@@ -109,7 +109,7 @@ test.each([
   ['config set requirepass secret', true],
   ['config set maxmemory 1gb', false],
   ['set author me', false],
-  ['get auth', false],
+  ['get auth:1', false],
 ])('history: %s is a secret: %s', (line, expected) => {
   expect(isSecret(line)).toBe(expected)
 })

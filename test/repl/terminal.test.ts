@@ -6,6 +6,8 @@
 import {mkdirSync, readFileSync, statSync} from 'node:fs'
 import {join} from 'node:path'
 import {expect, onTestFinished, test} from 'vitest'
+import {liveNode} from '../node/live-node.ts'
+import {callOnce} from '../support/database-nodes.ts'
 import {run} from '../support/child.ts'
 import {ProcessCluster} from '../e2e/support/processes.ts'
 import {startKvChild} from '../support/kv.ts'
@@ -146,6 +148,43 @@ test('history is kept for its owner alone, without passwords, and found with Ctr
   const again = await open({}, history)
   again.screen.press('Up')
   await again.screen.untilLast(/> set greeting hello/)
+})
+
+test('a password reaches the history file at no moment, also from a continued line', async () => {
+  const {screen, history, prompt} = await open()
+  for (const line of ['ping', 'acl \\', 'setuser ada \\', '>hunter \\']) {
+    screen.type(line)
+    screen.press('Enter')
+  }
+  await screen.until(/>hunter \\\n/)
+  expect(readFileSync(history, 'utf8')).toBe('ping')
+  screen.type('on')
+  screen.press('Enter')
+  await screen.until(/OK/)
+  screen.type('auht hunter')
+  screen.press('Enter')
+  await screen.until(/There is no command/)
+  await screen.untilLast(prompt)
+  screen.press('Up', 'Up')
+  await screen.untilLast(new RegExp(`^${prompt} ping`))
+  expect(readFileSync(history, 'utf8')).toBe('ping')
+})
+
+test('the prompt shows which keys a name means', async () => {
+  const node = await liveNode({standalonePort: 0})
+  const screen = onScreen(['./bin/kv', 'repl', '-n', `127.0.0.1:${node.address.port}`], {env: {KV_HISTORY: ''}})
+  await screen.untilLast(/\[0\]>$/)
+  await callOnce(node.address.port, 'SET', 'a', 1)
+  for (const [line, label] of [
+    ['get a', '0+cluster'],
+    ['del a', '0'],
+    ['select 3', '3'],
+    ['select cluster', 'cluster'],
+  ] as const) {
+    screen.type(line)
+    screen.press('Enter')
+    await screen.untilLast(new RegExp(`${RegExp.escape(`[${label}]`)}>$`))
+  }
 })
 
 test('a history that cannot be used is said, and does not keep anybody out', async () => {

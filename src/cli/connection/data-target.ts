@@ -1,6 +1,5 @@
-/** Where the commands that work with keys go: to a cluster, or with `--db` or an URL to one database. */
+/** Where the commands that work with keys go: to a cluster, or with `--db` or a URL to one database. */
 import {chosenDatabase, isUrl, parseServerUrl, serversOf, type Servers} from '../../client/connection/server-url.ts'
-import {ClientError} from '../../client/errors.ts'
 import {KvError} from '../../errors.ts'
 import {findStandalonePorts} from '../../client/routing/standalone-ports.ts'
 import {readAccess, type ConnectFlags} from './connect.ts'
@@ -12,15 +11,20 @@ import type {Access} from '../../client/connection/access.ts'
 export interface DataTarget {
   readonly seeds: readonly Address[]
   readonly access: Access
-  /** If undefined, the seeds are used without SELECT. */
-  readonly db: number | undefined
-  /** The addresses as the user typed them, which may be cluster ports. */
-  readonly named: readonly Address[]
-  /** An URL ends in `/0`, which chooses no database. */
+  /** Undefined if the user has chosen no database. */
+  readonly db?: number | undefined
+  /** --cluster-keys: keys have the stored names of the cluster port. */
+  readonly isClusterKeys?: boolean
+  /** The user has named one node, so INFO and related commands describe that node and not the whole cluster. */
+  readonly isNodeNamed?: boolean
+  /** A URL ends in `/0`. That chooses no database, but it limits FLUSHDB to database 0. */
   readonly namesZero?: boolean
 }
 
-type FlushTarget = Pick<DataTarget, 'seeds' | 'access' | 'namesZero'>
+interface TargetFlags extends ConnectFlags {
+  readonly db?: number | undefined
+  readonly 'cluster-keys'?: boolean | undefined
+}
 
 /** Errors: E_USAGE. */
 export function typedServers(text: string): Servers {
@@ -31,39 +35,30 @@ export function typedServers(text: string): Servers {
   )
 }
 
-/** Connects only if a database is named. Errors: E_USAGE, and those of `findStandalonePorts`. */
-export async function dataTarget(flags: ConnectFlags & {readonly db?: number | undefined}): Promise<DataTarget> {
+/** The addresses as the user typed them. `isDefault`: --node has its default value. Errors: E_USAGE. */
+export function typedTarget(flags: TargetFlags, isDefault = false): DataTarget {
   const servers = typedServers(flags.node)
-  const named = servers.addresses
   const given = readAccess(flags)
-  const access = {...given, password: servers.password ?? given.password}
   const db = chosenDatabase(flags.db, servers)
+  const isClusterKeys = flags['cluster-keys'] ?? false
+  if (isClusterKeys && db !== undefined)
+    throw new KvError('E_USAGE', `--cluster-keys and database ${db} are different keys.`, 'Name only one of them.')
   return {
-    seeds: db === undefined ? named : await findStandalonePorts(named, db, access),
-    access,
+    seeds: servers.addresses,
+    access: {...given, password: servers.password ?? given.password},
     db,
-    named,
+    isClusterKeys,
+    isNodeNamed: !isDefault && servers.addresses.length === 1,
     namesZero: db === undefined && servers.db === 0,
   }
 }
 
 /**
- * On a cluster port FLUSHDB empties every database, which a user who named database 0 does not intend. Errors:
- * E_REFUSED.
+ * For tools that use only one kind of port: if a database is named, the seeds are standalone ports. Errors: E_USAGE,
+ * and those of `findStandalonePorts`.
  */
-export async function refuseWideFlush(target: FlushTarget, command: string): Promise<void> {
-  if (!target.namesZero || !(await isWideFlush(target, command))) return
-  const text = 'The address is a cluster port, where FLUSHDB would empty every database. Nothing was deleted.'
-  throw new KvError('E_REFUSED', text, 'To empty database 0, add --db 0. To empty everything, send FLUSHALL.')
-}
-
-/** True for a FLUSHDB on a cluster port of a cluster that has databases. Errors: those of `findStandalonePorts`. */
-export async function isWideFlush({seeds, access}: FlushTarget, command: string): Promise<boolean> {
-  if (command.toUpperCase() !== 'FLUSHDB') return false
-  const ports = await findStandalonePorts(seeds, 0, access).catch((error: unknown) => {
-    // A cluster without standalone ports has no other databases.
-    if (error instanceof ClientError && error.code === 'E_USAGE') return seeds
-    throw error
-  })
-  return !seeds.includes(ports[0]!)
+export async function dataTarget(flags: TargetFlags): Promise<DataTarget> {
+  const target = typedTarget({...flags, 'cluster-keys': false})
+  const {seeds, db, access} = target
+  return db === undefined ? target : {...target, seeds: await findStandalonePorts(seeds, db, access)}
 }

@@ -67,8 +67,18 @@ export const EXEC_VALUE_FLAGS: readonly string[] = [
 
 /** The other flags of `kv exec`. */
 export const EXEC_SWITCHES: readonly string[] = [
-  ...['--tls', '--stdin', '-x', '--raw', '--no-raw', '--exact'],
+  ...['--tls', '--stdin', '-x', '--raw', '--no-raw', '--exact', '--cluster-keys', '--this-node'],
   ...['--json', '--help', '-h'],
+]
+
+/** The flags of `kv exec` that choose where the command goes. */
+export const EXEC_TARGET_FLAGS: readonly string[] = [
+  '--node',
+  '-n',
+  '--context',
+  '--db',
+  '--cluster-keys',
+  '--this-node',
 ]
 
 /** The arguments of the data command that are also flags of `kv exec`. None if `--` was typed before that command. */

@@ -104,3 +104,11 @@ export const databaseFlags = {
     description: 'Use this database, through a standalone port. --node redis://host:port/3 names one, too.',
   }),
 }
+
+/** The flags with which `kv exec` and the console choose their keys. */
+export const keyChoiceFlags = {
+  ...databaseFlags,
+  'cluster-keys': Flags.boolean({
+    description: 'Use only the keys of the cluster port, under their stored names such as {3}foo.',
+  }),
+}

@@ -1,16 +1,34 @@
-/** Finds the passwords in a typed command, so that they are not stored or shown. */
+/**
+ * Finds the passwords in a typed command, so that they are not stored or shown. The rule looks at every word and not at
+ * the command's name, so no prefix such as `on all`, `watch 1` or `kv exec --db 1` can hide one. A harmless line that
+ * matches only misses its place in the history.
+ */
 
-const COMMAND =
-  /^(auth\b|hello\b.*\bauth\b|config\s+set\b.*\b(requirepass|masterauth)\b|acl\s+(setuser\b|dryrun\b.*\bauth\b)|migrate\b.*\bauth2?\b|user\s+set\b.*\s[<>#!])/i
-const URL_WITH_PASSWORD = /:\/\/[^\s/]*:\S*@/
+/** Words that stand before a password: AUTH, `requirepass`, `masterauth`, `--pass`, `KV_PASSWORD=`, SETUSER. */
+const BEFORE_PASSWORD = /pass|secret|setuser|auth2?$/
+/** Names of keys, paths, and flags that name a file. */
+const HARMLESS = /[:/]|[-_]file$/
+/** Also splits Lua and shell text, as in `redis.call('auth', ...)`. */
+const BETWEEN_WORDS = /[\s"'`\\(),;=|]+/
 
-/** `line`: a data command, or a command of kv without that word. */
+/** `line`: any text that a user has typed. */
 export function mayHavePassword(line: string): boolean {
-  return COMMAND.test(line.replace(/["']/g, '')) || URL_WITH_PASSWORD.test(line)
+  const words = line.toLowerCase().split(BETWEEN_WORDS)
+  if (words.some((word) => BEFORE_PASSWORD.test(word) && !HARMLESS.test(word))) return true
+  // The rules of `kv user set` that add or remove a password or its hash.
+  if (words.includes('user') && words.includes('set') && words.some((word) => /^[<>#!]/.test(word))) return true
+  return (words.includes('-a') && words.some((word) => word.endsWith('-cli'))) || hasLogin(line)
+}
+
+/** True for `redis://user:password@host`, also without its scheme or user. */
+function hasLogin(line: string): boolean {
+  const scheme = line.indexOf('://')
+  return (
+    (scheme >= 0 && line.includes('@', scheme)) || line.split(/\s/).some((word) => /^[^:@]*:[^@]+@.*:\d/.test(word))
+  )
 }
 
 /** Every user of the machine can read the arguments of a process, until it gives itself another title. */
 export function hideArguments(argv: readonly string[]): void {
-  const lines = [argv, argv.slice(argv.indexOf('--') + 1)].map((words) => words.join(' '))
-  if (lines.some(mayHavePassword)) process.title = `kv ${argv[0]}`
+  if (mayHavePassword(argv.join(' '))) process.title = `kv ${argv[0]}`
 }

@@ -43,7 +43,7 @@ test('exec and bench reach a database by either port', async () => {
   await printed('exec --db 1 MSET a 1 b 2')
   expect(await printed(`exec -n ${url}/1 MGET a b`)).toBe('1\n2\n')
   expect(await printed(`exec -n redis://${node}/0 GET {1}a`)).toBe('1\n')
-  await printed('bench --db 2 --keys 50 --requests 100 -c 2')
+  await printed('bench --db 2 --prefix b: --keys 50 --requests 100 -c 2')
   expect(await printed(`exec -n ${url} --db 2 DBSIZE`)).toBe('50\n')
 })
 

@@ -5,7 +5,7 @@
  */
 import type {Socket} from 'node:net'
 import {expect, onTestFinished, test} from 'vitest'
-import {askAllMasters} from '../../../src/cli/exec/all-keys.ts'
+import {askAllMasters} from '../../../src/cli/exec/session/all-keys.ts'
 import {isList, replyText, type Reply} from '../../../src/client/protocol/reply.ts'
 import {startScriptedServer, type ScriptedServer} from '../../client/scripted-server.ts'
 import {kv} from '../kv-command.ts'

@@ -71,7 +71,7 @@ describe('arguments are passed on as they stand', () => {
     ['a negative number', '-5'],
     ['what looks like help', '--help'],
     ['what looks like our flag', '--json'],
-    ['what looks like our flag with a value', '--node=x:1'],
+    ['what looks like our flag with a value', '--timeout=1s'],
     ['a dash alone', '-'],
     ['two dashes alone', '--'],
     ['nothing', ''],
@@ -119,9 +119,11 @@ describe('arguments are passed on as they stand', () => {
   })
 
   test('a flag of exec after the command is data, with a warning that -- turns off', {tags: ['ci']}, async () => {
-    const warned = await exec('RPUSH', 'late', 'x', '--db', '3', '--node=prod', '--other')
+    const warned = await exec('RPUSH', 'late', 'x', '--timeout', '3', '--json', '--other')
     expect(warned).toMatchObject({exit: 0, stdout: '5\n'})
-    expect(warned.stderr).toContain('sends --db and --node to the node as data')
+    expect(warned.stderr).toContain('takes --timeout and --json for data')
+    // These would have chosen another cluster or database.
+    for (const flag of ['--node=prod', '--db']) expect(await exec('DEL', 'late', flag, '3')).toMatchObject({exit: 6})
     expect(await exec('--', 'RPUSH', 'late', '--db')).toEqual({exit: 0, stdout: '6\n', stderr: ''})
   })
 

@@ -40,13 +40,13 @@ test('kv exec --eval takes keys, a comma and arguments', async () => {
 
 test('the console takes a file, or several lines', async () => {
   const input = `eval @${saved(SOURCE)} k , a\neval "-- a remark\nreturn\n#KEYS" 1 k\n`
-  expect((await kv(['repl', ...NODE], {input})).stdout).toBe('ék/a\n1\n')
+  expect((await kv(['repl', '--allow-shell', ...NODE], {input})).stdout).toBe('ék/a\n1\n')
 })
 
 test('kv bench --script runs it for each request', async () => {
   const file = saved("return redis.call('incrby', KEYS[1], ARGV[1])")
   const {exit, stderr} = await kv([
-    'bench',
+    ...['bench', '--prefix', 'kv-bench:'],
     ...NODE,
     '--script',
     file,

@@ -5,10 +5,10 @@
  * SCAN goes through the masters in the order of their addresses. Its cursor is the node's cursor times 1,000, plus the
  * node's index. So it stays one number, with 0 for the beginning and the end.
  */
-import {formatAddress, type Address} from '../../base/address.ts'
-import {isError, isList, replyText, type Reply} from '../../client/protocol/reply.ts'
-import {KvError} from '../../errors.ts'
-import type {Argument} from '../../client/protocol/encoder.ts'
+import {formatAddress, type Address} from '../../../base/address.ts'
+import {isError, isList, replyText, type Reply} from '../../../client/protocol/reply.ts'
+import {KvError} from '../../../errors.ts'
+import type {Argument} from '../../../client/protocol/encoder.ts'
 
 const ABOUT_ALL_KEYS: ReadonlySet<string> = new Set(
   'BGSAVE DBSIZE FLUSHALL FLUSHDB KEYS RANDOMKEY SAVE SCAN'.split(' '),
@@ -20,7 +20,6 @@ export function isAboutAllKeys(name: string): boolean {
 }
 
 export interface Masters {
-  /** At least two masters. A single one is asked directly. */
   readonly addresses: readonly Address[]
   readonly ask: (address: Address, words: readonly Argument[]) => Promise<Reply>
 }
@@ -33,7 +32,7 @@ export function askAllMasters(words: readonly Argument[], masters: Masters): Pro
   const name = String(words[0]).toUpperCase()
   if (name === 'SCAN') return scan(words, masters)
   if (name === 'RANDOMKEY') return randomKey(words, masters)
-  if (name.endsWith('SAVE')) return save(name, words, masters)
+  if (name.endsWith('SAVE')) return askEachNode(name, words, masters, 'For one file with all data: kv backup FILE')
   return name.startsWith('FLUSH') ? flush(name, words, masters) : gather(words, masters)
 }
 
@@ -60,8 +59,13 @@ async function flush(name: string, words: readonly Argument[], {addresses, ask}:
   return 'OK'
 }
 
-/** A node that fails does not keep the others from saving. */
-async function save(name: string, words: readonly Argument[], {addresses, ask}: Masters): Promise<Reply> {
+/** The first node's reply. A node that fails does not hold up the others. Errors: E_PARTIAL, E_REPLY if all fail. */
+export async function askEachNode(
+  name: string,
+  words: readonly Argument[],
+  {addresses, ask}: Masters,
+  hint: string,
+): Promise<Reply> {
   const results = await Promise.allSettled(addresses.map((address) => ask(address, words)))
   const failures = results.flatMap((result, i) => {
     const why =
@@ -71,11 +75,7 @@ async function save(name: string, words: readonly Argument[], {addresses, ask}: 
   const [first] = results
   if (failures.length === 0 && first?.status === 'fulfilled') return first.value
   const text = `${name} failed on ${failures.length} of ${addresses.length} nodes. ${failures.join('; ')}`
-  throw new KvError(
-    failures.length < addresses.length ? 'E_PARTIAL' : 'E_REPLY',
-    text,
-    'For one file with all data: kv backup FILE',
-  )
+  throw new KvError(failures.length < addresses.length ? 'E_PARTIAL' : 'E_REPLY', text, hint)
 }
 
 function partial(name: string, done: number, addresses: readonly Address[], why: string): KvError {
