@@ -1,9 +1,10 @@
 import {Flags} from '@oclif/core'
 import {BaseCommand} from '../src/cli/framework/base-command.ts'
 import {runBench, type BenchPlan} from '../src/cli/bench/bench.ts'
-import {parseMix, type BenchScript} from '../src/cli/bench/mix.ts'
+import {loadsFor, parseMix, type BenchScript} from '../src/cli/bench/mix.ts'
 import {benchReport, benchTable, benchTrouble, progressLine} from '../src/cli/bench/report.ts'
-import {dataTarget} from '../src/cli/connection/data-target.ts'
+import {temporaryPrefix} from '../src/cli/bench/own-keys.ts'
+import {benchTarget} from '../src/cli/bench/target.ts'
 import {amountOf, connectFlags, databaseFlags, wholeNumber} from '../src/cli/framework/flags.ts'
 import {Progress} from '../src/cli/output/progress.ts'
 import {prose} from '../src/cli/framework/help-text.ts'
@@ -15,8 +16,9 @@ import {readScript} from '../src/cli/exec/script-file.ts'
 export default class Bench extends BaseCommand {
   static override summary = 'Generate load and measure latency.'
   static override description = prose`
-    Works against kv and any Redis or Valkey, standalone or cluster. It reads and writes keys that start with the
-    prefix, and does not delete them afterwards. It first writes the keys that the mix reads, so that reads hit.
+    Works against kv and any Redis or Valkey, standalone or cluster. It first writes the keys that the mix reads, so
+    that reads hit. Its keys have a prefix of their own, and it deletes them afterwards. With --prefix it uses the keys
+    of that prefix instead, overwrites them and keeps them. It refuses a run that would reach the server's memory limit.
 
     Without --rate, each client sends its pipeline, waits for all replies, and sends the next. This finds the highest
     throughput. With --rate, requests are scheduled at fixed times regardless of the server, and latency counts from
@@ -71,7 +73,8 @@ export default class Bench extends BaseCommand {
       description: 'Stop after this time. Default: 10 s, unless --requests is given.',
     }),
     rate: Flags.string({helpValue: 'number', description: 'Requests per second. Default: as fast as possible.'}),
-    prefix: Flags.string({default: 'kv-bench:', description: 'Prefix of the keys.'}),
+    prefix: Flags.string({description: 'Use and keep the keys with this prefix. Default: temporary keys.'}),
+    fill: Flags.boolean({description: 'Run even if the server then evicts keys or refuses writes.'}),
     load: Flags.boolean({default: true, allowNo: true, description: 'First write the keys that the mix reads.'}),
   }
 
@@ -80,15 +83,21 @@ export default class Bench extends BaseCommand {
     const source = flags.script === undefined ? undefined : await readScript(flags.script)
     const mix = source && metadata.flags['mix']?.setFromDefault ? 'script' : flags.mix
     const load = benchPlan({...flags, mix}, source && {source, sha: sha1(source), args: flags.arg})
-    const {seeds: nodes, access, db} = await dataTarget(flags)
+    if (!load.isLoading && load.isTemporary && loadsFor(load.mix).length > 0)
+      this.note('With --no-load the reads start without keys. To read those of an earlier run, give both a --prefix.')
+    const {seeds: nodes, access, db} = await benchTarget(flags)
     const plan = {...load, nodes, access, db}
     const abort = new AbortController()
     const interrupt = (): void => abort.abort()
-    process.once('SIGINT', interrupt)
+    process.once('SIGINT', interrupt).once('SIGTERM', interrupt)
     const progress = new Progress()
     const onProgress = (state: Parameters<typeof progressLine>[0]): void => progress.update(() => progressLine(state))
+    const onKeysLeft = ({message}: Error): void => {
+      progress.done()
+      this.note(`${this.errorStyle.yellow('kv:')} The keys ${plan.space.prefix}* could not be deleted: ${message}`)
+    }
     try {
-      const outcome = await runBench(plan, {signal: abort.signal, onProgress})
+      const outcome = await runBench(plan, {signal: abort.signal, onProgress, onKeysLeft})
       progress.done()
       const report = benchReport(plan, outcome)
       this.print(benchTable(report, this.style))
@@ -100,7 +109,7 @@ export default class Bench extends BaseCommand {
       return report
     } finally {
       progress.done()
-      process.off('SIGINT', interrupt)
+      process.off('SIGINT', interrupt).off('SIGTERM', interrupt)
     }
   }
 }
@@ -114,7 +123,8 @@ interface BenchFlags {
   readonly requests: string | undefined
   readonly seconds: string | undefined
   readonly rate: string | undefined
-  readonly prefix: string
+  readonly prefix: string | undefined
+  readonly fill: boolean
   readonly load: boolean
 }
 
@@ -139,12 +149,14 @@ function benchPlan(flags: BenchFlags, script: BenchScript | undefined): Omit<Ben
     clients: flags.clients,
     pipeline: flags.pipeline,
     valueBytes,
-    space: {prefix: flags.prefix, size, ...(script && {script})},
+    space: {prefix: flags.prefix ?? temporaryPrefix(), size, ...(script && {script})},
     requests:
       flags.requests === undefined ? Infinity : positive('requests', amountOf('count', 'requests', flags.requests)),
     durationMs: seconds === undefined ? Infinity : positive('seconds', amountOf('milliseconds', 'seconds', seconds)),
     ratePerSecond: flags.rate === undefined ? undefined : positive('rate', amountOf('count', 'rate', flags.rate)),
     isLoading: flags.load,
+    isTemporary: flags.prefix === undefined,
+    checksRoom: !flags.fill,
   }
 }
 

@@ -100,7 +100,7 @@ async function changeThings(witness: Witness, {port}: Node, folder: string): Pro
 
 async function fillDisks(witness: Witness, data: Node, log: Node): Promise<void> {
   data.faults.isDiskFull = true
-  await witness.kv('bench', '--mix', 'set', '--requests', '100', '--keys', '100')
+  await witness.kv('bench', '--prefix', 'b:', '--fill', '--mix', 'set', '--requests', '100', '--keys', '100')
   await witness.sees({kind: 'disk', node: data.address, cause: 'failed'})
   await callOnce(data.port, 'SAVE')
   await witness.sees({kind: 'disk', node: data.address, cause: 'save-failed'})

@@ -9,6 +9,7 @@ import {KvError} from '../../errors.ts'
 import {drive, type DriveOptions, type DriveOutcome} from './drive.ts'
 import {Lane, type Follow} from './lane.ts'
 import {loadsFor, type OperationName, type Share} from './mix.ts'
+import {bytesOfRun, deleteKeys, requireRoom} from './own-keys.ts'
 import {Placement} from './placement.ts'
 import {LoadSource, makeValue, MixSource, requestArgs, type KeySpace, type RequestSource} from './requests.ts'
 import {Stats} from './stats.ts'
@@ -33,6 +34,10 @@ export interface BenchPlan {
   readonly ratePerSecond: number | undefined
   /** First write the keys that the mix reads. */
   readonly isLoading: boolean
+  /** The run's prefix is its own, and its keys are deleted afterwards. */
+  readonly isTemporary?: boolean
+  /** Refuse a run whose keys would not fit below the server's memory limit. */
+  readonly checksRoom?: boolean
 }
 
 export interface BenchProgress {
@@ -47,6 +52,8 @@ export interface BenchWatch {
   /** Ends the run early; what was measured so far counts. */
   readonly signal: AbortSignal
   readonly onProgress: (progress: BenchProgress) => void
+  /** The temporary keys could not be deleted. */
+  readonly onKeysLeft?: (error: Error) => void
 }
 
 export interface BenchOutcome extends DriveOutcome {
@@ -64,12 +71,15 @@ interface Bench {
   readonly value: Buffer
 }
 
-/** Errors: those of `Router.connect`, and E_CLOSED_MAYBE or E_TIMEOUT while loading. */
+/** Errors: those of `Router.connect`, E_REFUSED, and E_CLOSED_MAYBE or E_TIMEOUT while loading. */
 export async function runBench(plan: BenchPlan, watch: BenchWatch): Promise<BenchOutcome> {
   const client = await Router.connect(plan.nodes, {...plan.access, db: plan.db})
+  let hasWritten = false
   try {
     const masters = client.map.masters.length
     if (masters === 0) throw new KvError('E_CONNECT', 'No node serves any bucket.')
+    if (plan.checksRoom) await requireRoom(client, plan)
+    hasWritten = bytesOfRun(plan) > 0
     const clients = Math.max(plan.clients, masters)
     const bench: Bench = {plan, watch, client, clients, value: makeValue(plan.valueBytes)}
     const {script} = plan.space
@@ -82,6 +92,8 @@ export async function runBench(plan: BenchPlan, watch: BenchWatch): Promise<Benc
     const outcome = await measure(bench, stats)
     return {...outcome, stats, masters: client.map.servingIndexes().size, clients}
   } finally {
+    if (plan.isTemporary && hasWritten)
+      await deleteKeys(client, plan.space.prefix).catch((error: unknown) => watch.onKeysLeft?.(error as Error))
     await client.close()
   }
 }

@@ -3,7 +3,9 @@
  *
  * @module-tag release
  */
-import {afterAll, beforeAll, expect, test} from 'vitest'
+import {afterAll, beforeAll, expect, onTestFinished, test} from 'vitest'
+import {liveNode} from '../../node/live-node.ts'
+import {callOnce, DatabaseNodes} from '../../support/database-nodes.ts'
 import {freePort} from '../../support/ports.ts'
 import {startKv} from '../../support/kv.ts'
 import type {TestServer} from '../../support/server.ts'
@@ -69,6 +71,43 @@ test('reads of what was not loaded are counted as misses', async () => {
   expect(JSON.parse(stdout)).toMatchObject({requests: 100, misses: 100})
 })
 
+test('it overwrites no key and leaves none, also after Ctrl-C', async () => {
+  const own = await liveNode({standalonePort: 0})
+  const address = `127.0.0.1:${own.address.port}`
+  const send = (...args: string[]): Promise<string> => callOnce(own.standalone!.port, ...args)
+  await send('SET', 'kv-bench:s:0000000001', 'mine')
+  const mix = ['--mix', 'get,hset,incr,lpush,zrange', '--keys', '500', '-c', '2']
+  for (const flags of [[], ['--db', '0']])
+    expect(await kv(['bench', '-n', address, ...mix, '--requests', '2k', ...flags])).toMatchObject({
+      exit: 0,
+      stderr: '',
+    })
+  const child = startCommand(['bench', '-n', address, ...mix, '--seconds', '10m'])
+  await waitFor('it writes into database 0', async () => (await send('DBSIZE')) !== ':1\r\n')
+  child.process.kill('SIGINT')
+  expect(await child.exited).toBe(130)
+  expect(await callOnce(own.address.port, 'DBSIZE')).toBe(':1\r\n')
+  expect(await send('GET', 'kv-bench:s:0000000001')).toBe('$4\r\nmine\r\n')
+})
+
+test('it leaves no key on a cluster', async () => {
+  const cluster = new DatabaseNodes()
+  onTestFinished(() => cluster.stop())
+  await cluster.start(2)
+  const address = `127.0.0.1:${cluster.nodes[0]!.address.port}`
+  const {stdout} = await kv(['bench', '-n', address, '--keys', '5k', '--requests', '2k', '--json'])
+  expect(JSON.parse(stdout)).toMatchObject({masters: 2, errors: 0})
+  for (const {address: one} of cluster.nodes) expect(await callOnce(one.port, 'DBSIZE')).toBe(':0\r\n')
+})
+
+test("it refuses a run that would evict the application's keys", async () => {
+  const cache = await liveNode({maxMemoryBytes: 8_000_000, maxMemoryPolicy: 'allkeys-lru'})
+  await callOnce(cache.address.port, 'SET', 'session', 'ada')
+  const {exit, stderr} = await kv(['bench', '-n', `127.0.0.1:${cache.address.port}`])
+  expect([exit, stderr]).toEqual([6, expect.stringContaining('It would evict other keys')])
+  expect(await callOnce(cache.address.port, 'DBSIZE')).toBe(':1\r\n')
+})
+
 test('Ctrl-C ends it with what was measured, and exit code 130', async () => {
   const child = startCommand(['bench', '-n', node, '--prefix', 'stop:', '--keys', '500', '--seconds', '10m', '--json'])
   const last = ['exec', '-n', node, 'EXISTS', 'stop:s:0000000499']
@@ -86,7 +125,19 @@ test('exit 7 when some requests failed, 1 when all did, 5 when nobody is there',
     return name === 'SET' || ++gets % 2 === 0 ? '-ERR not now\r\n' : '$1\r\na\r\n'
   })
   const run = (mix: string): ReturnType<typeof kv> =>
-    kv(['bench', '-n', `:${flaky.address.port}`, '--no-load', '--requests', '100', '--mix', mix])
+    kv([
+      'bench',
+      '-n',
+      `:${flaky.address.port}`,
+      '--no-load',
+      '--fill',
+      '--prefix',
+      'p',
+      '--requests',
+      '100',
+      '--mix',
+      mix,
+    ])
   const some = await run('get')
   expect(some.exit).toBe(7)
   expect(some.stderr).toContain('50 error replies (the first: ERR not now)')
