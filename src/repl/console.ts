@@ -376,8 +376,9 @@ export class Console {
     return new KvError('E_UNKNOWN_COMMAND', `There is no command "${typed}".`, hint)
   }
 
-  /** Prints the error. */
+  /** Prints the error. A transaction must not run without one of its lines, so that is aborted. */
   fail(error: unknown): 'failed' {
+    this.#o.session.abortTransaction()
     const failure = toFailure(error, {commandId: undefined})
     if (this.#o.isJson) process.stdout.write(`${JSON.stringify(failureJson(failure))}\n`)
     else this.#complain(failureLine(failure))

@@ -11,8 +11,8 @@ export interface NodeTargets {
 
 /**
  * `node` is undefined for `on all`. The command goes to cluster ports, because only those answer for a single node. But
- * if a database is selected, a command that changes or reads its keys goes to that database, and only once. Errors: those
- * of `Session.checkFlush`.
+ * if a database is selected, a command that changes or reads its keys goes to that database, and only once. Errors:
+ * those of `Session.checkFlush`.
  */
 export async function nodeTargets(session: Session, node: Address | undefined, request: Request): Promise<NodeTargets> {
   const {ports} = session

@@ -166,6 +166,11 @@ test('transactions are whole', async () => {
   expect([given.exit, given.stdout]).toEqual([1, 'OK\nQUEUED\nOK\n\n'])
 })
 
+test('a transaction with a line that cannot be sent runs none of its lines', async () => {
+  const text = 'multi\nset {u}a 1\nsett {u}b 1\nset {u}c 1\nexec\nexists {u}a {u}c\n'
+  expect(await script(text, '--keep-going')).toMatchObject({exit: 1, stdout: 'OK\nQUEUED\n0\n'})
+})
+
 test('bytes come through as they are, also those that are no text', async () => {
   const {stdout} = await script(String.raw`set b:a "\x00\xff\n"` + '\nstrlen b:a\n')
   expect(stdout).toBe('OK\n3\n')

@@ -1,13 +1,13 @@
 /** Keeps a run from harming the data that the server already has: its keys must fit, and are deleted afterwards. */
 import {randomBytes} from 'node:crypto'
-import {formatAddress} from '../../base/address.ts'
+import {formatAddress, type Address} from '../../base/address.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, isList, replyText} from '../../client/protocol/reply.ts'
 import {KvError} from '../../errors.ts'
 import {formatBytes} from '../../tools/text/units.ts'
-import {loadsFor, OPERATIONS} from './mix.ts'
+import {loadsFor, OPERATIONS, type Share} from './mix.ts'
 import type {Router} from '../../client/routing/router.ts'
-import type {BenchPlan} from './bench.ts'
+import type {KeySpace} from './requests.ts'
 
 /** About what a key or element takes besides its value. */
 const ELEMENT_BYTES = 64
@@ -15,13 +15,21 @@ const SCAN_COUNT = 5_000
 /** A scan misses the keys of a bucket that moves meanwhile, so it is repeated until it finds none. */
 const SCANS_MAX = 5
 
+interface RunSize {
+  readonly mix: readonly Share[]
+  readonly space: KeySpace
+  readonly valueBytes: number
+  readonly requests: number
+  readonly isLoading: boolean
+}
+
 /** A prefix that no other key has. */
 export function temporaryPrefix(): string {
   return `kv-bench:${randomBytes(4).toString('hex')}:`
 }
 
 /** About the memory that one copy of the run's keys takes. */
-export function bytesOfRun({mix, space, valueBytes, requests, isLoading}: BenchPlan): number {
+export function bytesOfRun({mix, space, valueBytes, requests, isLoading}: RunSize): number {
   const loaded = isLoading ? loadsFor(mix) : []
   const writes = mix.map(({name}) => name).filter((name) => !('loadedBy' in OPERATIONS[name]) && !loaded.includes(name))
   const elements = loaded.length * space.size + Math.min(requests, writes.length * space.size)
@@ -32,7 +40,7 @@ export function bytesOfRun({mix, space, valueBytes, requests, isLoading}: BenchP
  * At its memory limit a server evicts the application's keys, or refuses its writes. Errors: E_REFUSED if the run would
  * take a master there.
  */
-export async function requireRoom(client: Router, plan: BenchPlan): Promise<void> {
+export async function requireRoom(client: Router, plan: RunSize): Promise<void> {
   const {masters} = client.map
   // In a cluster, a node also holds about as many replicas.
   const needed = (bytesOfRun(plan) * Math.min(2, masters.length)) / masters.length
@@ -58,7 +66,7 @@ export async function deleteKeys(client: Router, prefix: string): Promise<void> 
   }
 }
 
-async function deleteAt(client: Router, master: Router['map']['masters'][number], prefix: string): Promise<number> {
+async function deleteAt(client: Router, master: Address, prefix: string): Promise<number> {
   const connection = await client.connectionTo(master)
   let found = 0
   let cursor = '0'

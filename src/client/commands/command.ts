@@ -155,13 +155,6 @@ export async function pinnedArgs(
   return pinned
 }
 
-/** The first key of a command whose key positions depend on its other arguments, such as XREAD or LMPOP. */
-export function movableKey(args: readonly Buffer[]): Buffer | undefined {
-  const places = keyPlaces(textOf(args[0]!).toLowerCase())
-  const [first] = places.first === 0 ? keysAt(places, args.length, (place) => textOf(args[place]!)) : []
-  return first === undefined ? undefined : args[first]
-}
-
 function notAList(args: unknown): ClientError {
   const words = typeof args === 'string' ? args.trim().split(/\s+/) : ['GET', 'key']
   const text = `A command is a list of its name and its arguments, not ${typeof args === 'string' ? 'one text' : typeof args}.`

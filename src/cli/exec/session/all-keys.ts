@@ -91,8 +91,7 @@ async function scan(words: readonly Argument[], {addresses, ask}: Masters): Prom
   const cursor = BigInt(String(given))
   const at = Number(cursor % SCAN_NODES_MAX)
   const node = nodes[at]
-  // The cursor's node is gone, so the scan ends.
-  if (!node) return [Buffer.from('0'), []]
+  if (!node) return {kind: 'error', text: 'ERR invalid cursor: its node is no master any more. Scan again from 0'}
   const reply = await ask(node, [name!, cursor / SCAN_NODES_MAX, ...options])
   if (isError(reply) || !isList(reply)) return reply
   const [next, keys = []] = reply

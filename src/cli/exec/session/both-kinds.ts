@@ -1,6 +1,6 @@
 /**
- * KEYS, SCAN, DBSIZE, RANDOMKEY and FT._LIST over database 0 and the untagged keys together (key-finder.ts). The cluster
- * ports also list the keys of the other databases, and those are left out.
+ * KEYS, SCAN, DBSIZE, RANDOMKEY and FT._LIST over database 0 and the untagged keys together (key-finder.ts). The
+ * cluster ports also list the keys of the other databases, and those are left out.
  */
 import {isError, isList, replyText, type Reply} from '../../../client/protocol/reply.ts'
 import {askAllMasters, type Masters} from './all-keys.ts'

@@ -1,5 +1,10 @@
-/** CONFIG SET for all nodes, starting from a cluster port, where the command itself would change only one. */
-import {formatAddress} from '../../../base/address.ts'
+/**
+ * CONFIG SET for all nodes. A standalone port does that by itself, but on a cluster port the command changes only one.
+ *
+ * `on-stop` stays on one node: it tells that node what its next signal means, and `leave` on all nodes would make every
+ * restart move data. In a Redis cluster every setting does, because many of them differ from node to node there.
+ */
+import {formatAddress, type Address} from '../../../base/address.ts'
 import {isError} from '../../../client/protocol/reply.ts'
 import {mayHavePassword} from '../../input/secret-words.ts'
 import {askEachNode} from './all-keys.ts'
@@ -10,20 +15,35 @@ import type {Ports} from './ports.ts'
 /** The user may not send CLUSTER SETTINGS, or the cluster does not store settings yet. */
 const CANNOT_STORE = /^NOPERM .*'cluster\|settings'|^ERR the cluster stores settings from/
 
-export function settingNames({texts}: Request): readonly string[] {
-  return texts.filter((_, i) => i >= 2 && i % 2 === 0)
+/** Errors: those of any request; E_PARTIAL; E_USAGE for `on-stop` through a proxy. */
+export async function configSet(request: Request, ports: Ports, note: (text: string) => void): Promise<RoutedReply> {
+  const {given} = ports
+  const names = settingNames(request)
+  const isOneNode = given.isKv ? names.includes('ON-STOP') : !given.isStandalone
+  const answer = await (isOneNode
+    ? ports.sendToHomeNode(request)
+    : given.isStandalone
+      ? given.send(request)
+      : setOnAllNodes(request, ports))
+  if (isError(answer.reply)) return answer
+  if (isOneNode && (names.length > 1 || !given.isKv))
+    note(`CONFIG SET has changed only the node ${formatAddress(answer.from)}.`)
+  // As in redis-cli, the user who changes the password stays logged in.
+  const at = names.indexOf('REQUIREPASS')
+  if (at >= 0 && !isOneNode && ports.access.user === undefined)
+    ports.logIn({user: undefined, password: request.words[3 + 2 * at]!.toString() || undefined})
+  return answer
 }
 
-/** `on-stop` tells one node what its next signal means. On all nodes, `leave` would make every restart move data. */
-export function isForOneNode(request: Request): boolean {
-  return settingNames(request).includes('ON-STOP')
+function settingNames({texts}: Request): readonly string[] {
+  return texts.filter((_, i) => i >= 2 && i % 2 === 0)
 }
 
 /**
  * Does what `kv config set` does. The cluster stores no passwords, so those are sent to each node that is up. Errors:
  * those of any request; E_PARTIAL.
  */
-export async function setOnAllNodes(request: Request, ports: Ports): Promise<RoutedReply> {
+async function setOnAllNodes(request: Request, ports: Ports): Promise<RoutedReply> {
   const {given} = ports
   const {words} = request
   if (words.length < 4 || words.length % 2 !== 0) return given.send(request)
@@ -36,7 +56,7 @@ export async function setOnAllNodes(request: Request, ports: Ports): Promise<Rou
   const first = await given.send(request)
   if (isError(first.reply) || addresses.length === 0) return first
   const hint = `${formatAddress(first.from)} has the new value. See \`kv config get\`.`
-  const ask = async (address: (typeof addresses)[number]) => (await given.sendTo(address, words)).reply
+  const ask = async (address: Address) => (await given.sendTo(address, words)).reply
   await askEachNode('CONFIG SET', words, {addresses, ask}, hint)
   return first
 }

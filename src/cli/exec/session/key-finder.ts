@@ -67,6 +67,7 @@ export class KeyFinder {
     return this.#census?.reach
   }
 
+  /** Errors: E_REPLY if the node has not joined its cluster; those of `Ports.readLayout`. */
   async census(): Promise<Census> {
     if (this.#census && performance.now() - this.#takenMs < CENSUS_FRESH_MS) return this.#census
     this.#census = await this.#takeCensus()
@@ -102,7 +103,7 @@ export class KeyFinder {
   }
 
   /** Prints each text only once. */
-  noteOnce(text: string): void {
+  #noteOnce(text: string): void {
     if (this.#noted.size === this.#noted.add(text).size) return
     this.#note(text)
   }
@@ -139,6 +140,8 @@ export class KeyFinder {
   async #takeCensus(): Promise<Census> {
     const ports = this.#ports
     const layout = await ports.readLayout()
+    // The node may join a moment later, and would then take a key of database 0 for one of the cluster port.
+    if (layout?.members.length === 0) throw new ReplyError('LOADING This node has not joined its cluster yet')
     if (!layout?.members.some(({standalonePort}) => standalonePort)) return ONLY_CLUSTER
     if (spreadDatabase(layout) === 0) return (await ports.of('standalone')) ? ONLY_ZERO : ONLY_CLUSTER
     const masters = layout.members.filter(({masters: count}) => count > 0)
@@ -155,7 +158,7 @@ export class KeyFinder {
       return {...counts, reach: this.#hasSeenUntagged ? 'both' : 'standalone', isComplete: !answers.includes('silent')}
     if (counts.zeroKeys > 0) {
       const text = 'No standalone port can be reached from here, so the keys of database 0 have their stored names.'
-      this.noteOnce(`${text} Name a standalone port or a proxy with --node, or add --cluster-keys.`)
+      this.#noteOnce(`${text} Name a standalone port or a proxy with --node, or add --cluster-keys.`)
     }
     return ONLY_CLUSTER
   }

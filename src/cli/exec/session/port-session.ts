@@ -22,6 +22,8 @@ import {requestOf, type Request} from './request.ts'
 import type {Argument} from '../../../client/protocol/encoder.ts'
 
 const RETRY_PAUSE_MS = 100
+/** A home that does not answer HELLO within this time is replaced, if another address answers. */
+const HUNG_MS = 3_000
 
 export interface PortOptions {
   readonly connection: ConnectionOptions
@@ -210,9 +212,11 @@ export class PortSession {
 
   /** Refreshes the cluster map. If the home does not answer, the first candidate that does becomes the home. */
   async look(): Promise<void> {
-    if (!this.isStandalone) await this.#client.refresh().catch(() => undefined)
-    else await this.#dropHungHome()
-    for (const address of this.candidates) {
+    const [isHung] = await Promise.all([
+      this.#isHomeHung(),
+      this.isStandalone || this.#client.refresh().catch(() => undefined),
+    ])
+    for (const address of this.candidates.slice(isHung ? 1 : 0)) {
       if (!(await this.#isUsable(address))) continue
       if (formatAddress(address) !== formatAddress(this.#home)) this.#options.onSwitch?.(this.#home, address)
       this.#home = address
@@ -242,10 +246,13 @@ export class PortSession {
     this.#client.cut()
   }
 
-  /** A hung server keeps its connection open. After this, `look` needs a new one, and its handshake times out. */
-  async #dropHungHome(): Promise<void> {
-    const connection = this.#client.topology.linkTo(this.#home).connection
-    await connection?.send(['HELLO']).catch(() => connection.close())
+  /** A hung server keeps its connection open, so only a request shows it. */
+  #isHomeHung(): Promise<boolean> {
+    const asked = this.sendTo(this.#home, ['HELLO']).then(
+      () => false,
+      (error: unknown) => error instanceof KvError && error.code === 'E_TIMEOUT',
+    )
+    return Promise.race([asked, sleep(HUNG_MS, true, {ref: false})])
   }
 
   async #isUsable(address: Address): Promise<boolean> {
@@ -296,7 +303,7 @@ export class PortSession {
     const moved = isError(reply) ? parseMoved(reply.text, connection.address) : undefined
     if (moved) {
       const text = `The key is at ${formatAddress(moved.to)}, and a transaction runs on one node: nothing was done.`
-      throw new KvError('E_REPLY', text, transaction.hasBegun ? 'Begin it again with MULTI.' : 'Type it again.')
+      throw new KvError('E_REPLY', text, transaction.hasBegun ? 'Type DISCARD, and begin it again.' : 'Type it again.')
     }
     if (name === 'MULTI' && !isError(reply)) transaction.hasBegun = true
     const isOver = ['EXEC', 'DISCARD', 'RESET'].includes(name) || (name === 'UNWATCH' && !transaction.hasBegun)

@@ -8,12 +8,14 @@
  */
 import {formatAddress, isLoopback, isSocketPath, type Address} from '../../../base/address.ts'
 import {isError, replyText, type Reply} from '../../../client/protocol/reply.ts'
+import {isUnreachable} from '../../../client/routing/retry.ts'
 import {KvError} from '../../../errors.ts'
 import {ClusterLink} from '../../../tools/cluster/cluster-link.ts'
 import {PortSession, type PortOptions} from './port-session.ts'
-import {requestOf} from './request.ts'
+import {requestOf, type Request} from './request.ts'
 import type {Access} from '../../../client/connection/access.ts'
 import type {Connection} from '../../../client/connection/connection.ts'
+import type {RoutedReply} from '../../../client/routing/router.ts'
 import type {Layout, LayoutMember} from '../../../protocol/layout.ts'
 
 export type PortKind = 'cluster' | 'standalone'
@@ -64,15 +66,18 @@ export class Ports {
     return this.#other ? [this.given, this.#other] : [this.given]
   }
 
-  /** Asks for the layout again. If that fails, the last one stays. */
+  /** Asks again. If that fails, the last layout stays. Errors: E_CONNECT and related codes if there is none yet. */
   async readLayout(): Promise<Layout | undefined> {
     const {given} = this
     if (!given.isKv) return undefined
     try {
+      const {home} = given
       const {reply} = await given.sendAside(ASK_LAYOUT)
+      // The other kind of port probably has its home on the same failed node.
+      if (given.home !== home) await this.#other?.look()
       this.#layout = parseLayout(reply) ?? (await this.#askState())
     } catch (error) {
-      if (!(error instanceof KvError)) throw error
+      if (!(error instanceof KvError) || (!this.#layout && isUnreachable(error))) throw error
     }
     for (const port of this.open) if (port.isStandalone) port.spares = this.addresses('standalone')
     return this.#layout
@@ -124,6 +129,19 @@ export class Ports {
     this.#options = {...this.#options, access: {...this.access, ...login}}
     for (const port of this.open) port.reopen(login)
     if (!this.#other) this.#opening = undefined
+  }
+
+  /** Sends a request to the cluster port of the home's own node, and to no other. Errors: E_USAGE for a proxy. */
+  async sendToHomeNode({words}: Request): Promise<RoutedReply> {
+    const {given} = this
+    if (!given.isStandalone || !given.isKv) return given.sendTo(given.home, words)
+    const layout = await this.readLayout()
+    const member = layout?.members.find(({id}) => id === layout.self)
+    const isOwnPort = member && (isSocketPath(given.home) || given.home.port === member.standalonePort)
+    const cluster = isOwnPort ? await this.of('cluster') : undefined
+    if (cluster && member) return cluster.sendTo(this.addressOf(member, 'cluster')!, words)
+    const text = `This request is for one node, and ${formatAddress(given.home)} is not a node's own port.`
+    throw new KvError('E_USAGE', text, "Name the node's cluster port with --node, or in the console with `on NODE`.")
   }
 
   async close(): Promise<void> {

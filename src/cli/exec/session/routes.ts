@@ -39,11 +39,3 @@ export function patternOf({name, words, texts}: Request): Buffer | undefined {
   const pattern = words[at]
   return pattern && Buffer.from(pattern.toString('latin1').replace(/\\([{}])/g, '$1'), 'latin1')
 }
-
-/** The user and password of AUTH, or of HELLO with AUTH. */
-export function loginIn({name, words, texts}: Request): {user: string | undefined; password: string} | undefined {
-  const at = name === 'HELLO' ? texts.indexOf('AUTH') : -1
-  const given = name === 'AUTH' ? words.slice(1) : at > 0 ? words.slice(at + 1, at + 3) : []
-  if (given.length < 1 || given.length > 2) return undefined
-  return {user: given.length === 2 ? given[0]!.toString() : undefined, password: given.at(-1)!.toString()}
-}

@@ -16,10 +16,11 @@ import {isError, type Reply} from '../../../client/protocol/reply.ts'
 import {KvError} from '../../../errors.ts'
 import {askAllMasters, isAboutAllKeys} from './all-keys.ts'
 import {askBothKinds} from './both-kinds.ts'
-import {isForOneNode, setOnAllNodes, settingNames} from './config-set.ts'
+import {configSet} from './config-set.ts'
 import {KeyFinder, type Reach} from './key-finder.ts'
+import {isLogin, logIn} from './login.ts'
 import {Ports, type PortsOptions} from './ports.ts'
-import {indexOf, loginIn, patternOf, subjectOf} from './routes.ts'
+import {indexOf, patternOf, subjectOf} from './routes.ts'
 import {sendSplit} from './split-request.ts'
 import type {RoutedReply} from '../../../client/routing/router.ts'
 import type {DataTarget} from '../../connection/data-target.ts'
@@ -42,11 +43,14 @@ const CHOOSE = 'Choose with --db 0 or --cluster-keys. In the console, type selec
 export class Session {
   readonly ports: Ports
   readonly #finder: KeyFinder
+  readonly #note: (text: string) => void
   readonly #namesZero: boolean
   #choice: Choice
   #isNodeNamed: boolean
   /** MULTI was typed, and no command since. The next one decides where the transaction runs. */
   #isMultiPending = false
+  /** The transaction has failed. Its remaining commands are refused, so that they do not run without it. */
+  #isAborted = false
   /** The port of the last request with keys, for WAIT. */
   #lastUsed: PortSession | undefined
 
@@ -68,6 +72,7 @@ export class Session {
 
   private constructor(ports: Ports, target: DataTarget, note: (text: string) => void) {
     this.ports = ports
+    this.#note = note
     this.#finder = new KeyFinder(ports, note)
     this.#choice = ports.given.isStandalone ? 0 : 'auto'
     this.#isNodeNamed = target.isNodeNamed ?? false
@@ -95,17 +100,20 @@ export class Session {
 
   /** True from WATCH or MULTI until the end of the transaction. */
   get isPinned(): boolean {
-    return this.#isMultiPending || this.#pinned !== undefined
+    return this.#isMultiPending || this.#isAborted || this.#pinned !== undefined
   }
 
   get isInTransaction(): boolean {
-    return this.#isMultiPending || this.ports.open.some((port) => port.hasBegunTransaction)
+    return this.#isMultiPending || this.#isAborted || this.ports.open.some((port) => port.hasBegunTransaction)
   }
 
   /** Replaces a home that has failed, and refreshes what is known about the cluster. */
   async look(): Promise<void> {
     await Promise.all(this.ports.open.map((port) => port.look()))
-    await (this.#choice === 'auto' ? this.#finder.census() : this.ports.readLayout())
+    await (this.#choice === 'auto' ? this.#finder.census() : this.ports.readLayout()).catch((error: unknown) => {
+      // The next request reports it.
+      if (!(error instanceof KvError)) throw error
+    })
   }
 
   /** Like `look`, but `reach` may also shrink again. That suits a person, who sees it in the prompt, but no script. */
@@ -134,8 +142,8 @@ export class Session {
     const {name, texts} = request
     if (this.isPinned || name === 'MULTI') return this.#sendInTransaction(request)
     if (name === 'SELECT') return this.#select(request)
-    if (name === 'CONFIG' && texts[1] === 'SET') return this.#configSet(request)
-    if (loginIn(request)) return this.#logIn(request)
+    if (name === 'CONFIG' && texts[1] === 'SET') return configSet(request, this.ports, this.#note)
+    if (isLogin(request)) return logIn(request, this.ports)
     if (name === 'FLUSHDB') await this.checkFlush()
     if (isAboutAllKeys(name) || name === 'FT._LIST') return this.#sendAboutAll(request)
     const {port, portOfKey} = await this.#place(request)
@@ -144,6 +152,12 @@ export class Session {
     requireOnePort(request, port, portOfKey)
     const waiting = signal && waitingCommand(request.words)
     return this.#afterSelect(port, await (waiting ? port.wait(waiting, signal) : port.send(request)))
+  }
+
+  /** As `Ports.sendToHomeNode`. Errors: also those of `checkFlush`. */
+  async sendToHomeNode(request: Request): Promise<Answer> {
+    if (request.name === 'FLUSHDB') await this.checkFlush(true)
+    return this.ports.sendToHomeNode(request)
   }
 
   /** The port that the request would go to. Errors: as `send`. */
@@ -175,6 +189,14 @@ export class Session {
         : 'On this cluster port, FLUSHDB could empty other databases too.'
     const hint = reach === 'both' ? CHOOSE : 'To empty database 0, add --db 0. To empty everything, send FLUSHALL.'
     throw new KvError('E_REFUSED', `${why} Nothing was deleted.`, hint)
+  }
+
+  /** Discards the open transaction, if there is one. As in Redis, its EXEC then fails. */
+  abortTransaction(): void {
+    if (!this.isInTransaction) return
+    this.#pinned?.endTransaction()
+    this.#isMultiPending = false
+    this.#isAborted = true
   }
 
   close(): Promise<void> {
@@ -259,12 +281,14 @@ export class Session {
 
   async #sendInTransaction(request: Request): Promise<Answer> {
     const {name, keys} = request
+    if (this.#isAborted) return {reply: this.#replyAfterAbort(name), from: this.home}
     const pinned = this.#pinned
     if (!pinned && (name === 'MULTI' || name === 'DISCARD')) {
       const isNested = name === 'MULTI' && this.#isMultiPending
       this.#isMultiPending = name === 'MULTI'
       return {reply: isNested ? {kind: 'error', text: 'ERR MULTI calls can not be nested'} : 'OK', from: this.home}
     }
+    const {isInTransaction} = this
     const isFirst = this.#isMultiPending
     this.#isMultiPending = false
     try {
@@ -277,9 +301,17 @@ export class Session {
       if (isFirst) await port.begin(keys[0])
       return this.#afterSelect(port, await port.send(request))
     } catch (error) {
-      pinned?.endTransaction()
+      this.#pinned?.endTransaction()
+      this.#isAborted = (isInTransaction || name === 'MULTI') && name !== 'EXEC' && name !== 'DISCARD'
       throw error
     }
+  }
+
+  #replyAfterAbort(name: string): Reply {
+    this.#isAborted = name !== 'EXEC' && name !== 'DISCARD'
+    if (name === 'DISCARD') return 'OK'
+    const next = name === 'EXEC' ? '' : ' Type DISCARD to go on.'
+    return {kind: 'error', text: `EXECABORT Transaction discarded because of previous errors.${next}`}
   }
 
   /** Follows a SELECT in a transaction, or a RESET. */
@@ -337,55 +369,6 @@ export class Session {
           `${text}.`,
           'Start its nodes with `kv node start --standalone-port 6379`, or name no database.',
         )
-  }
-
-  /** Sends the request to the cluster port of the home's own node, and to no other. Errors: E_USAGE for a proxy. */
-  async sendToHomeNode({name, words}: Request): Promise<Answer> {
-    const {ports} = this
-    const {given} = ports
-    if (name === 'FLUSHDB') await this.checkFlush(true)
-    if (!given.isStandalone || !given.isKv) return given.sendTo(given.home, words)
-    const layout = await ports.readLayout()
-    const member = layout?.members.find(({id}) => id === layout.self)
-    const isOwnPort = member && (given.home.port === 0 || given.home.port === member.standalonePort)
-    const cluster = isOwnPort ? await ports.of('cluster') : undefined
-    if (cluster && member) return cluster.sendTo(ports.addressOf(member, 'cluster')!, words)
-    const text = `This request is for one node, and ${formatAddress(given.home)} is not a node's own port.`
-    throw new KvError('E_USAGE', text, "Name the node's cluster port with --node, or in the console with `on NODE`.")
-  }
-
-  async #configSet(request: Request): Promise<Answer> {
-    const {ports} = this
-    const {given} = ports
-    const isOneNode = isForOneNode(request) || (!given.isKv && !given.isStandalone)
-    const answer = await (isOneNode
-      ? this.sendToHomeNode(request)
-      : given.isStandalone
-        ? given.send(request)
-        : setOnAllNodes(request, ports))
-    if (isError(answer.reply)) return answer
-    const names = settingNames(request)
-    if (isOneNode && (names.length > 1 || !given.isKv))
-      this.#finder.noteOnce(`CONFIG SET has changed only the node ${formatAddress(answer.from)}.`)
-    // As in redis-cli, the user who changes the password stays logged in.
-    const password = request.words[3 + 2 * names.indexOf('REQUIREPASS')]?.toString()
-    if (names.includes('REQUIREPASS') && ports.access.user === undefined && (given.isKv || !isOneNode))
-      ports.logIn({user: undefined, password: password || undefined})
-    return answer
-  }
-
-  /** The login holds for all connections, also for those that are opened later. */
-  async #logIn(request: Request): Promise<Answer> {
-    const {ports} = this
-    const login = loginIn(request)!
-    const answer = await ports.given.send(request).catch((error: unknown) => {
-      if (!(error instanceof KvError) || error.code !== 'E_AUTH') throw error
-      // The old password no longer opens a connection.
-      ports.logIn(login)
-      return ports.given.send(request)
-    })
-    if (!isError(answer.reply)) ports.logIn(login)
-    return answer
   }
 }
 

@@ -62,6 +62,7 @@ test('a command, a transaction or FLUSHDB that could mean both kinds of keys cha
   expect(await type('DBSIZE')).toBe(2)
   await expect(type('RENAME app cluster')).rejects.toThrow('would mix keys')
   await expect(type('MULTI', 'DEL app', 'DEL cluster')).rejects.toThrow('would mix keys')
+  for (const line of ['DEL app', 'EXEC']) expect(await type(line)).toEqual({error: expect.stringMatching(/^EXECABORT/)})
   await expect(type('FLUSHDB')).rejects.toMatchObject({code: 'E_REFUSED'})
   await expect(type('MULTI', 'FLUSHDB')).rejects.toMatchObject({code: 'E_REFUSED'})
   expect(await node.stored()).toEqual(['cluster', '{0}app'])
