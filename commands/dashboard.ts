@@ -13,8 +13,8 @@ export default class Dashboard extends BaseCommand {
     The page shows the verdict of kv cluster check, the buckets by master, nodes and databases, charts of requests, latency
     and memory, events, moves, the slow log, the last backup and, on request, what kv keys shows. It changes nothing, and needs no internet.
 
-    The command listens on 127.0.0.1, and reaches the cluster as all other commands do. The page has no login: every user
-    of this machine can read it. From another machine, use an SSH tunnel. Ctrl-C ends it.
+    The command listens on 127.0.0.1, and reaches the cluster as all other commands do. The address that it
+    prints has a random token, without which the page cannot be read. From another machine, use an SSH tunnel. Ctrl-C ends it.
   `
   static override examples = [
     '<%= config.bin %> dashboard',

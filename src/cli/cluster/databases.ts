@@ -108,11 +108,8 @@ export function placeOf(state: ClusterState, db: number): Omit<DatabaseRow, 'key
 async function ask(address: Address, access: Access, requests: readonly string[][]): Promise<Reply[]> {
   try {
     const limits = {connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS}
-    const connection = await Connection.connect(address, {...limits, ...access, resp: 2})
-    const named = [['HELLO', '2', 'SETNAME', POLLER_NAME], ...requests]
-    return (
-      await Promise.all(named.map((request) => connection.send(request))).finally(() => connection.close())
-    ).slice(1)
+    const connection = await Connection.connect(address, {...limits, ...access, resp: 2, clientName: POLLER_NAME})
+    return await Promise.all(requests.map((request) => connection.send(request))).finally(() => connection.close())
   } catch (error) {
     if (error instanceof KvError) return []
     throw error

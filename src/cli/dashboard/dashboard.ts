@@ -19,6 +19,7 @@ export interface DashboardOptions {
 }
 
 export interface Dashboard {
+  /** The page's address. It has the token, so whoever knows it can read the page. */
   readonly url: string
   /** Settles when the signal has aborted and everything is closed. */
   readonly ended: Promise<void>
@@ -29,7 +30,7 @@ export async function startDashboard({flags, port, isLazy, signal}: DashboardOpt
   const observer = new Observer(flags)
   const wanted = Promise.withResolvers<void>()
   let last: Frame | null = null
-  const keys = new KeyCounter(flags, signal)
+  const keys = new KeyCounter(observer.link, signal)
   const firstFrame = (): Frame | null => {
     wanted.resolve()
     return last && {...last, samples: observer.samples}

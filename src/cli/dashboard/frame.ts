@@ -6,11 +6,8 @@ import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 
 /** The charts reach 15 minutes back. */
 export const SAMPLES_MAX = 900
-/**
- * A request for the keys must have this header. A browser lets no other site send it, so no other site can make the
- * masters read all their keys.
- */
-export const KEYS_HEADER = 'x-count-keys'
+/** The server sends an event of this name each second, even while the cluster keeps it waiting. */
+export const HEARTBEAT = 'heartbeat'
 
 export interface FrameNode {
   readonly id: string
@@ -66,16 +63,18 @@ export interface FrameDatabase {
   readonly keys: number | null
 }
 
-/** One search index on one node. */
 export interface FrameIndex {
   readonly name: string
   /** Empty for the cluster port. */
   readonly db: string
-  readonly node: string
-  readonly documents: number
+  /** Without replicas. Null if the master does not answer. */
+  readonly documents: number | null
+  readonly failures: number | null
+  /** True while the buckets have different numbers of copies, so that the two counts are not exact. */
+  readonly isEstimate: boolean
+  /** On all nodes, with replicas. */
   readonly bytes: number
-  readonly failures: number
-  /** The share of the keys that the index has read, and the share of its vectors that are linked into the graph. */
+  /** On the slowest node: the share of the keys that the index has read, and of its vectors that are in the graph. */
   readonly built: number
   readonly linked: number
 }

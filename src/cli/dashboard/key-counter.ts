@@ -5,10 +5,10 @@
 import {NO_PREFIX, type KeySum} from '../../base/monitoring/key-report.ts'
 import {KvError} from '../../errors.ts'
 import {countOf} from '../../tools/cluster/cluster-state.ts'
-import {linkTo, type ConnectFlags} from '../connection/connect.ts'
 import {readClusterKeys} from '../keys/cluster-keys.ts'
 import {KeyMerger} from '../keys/key-totals.ts'
 import {nameText} from '../keys/keys-text.ts'
+import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
 import type {KeysView, PrefixRow} from './frame.ts'
 
 const ASK_TIMEOUT_MS = 3_000
@@ -16,12 +16,13 @@ const SAMPLE_MS = 2_000
 const QUERY = {prefix: '', db: null, separators: ':', depth: 1, top: 10}
 
 export class KeyCounter {
-  readonly #flags: ConnectFlags
+  readonly #link: ClusterLink
   readonly #signal: AbortSignal
   #counting: Promise<KeysView | string> | null = null
 
-  constructor(flags: ConnectFlags, signal: AbortSignal) {
-    this.#flags = flags
+  /** `link`: the observer's, which knows the nodes that are still running. */
+  constructor(link: ClusterLink, signal: AbortSignal) {
+    this.#link = link
     this.#signal = signal
   }
 
@@ -31,7 +32,7 @@ export class KeyCounter {
   }
 
   async #read(): Promise<KeysView | string> {
-    const [link, merger] = [linkTo(this.#flags, ASK_TIMEOUT_MS), new KeyMerger(QUERY.top)]
+    const [link, merger] = [this.#link.fork(ASK_TIMEOUT_MS), new KeyMerger(QUERY.top)]
     try {
       const options = {link, query: QUERY, merger, sampleMs: SAMPLE_MS, signal: this.#signal, onProgress() {}}
       const {hottest, missingBuckets} = await readClusterKeys(options)

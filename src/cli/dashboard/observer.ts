@@ -7,6 +7,7 @@
  * background every few seconds, and at once when a node's status changes.
  */
 import {setTimeout as sleep} from 'node:timers/promises'
+import {POLLER_NAME} from '../../constants.ts'
 import {KvError} from '../../errors.ts'
 import {WAS_WRITTEN} from '../../protocol/backup.ts'
 import {byCause, rootCauses} from '../check/root-cause.ts'
@@ -15,15 +16,16 @@ import {healthOf, shownCommand} from '../cluster/cluster-report.ts'
 import {addressOf, memberById, type ClusterState} from '../../tools/cluster/cluster-state.ts'
 import {listDatabases, placeOf, type DatabaseRow} from '../cluster/databases.ts'
 import {problemsFor} from '../connection/cluster-flags.ts'
-import type {ClusterLink} from '../../tools/cluster/cluster-link.ts'
+import {ClusterLink} from '../../tools/cluster/cluster-link.ts'
+import {nodeAddresses} from '../../tools/text/addresses.ts'
 import {HistoryReader} from '../../tools/cluster/history.ts'
 import {nextModel, type TopModel, type TopNode} from '../top/model.ts'
-import {ClusterPoller} from '../top/snapshot.ts'
+import {ClusterPoller, isMonitoring} from '../top/snapshot.ts'
 import {SAMPLES_MAX, type Frame, type FrameNode, type LastBackup, type Sample, type Verdict} from './frame.ts'
 import {readSlowLog} from './slow-log.ts'
 import type {HistoryEvent} from '../../base/monitoring/cluster-event.ts'
 import type {Problem} from '../check/problem.ts'
-import {linkTo, type ConnectFlags} from '../connection/connect.ts'
+import {readAccess, type ConnectFlags} from '../connection/connect.ts'
 import {readIndexes} from './indexes.ts'
 
 const LOOK_MS = 1_000
@@ -33,8 +35,6 @@ const DETAILS_MS = 5_000
 const DETAILS_WAIT_MS = 250
 const EVENTS_MAX = 100
 const NO_BACKUP: LastBackup = {time: null, hasFailed: false}
-/** The charts leave these out. Otherwise those of an idle cluster would show the dashboard itself. */
-const OWN_COMMANDS = /^(info|latency|slowlog|cluster|config|client|hello|auth|time|select|dbsize)(\||$)/
 
 interface Details extends Pick<Frame, 'slowLog' | 'indexes'> {
   readonly databases: readonly DatabaseRow[] | undefined
@@ -43,8 +43,9 @@ interface Details extends Pick<Frame, 'slowLog' | 'indexes'> {
 }
 
 export class Observer {
+  /** All its connections are named, so that the nodes keep their requests out of the slow log. */
+  readonly link: ClusterLink
   readonly #flags: ConnectFlags
-  readonly #link: ClusterLink
   readonly #poller: ClusterPoller
   readonly #history: HistoryReader
   readonly #samples: Sample[] = []
@@ -59,9 +60,13 @@ export class Observer {
   /** Errors: E_USAGE, E_TLS. */
   constructor(flags: ConnectFlags) {
     this.#flags = flags
-    this.#link = linkTo(flags, ASK_TIMEOUT_MS)
-    this.#poller = new ClusterPoller(this.#link, (command) => !OWN_COMMANDS.test(command))
-    this.#history = new HistoryReader(this.#link)
+    this.link = new ClusterLink(
+      nodeAddresses(flags.node),
+      {...readAccess(flags), clientName: POLLER_NAME},
+      ASK_TIMEOUT_MS,
+    )
+    this.#poller = new ClusterPoller(this.link)
+    this.#history = new HistoryReader(this.link)
   }
 
   get samples(): readonly Sample[] {
@@ -78,7 +83,7 @@ export class Observer {
       }
     } finally {
       this.#poller.close()
-      this.#link.close()
+      this.link.close()
     }
   }
 
@@ -149,16 +154,16 @@ export class Observer {
       if (this.#detailed.statuses === statuses) this.#details = {...this.#details, ...part}
     }
     const reading = Promise.all([
-      checkMembers(state, this.#link, this.#flags).then(keep),
-      listDatabases(state, this.#link).then((databases) => keep({databases})),
+      checkMembers(state, this.link, this.#flags).then(keep),
+      listDatabases(state, this.link).then((databases) => keep({databases})),
       readSlowLog(this.#poller, state.members).then((slowLog) => keep({slowLog})),
-      readIndexes(this.#poller, state.members).then((indexes) => keep({indexes})),
+      readIndexes(this.#poller, state).then((indexes) => keep({indexes})),
     ])
     await Promise.race([reading, sleep(isChanged ? DETAILS_WAIT_MS : 0)])
   }
 
   #verdictOf(state: ClusterState): Verdict {
-    const problems = [...problemsFor(state, this.#flags, this.#link.address), ...this.#details.problems]
+    const problems = [...problemsFor(state, this.#flags, this.link.address), ...this.#details.problems]
     const shown = rootCauses(byCause(problems)).map(({text, command}) => ({text, command: shownCommand(command)}))
     return {health: healthOf(problems), problems: shown, notes: this.#details.notes}
   }
@@ -186,7 +191,7 @@ function databasesOf(state: ClusterState, rows: Details['databases']): Frame['da
 
 function requestsOf({opsPerSecond, commands}: TopNode): number | null {
   if (opsPerSecond === null) return null
-  return commands.reduce((sum, {command, callsPerSecond}) => sum + (OWN_COMMANDS.test(command) ? 0 : callsPerSecond), 0)
+  return commands.reduce((sum, {command, callsPerSecond}) => sum + (isMonitoring(command) ? 0 : callsPerSecond), 0)
 }
 
 function nodeOf(node: TopNode, state: ClusterState): FrameNode {

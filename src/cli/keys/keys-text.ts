@@ -91,7 +91,11 @@ function rateText(perSecond: number): string {
 
 /** Quoted and escaped as the console does it, unless it is a plain word. */
 export function nameText(name: string): string {
-  const quoted = quoteBytes(Buffer.from(name, 'latin1'))
+  // A node cuts a long name at a fixed byte, which may be inside a character.
+  const whole = name.replace(/[\xc2-\xf4][\x80-\xbf]*(?=\.{3}$)/, (last) =>
+    isUtf8(Buffer.from(last, 'latin1')) ? last : '',
+  )
+  const quoted = quoteBytes(Buffer.from(whole, 'latin1'))
   const chars = [...(/^"[^\s\\]+"$/.test(quoted) ? quoted.slice(1, -1) : quoted)]
   return chars.length > NAME_CHARS_MAX ? `${chars.slice(0, NAME_CHARS_MAX - 3).join('')}...` : chars.join('')
 }

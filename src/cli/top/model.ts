@@ -8,7 +8,7 @@ import {movesText, roleText} from '../cluster/cluster-report.ts'
 import {keysOf, versionIn} from '../node/info-fields.ts'
 import {logLag} from '../node/node-report.ts'
 import {formatCount} from '../../tools/text/units.ts'
-import type {Durations, NodeWords, Snapshot} from './snapshot.ts'
+import {isMonitoring, type Durations, type NodeWords, type Snapshot} from './snapshot.ts'
 
 const EVENTS_MAX = 100
 
@@ -126,12 +126,14 @@ function ratesOf(last: NodeWords, words: NodeWords, seconds: number) {
     const more = growth(last.durations.get(bound) ?? 0, count)
     if (more > 0) grown.set(bound, more)
   }
+  const commands = commandRates(last, words, seconds)
+  const monitoring = commands.reduce((sum, one) => sum + (isMonitoring(one.command) ? one.callsPerSecond : 0), 0)
   return {
-    opsPerSecond: growth(total(last), total(words)) / seconds,
+    opsPerSecond: Math.max(0, growth(total(last), total(words)) / seconds - monitoring),
     cpuShare: growth(cpu(last), cpu(words)) / seconds,
     p50Us: percentile(grown, 0.5),
     p99Us: percentile(grown, 0.99),
-    commands: commandRates(last, words, seconds),
+    commands,
   }
 }
 

@@ -12,7 +12,14 @@ const ASK_TIMEOUT_MS = 1_000
 /** A latency histogram: the number of requests in each bin, by the bin's upper bound in microseconds. */
 export type Durations = ReadonlyMap<number, number>
 
-type CommandFilter = (command: string) => boolean
+/** The commands with which kv's tools and proxies watch a cluster, and those that nodes send each other for them. */
+const MONITORING =
+  /^(info|latency|slowlog|cluster|config|client|hello|auth|time|select|db(size|sizes|count)|kvbatch|kvlayout)(\||$)/
+
+/** Rates and latencies leave such a command out. Otherwise those of an idle cluster would show the tool itself. */
+export function isMonitoring(command: string): boolean {
+  return MONITORING.test(command)
+}
 
 export interface NodeWords {
   readonly figures: Figures
@@ -36,13 +43,10 @@ export interface Snapshot {
  */
 export class ClusterPoller {
   readonly #link: ClusterLink
-  readonly #isTimed: CommandFilter | undefined
   readonly #connections = new Map<string, Connection>()
 
-  /** `isTimed`: says which commands count for the latency. */
-  constructor(link: ClusterLink, isTimed?: CommandFilter) {
+  constructor(link: ClusterLink) {
     this.#link = link
-    this.#isTimed = isTimed
   }
 
   /** Sends a request on the connection of the last poll. Returns null if that node does not answer. */
@@ -83,7 +87,7 @@ export class ClusterPoller {
       const info = await connection.send(['INFO', 'all'])
       if (isError(info)) return info.text
       const histogram = await connection.send(['LATENCY', 'HISTOGRAM'])
-      return {figures: parseFigures(replyText(info) ?? ''), durations: durationsOf(histogram, this.#isTimed)}
+      return {figures: parseFigures(replyText(info) ?? ''), durations: durationsOf(histogram)}
     } catch (error) {
       this.#connections.get(member.id)?.close()
       this.#connections.delete(member.id)
@@ -98,20 +102,18 @@ export class ClusterPoller {
     const address = isAlone(state) ? this.#link.address : {host: member.host, port: member.port}
     const {access} = this.#link
     const fresh = await Connection.connect(address, {
-      ...{...access, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS},
+      ...{...access, clientName: POLLER_NAME, connectTimeoutMs: ASK_TIMEOUT_MS, replyTimeoutMs: ASK_TIMEOUT_MS},
     })
     this.#connections.set(member.id, fresh)
-    // Unlike CLIENT SETNAME, this needs no permission.
-    await fresh.send(['HELLO', fresh.resp, 'SETNAME', POLLER_NAME])
     return fresh
   }
 }
 
-/** All commands of LATENCY HISTOGRAM together; empty if the node does not know it. */
-export function durationsOf(reply: Reply, isTimed: CommandFilter = () => true): Durations {
+/** The commands of LATENCY HISTOGRAM together, except for monitoring; empty if the node does not know it. */
+export function durationsOf(reply: Reply): Durations {
   const counts = new Map<number, number>()
   for (const [command, fields] of replyEntries(reply) ?? []) {
-    if (!isTimed(replyText(command) ?? '')) continue
+    if (isMonitoring(replyText(command) ?? '')) continue
     const entries = new Map((replyEntries(fields) ?? []).map(([name, value]) => [replyText(name), value]))
     let before = 0
     for (const [us, count] of replyEntries(entries.get('histogram_usec') ?? null) ?? []) {

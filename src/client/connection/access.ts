@@ -17,4 +17,6 @@ export interface Access {
   readonly password?: string | undefined
   /** Undefined: nothing is encrypted. */
   readonly tls?: TlsOptions | undefined
+  /** The name of each connection, as CLIENT LIST and the slow log show it. Only kv's tools set it. */
+  readonly clientName?: string | undefined
 }

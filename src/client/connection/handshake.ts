@@ -66,9 +66,12 @@ async function select(send: Send, db: number): Promise<void> {
 /** Resolves to the reply to HELLO 3; null: the protocol is RESP2. */
 async function greet(send: Send, options: HandshakeOptions): Promise<Reply> {
   const login = loginOf(options)
-  if ((options.resp ?? 3) === 3) {
-    const reply = await send(['HELLO', 3, ...(login ? ['AUTH', options.user ?? DEFAULT_USER, login.at(-1)!] : [])])
-    if (!isError(reply)) return reply ?? []
+  const {resp = 3, user = DEFAULT_USER, clientName} = options
+  // Unlike CLIENT SETNAME, HELLO needs no permission, and names the connection from its first request on.
+  if (resp === 3 || clientName !== undefined) {
+    const name = clientName === undefined ? [] : ['SETNAME', clientName]
+    const reply = await send(['HELLO', resp, ...(login ? ['AUTH', user, login.at(-1)!] : []), ...name])
+    if (!isError(reply)) return resp === 3 ? (reply ?? []) : null
     if (!isUnknownProtocol(reply)) throw refusal(reply, options.user)
   }
   if (login) {

@@ -125,8 +125,8 @@ export const CLUSTER_METRICS: readonly Metric[] = [
   ),
   gauge(
     'kv_peer_unacknowledged_bytes',
-    'Sent to this member and not yet acknowledged: how far its replicas lag.',
-    (s) => perPeer(s, ({unackedBytes}) => unackedBytes),
+    'Sent to this member and not yet acknowledged: how far its replicas lag. 0 while it is down.',
+    (s) => perPeer(s, ({unackedBytes}, isDown) => (isDown ? 0 : unackedBytes)),
     'peer',
   ),
   ...(['records', 'bytes', 'seconds'] as const).map((unit) =>
@@ -193,14 +193,17 @@ function countOf(wishes: Uint8Array): number {
 
 function perPeer(
   {engine, view}: Sources,
-  read: (link: {readonly isConnected: boolean; readonly unackedBytes: number}) => number,
+  read: (link: {readonly isConnected: boolean; readonly unackedBytes: number}, isDown: boolean) => number,
 ): Point[] {
   const {cluster} = engine
   if (!cluster) return []
   return view.members
     .filter(({id}) => id !== engine.nodeId)
     .sort(livingFirst)
-    .map((member) => ({value: read(cluster.links.state(member.index)), labels: {peer: formatAddress(member)}}))
+    .map((member) => ({
+      value: read(cluster.links.state(member.index), member.isDown),
+      labels: {peer: formatAddress(member)},
+    }))
 }
 
 function perLog({engine, view}: Sources, read: (lag: MemberLag) => number): Point[] {

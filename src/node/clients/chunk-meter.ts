@@ -95,7 +95,7 @@ export function meterLateReply(engine: Engine, session: Session, late: LateReque
 
 /** True for kv's own monitoring commands. Logging them would let an open dashboard fill the slow log. */
 function isOwnPoll({name}: Session, command: string): boolean {
-  return name === POLLER_NAME || /^(cluster\|(state|events|settings)|dbcount|dbsizes)$/.test(command)
+  return name === POLLER_NAME || /^(cluster\|(state|events|settings)|dbcount|dbsizes|kvlayout)$/.test(command)
 }
 
 /** A request with an empty command name is a tunnel's control request, not a command. */

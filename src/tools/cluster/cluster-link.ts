@@ -46,6 +46,11 @@ export class ClusterLink {
     return this.#connection?.isOpen === true
   }
 
+  /** Another link, which starts with all nodes that this one knows. A link takes one request at a time. */
+  fork(timeoutMs?: number): ClusterLink {
+    return new ClusterLink([this.address, ...this.#seeds, ...this.#members], this.access, timeoutMs)
+  }
+
   /** Errors: E_CONNECT and related codes if no node answers, E_REPLY if the server is in no cluster, E_PROTOCOL. */
   async state(options: {readonly withPlan?: boolean} = {}): Promise<ClusterState> {
     const reply = await this.#send(['CLUSTER', 'STATE', ...(options.withPlan ? ['PLAN'] : [])])
@@ -56,7 +61,7 @@ export class ClusterLink {
       throw new ReplyError(`${formatAddress(this.address)} does not describe its cluster: ${reply.text}`, hint)
     }
     const state = parseState(replyText(reply) ?? '', this.address)
-    this.#members = state.members.filter(({isDown}) => !isDown).map(({host, port}) => ({host, port}))
+    this.#remember(state)
     return state
   }
 
@@ -64,6 +69,12 @@ export class ClusterLink {
   allowRedis(describe: DescribeRedis): this {
     this.#describeRedis = describe
     return this
+  }
+
+  /** Members that are down come last. After an outage, one of them may be the first node to run again. */
+  #remember({members, waitsFor = []}: ClusterState): void {
+    const known = [...members.toSorted((a, b) => Number(a.isDown) - Number(b.isDown)), ...waitsFor]
+    this.#members = known.map(({host, port}) => ({host, port}))
   }
 
   async #redisState(): Promise<ClusterState> {
@@ -79,7 +90,7 @@ export class ClusterLink {
       this.address,
       this.access,
     )
-    this.#members = state.members.filter(({isDown}) => !isDown).map(({host, port}) => ({host, port}))
+    this.#remember(state)
     return state
   }
 

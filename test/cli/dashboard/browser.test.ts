@@ -8,7 +8,8 @@ import {mkdirSync, writeFileSync} from 'node:fs'
 import {expect, onTestFailed, onTestFinished, test} from 'vitest'
 import {PageServer} from '../../../src/cli/dashboard/page-server.ts'
 import {ProcessCluster, type NodeProcess} from '../../e2e/support/processes.ts'
-import {connectTo, fill} from '../../node/live-node.ts'
+import {connectTo, fill, pipeline} from '../../node/live-node.ts'
+import {callOnce} from '../../support/database-nodes.ts'
 import {needsPrograms} from '../../support/programs.ts'
 import {tempDir} from '../../support/temp.ts'
 import {waitFor} from '../../support/wait.ts'
@@ -19,10 +20,11 @@ import {addressAt, largeFrame} from './large-frame.ts'
 const MARKUP = '<script>document.title="hit"</script><img/src=x>'
 const SCREENSHOTS = process.env['KV_TESTS_SCREENSHOTS']
 const SCREENS = [
-  ['narrow', 360, 2_400, 'light'],
+  ['smallest', 320, 2_800, 'light'],
+  ['narrow', 390, 2_800, 'light'],
   ['medium', 900, 1_700, 'light'],
-  ['light', 1_360, 1_300, 'light'],
-  ['dark', 1_360, 1_300, 'dark'],
+  ['light', 1_360, 1_400, 'light'],
+  ['dark', 1_360, 1_400, 'dark'],
 ] as const
 
 class Page {
@@ -51,12 +53,14 @@ class Page {
     return Math.round(performance.now() - killedMs)
   }
 
-  /** The page must be no wider than any of the screens. */
+  /** The page must be no wider than any of the screens, and on the small ones no table may scroll sideways. */
   async checkScreens(label: string): Promise<void> {
     const {browser} = this
     for (const [name, width, height, scheme] of SCREENS) {
       await browser.setScreen(width, height, scheme)
       expect(await browser.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width)
+      const sideways = '[...document.querySelectorAll(".scroll")].filter((one) => one.scrollWidth > one.clientWidth)'
+      if (width < 1_000) expect(await browser.evaluate(`${sideways}.map(({id}) => id)`), name).toEqual([])
       if (!SCREENSHOTS) continue
       // The canvases take the new colours with the next frame.
       const updated = await browser.textOf('#updated')
@@ -117,6 +121,65 @@ test('the page shows a kill within 2 s, the recovery, an outage, and names as te
   await page.shows('#verdict', /^Disconnected/)
 })
 
+test('the page stays truthful while nodes die and its server hangs', {timeout: 180_000}, async () => {
+  needsPrograms('chromium')
+  const cluster = await ProcessCluster.start(3, {standalonePort: 0, spread: 0})
+  onTestFinished(() => cluster.stop())
+  await cluster.settled(2)
+  const [first, ...others] = cluster.nodes as [NodeProcess, ...NodeProcess[]]
+  const client = await connectTo(first.standalonePort)
+  for (const db of [1, 0]) {
+    await client.call('SELECT', db)
+    await client.call('FT.CREATE', 'shop', 'PREFIX', 1, 'item:', 'SCHEMA', 'price', 'NUMERIC')
+    const items = Array.from({length: 107}, (_, i) => ['HSET', `item:${i}`, 'price', i < 100 ? i : 'free'])
+    await pipeline(client, items)
+  }
+  await client.call('MSET', Buffer.from('café:1'), 'x'.repeat(900), Buffer.from('👩‍💻:1'), 'x'.repeat(900))
+  await client.call('CONFIG', 'SET', 'slowlog-log-slower-than', 0)
+  const dashboard = startKv(['dashboard', '--node', `127.0.0.1:${first.port}`, '--port', '0', '--json'])
+  onTestFinished(() => void dashboard.process.kill('SIGKILL'))
+  const page = await Page.open(await waitFor('its address', () => /"url":"(.*)"/.exec(dashboard.stdout())?.[1]))
+  const {browser} = page
+  await page.shows('#key-count', /^216 keys$/)
+  for (const db of [0, 1]) await page.shows('#indexes', new RegExp(`shop\\s+db${db}\\s+100\\s+7\\b`))
+  expect(await browser.evaluate('document.querySelectorAll("#indexes tbody tr").length')).toBe(2)
+
+  await first.kill()
+  await page.shows('#nodes', new RegExp(`:${first.port}\\s+down`))
+  await browser.evaluate('document.querySelector("#count-keys").focus()')
+  await browser.pressEnter()
+  await page.shows('#keys-summary', /^216 keys in/)
+  expect(await browser.textOf('#keys')).toMatch(/(?=[^]* café:\*)(?=[^]* 👩‍💻:1)/)
+  expect(await browser.evaluate('document.activeElement.id')).toBe('count-keys')
+  await page.shows('#moves', /^No bucket is moving/)
+  await browser.setScreen(1_360, 1_400, 'light')
+  const lags = '[...document.querySelectorAll("#nodes tbody tr")].map(({cells}) => cells[10].innerText).join()'
+  await waitFor('no node lags', async () => /^-(,\d{1,3} B){2}$/.test(await browser.evaluate<string>(lags)))
+
+  // Every request is slow enough for the slow log, and none of these is a client's.
+  await callOnce(others[0]!.standalonePort, 'SLOWLOG', 'RESET')
+  const samples: string[] = []
+  for (const seen = new Set<string>(); seen.size < 8; samples.push(await browser.textOf('.chart .value')))
+    seen.add(
+      await waitFor('a frame', async () => ((time) => !seen.has(time) && time)(await browser.textOf('#updated'))),
+    )
+  expect(new Set(samples)).toEqual(new Set(['0']))
+  for (const {port} of others)
+    expect((await callOnce(port, 'SLOWLOG', 'GET', 100)).match(/\*\d+\r\n\$\d+\r\n(?!SLOWLOG)[A-Za-z]\S+/g)).toBe(null)
+  expect(await browser.textOf('body')).not.toContain('`')
+
+  dashboard.process.kill('SIGSTOP')
+  await page.shows('#verdict', /^Disconnected/)
+  dashboard.process.kill('SIGCONT')
+  await page.shows('#verdict', /^At risk/)
+
+  await Promise.all(others.map((node) => node.kill()))
+  await page.shows('#verdict', /^No node answers/)
+  const serving = first.start([], 120_000)
+  await page.shows('#verdict', /waits for its cluster/)
+  await Promise.all([serving, ...others.map((node) => node.start([]))])
+})
+
 test('the page fits 30 nodes, and one that is down is the first in the list', async () => {
   needsPrograms('chromium')
   const server = new PageServer(
@@ -133,6 +196,10 @@ test('the page fits 30 nodes, and one that is down is the first in the list', as
   expect(await page.browser.evaluate('document.querySelectorAll("#nodes tbody tr").length')).toBe(30)
   expect(await page.browser.textOf('#node-count')).toBe('30')
   expect(await page.browser.textOf('#nodes tbody tr')).toContain(addressAt(20))
+  await page.browser.setScreen(390, 800, 'light')
+  expect(await page.browser.textOf('header')).toContain('the latest has failed')
+  expect(await page.browser.textOf('#indexes')).toMatch(/db1\s[^]*db12\s/)
+  expect(await page.browser.textOf('#verdict')).toContain('see kv user set --help.')
   await page.checkScreens('30-nodes')
   expect(page.browser.errors).toEqual([])
 })

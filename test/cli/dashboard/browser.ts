@@ -69,6 +69,13 @@ export class Browser {
     await this.evaluate('new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))')
   }
 
+  /** Presses Enter on the element that has the focus. */
+  async pressEnter(): Promise<void> {
+    const key = {key: 'Enter', code: 'Enter', windowsVirtualKeyCode: 13}
+    await this.#send('Input.dispatchKeyEvent', {...key, type: 'keyDown', text: '\r'})
+    await this.#send('Input.dispatchKeyEvent', {...key, type: 'keyUp'})
+  }
+
   /** A PNG of the screen. */
   async screenshot(): Promise<Buffer> {
     return Buffer.from((await this.#send<{data: string}>('Page.captureScreenshot')).data, 'base64')

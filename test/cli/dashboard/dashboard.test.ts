@@ -13,7 +13,7 @@ import {connectTo, HOST, liveNode} from '../../node/live-node.ts'
 import {waitFor} from '../../support/wait.ts'
 import {tempDir} from '../../support/temp.ts'
 import {kv} from '../kv-command.ts'
-import {KEYS_HEADER, type Frame} from '../../../src/cli/dashboard/frame.ts'
+import type {Frame} from '../../../src/cli/dashboard/frame.ts'
 
 async function dashboardOf(nodePort: number, port = 0): Promise<string> {
   const closing = new AbortController()
@@ -50,8 +50,21 @@ test('it serves the page and all that the page names, only under its own name an
     expect(await statusOf('stream', {headers: {host}}), host).toBe(403)
   expect(await statusOf('', {method: 'POST'})).toBe(405)
   expect(await statusOf('package.json')).toBe(404)
-  expect(await statusOf('keys')).toBe(404)
   await expect(dashboardOf(node.address.port, Number(new URL(url).port))).rejects.toMatchObject({code: 'E_PORT_IN_USE'})
+})
+
+test('nothing is served without the token, and no answer hands it to others', async () => {
+  const node = await liveNode()
+  const [url, other] = [new URL(await dashboardOf(node.address.port)), new URL(await dashboardOf(node.address.port))]
+  expect(url.pathname).toMatch(/^\/[0-9a-f]{32}\/$/)
+  for (const start of ['/', other.pathname, `${url.pathname.slice(0, -2)}/`, `/x${url.pathname}`, '//'])
+    for (const path of ['', 'stream', 'keys', 'page.js']) {
+      const refusal = await get(url.origin + start + path)
+      expect([refusal.statusCode, (await text(refusal)).includes(url.pathname)], start + path).toEqual([403, false])
+    }
+  const {headers} = (await get(url.href)).resume()
+  expect([headers['referrer-policy'], headers['set-cookie']]).toEqual(['no-referrer', undefined])
+  expect((await get(url.href.slice(0, -1))).resume().headers.location).toBe(url.pathname)
 })
 
 test('its frames describe the cluster, and say so when no node answers', async () => {
@@ -78,7 +91,7 @@ test('its frames describe the cluster, and say so when no node answers', async (
     events: expect.arrayContaining([expect.objectContaining({kind: 'node-joined'})]),
   })
   expect(frame.backup).toEqual({time: null, hasFailed: false})
-  const view = JSON.parse(await text(await get(`${url}keys`, {headers: {[KEYS_HEADER]: 'yes'}}))) as unknown
+  const view = JSON.parse(await text(await get(`${url}keys`))) as unknown
   expect(view).toMatchObject({total: {keys: 1}, largest: [{name: '<script>', type: 'string'}]})
   const beganAt = Date.now()
   await kv(['backup', `${tempDir('dashboard').path}/kv.backup`, '--node', `${HOST}:${node.address.port}`])

@@ -25,7 +25,7 @@ export function largeFrame(count: number, downSlot: number): Frame {
   return {
     clusterId: 'c'.repeat(40),
     backup: {time: time - 3_600_000, hasFailed: true},
-    verdict: {health: 'at risk', problems: [problem], notes: []},
+    verdict: {health: 'at risk', problems: [problem], notes: ['Give them a password: see `kv user set --help`.']},
     nodes,
     buckets: {ranges, hasMajority: true, wantedCopies: 2},
     moves: ranges
@@ -39,7 +39,10 @@ export function largeFrame(count: number, downSlot: number): Frame {
     })),
     events: [{id: 1, time: time - 20_000, kind: 'node-down', text: `${down} went down: its connection closed`}],
     slowLog: [],
-    indexes: [],
+    indexes: ['1', '12'].map((db) => ({
+      ...{name: 'products-of-the-whole-catalogue', db, documents: 12_345_678, failures: 1_234, isEstimate: true},
+      ...{bytes: GB, built: 1, linked: 1},
+    })),
     samples: Array.from({length: 300}, (_, i) => sampleAt(time - (299 - i) * 1_000, count)),
   }
 }

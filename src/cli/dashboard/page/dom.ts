@@ -7,7 +7,8 @@ export type Content = Node | string
 export interface Column<Row> {
   readonly title: string
   /**
-   * Classes of style.css: `number`, `text` (it wraps), and `extra`, `minor` and `wide` (ever smaller screens drop it).
+   * Classes of style.css: `number`, `text` (it wraps), `address` (it wraps on a phone), and `extra`, `minor` and
+   * `wide` (ever smaller screens drop it).
    */
   readonly style?: string
   readonly cell: (row: Row) => Content | readonly Content[]
@@ -24,6 +25,11 @@ export function element<Tag extends keyof HTMLElementTagNameMap>(
   return made
 }
 
+/** A message of kv, with each `command` in backticks shown as code. */
+export function prose(text: string): Content[] {
+  return text.split(/`([^`]+)`/).map((part, i) => (i % 2 === 0 ? part : element('code', 'inline', part)))
+}
+
 export function byId(id: string): HTMLElement {
   return document.getElementById(id)!
 }
@@ -35,7 +41,7 @@ export function table<Row>(
   ifEmpty: string,
 ): HTMLElement {
   if (typeof rows === 'string' || rows.length === 0)
-    return element('p', 'muted', typeof rows === 'string' ? rows : ifEmpty)
+    return element('p', 'muted', ...prose(typeof rows === 'string' ? rows : ifEmpty))
   const head = element('tr', '', ...columns.map(({title, style = ''}) => element('th', style, title)))
   const lines = rows.map((row) =>
     element('tr', '', ...columns.map(({style = '', cell}) => element('td', style, ...[cell(row)].flat()))),

@@ -1,7 +1,7 @@
 /** The panel about keys. Its button asks the server to count them. */
 import {counted, formatBytes, formatCount} from '../../../tools/text/units.ts'
-import {KEYS_HEADER, type KeysView, type PrefixRow} from '../frame.ts'
-import {byId, element, show, table, type Column, type Content} from './dom.ts'
+import type {KeysView, PrefixRow} from '../frame.ts'
+import {byId, element, prose, show, table, type Column, type Content} from './dom.ts'
 import {clockText} from './format.ts'
 
 const name = (title: string): Column<{readonly name: string}> => ({
@@ -32,15 +32,17 @@ const HOTTEST_COLUMNS: readonly Column<KeysView['hottest'][number]>[] = [
 ]
 
 export function offerKeys(): void {
-  const button = byId('count-keys') as HTMLButtonElement
+  const button = byId('count-keys')
   const count = async (): Promise<void> => {
-    button.disabled = true
+    // A disabled button would lose the keyboard's focus.
+    if (button.ariaDisabled === 'true') return
+    button.ariaDisabled = 'true'
     show('keys-summary', 'The masters are reading their keys...')
-    const view = await fetch('keys', {headers: {[KEYS_HEADER]: 'yes'}})
+    const view = await fetch('keys')
       .then((response) => response.json() as Promise<KeysView | string>)
-      .catch(() => 'kv dashboard does not answer.')
-    button.disabled = false
-    show('keys-summary', typeof view === 'string' ? view : summaryOf(view))
+      .catch(() => '`kv dashboard` does not answer.')
+    button.ariaDisabled = 'false'
+    show('keys-summary', ...prose(typeof view === 'string' ? view : summaryOf(view)))
     show('keys', ...(typeof view === 'string' || view.total.keys === 0 ? [] : tablesOf(view)))
   }
   button.addEventListener('click', () => void count())
@@ -48,7 +50,7 @@ export function offerKeys(): void {
 
 function summaryOf({time, total, missingBuckets}: KeysView): string {
   const missing = missingBuckets > 0 ? ` No node served ${counted(missingBuckets, 'bucket')}.` : ''
-  return `${counted(total.keys, 'key')} in ${formatBytes(total.bytes)} at ${clockText(time)}.${missing} kv keys shows more.`
+  return `${counted(total.keys, 'key')} in ${formatBytes(total.bytes)} at ${clockText(time)}.${missing} \`kv keys\` shows more.`
 }
 
 function tablesOf({prefixes, largest, hottest}: KeysView): Content[] {

@@ -1,7 +1,7 @@
 /** The parts of the page that are text: the verdict and the tables. */
 import {BUCKET_COUNT} from '../../../constants.ts'
 import {counted, formatBytes, formatCount, formatUptime} from '../../../tools/text/units.ts'
-import {byId, element, show, table, type Column, type Content} from './dom.ts'
+import {byId, element, prose, show, table, type Column, type Content} from './dom.ts'
 import {known, latencyText, nodeColour, timeText, toneOf} from './format.ts'
 import type {HistoryEvent} from '../../../base/monitoring/cluster-event.ts'
 import type {Frame, FrameDatabase, FrameIndex, FrameMove, FrameNode, SlowRequest, Verdict} from '../frame.ts'
@@ -26,7 +26,7 @@ const badge = (text: string, tone: string): Content => element('span', `badge ${
 const muted = (text: string): Content => element('span', 'muted', text)
 
 const NODE_COLUMNS: readonly Column<FrameNode>[] = [
-  {title: 'Address', cell: ({slot, address}) => [swatch(slot), address]},
+  {title: 'Address', style: 'address', cell: ({slot, address}) => [swatch(slot), address]},
   {title: 'Status', cell: ({status}) => badge(...STATUS[status])},
   {title: 'Role', style: 'minor', cell: ({role}) => muted(role)},
   {title: 'Master of', style: 'number wide', cell: ({masters}) => formatCount(masters)},
@@ -46,7 +46,7 @@ const NODE_COLUMNS: readonly Column<FrameNode>[] = [
 ]
 const DATABASE_COLUMNS: readonly Column<FrameDatabase>[] = [
   {title: 'Name', cell: ({db}) => `db${db}`},
-  {title: 'Master', cell: ({master}) => master},
+  {title: 'Master', style: 'address', cell: ({master}) => master},
   {title: 'Replicas', style: 'number', cell: ({replicas}) => String(replicas.length)},
   {title: 'Keys', style: 'number', cell: ({keys}) => known(keys, formatCount)},
 ]
@@ -58,7 +58,11 @@ const MOVE_COLUMNS: readonly Column<FrameMove>[] = [
 const EVENT_COLUMNS: readonly Column<HistoryEvent>[] = [
   {title: 'Time', cell: ({time}) => muted(timeText(time))},
   {title: 'Kind', style: 'wide', cell: ({kind}) => badge(kind, toneOf(kind))},
-  {title: 'What happened', style: 'text', cell: ({text, by}) => (by ? [text, element('small', '', `by ${by}`)] : text)},
+  {
+    title: 'What happened',
+    style: 'text',
+    cell: ({text, by}) => [...prose(text), by ? element('small', '', `by ${by}`) : ''],
+  },
 ]
 const SLOW_COLUMNS: readonly Column<SlowRequest>[] = [
   {title: 'Time', cell: ({time}) => muted(timeText(time))},
@@ -71,15 +75,40 @@ const SLOW_COLUMNS: readonly Column<SlowRequest>[] = [
 ]
 
 const INDEX_COLUMNS: readonly Column<FrameIndex>[] = [
-  {title: 'Index', style: 'text', cell: ({name}) => name},
-  {title: 'Database', style: 'minor', cell: ({db}) => db},
-  {title: 'Node', style: 'wide', cell: ({node}) => node},
-  {title: 'Documents', style: 'number', cell: ({documents}) => formatCount(documents)},
-  {title: 'Memory', style: 'number', cell: ({bytes}) => formatBytes(bytes)},
-  {title: 'Failures', style: 'number', cell: ({failures}) => formatCount(failures)},
+  {
+    title: 'Index',
+    style: 'text',
+    cell: ({name, db}) => [name, element('small', '', db === '' ? 'cluster port' : `db${db}`)],
+  },
+  {title: 'Documents', style: 'number', cell: (row) => countIn(row, row.documents)},
+  {title: 'Failures', style: 'number', cell: (row) => countIn(row, row.failures)},
+  {title: 'Memory', style: 'number wide', cell: ({bytes}) => formatBytes(bytes)},
   {title: 'Built', style: 'number wide', cell: ({built}) => `${Math.floor(100 * built)} %`},
   {title: 'Linked', style: 'number wide', cell: ({linked}) => `${Math.floor(100 * linked)} %`},
 ]
+
+const SILENCES = {
+  disconnected: ['Disconnected', '`kv dashboard` does not answer. Below is what it saw last.'],
+  refused: ['Disconnected', '`kv dashboard` has restarted. Open the new address that it has printed.'],
+  waiting: [
+    'Waiting for the cluster',
+    'No node has answered for several seconds. Below is what the dashboard saw last.',
+  ],
+} as const
+
+function countIn({isEstimate}: FrameIndex, count: number | null): string {
+  return `${isEstimate && count ? '≈ ' : ''}${known(count, formatCount)}`
+}
+
+/** Each master counts its own keys, so the sum lacks those of a master that does not answer. */
+export function showKeyCount({nodes}: Frame): void {
+  const counts = nodes.filter(({masters}) => masters > 0).map(({keys}) => keys)
+  const total = counted(
+    counts.reduce((sum: number, keys) => sum + (keys ?? 0), 0),
+    'key',
+  )
+  show('key-count', counts.every((keys) => keys === null) ? '' : counts.includes(null) ? `at least ${total}` : total)
+}
 
 export function showTables({nodes, databases, moves, events, slowLog, indexes}: Frame): void {
   // In a long list, a node in trouble must not be out of sight.
@@ -111,14 +140,15 @@ export function showVerdict({verdict: {health, problems, notes}, nodes, buckets}
       'Clients cannot reach some of their data. The command below each problem fixes it, or is the first step.',
     unreachable: 'The dashboard keeps trying. Below is what it saw last.',
   }[health]
-  const items = problems.map(({text, command}) => element('li', '', text, element('code', '', command)))
+  const items = problems.map(({text, command}) => element('li', '', ...prose(text), element('code', '', command)))
   const list = items.length > 0 ? [element('ol', '', ...items)] : []
-  showBanner(...HEALTH[health], summary, ...list, ...notes.map((note) => element('p', 'muted', note)))
+  showBanner(...HEALTH[health], summary, ...list, ...notes.map((note) => element('p', 'muted', ...prose(note))))
   document.body.classList.toggle('stale', health === 'unreachable')
 }
 
-export function showDisconnected(): void {
-  showBanner('Disconnected', 'warn', 'kv dashboard does not answer. This page resumes when it runs again.')
+export function showSilence(kind: keyof typeof SILENCES): void {
+  const [title, text] = SILENCES[kind]
+  showBanner(title, 'warn', ...prose(text))
   document.body.classList.add('stale')
 }
 

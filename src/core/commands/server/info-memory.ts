@@ -19,9 +19,13 @@ function human(bytes: number): string {
   return `${value.toFixed(2)}${units[unit]!}`
 }
 
-/** The bytes that were sent to replicas and data logs, and are not acknowledged yet. */
-export function unacknowledgedBytes(c: Context): number {
-  return c.engine.cluster?.links.all.reduce((sum, link) => sum + link.unackedBytes, 0) ?? 0
+/**
+ * The bytes that were sent to replicas and data logs, and are not acknowledged yet. A member that is down does not lag:
+ * no write waits for it.
+ */
+export function unacknowledgedBytes({engine: {cluster}}: Context): number {
+  const living = cluster?.map.members.filter((member) => member?.isDown === false) ?? []
+  return living.reduce((sum, member) => sum + cluster!.links.state(member!.index).unackedBytes, 0)
 }
 
 function ratio(part: number, whole: number): string {
@@ -70,7 +74,7 @@ export function memory(c: Context, facts: HostFacts): readonly Field[] {
     // `maxmemory` is compared with all of `used_memory`.
     ['mem_not_counted_for_evict', 0],
     ['mem_clients_normal', clientBytes],
-    ['mem_cluster_links', unacknowledgedBytes(c)],
+    ['mem_cluster_links', c.engine.cluster?.links.all.reduce((sum, link) => sum + link.unackedBytes, 0) ?? 0],
     ['mem_allocator', 'kv-slab'],
     ['active_defrag_running', defrag.isBusy ? 1 : 0],
     ['lazyfree_pending_objects', keyspace.hasGarbage ? 1 : 0],
