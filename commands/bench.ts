@@ -92,9 +92,9 @@ export default class Bench extends BaseCommand {
     process.once('SIGINT', interrupt).once('SIGTERM', interrupt)
     const progress = new Progress()
     const onProgress = (state: Parameters<typeof progressLine>[0]): void => progress.update(() => progressLine(state))
-    const onKeysLeft = ({message}: Error): void => {
+    const onKeysLeft = (prefix: string, {message}: Error): void => {
       progress.done()
-      this.note(`${this.errorStyle.yellow('kv:')} The keys ${plan.space.prefix}* could not be deleted: ${message}`)
+      this.note(`${this.errorStyle.yellow('kv:')} The keys ${prefix}* could not be deleted: ${message}`)
     }
     try {
       const outcome = await runBench(plan, {signal: abort.signal, onProgress, onKeysLeft})

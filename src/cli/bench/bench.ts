@@ -9,7 +9,7 @@ import {KvError} from '../../errors.ts'
 import {drive, type DriveOptions, type DriveOutcome} from './drive.ts'
 import {Lane, type Follow} from './lane.ts'
 import {loadsFor, type OperationName, type Share} from './mix.ts'
-import {bytesOfRun, deleteKeys, requireRoom} from './own-keys.ts'
+import {bytesOfRun, deleteKeys, prefixForAllMasters, requireRoom} from './own-keys.ts'
 import {Placement} from './placement.ts'
 import {LoadSource, makeValue, MixSource, requestArgs, type KeySpace, type RequestSource} from './requests.ts'
 import {Stats} from './stats.ts'
@@ -53,7 +53,7 @@ export interface BenchWatch {
   readonly signal: AbortSignal
   readonly onProgress: (progress: BenchProgress) => void
   /** The temporary keys could not be deleted. */
-  readonly onKeysLeft?: (error: Error) => void
+  readonly onKeysLeft?: (prefix: string, error: Error) => void
 }
 
 export interface BenchOutcome extends DriveOutcome {
@@ -72,8 +72,10 @@ interface Bench {
 }
 
 /** Errors: those of `Router.connect`, E_REFUSED, and E_CLOSED_MAYBE or E_TIMEOUT while loading. */
-export async function runBench(plan: BenchPlan, watch: BenchWatch): Promise<BenchOutcome> {
-  const client = await Router.connect(plan.nodes, {...plan.access, db: plan.db})
+export async function runBench(asked: BenchPlan, watch: BenchWatch): Promise<BenchOutcome> {
+  const client = await Router.connect(asked.nodes, {...asked.access, db: asked.db})
+  const prefix = asked.isTemporary ? prefixForAllMasters(client.map, asked) : asked.space.prefix
+  const plan = {...asked, space: {...asked.space, prefix}}
   let hasWritten = false
   try {
     const masters = client.map.masters.length
@@ -93,7 +95,7 @@ export async function runBench(plan: BenchPlan, watch: BenchWatch): Promise<Benc
     return {...outcome, stats, masters: client.map.servingIndexes().size, clients}
   } finally {
     if (plan.isTemporary && hasWritten)
-      await deleteKeys(client, plan.space.prefix).catch((error: unknown) => watch.onKeysLeft?.(error as Error))
+      await deleteKeys(client, prefix).catch((error: unknown) => watch.onKeysLeft?.(prefix, error as Error))
     await client.close()
   }
 }

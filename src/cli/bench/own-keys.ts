@@ -3,14 +3,18 @@ import {randomBytes} from 'node:crypto'
 import {formatAddress, type Address} from '../../base/address.ts'
 import {ReplyError} from '../../client/errors.ts'
 import {isError, isList, replyText} from '../../client/protocol/reply.ts'
+import {bucketOf} from '../../client/routing/key-bucket.ts'
 import {KvError} from '../../errors.ts'
 import {formatBytes} from '../../tools/text/units.ts'
 import {loadsFor, OPERATIONS, type Share} from './mix.ts'
+import {keyName, type KeySpace} from './requests.ts'
 import type {Router} from '../../client/routing/router.ts'
-import type {KeySpace} from './requests.ts'
+import type {SlotMap} from '../../client/routing/slot-map.ts'
 
 /** About what a key or element takes besides its value. */
 const ELEMENT_BYTES = 64
+const FEW_KEYS_MAX = 10_000
+const PREFIXES_TRIED_MAX = 100
 const SCAN_COUNT = 5_000
 /** A scan misses the keys of a bucket that moves meanwhile, so it is repeated until it finds none. */
 const SCANS_MAX = 5
@@ -26,6 +30,19 @@ interface RunSize {
 /** A prefix that no other key has. */
 export function temporaryPrefix(): string {
   return `kv-bench:${randomBytes(4).toString('hex')}:`
+}
+
+/** With very few keys, a random prefix may leave a master without any. Returns another prefix then, if one does not. */
+export function prefixForAllMasters(map: SlotMap, {mix, space}: RunSize): string {
+  const reachesAll = (prefix: string): boolean =>
+    mix.every(({name}) => {
+      const owners = new Set<number>()
+      for (let element = 0; element < space.size && owners.size < map.masters.length; element++)
+        owners.add(map.ownerIndexOf(bucketOf(keyName({...space, prefix}, name, element))))
+      return owners.size === map.masters.length
+    })
+  if (space.size > FEW_KEYS_MAX) return space.prefix
+  return [space.prefix, ...Array.from({length: PREFIXES_TRIED_MAX}, temporaryPrefix)].find(reachesAll) ?? space.prefix
 }
 
 /** About the memory that one copy of the run's keys takes. */

@@ -1,5 +1,6 @@
 import {describe, expect, test} from 'vitest'
 import {keyBucket} from '../../../src/base/crc16.ts'
+import {prefixForAllMasters, temporaryPrefix} from '../../../src/cli/bench/own-keys.ts'
 import {Placement} from '../../../src/cli/bench/placement.ts'
 import {keyName} from '../../../src/cli/bench/requests.ts'
 import {SlotMap} from '../../../src/client/routing/slot-map.ts'
@@ -97,4 +98,13 @@ describe('lanes and masters', () => {
   test('too few keys for all masters is said', () => {
     expect(() => new Placement(mapOf(1, 2, 3), {prefix: 'p:', size: 1}, ['get'], 3)).toThrow('too few keys')
   })
+})
+
+test('temporary keys reach every master, also if there are only a few', () => {
+  const map = mapOf(1, 2, 3)
+  for (let i = 0; i < 50; i++) {
+    const few = {prefix: temporaryPrefix(), size: 6}
+    const run = {mix: [{name: 'get', weight: 1}], space: few, valueBytes: 1, requests: 1, isLoading: true} as const
+    expect(() => new Placement(map, {...few, prefix: prefixForAllMasters(map, run)}, ['get'], 3)).not.toThrow()
+  }
 })
