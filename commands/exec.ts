@@ -115,7 +115,7 @@ export default class Exec extends BaseCommand {
 
   async #show(words: readonly string[], reply: Reply): Promise<string> {
     // Imported lazily, so that scripts, which get raw bytes, do not load the code for tables.
-    const {showResults, showStream} = await import('../src/repl/show.ts')
+    const {showResults, showStream} = await import('../src/repl/show/show.ts')
     const screen = {style: this.style, columns: process.stdout.columns || Infinity}
     return showResults(words, reply, screen) ?? showStream(words, reply, screen) ?? formatReply(reply)
   }

@@ -2,14 +2,13 @@
  * Executes one console line, typed by a user or read from a script: a built-in word, a kv command or a data command. A
  * kv command runs as a child process, so that it behaves as in the shell and Ctrl-C ends only that command.
  *
- *   line -> command-line.ts -> catalogue.ts -> own word | admin-child.ts | cli/exec/session/ -> show.ts -> output.ts
+ *   line -> command-line.ts -> catalogue.ts -> own word | admin-child.ts | cli/exec/session/ -> show/ -> output.ts
  */
 import {setTimeout as sleep} from 'node:timers/promises'
 import type {ChalkInstance} from 'chalk'
 import {formatAddress, type Address} from '../base/address.ts'
-import {utf8Text} from '../base/saved-text.ts'
 import {requireAddress} from '../tools/text/addresses.ts'
-import {jsonReply, pairedScores, rawReply} from '../cli/output/format-reply.ts'
+import {pairedScores} from '../cli/output/format-reply.ts'
 import {failureJson, failureLine, toFailure} from '../cli/framework/error-report.ts'
 import {parseDurationMs} from '../tools/text/units.ts'
 import {nearest} from '../base/suggest.ts'
@@ -27,7 +26,8 @@ import {whyDangerous} from './dangerous.ts'
 import {helpText, usageOf} from './help.ts'
 import {interruptible} from './interruptible.ts'
 import {openOutput, type Output} from './output.ts'
-import {nodesNote, showReply} from './show.ts'
+import {complain, printReply, type Printer, type Printing} from './show/print-reply.ts'
+import {nodesNote} from './show/show.ts'
 import {isStream, streamReplies} from '../cli/connection/stream.ts'
 import {parseLine, type Statement, type Word} from '../cli/input/command-line.ts'
 import type {Session} from '../cli/exec/session/session.ts'
@@ -35,16 +35,11 @@ import type {Catalogue, Found} from './catalogue.ts'
 
 export type Outcome = 'done' | 'failed' | 'leave'
 
-export interface ConsoleOptions {
+export interface ConsoleOptions extends Printer {
   readonly session: Session
   readonly catalogue: Catalogue
-  readonly style: ChalkInstance
-  readonly errorStyle: ChalkInstance
   /** The flags that the session's login was read from. */
   readonly flags: AccessFlags
-  /** True if a user at a terminal can answer prompts. */
-  readonly isInteractive: boolean
-  readonly isJson: boolean
   /** --yes was given, so dangerous commands run without confirmation. */
   readonly isYes: boolean
   /** Lines may use this machine's files and programs (local-access.ts). */
@@ -58,18 +53,11 @@ const LEAVING: ReadonlySet<string> = new Set(['exit', 'quit', 'goodbye'])
 const WORDS_BEFORE_COMMAND: Readonly<Record<string, number>> = {on: 2, watch: 2, exact: 1}
 /** Errors after which the command's usage is shown. */
 const MISUSED = /^ERR (wrong number of arguments|syntax error)/
-const COLUMNS_DEFAULT = 80
 const CLEAR_SCREEN = '\x1b[H\x1b[2J\x1b[3J'
 const WATCH_MS_MIN = 100
-const EXACT_NOTE = 'A newline was added after these bytes; `exact` before the command leaves it out.'
 
-interface Running {
-  readonly out: Output
+interface Running extends Printing {
   readonly signal: AbortSignal
-  /** True under --json, and when the output is piped to jq. */
-  readonly isJson: boolean
-  /** Add no newline after the bytes. */
-  readonly isExact?: boolean
 }
 
 export class Console {
@@ -234,7 +222,13 @@ export class Console {
       const {reply} = await interruptible(sent, signal)
       if (targets.length > 1 && !running.isJson)
         await running.out.write(`${this.#o.style.bold(formatAddress(address))}\n`)
-      isGood = (await this.#answer(reply, address, running, command)) && isGood
+      isGood =
+        (await printReply(
+          this.#o,
+          running,
+          {reply, from: address},
+          command.map(({text}) => text),
+        )) && isGood
     }
     return isGood
   }
@@ -281,7 +275,7 @@ export class Console {
     // A blocking request ends itself on Ctrl-C, and says whether it has taken anything.
     const isWaiting = !session.isInTransaction && waitingCommand(request.words) !== undefined
     const {reply, from, masterCount} = await (isWaiting ? sent : interruptible(sent, signal))
-    const isGood = await this.#answer(pairedScores(texts, reply), from, running, words)
+    const isGood = await printReply(this.#o, running, {reply: pairedScores(texts, reply), from}, texts)
     if (!out.isScreen) return isGood
     if (docs && isError(reply) && MISUSED.test(reply.text)) await out.write(`${style.dim(usageOf(docs))}\n`)
     if (masterCount && isGood && !isList(reply) && request.name !== 'RANDOMKEY')
@@ -299,7 +293,7 @@ export class Console {
     const follow = async (address: Address): Promise<void> => {
       const mark = addresses.length > 1 && out.isScreen ? style.dim(`${formatAddress(address)} `) : ''
       const onReply = (reply: Reply): void => {
-        written = written.then(() => out.write(mark)).then(() => this.#answer(reply, address, running))
+        written = written.then(() => out.write(mark)).then(() => printReply(this.#o, running, {reply, from: address}))
       }
       await streamReplies({...login, address, words: words.map(({bytes}) => bytes), signal, onReply})
     }
@@ -317,38 +311,6 @@ export class Console {
     const areGood = await Promise.all(ends)
     await written
     return areGood.every(Boolean)
-  }
-
-  async #answer(
-    reply: Reply,
-    from: Address,
-    {out, isJson, isExact}: Running,
-    asked: readonly Word[] = [],
-  ): Promise<boolean> {
-    const words = asked.map(({text}) => text)
-    if (isJson) await out.write(`${this.#jsonText(reply, from)}\n`)
-    else if (out.isScreen && !isExact)
-      await out.write(
-        `${showReply(reply, {style: this.#o.style, columns: process.stdout.columns || COLUMNS_DEFAULT}, words)}\n`,
-      )
-    else if (isError(reply)) this.#complain(reply.text)
-    else if (isExact) await out.write(rawReply(reply))
-    else {
-      await out.write(Buffer.concat([rawReply(reply), Buffer.from('\n')]))
-      if (this.#o.isInteractive && Buffer.isBuffer(reply) && utf8Text(reply) === null) this.#note(EXACT_NOTE)
-    }
-    return !isError(reply)
-  }
-
-  /** Under --json the reply comes with its node. jq gets the bare value, and a value that is itself JSON unchanged. */
-  #jsonText(reply: Reply, from: Address): string {
-    if (!this.#o.isJson && Buffer.isBuffer(reply) && isDocument(reply)) return reply.toString()
-    return JSON.stringify(this.#asJson(reply, from))
-  }
-
-  #asJson(reply: Reply, from: Address): unknown {
-    if (isError(reply)) return errorJson(reply.text)
-    return this.#o.isJson ? {reply: jsonReply(reply), node: formatAddress(from)} : jsonReply(reply)
   }
 
   /** Errors: E_REFUSED. */
@@ -381,16 +343,8 @@ export class Console {
     this.#o.session.abortTransaction()
     const failure = toFailure(error, {commandId: undefined})
     if (this.#o.isJson) process.stdout.write(`${JSON.stringify(failureJson(failure))}\n`)
-    else this.#complain(failureLine(failure))
+    else complain(this.#o, failureLine(failure))
     return 'failed'
-  }
-
-  #note(text: string): void {
-    process.stderr.write(`${this.#o.errorStyle.dim(text)}\n`)
-  }
-
-  #complain(text: string): void {
-    process.stderr.write(`${this.#o.errorStyle.red('kv:')} ${text}\n`)
   }
 }
 
@@ -401,22 +355,6 @@ function withoutProgramName(words: readonly Word[]): readonly Word[] {
 
 function prefixed(first: string, second: string | undefined): string | undefined {
   return second === undefined ? undefined : `${first} ${second}`
-}
-
-function errorJson(text: string): object {
-  return failureJson(toFailure(new KvError('E_REPLY', text), {commandId: undefined}))
-}
-
-/** An object or a list. A number alone stays text: jq would round a long one. */
-function isDocument(bytes: Buffer): boolean {
-  const text = utf8Text(bytes)
-  if (text === null || !/^\s*[[{]/.test(text)) return false
-  try {
-    JSON.parse(text)
-    return true
-  } catch {
-    return false
-  }
 }
 
 function plain(style: ChalkInstance): ChalkInstance {

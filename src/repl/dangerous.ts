@@ -2,7 +2,7 @@
 
 const DANGEROUS: Readonly<Record<string, string>> = {
   FLUSHALL: 'FLUSHALL deletes every key of the cluster.',
-  FLUSHDB: 'FLUSHDB deletes every key that cluster clients have written.',
+  FLUSHDB: 'FLUSHDB deletes every key of the cluster port and of database 0.',
   SHUTDOWN: 'SHUTDOWN stops the node.',
   'CLUSTER FORGET': 'CLUSTER FORGET removes a node and its copies of buckets from the cluster.',
   'CLUSTER FAILOVER': 'CLUSTER FAILOVER gives the buckets another master.',

@@ -1,7 +1,7 @@
 import {Chalk} from 'chalk'
 import {expect, test} from 'vitest'
-import {showReply} from '../../src/repl/show.ts'
-import {syntaxPointer} from '../../src/repl/show-search.ts'
+import {showReply} from '../../src/repl/show/show.ts'
+import {syntaxPointer} from '../../src/repl/show/show-search.ts'
 import type {Reply} from '../../src/client/protocol/reply.ts'
 
 const map = (entries: Record<string, Reply>): Reply => ({kind: 'map', entries: Object.entries(entries)})

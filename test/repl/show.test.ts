@@ -3,7 +3,7 @@ import {Chalk} from 'chalk'
 import {expect, test} from 'vitest'
 import {pairedScores} from '../../src/cli/output/format-reply.ts'
 import {isSecret} from '../../src/repl/history.ts'
-import {showReply} from '../../src/repl/show.ts'
+import {showReply} from '../../src/repl/show/show.ts'
 import type {Reply} from '../../src/client/protocol/reply.ts'
 
 function shown(reply: Reply, columns = 40): string[] {

@@ -1,7 +1,7 @@
 /** Shows the documents in a reply indented and coloured. It works on their text, so numbers keep all their digits. */
-import {isList, type Reply} from '../client/protocol/reply.ts'
-import {ByteSink} from '../json/byte-sink.ts'
-import {Indenter} from '../json/text/indent.ts'
+import {isList, type Reply} from '../../client/protocol/reply.ts'
+import {ByteSink} from '../../json/byte-sink.ts'
+import {Indenter} from '../../json/text/indent.ts'
 import type {ChalkInstance} from 'chalk'
 
 const GIVES_JSON = /^json\.(get|mget|arrpop)$/i

@@ -1,7 +1,7 @@
 /**
  * Lays out the replies of FT.SEARCH and FT.AGGREGATE: results as the rows of a table, and the place of a syntax error.
  */
-import {isList, isTagged, replyEntries, replyText, type Reply} from '../client/protocol/reply.ts'
+import {isList, isTagged, replyEntries, replyText, type Reply} from '../../client/protocol/reply.ts'
 
 const SEARCHES = /^ft\.(search|aggregate|cursor)$/i
 const CONTEXT_CHARS = 35

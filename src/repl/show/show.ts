@@ -4,13 +4,13 @@
  * see all of it. It is pure.
  */
 import type {ChalkInstance} from 'chalk'
-import {doubleText, formatReply, isScored} from '../cli/output/format-reply.ts'
-import {renderTable, type Column} from '../cli/output/table.ts'
-import {counted, formatCount} from '../tools/text/units.ts'
+import {doubleText, formatReply, isScored} from '../../cli/output/format-reply.ts'
+import {renderTable, type Column} from '../../cli/output/table.ts'
+import {counted, formatCount} from '../../tools/text/units.ts'
 import {showJson} from './show-json.ts'
 import {streamTables, type StreamTable} from './stream-tables.ts'
-import {quoteBytes} from '../resp/quote.ts'
-import {isError, isList, isTagged, replyPairs, type Reply} from '../client/protocol/reply.ts'
+import {quoteBytes} from '../../resp/quote.ts'
+import {isError, isList, isTagged, replyPairs, type Reply} from '../../client/protocol/reply.ts'
 import {resultTable, syntaxPointer} from './show-search.ts'
 
 /** The most bytes of one value that a screen shows. A file or a program gets all of it. */

@@ -2,7 +2,7 @@
  * Replies about streams as tables. They are lists of lists, so the command says what they mean; RESP2 and RESP3 give
  * the same tables. Pure.
  */
-import {isList, isTagged, replyEntries, replyText, type Reply} from '../client/protocol/reply.ts'
+import {isList, isTagged, replyEntries, replyText, type Reply} from '../../client/protocol/reply.ts'
 
 export interface StreamTable {
   /** The words above the table. */

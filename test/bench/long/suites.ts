@@ -127,7 +127,7 @@ export const WITHOUT_CASE: Readonly<Record<string, string>> = {
     'object|freq module memory|doctor memory|malloc-stats debug acl|whoami acl|cat acl|genpass command|count command|list ' +
     'config|set config|resetstat config|rewrite script|debug script|kill script|show function|kill function|stats',
   'The cost depends on the number of connections or nodes, which a limit bounds':
-    'client cluster listbuckets bucketmoved dbsizes kvbatch',
+    'client cluster listbuckets bucketmoved dbsizes kvbatch kvlayout',
   'The cost depends on a log, a cache or a file that a limit bounds':
     'slowlog commandlog latency acl|log acl|load acl|save script|load script|flush function',
   'Other benchmarks measure it: table, backup, keys, log and cluster':

@@ -187,7 +187,8 @@ export class Session {
       reach === 'both'
         ? 'This cluster has keys outside database 0 that cluster clients use, so FLUSHDB could mean either.'
         : 'On this cluster port, FLUSHDB could empty other databases too.'
-    const hint = reach === 'both' ? CHOOSE : 'To empty database 0, add --db 0. To empty everything, send FLUSHALL.'
+    const wider = reach === 'both' ? 'To empty both, add --cluster-keys.' : 'To empty everything, send FLUSHALL.'
+    const hint = `To empty database 0, add --db 0 or type select 0. ${wider}`
     throw new KvError('E_REFUSED', `${why} Nothing was deleted.`, hint)
   }
 
