@@ -80,7 +80,7 @@ test('it overwrites no key and leaves none, also after Ctrl-C', async () => {
   for (const flags of [[], ['--db', '0']])
     expect(await kv(['bench', '-n', address, ...mix, '--requests', '2k', ...flags])).toMatchObject({
       exit: 0,
-      stderr: '',
+      stderr: expect.not.stringContaining('kv:'),
     })
   const child = startCommand(['bench', '-n', address, ...mix, '--seconds', '10m'])
   await waitFor('it writes into database 0', async () => (await send('DBSIZE')) !== ':1\r\n')

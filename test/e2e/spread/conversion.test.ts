@@ -90,7 +90,7 @@ test('a run that was killed is given up, or goes on after the death of the old m
   expect((await trial.run('cluster', 'check')).stdout).toContain('kv database spread 0')
   expect((await trial.run('backup', '-')).stderr).toContain('is being spread')
   await trial.succeed('database', 'spread', 0, '--abort')
-  expect(await trial.succeed('exec', 'EXISTS', 'key:1')).toContain('0')
+  expect(await trial.succeed('exec', '--cluster-keys', 'EXISTS', 'key:1')).toContain('0')
   await trial.send('DEL key:39999 key:39998')
   await interrupt(trial, 'copying')
   await (await masterOf(trial.cluster, 0)).kill()
