@@ -4,13 +4,13 @@
  * see all of it. It is pure.
  */
 import type {ChalkInstance} from 'chalk'
-import {doubleText, formatReply, isScored} from '../cli/output/format-reply.ts'
-import {renderTable, type Column} from '../cli/output/table.ts'
-import {counted, formatCount} from '../tools/text/units.ts'
+import {doubleText, formatReply, isScored} from '../../cli/output/format-reply.ts'
+import {renderTable, type Column} from '../../cli/output/table.ts'
+import {counted, formatCount} from '../../tools/text/units.ts'
 import {showJson} from './show-json.ts'
 import {streamTables, type StreamTable} from './stream-tables.ts'
-import {quoteBytes} from '../resp/quote.ts'
-import {isError, isList, isTagged, replyPairs, type Reply} from '../client/protocol/reply.ts'
+import {quoteBytes} from '../../resp/quote.ts'
+import {isError, isList, isTagged, replyPairs, type Reply} from '../../client/protocol/reply.ts'
 import {resultTable, syntaxPointer} from './show-search.ts'
 
 /** The most bytes of one value that a screen shows. A file or a program gets all of it. */
@@ -43,7 +43,7 @@ export function showReply(reply: Reply, {style, columns}: Screen, words: readonl
     showJson(words, shown, style) ??
     showResults(words, shown, {style, columns}) ??
     showStream(words, shown, {style, columns}) ??
-    (rows ? showTable(titles, rows, style, columns) : formatReply(shown, quoteBytes))
+    (rows ? showTable(titles, rows, style, columns) : formatReply(shown))
   return cut.notes.length === 0 ? text : `${text}\n${style.dim(cut.notes.join('\n'))}`
 }
 
@@ -84,7 +84,7 @@ function showStreamTable({heading, titles, rows}: StreamTable, {style, columns}:
   const idChars = Math.max(...rows.map(([id = null]) => cellOf(id)?.length ?? 0))
   const fieldsChars = Math.max(FIELD_CHARS_MIN, columns - idChars - GAP)
   const textOf = (cell: Reply): string =>
-    isList(cell) ? folded(fieldsText(cell), fieldsChars).join('\n') : (cellOf(cell) ?? formatReply(cell, quoteBytes))
+    isList(cell) ? folded(fieldsText(cell), fieldsChars).join('\n') : (cellOf(cell) ?? formatReply(cell))
   const cells = rows.map((row) => titles.map((_, i) => textOf(row[i] ?? null)))
   const table = renderTable(
     titles.map((title) => ({title})),
